@@ -1,5 +1,4 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import { CAUSE_WINDOW_MS } from '../../src/query/changes/causes/rank.ts'
 import { expectSuccess } from '../cluster/form.ts'
 import type { CommandOutput } from '../cluster/run-cli.ts'
 import { until } from '../util/until.ts'
@@ -52,13 +51,10 @@ export class OutageRunner {
   async run(outage: Outage): Promise<OutageResult> {
     const runOnNodes = (script: string) =>
       Promise.all(outage.nodes.map((name) => this.fabric.getNode(name).script(script)))
-    if (outage.premise) {
-      await runOnNodes(outage.premise[0])
+    if (outage.cleanup) {
       const isReached = async () =>
         (await this.traceTo(outage.target)).status === 0 && this.ping(outage.target)
       await until(`${outage.target} is reachable`, isReached, RECOVERY_TIMEOUT_MS)
-      // To `explain`, undoing a recent change is a return to normal. Learning usually takes longer than this.
-      await delay(CAUSE_WINDOW_MS + SETTLING_MS)
       await this.learnBaseline()
     }
     const startedAt = performance.now()
@@ -70,8 +66,8 @@ export class OutageRunner {
     } finally {
       await runOnNodes(outage.heal)
       await this.waitUntilHealthy()
-      if (outage.premise) {
-        await runOnNodes(outage.premise[1])
+      if (outage.cleanup) {
+        await runOnNodes(outage.cleanup)
         await this.waitUntilBroken(outage)
         await this.acceptLosses()
       }

@@ -1,3 +1,5 @@
+import type { Scenario } from './scenario.ts'
+
 export interface NodeScripts {
   /** The scripts run on each of these nodes. */
   readonly nodes: readonly string[]
@@ -11,8 +13,8 @@ export interface Outage extends NodeScripts {
   /** Matches the row of `explain` that names the change, after the node's name. */
   readonly cause: RegExp
   readonly target: string
-  /** Makes the target reachable beforehand, and takes it away afterward. */
-  readonly premise?: Scripts
+  /** Takes the target away for good after the outage, so that it does not mask later ones. */
+  readonly cleanup?: string
 }
 
 export const OUTAGE_SOURCE = 'server01'
@@ -291,7 +293,27 @@ const ROUTING: readonly Outage[] = [
 
 export const outages: readonly Outage[] = [...KERNEL_L3, ...KERNEL_L2, ...FILTERS, ...ROUTING]
 
-/** What is gone everywhere leaves no trace in the present state, so only the baseline can tell. */
+const BEHIND_DEFAULT = '198.51.100.7'
+
+/**
+ * Has exit01 announce a default route from the start. To `explain`, removing one that was added later is a
+ * return to normal.
+ */
+export const withDefaultRoute = (scenario: Scenario): Scenario => ({
+  ...scenario,
+  configure: (topology, node) => {
+    const configuration = scenario.configure(topology, node)
+    const { ip, frr } = configuration
+    if (node.name !== 'exit01' || !frr) return configuration
+    const text = frr.text.replace('  advertise ipv4 unicast', '  default-originate ipv4\n$&')
+    return { ip: [...ip, `addr add ${BEHIND_DEFAULT}/32 dev lo`], frr: { ...frr, text } }
+  },
+})
+
+/**
+ * What is gone everywhere leaves no trace in the present state, so only the baseline can tell. The fabric
+ * needs `withDefaultRoute`.
+ */
 export const totalLosses: readonly Outage[] = [
   {
     ...define(
@@ -299,9 +321,9 @@ export const totalLosses: readonly Outage[] = [
       'exit01',
       configure(EVPN, 'no default-originate ipv4'),
       /default-originate|0\.0\.0\.0\/0/,
-      '198.51.100.7',
+      BEHIND_DEFAULT,
     ),
-    premise: combine(addObject('addr', '198.51.100.7/32 dev lo'), configure(EVPN, 'default-originate ipv4')),
+    cleanup: `ip addr del ${BEHIND_DEFAULT}/32 dev lo; ${runVtysh([...EVPN, 'no default-originate ipv4'])}`,
   },
   define(
     'external-address-gone',

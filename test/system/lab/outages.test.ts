@@ -4,7 +4,7 @@ import { listFailures } from '../../../lab/fabric/impact-trial.ts'
 import { prepareImpactTrial } from '../../../lab/fabric/measurements.ts'
 import { findFabricBlocker } from '../../../lab/fabric/network.ts'
 import { OutageRunner } from '../../../lab/fabric/outage-run.ts'
-import { type Outage, outages, totalLosses } from '../../../lab/fabric/outages.ts'
+import { type Outage, outages, totalLosses, withDefaultRoute } from '../../../lab/fabric/outages.ts'
 import { withoutKernelNexthops } from '../../../lab/fabric/random-faults.ts'
 import { withRouterMacRepair } from '../../../lab/fabric/router-mac-repair.ts'
 import { scenarios } from '../../../lab/fabric/scenarios.ts'
@@ -23,7 +23,7 @@ if (blocker !== undefined) it('outages', () => skip(blocker))
 else describe('an outage that breaks a real ping', defineTests)
 
 function defineTests() {
-  const watched = new MonitoredFabric(withoutKernelNexthops(scenarios[0]), DEFAULT_SIZES)
+  const watched = new MonitoredFabric(withDefaultRoute(withoutKernelNexthops(scenarios[0])), DEFAULT_SIZES)
   const { fabric, netq, server } = watched
   const runner = new OutageRunner(fabric, netq, DEADLINE_MS)
   beforeAll(async () => {
