@@ -1,0 +1,141 @@
+import { errorMessage } from '../../platform/log.ts'
+import { truncatePrintable } from '../../text/format/table.ts'
+import type { DeviceSession, PollResult, PollScope, TableReading } from '../driver.ts'
+import type { CommandOutputs, ShowCommand, TableParser, Vendor } from '../vendors/vendor.ts'
+import type { CommandAnswer, CommandRunner } from './runner.ts'
+
+/** An operator may enable a feature at any time, but each attempt is an error in the device's log. */
+const UNSUPPORTED_RECHECK_MS = 15 * 60_000
+const MAX_REASON_CHARS = 100
+
+interface CommandState {
+  /** The index of the form that the device accepts, or that is tried next. */
+  form: number
+  /** Without its output. Undefined until the command has been sent. */
+  answer?: CommandAnswer
+  /** Decoded and masked. It is kept through a failure for the tables of the other scope. */
+  lastOutput?: unknown
+  hasAnswered?: boolean
+  /** In performance.now() time. */
+  sentAt: number
+}
+
+/** Reads a device with a vendor's commands and parsers. A command that fails costs only its tables. */
+export class CommandSession implements DeviceSession {
+  private readonly vendor: Vendor
+  private readonly runner: CommandRunner
+  private readonly states: ReadonlyMap<string, CommandState>
+
+  constructor(vendor: Vendor, runner: CommandRunner) {
+    this.vendor = vendor
+    this.runner = runner
+    this.states = new Map(Object.keys(vendor.commands).map((id) => [id, { form: 0, sentAt: 0 }]))
+  }
+
+  async poll(scope: PollScope, signal: AbortSignal): Promise<PollResult> {
+    const parsers = this.vendor.tables.filter(({ needs }) => this.getScope(needs[0]) === scope)
+    // A table's first rows must be final, so its inputs of the other scope are fetched with it.
+    const inputs = new Set(parsers.flatMap(({ needs, uses = [] }) => [...needs, ...uses]))
+    const due = [...this.states].filter(([id, { answer, sentAt }]) =>
+      answer?.state === 'unsupported'
+        ? this.getScope(id) === scope && performance.now() - sentAt > UNSUPPORTED_RECHECK_MS
+        : this.getScope(id) === scope || (!answer && inputs.has(id)),
+    )
+    await this.fetch(
+      due.map(([id]) => id),
+      signal,
+    )
+    const outputs = Object.fromEntries([...this.states].map(([id, { lastOutput }]) => [id, lastOutput]))
+    const tables = new Map(parsers.map((parser) => [parser.table, this.read(parser, outputs, scope)]))
+    const result = { ...this.parseSystem(outputs, scope), tables }
+    this.releaseOutputs(scope)
+    return result
+  }
+
+  close(): void {
+    this.runner.close()
+  }
+
+  private getScope(id: string): PollScope {
+    return this.vendor.commands[id]!.scope
+  }
+
+  /** Sends the commands, and then the next form of each that the device lacks. */
+  private async fetch(ids: readonly string[], signal: AbortSignal): Promise<void> {
+    const tried = new Map(ids.map((id) => [id, 0]))
+    while (tried.size > 0) {
+      const round = [...tried.keys()]
+      const commands = round.map((id) => this.vendor.commands[id]!.forms[this.states.get(id)!.form]!)
+      const answers = await this.runner.run(commands, signal)
+      for (const [i, id] of round.entries()) {
+        const [state, { forms }] = [this.states.get(id)!, this.vendor.commands[id]!]
+        const answer = decodeAnswer(this.vendor, commands[i]!, answers[i]!)
+        tried.set(id, tried.get(id)! + 1)
+        if (answer.state === 'unsupported') state.form = (state.form + 1) % forms.length
+        if (answer.state === 'unsupported' && tried.get(id)! < forms.length) continue
+        tried.delete(id)
+        state.sentAt = performance.now()
+        state.answer = answer.state === 'answered' ? { state: 'answered', output: undefined } : answer
+        if (answer.state !== 'failed')
+          state.lastOutput = answer.state === 'answered' ? answer.output : undefined
+        state.hasAnswered ||= answer.state === 'answered'
+      }
+    }
+  }
+
+  private read(parser: TableParser<string>, outputs: CommandOutputs<string>, scope: PollScope): TableReading {
+    const { needs, uses = [] } = parser
+    if (needs.some((id) => this.states.get(id)!.answer?.state === 'unsupported'))
+      return { state: 'not-provided' }
+    for (const id of [...needs, ...uses.filter((one) => this.states.get(one)!.hasAnswered)]) {
+      const { answer, lastOutput } = this.states.get(id)!
+      const hasFallback = this.getScope(id) !== scope && lastOutput !== undefined
+      if (answer?.state === 'failed' && !hasFallback) return { state: 'unreadable', reason: answer.reason }
+    }
+    try {
+      const parsed = parser.parse(outputs)
+      return parsed ? { state: 'read', ...parsed } : { state: 'not-provided' }
+    } catch (error) {
+      const detail = truncatePrintable(errorMessage(error), MAX_REASON_CHARS)
+      return { state: 'unreadable', reason: `its output has an unknown form (${detail})` }
+    }
+  }
+
+  /** Old counters must not be sent as a new sample. */
+  private parseSystem(outputs: CommandOutputs<string>, scope: PollScope): Omit<PollResult, 'tables'> {
+    const current = Object.entries(outputs).filter(
+      ([id]) => this.states.get(id)!.answer?.state === 'answered',
+    )
+    try {
+      return this.vendor.parseSystem(Object.fromEntries(current), scope)
+    } catch {
+      return {}
+    }
+  }
+
+  /** Decoded routes take megabytes, so only what the other scope reads is kept until the next poll. */
+  private releaseOutputs(scope: PollScope): void {
+    const shared = this.vendor.tables
+      .filter(({ needs }) => this.getScope(needs[0]) !== scope)
+      .flatMap(({ needs, uses = [] }) => [...needs, ...uses])
+    for (const [id, state] of this.states)
+      if (this.getScope(id) === scope && !shared.includes(id)) state.lastOutput = undefined
+  }
+}
+
+/** Turns an error message into a failure, masks text, and decodes JSON. */
+export function decodeAnswer(vendor: Vendor, command: ShowCommand, answer: CommandAnswer): CommandAnswer {
+  if (answer.state !== 'answered' || typeof answer.output !== 'string') return answer
+  const { output } = answer
+  const error = vendor.classifyError?.(output)
+  if (error === 'unsupported') return { state: 'unsupported' }
+  const fail = (detail: string): CommandAnswer => ({ state: 'failed', reason: `${command.text}: ${detail}` })
+  if (error) return fail(truncatePrintable(vendor.maskSecrets(output.trim()), MAX_REASON_CHARS))
+  if (command.format === 'text') return { state: 'answered', output: vendor.maskSecrets(output) }
+  try {
+    return { state: 'answered', output: (vendor.decodeJson ?? JSON.parse)(output) }
+  } catch {
+    // The parser's message quotes the output, which may hold a secret.
+    return fail('the answer is not valid JSON')
+  }
+}
