@@ -22,6 +22,7 @@ import { rulesetTable } from './l3/ruleset.ts'
 import { tunnelTable } from './l3/tunnel.ts'
 import { wireguardTable } from './l3/wireguard.ts'
 import { linkTable } from './link/link.ts'
+import { linkDetailsTable } from './link/link-details.ts'
 import { lldpTable } from './link/lldp.ts'
 import { physicalPortTable } from './link/port.ts'
 import { bfdTable } from './routing/bfd.ts'
@@ -43,7 +44,10 @@ export const tables: readonly Table[] = [
   vrrpTable,
   ...[forwardingTable, packetFilterTable, rulesetTable],
   ...[probeTable, configTable, configOrderTable],
+  linkDetailsTable,
 ]
+
+export const publicTables: readonly Table[] = tables.filter(({ isInternal }) => !isInternal)
 
 const byName = new Map(tables.map((table) => [table.name, table]))
 /** Maps each joined table to the first table that joins it. */

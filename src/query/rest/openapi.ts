@@ -4,7 +4,7 @@ import { MAX_COMMENT_CHARS } from '../../model/alerts/alert.ts'
 import { PROBLEM_CONTENT_TYPE } from '../../model/messages/problem.ts'
 import { MAX_PAGE_ROWS } from '../../model/protocol/local-api.ts'
 import { DOCUMENT_FORMATS, type DocumentFormat } from '../../model/queries/document-formats.ts'
-import { tables } from '../../tables/index.ts'
+import { publicTables } from '../../tables/index.ts'
 import { VERSION } from '../../version.ts'
 import { acknowledgmentSchema } from '../alerts/json.ts'
 import { unreadableTableSchema } from '../core/collection-warnings.ts'
@@ -86,7 +86,7 @@ export function buildOpenApiDocument(): object {
         AnyRow: {
           description: 'A row of the table that the change names.',
           type: ['object', 'null'],
-          properties: describeTableFields(tables),
+          properties: describeTableFields(publicTables),
         },
       },
       responses: Object.fromEntries(

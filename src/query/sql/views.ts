@@ -1,7 +1,7 @@
 import { INTERFACE_COUNTERS } from '../../model/protocol/counter-increases.ts'
 import type { SqlColumnType } from '../../model/queries/sql-column.ts'
 import { getFieldType, type Table } from '../../tables/core/table.ts'
-import { getTableTitle, tables } from '../../tables/index.ts'
+import { getTableTitle, publicTables } from '../../tables/index.ts'
 
 /** Field types by name, in column order. */
 export type SqlViewFields = Readonly<Record<string, SqlColumnType>>
@@ -113,7 +113,7 @@ export const ALERTS_VIEW: SqlView = {
 /** All views, in the order of `netq query show tables`. */
 export const sqlViews: readonly SqlView[] = [
   AGENTS_VIEW,
-  ...tables.flatMap((table) => [createStateView(table), createChangeView(table)]),
+  ...publicTables.flatMap((table) => [createStateView(table), createChangeView(table)]),
   INTERFACE_STATS_VIEW,
   ALERTS_VIEW,
   LABELS_VIEW,

@@ -10,7 +10,7 @@ import {
 } from '../../store/client/local-connection.ts'
 import { RedisInfo } from '../../store/client/redis-info.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
-import { getTableTitle, tables } from '../../tables/index.ts'
+import { getTableTitle, publicTables } from '../../tables/index.ts'
 import type { StoreStats } from './types.ts'
 
 /** `deadlineMs` bounds a whole read, which consists of several commands. */
@@ -159,7 +159,7 @@ function countLimited(agents: readonly AgentRecord[], now: number): Record<strin
 /** Includes every user-visible table, even at zero, so that alerts can be defined in advance. */
 function countUnreadable(agents: readonly AgentRecord[]): Record<string, number> {
   const counts: Record<string, number> = Object.fromEntries(
-    tables.map(({ name }) => [getTableTitle(name), 0]),
+    publicTables.map(({ name }) => [getTableTitle(name), 0]),
   )
   for (const { info } of agents) {
     for (const table of Object.keys(info.unreadable ?? {})) {

@@ -183,6 +183,8 @@ export interface Table {
   readonly keys: readonly string[]
   /** Set if the table can have many rows. The agent sends its changes in slices, between other tables. */
   readonly isLarge?: true
+  /** Set if only vendors' drivers fill the table, for checks and traces. SQL, REST and metrics omit it. */
+  readonly isInternal?: true
   /** Lets queries find and count rows without a scan. */
   readonly index?: TableIndexSpec
   /** The largest difference, per field, that is not a change. For timestamps computed from rounded ages. */

@@ -62,7 +62,7 @@ export function parseFixtureRows(table: LinuxTableDefinition, outputs: ReadonlyM
 
 /** Returns a table's rows from all fixtures. Probe results come from no command, and so have no fixture. */
 export function readAllFixtureRows(table: Table): Row[] {
-  if (table.name === 'probe') return []
+  if (table.name === 'probe' || table.isInternal) return []
   return screenFixtureFiles.flatMap((file) =>
     parseFixtureRows(getLinuxTable(table.name), getFixtureOutputs(readFixtureSections(file))),
   )

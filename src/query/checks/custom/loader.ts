@@ -14,7 +14,7 @@ import {
 import type { CustomCheck, CustomTableCheck } from '../../../model/settings/custom-check.ts'
 import { SETTING_NAME_PATTERN } from '../../../model/settings/named-setting.ts'
 import { getFieldType, type Table } from '../../../tables/core/table.ts'
-import { findTable, tables } from '../../../tables/index.ts'
+import { findTable, publicTables } from '../../../tables/index.ts'
 import { findSelectorProblem, isNodePattern } from '../../../text/net/node-selector.ts'
 import { approximateRegex } from '../../../text/parse/glob-suggestions.ts'
 import { customCheckFieldsByView } from '../../sql/views.ts'
@@ -222,8 +222,8 @@ function validateTable(file: ParsedYamlFile): ConfigIssue[] {
   const { table: name, where, must } = file.value
   if (typeof name !== 'string') return []
   const table = findTable(name)
-  if (!table) {
-    const available = tables.map((item) => item.name).join(', ')
+  if (!table || table.isInternal) {
+    const available = publicTables.map((item) => item.name).join(', ')
     return [createConfigIssue(file, ['table'], `unknown table \`${name}\`; available tables: ${available}`)]
   }
   const hint = `available columns: ${table.fields.join(', ')}`

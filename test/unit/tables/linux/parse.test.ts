@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { toSourceKey } from '../../../../src/agent/collect/source-poll-state.ts'
 import { formatRowKey } from '../../../../src/tables/core/table.ts'
-import { findTable, tables } from '../../../../src/tables/index.ts'
+import { findTable, publicTables, tables } from '../../../../src/tables/index.ts'
 import { linuxTables } from '../../../../src/tables/linux/index.ts'
 import { captured, getLinuxTable, handwritten } from '../../../support/tables/fixtures.ts'
 
@@ -72,7 +72,7 @@ describe('all tables', () => {
 
   it('are each collected on Linux, in the same order', () => {
     // The prober fills its table itself.
-    const collected = tables.map(({ name }) => name).filter((name) => name !== 'probe')
+    const collected = publicTables.map(({ name }) => name).filter((name) => name !== 'probe')
     expect(linuxTables.map(({ name }) => name)).toEqual(collected)
   })
 
