@@ -195,11 +195,12 @@ export class DevicePusher {
   }
 
   private writeSamples(result: PollResult, outbox: MemoryOutbox, writer: BatchWriter): void {
-    const { counters, hardwareCounters, sensors } = result
+    const { counters, hardwareCounters, sensors, optics } = result
     if (counters && outbox.bytes < MAX_BACKLOG_BYTES_FOR_COUNTERS)
       writer.writeSample({ lines: () => toCounterLines(counters) })
     if (hardwareCounters?.size) this.samples.put('hardware', hardwareCounters)
     if (sensors?.length) this.samples.put('sensors', sensors)
+    if (optics?.size) this.samples.put('optics', optics)
     this.wake()
   }
 

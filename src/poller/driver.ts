@@ -3,7 +3,7 @@
 import type { Login } from '../model/devices/credential.ts'
 import type { DeviceEndpoint } from '../model/devices/device.ts'
 import type { InterfaceCounter } from '../model/protocol/counter-increases.ts'
-import type { HardwareSample, SensorSample } from '../model/protocol/samples.ts'
+import type { HardwareSample, OpticsSample, SensorSample } from '../model/protocol/samples.ts'
 import type { Row, Table } from '../tables/core/table.ts'
 
 /** The device did not answer. The message is a lowercase clause that says what to check, without secrets. */
@@ -41,6 +41,7 @@ export interface PollResult {
   readonly counters?: ReadonlyMap<string, PortCounters> | undefined
   readonly hardwareCounters?: ReadonlyMap<string, HardwareSample> | undefined
   readonly sensors?: readonly SensorSample[] | undefined
+  readonly optics?: ReadonlyMap<string, OpticsSample> | undefined
 }
 
 /**

@@ -20,6 +20,7 @@ import {
   type PollScope,
   type TableReading,
 } from '../driver.ts'
+import { NOT_PROVIDED } from '../readings.ts'
 import {
   type DeviceAddresses,
   IP_SCALARS,
@@ -53,7 +54,6 @@ import {
   OSPF_STATE_COLUMNS,
   toOspfReading,
 } from './mibs/ospf.ts'
-import { NOT_PROVIDED } from './mibs/readings.ts'
 import { readRouteEntries } from './mibs/route-entries.ts'
 import { toRouteReading } from './mibs/routes.ts'
 import { readSensors } from './mibs/sensors.ts'

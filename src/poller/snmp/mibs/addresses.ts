@@ -4,6 +4,7 @@ import { addressTable } from '../../../tables/l3/address.ts'
 import { forwardingTable } from '../../../tables/l3/forwarding.ts'
 import { containsSubnet, type IpPrefix, isLinkLocal, parsePrefix } from '../../../text/net/ip.ts'
 import type { TableReading } from '../../driver.ts'
+import { DEFAULT_VRF, NOT_PROVIDED, toReading } from '../../readings.ts'
 import type { DeviceInterface, InterfaceDirectory } from './interfaces.ts'
 import {
   formatAddress,
@@ -16,7 +17,6 @@ import {
   toPrefixLength,
 } from './ip-indexes.ts'
 import { type Columns, defineColumns, MIB_2, type MibReader, type Scalars } from './mib-reader.ts'
-import { DEFAULT_VRF, NOT_PROVIDED, toReading } from './readings.ts'
 import { type MaybeValue, toInteger, toIpv4 } from './values.ts'
 
 export const IP_SCALARS = { ipv4Forwarding: `${MIB_2}.4.1.0`, ipv6Forwarding: `${MIB_2}.4.25.0` } as const

@@ -2,10 +2,10 @@
 
 import { BGP_STATE_SHUT_DOWN, bgpTable } from '../../../tables/routing/bgp.ts'
 import type { TableReading } from '../../driver.ts'
+import { DEFAULT_VRF, NOT_PROVIDED, toReading } from '../../readings.ts'
 import type { SnmpColumn } from '../reader.ts'
 import { formatAddress, isUnspecified, parseLastInetAddress, toArcs } from './ip-indexes.ts'
 import { defineColumns, ENTERPRISES, MIB_2, type MibReader } from './mib-reader.ts'
-import { DEFAULT_VRF, NOT_PROVIDED, toReading } from './readings.ts'
 import { type SystemInfo, VENDORS } from './system.ts'
 import { type MaybeValue, toBytes, toInteger, toUnsigned } from './values.ts'
 

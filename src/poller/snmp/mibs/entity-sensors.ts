@@ -6,10 +6,10 @@ import {
   isRealTemperature,
   isRealTemperatureLimit,
 } from '../../../tables/host/sensor-devices.ts'
+import type { PartialRow } from '../../readings.ts'
 import type { CachedValue } from './cached-value.ts'
 import { ENTITY_ENTRY } from './inventory.ts'
 import { type Columns, defineColumns, ENTERPRISES, MIB_2, type MibReader } from './mib-reader.ts'
-import type { PartialRow } from './readings.ts'
 import { type SystemInfo, VENDORS } from './system.ts'
 import { createNameNumberer, toInteger, toText } from './values.ts'
 

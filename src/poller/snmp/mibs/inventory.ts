@@ -3,8 +3,8 @@
 import { dropFillerText } from '../../../tables/core/placeholders.ts'
 import { boardInventoryTable, inventoryBriefTable, osTable } from '../../../tables/host/inventory.ts'
 import type { TableReading } from '../../driver.ts'
+import { NOT_PROVIDED, toReading } from '../../readings.ts'
 import { defineColumns, MIB_2, type MibReader } from './mib-reader.ts'
-import { NOT_PROVIDED, toReading } from './readings.ts'
 import type { SystemInfo } from './system.ts'
 import { toText } from './values.ts'
 

@@ -2,10 +2,10 @@
 
 import { lldpTable } from '../../../tables/link/lldp.ts'
 import type { TableReading } from '../../driver.ts'
+import { NOT_PROVIDED, toReading } from '../../readings.ts'
 import type { DeviceInterface, InterfaceDirectory } from './interfaces.ts'
 import { formatAddress } from './ip-indexes.ts'
 import { type Columns, defineColumns, type MibReader } from './mib-reader.ts'
-import { NOT_PROVIDED, toReading } from './readings.ts'
 import { formatHex, type MaybeValue, toBytes, toMac, toText } from './values.ts'
 import type { Bridge } from './vlans.ts'
 

@@ -2,10 +2,10 @@
 
 import { macTable } from '../../../tables/l2/mac.ts'
 import type { TableReading } from '../../driver.ts'
+import { NOT_PROVIDED, type PartialRow, toReading } from '../../readings.ts'
 import type { InterfaceDirectory } from './interfaces.ts'
 import { isByte, toArcs } from './ip-indexes.ts'
 import { type Columns, defineColumns, MIB_2, type MibReader } from './mib-reader.ts'
-import { NOT_PROVIDED, type PartialRow, toReading } from './readings.ts'
 import { toInteger, toMac } from './values.ts'
 import { BRIDGE_PORT_COLUMNS, type Bridge, isVlanId, parseBridgePorts } from './vlans.ts'
 

@@ -2,6 +2,7 @@
 
 import { neighborTable } from '../../../tables/l3/neighbor.ts'
 import type { TableReading } from '../../driver.ts'
+import { DEFAULT_VRF, NOT_PROVIDED, type PartialRow, toReading } from '../../readings.ts'
 import type { InterfaceDirectory } from './interfaces.ts'
 import {
   formatAddress,
@@ -12,7 +13,6 @@ import {
   toArcs,
 } from './ip-indexes.ts'
 import { type Columns, defineColumns, MIB_2, type MibReader } from './mib-reader.ts'
-import { DEFAULT_VRF, NOT_PROVIDED, type PartialRow, toReading } from './readings.ts'
 import { toBytes, toMac } from './values.ts'
 
 const COLUMNS = defineColumns(`${MIB_2}.4.35.1`, { macAddress: 4, type: 6 })

@@ -4,11 +4,11 @@ import { ospfTable } from '../../../tables/routing/ospf.ts'
 import { type OspfNeighbor, toOspfRow } from '../../../tables/routing/ospf-row.ts'
 import { containsSubnet, parsePrefix } from '../../../text/net/ip.ts'
 import type { TableReading } from '../../driver.ts'
+import { DEFAULT_VRF, toReading } from '../../readings.ts'
 import type { DeviceAddresses, InterfaceAddress } from './addresses.ts'
 import type { DeviceInterface, InterfaceDirectory } from './interfaces.ts'
 import { formatAddress, isUnspecified, toArcs } from './ip-indexes.ts'
 import { type Columns, defineColumns, MIB_2 } from './mib-reader.ts'
-import { DEFAULT_VRF, toReading } from './readings.ts'
 import { type MaybeValue, toInteger, toIpv4 } from './values.ts'
 
 export const OSPF_SCALARS = { routerId: `${MIB_2}.14.1.1.0` } as const

@@ -4,10 +4,10 @@ import { isLoopbackOrLinkLocal, routeTable } from '../../../tables/l3/route.ts'
 import { naturalCompare } from '../../../text/format/natural-sort.ts'
 import { formatIp, toNetworkAddress } from '../../../text/net/ip.ts'
 import type { TableReading } from '../../driver.ts'
+import { DEFAULT_VRF, NOT_PROVIDED, toReading } from '../../readings.ts'
 import { type DeviceAddresses, findConnectedAddress } from './addresses.ts'
 import type { InterfaceDirectory } from './interfaces.ts'
 import { getHostLength, isIpv6, isLoopback, isMulticastOrBroadcast, isUnspecified } from './ip-indexes.ts'
-import { DEFAULT_VRF, NOT_PROVIDED, toReading } from './readings.ts'
 import type { RouteEntry } from './route-entries.ts'
 
 const ROUTE_TYPES = { reject: 2, local: 3, remote: 4, blackhole: 5 } as const

@@ -3,10 +3,10 @@
 import { vlanTable } from '../../../tables/l2/vlan.ts'
 import { mergeVlanRanges } from '../../../text/parse/number-ranges.ts'
 import type { TableReading } from '../../driver.ts'
+import { NOT_PROVIDED, type PartialRow, toReading } from '../../readings.ts'
 import type { SnmpColumn } from '../reader.ts'
 import { type InterfaceDirectory, MAX_VLAN } from './interfaces.ts'
 import { type Columns, defineColumns, ENTERPRISES, MIB_2, type MibReader } from './mib-reader.ts'
-import { NOT_PROVIDED, type PartialRow, toReading } from './readings.ts'
 import { type SystemInfo, VENDORS } from './system.ts'
 import { listSetBits, type MaybeValue, toBytes, toInteger } from './values.ts'
 

@@ -1,6 +1,6 @@
+import type { ConfigLine } from '../../host/config-lines.ts'
 import { formatChainName, parseNetfilterChains } from '../filter/netfilter.ts'
 import { parseQdiscs, parseTcFilters } from '../filter/traffic-control.ts'
-import type { ConfigLine } from './config-line.ts'
 import { maskFilterRule } from './secrets.ts'
 
 /** Lists the chains of one kind. An empty chain that accepts everything is omitted. */

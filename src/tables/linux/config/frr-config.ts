@@ -1,6 +1,7 @@
 import { ALL_FRR_DAEMONS, defineVtySource, POLL_AFTER_BGP_CHANGE } from '../../core/source-definitions.ts'
+import type { ConfigLine } from '../../host/config-lines.ts'
 import { FRR_DAEMON_HEADER_PATTERN } from '../core/frr.ts'
-import { type ConfigLine, POLL_FOR_EDITS } from './config-line.ts'
+import { POLL_FOR_EDITS } from './edit-polling.ts'
 import { maskFrrLine } from './secrets.ts'
 
 /**

@@ -1,20 +1,5 @@
-const MASK = '<masked>'
+import { introducesSecret, MASK, maskText } from '../../host/config-secrets.ts'
 
-/** A word that introduces a secret, alone or at the end of a compound such as `area-password`. */
-const SECRET_WORD = [
-  ...['pass', 'pwd?', 'psk', 'credentials?', 'bearer', 'md5', 'auth(?:entication|orization)?'],
-  '(?:api|access|auth|private|secret|shared)?key(?:-string|-?chain)?',
-  '(?:snmp\\S*|description)(?: .*?)? community',
-].join('|')
-/** These also count without a separator before them, as in `PGPASSWORD` and `accessToken`. */
-const SECRET_SUFFIX = 'pass(?:word|wd|phrase|code)|secret|token'
-const SECRET = new RegExp(
-  `((?:(?<![a-z\\d])(?:${SECRET_WORD})|${SECRET_SUFFIX})[\\\\"']*[\\s=:]+)\\S.*`,
-  'is',
-)
-const URL_CREDENTIALS = /(?<=:\/\/)\S+@/g
-/** The path of a webhook, or the query of a signed URL, is itself the secret. */
-const URL_PATH = /(:\/\/[^\s/?#]*[/?#])\S+/g
 /** FRR commands that have such a word but no secret. Some open a section, which must keep its name. */
 const PUBLIC_COMMANDS = [
   /^(key chain \S+|key \d+|(ip ospf|area \S+) authentication( message-digest| null)?)$/,
@@ -41,10 +26,6 @@ const TEXT_KEYWORDS: readonly string[] = ['description', 'remark', 'banner', 'me
 const RPKI_SSH_ARGUMENTS =
   /^(rpki cache (?:ssh )?(?!tcp )\S+ \d+ )(?!source |preference ).*?(?= preference |$)/
 
-/** Masks everything after the first word that introduces a secret, because a secret can contain spaces. */
-const maskText = (text: string): string =>
-  text.replace(URL_CREDENTIALS, `${MASK}@`).replace(URL_PATH, `$1${MASK}`).replace(SECRET, `$1${MASK}`)
-
 export function maskFrrLine(line: string): string {
   if (PUBLIC_COMMANDS.some((command) => command.test(line))) return line
   const known = COMMANDS_WITH_SECRET.map((command) => command.exec(line)?.[0]).find(Boolean)
@@ -53,7 +34,7 @@ export function maskFrrLine(line: string): string {
   // Everything up to the last name is public, unless free text or a secret has begun before it.
   let publicCount = 0
   for (let i = 0; i < words.length && !TEXT_KEYWORDS.includes(words[i]!); i++) {
-    if (words[i]!.startsWith('snmp') || SECRET.test(`${words[i]} x`)) break
+    if (words[i]!.startsWith('snmp') || introducesSecret(words[i]!)) break
     // In `neighbor swp1 interface peer-group A`, `interface` has no name.
     const isFlag = words[i] === 'interface' && i > 0 && words[i + 1] === 'peer-group'
     if (NAME_KEYWORDS.has(words[i]!) && !isFlag && words[i + 1] !== 'prefix-list') publicCount = ++i + 1

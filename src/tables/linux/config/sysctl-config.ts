@@ -1,6 +1,7 @@
 import { defineSysctlSource } from '../../core/source-definitions.ts'
+import type { ConfigLine } from '../../host/config-lines.ts'
 import { parseSysctls } from '../core/sysctl.ts'
-import { type ConfigLine, POLL_FOR_EDITS } from './config-line.ts'
+import { POLL_FOR_EDITS } from './edit-polling.ts'
 
 export const sysctlConfigSource = defineSysctlSource(
   'configuration',

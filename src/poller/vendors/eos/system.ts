@@ -1,0 +1,81 @@
+/** The inventory, the clock, and the parts of a poll that are not tables. */
+
+import { boardInventoryTable, inventoryBriefTable, osTable } from '../../../tables/host/inventory.ts'
+import { ntpTable } from '../../../tables/host/ntp.ts'
+import type { PollResult, PollScope } from '../../driver.ts'
+import type { PartialRow } from '../../readings.ts'
+import { findSetting } from '../config.ts'
+import { buildRows } from '../rows.ts'
+import { type Fields, getAt, requireValue, toMac, toNumber, toObject, toText } from '../values.ts'
+import type { ParsedRows, TableParser } from '../vendor.ts'
+import type { EosCommand, EosOutputs } from './commands.ts'
+import { parseConfig } from './config.ts'
+import { listKnownInterfaces } from './interfaces.ts'
+import { parseCounters } from './links.ts'
+import { parseOptics, parseSensorSamples } from './sensors.ts'
+
+const toOsRow = ({ version }: Fields): PartialRow => ({
+  name: 'EOS',
+  version: requireValue(toText(version), '"version"'),
+})
+
+const toBoardRow = (version: Fields): PartialRow => ({
+  vendor: toText(version.mfgName) ?? 'Arista',
+  model: requireValue(toText(version.modelName), '"modelName"'),
+  baseMac: toMac(version.systemMacAddress),
+  serialNo: toText(version.serialNumber),
+  rev: toText(version.hardwareRevision),
+})
+
+const toBriefRow = ({ modelName, architecture }: Fields): PartialRow => ({
+  switch: requireValue(toText(modelName), '"modelName"'),
+  os: 'EOS',
+  cpu: toText(architecture) ?? 'unknown',
+})
+
+export const INVENTORY_PARSERS = (
+  [
+    [osTable, toOsRow],
+    [boardInventoryTable, toBoardRow],
+    [inventoryBriefTable, toBriefRow],
+  ] as const
+).map(
+  ([table, toRow]): TableParser<EosCommand> => ({
+    table,
+    needs: ['version'],
+    parse: ({ version }) => buildRows(table, [toObject(version)], toRow),
+  }),
+)
+
+const MAX_STRATUM = 15
+
+/** The output is that of `ntpq -p`, in which `*` marks the selected server. */
+export function parseNtp({ ntp }: EosOutputs): ParsedRows {
+  const text = String(ntp)
+  if (/NTP is disabled/i.test(text)) return { rows: [] }
+  if (!/^\s*remote\s+refid\s+st\s|No association ID/im.test(text)) throw new Error('no list of servers')
+  const [, server, refid, stratum, reach] =
+    /^[*o](\S+)\s+(\S+)\s+(\d+)\s+\S+\s+\S+\s+\S+\s+(\d+)\s/m.exec(text) ?? []
+  const isInSync = Number(reach) > 0 && Number(stratum) < MAX_STRATUM && refid !== '.LOCL.'
+  const source = isInSync && { currentServer: toText(server), stratum: Number(stratum) + 1 }
+  return buildRows(ntpTable, [{ ntpApp: 'ntp', ntpSync: isInSync ? 'yes' : 'no', ...source }], (row) => row)
+}
+
+export function parseSystem(outputs: EosOutputs, scope: PollScope): Omit<PollResult, 'tables'> {
+  if (scope === 'tables') {
+    const configured = findSetting(parseConfig(outputs.config), /^hostname (\S+)$/)
+    return {
+      systemName: toText(getAt(outputs.hostname, 'hostname') ?? configured),
+      sensors: parseSensorSamples(outputs),
+      optics: parseOptics(outputs),
+    }
+  }
+  const { version, modelName, uptime } = toObject(outputs.version)
+  const seconds = toNumber(uptime)
+  return {
+    description:
+      toText(version) && `Arista EOS ${toText(version)} on ${toText(modelName) ?? 'an unknown model'}`,
+    uptimeMs: seconds === undefined ? undefined : Math.round(seconds * 1000),
+    ...parseCounters(listKnownInterfaces(outputs)),
+  }
+}
