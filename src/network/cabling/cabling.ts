@@ -2,6 +2,7 @@ import { macTable } from '../../tables/l2/mac.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import type { SnapshotLoadState } from '../state/load-state.ts'
+import { IMPLICIT_BRIDGE } from '../state/polled-links.ts'
 import type { CheckSnapshot } from '../state/snapshot.ts'
 import type { PortDirectory, PortRef, TraceInterface } from './ports.ts'
 
@@ -45,24 +46,56 @@ export class Cabling {
    * Infers the peer of a port without LLDP: other ports without LLDP that learned this port's MAC address, or
    * else the only node that owns the destination MAC address.
    */
-  inferPeers(localPort: PortRef, destinationMac: string | undefined): readonly PortRef[] {
+  inferPeers(
+    localPort: PortRef,
+    destination: { readonly mac: string; readonly ip?: string } | undefined,
+  ): readonly PortRef[] {
     const { network } = this
     const { macAddress } = network.links(localPort.hostname).get(localPort.interface)!
-    const entries = macAddress === null ? [] : this.loadState.searchRows(macTable, 'macAddress', macAddress)
+    const isShared = this.countPortsWithMac(localPort.hostname, macAddress) > 1
+    const entries =
+      macAddress === null || isShared ? [] : this.loadState.searchRows(macTable, 'macAddress', macAddress)
     if (!this.loadState.hasTables(lldpTable, linkTable) || !entries) return []
     const isOther = ({ hostname }: PortRef) => hostname !== localPort.hostname
     const learnedOn = entries
       .filter(({ row }) => !row.origin && !row.remote && !row.vtep)
       .flatMap(({ hostname, row }) => this.listMembers({ hostname, interface: String(row.egressPort) }))
     const withoutLldp = learnedOn.filter((port) => isOther(port) && this.listLldpPeers(port).length === 0)
-    if (withoutLldp.length > 0 || destinationMac === undefined) return withoutLldp
-    const owners = network.findPortsByMac(destinationMac).filter(isOther)
+    if (withoutLldp.length > 0 || destination === undefined) return withoutLldp
+    const owners = network.findPortsByMac(destination.mac).filter(isOther)
+    if (owners.length > 0 && this.countPortsWithMac(owners[0]!.hostname, destination.mac) > 1)
+      return this.findAddressedPort(owners, destination.ip)
     // A bond shares its MAC address with its members, and a bridge with one of its ports.
     const top = owners.find((port) => network.links(port.hostname).get(port.interface)?.master === null)
     if (!top || owners.some(({ hostname }) => hostname !== top.hostname)) return []
     // The frame would skip a switch whose tables did not show the way.
     const isBehindDevice = this.listPeersBelow(top).some(({ hostname }) => this.snapshot.isPolled(hostname))
     return isBehindDevice ? [] : [top]
+  }
+
+  /** The routed ports of a vendor's device may share one MAC address, which then tells nothing of a cable. */
+  private countPortsWithMac(hostname: string, mac: string | null): number {
+    if (mac === null || !this.snapshot.isPolled(hostname)) return 0
+    return this.snapshot
+      .findRows(linkTable, hostname, 'macAddress', mac)
+      .filter(
+        ({ row }) =>
+          ['eth', 'swp', 'bond'].includes(String(row.type)) &&
+          [null, IMPLICIT_BRIDGE].includes(row.master as null),
+      ).length
+  }
+
+  /** Returns the one routed port of a MAC address's owner that has an IP address, unless it has a neighbor. */
+  private findAddressedPort(owners: readonly PortRef[], ip: string | undefined): readonly PortRef[] {
+    const { hostname } = owners[0]!
+    if (ip === undefined || owners.some((port) => port.hostname !== hostname)) return []
+    const links = this.network.links(hostname)
+    const ports = this.network.findPortsByIp(ip).flatMap((port) => {
+      const link = port.hostname === hostname ? links.get(port.interface) : undefined
+      return link && link.type !== 'loopback' ? { hostname, interface: link.parent ?? link.name } : []
+    })
+    const isCandidate = ports.length === 1 && ports[0]!.interface !== IMPLICIT_BRIDGE
+    return isCandidate && this.listPeersBelow(ports[0]!).length === 0 ? ports : []
   }
 
   /** Lists the LLDP peers of the ports that carry an interface: itself, its parent, or a bond's members. */

@@ -30,6 +30,7 @@ export interface PortDirectory {
   findBlocker(hostname: string, ...tables: readonly Table[]): object | undefined
   links(hostname: string): ReadonlyMap<string, TraceInterface>
   findInterface(port: PortRef): TraceInterface | undefined
+  findPortsByIp(ip: string): readonly PortRef[]
   findPortsByMac(mac: string): readonly PortRef[]
 }
 

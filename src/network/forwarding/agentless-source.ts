@@ -4,6 +4,8 @@ import { addressTable } from '../../tables/l3/address.ts'
 import { neighborTable } from '../../tables/l3/neighbor.ts'
 import { containsSubnet, parsePrefix } from '../../text/net/ip.ts'
 import type { PortRef, TraceInterface } from '../cabling/ports.ts'
+import { IMPLICIT_BRIDGE } from '../state/polled-links.ts'
+import { findAnsweringMac, isPeerLink } from './polled-switch.ts'
 import type { NetworkSnapshot } from './snapshot.ts'
 
 /** Where the packets of a sender without an agent enter the monitored network. */
@@ -55,12 +57,13 @@ function toIngressPoint(
   const edge = { hostname, interface: String(row.egressPort) }
   const port = network.findInterface(edge)
   if (!port || port.type === 'vxlan' || network.cabling.findPeerSwitchPort(edge)) return undefined
+  if (isPeerLink(network, hostname, port.name)) return undefined
   // The sender has an agent after all, but its data is not current.
   const isStale = ({ hostname: peer }: PortRef) =>
     network.findBlocker(peer, addressTable)?.code === 'not-current'
   if (network.cabling.listPeersBelow(edge).some(isStale)) return undefined
   const vlan = typeof row.vlan === 'number' ? row.vlan : null
-  const bridge = String(row.bridge)
+  const bridge = port.master === IMPLICIT_BRIDGE ? port.master : String(row.bridge)
   const svis = vlan === null ? [] : network.findVlanInterfaces(hostname, bridge, vlan)
   const inVlan = [bridge, ...svis.map(({ name }) => name)]
   const routers = subnetPorts.flatMap((candidate) => {
@@ -78,7 +81,13 @@ function toIngressPoint(
     [type, network.links(name).get(parent ?? '')?.type].includes('bridge'),
   )
   const likeliest = [virtual, switched].find(({ length }) => length > 0) ?? routers
-  const gateways = [...new Set(likeliest.flatMap(({ macAddress }) => macAddress ?? []))]
+  const gateways = [
+    ...new Set(
+      likeliest.flatMap(
+        (one) => findAnsweringMac(network, { hostname: one.hostname, interface: one.name }) ?? [],
+      ),
+    ),
+  ]
   if (gateways.length === 0) return undefined
   return {
     ...edge,

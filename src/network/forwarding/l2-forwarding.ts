@@ -1,10 +1,13 @@
 import type { Row } from '../../tables/core/table.ts'
 import { vxlanTable } from '../../tables/l2/vxlan.ts'
+import type { Nexthop } from '../../tables/l3/route.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
+import { evpnTable } from '../../tables/routing/evpn.ts'
 import { parsePrefix } from '../../text/net/ip.ts'
 import { isInRanges } from '../../text/parse/number-ranges.ts'
 import { isManagementPort, type PortRef, type TraceInterface } from '../cabling/ports.ts'
+import { IMPLICIT_BRIDGE } from '../state/polled-links.ts'
 import { findEgressDrop, findFloodingDrop, findPortStateDrop } from './bridge-ports.ts'
 import {
   appendHop,
@@ -25,8 +28,16 @@ import {
   pathWarnings,
   untraceableReasons,
 } from './path-outcomes.ts'
+import {
+  findAnsweringMac,
+  findRoutedVni,
+  hasMac,
+  isFloodedByPeer,
+  isPeerLink,
+  type RoutedVni,
+} from './polled-switch.ts'
 import type { NetworkSnapshot } from './snapshot.ts'
-import { type Underlay, VxlanTunnels } from './vxlan-tunnel.ts'
+import { type TunnelExit, type Underlay, VxlanTunnels } from './vxlan-tunnel.ts'
 
 interface Frame {
   readonly mac: string
@@ -46,6 +57,8 @@ interface Frame {
 /** A path whose last hop owns the destination MAC address, on `interface`. */
 export interface L2DeliveredPath extends PartialPath {
   readonly interface: string
+  /** Set if it is not the VRF of the interface, as for a VTEP with several L3 VNIs. */
+  readonly vrf?: string
   /** Set if the interface accepts only some source addresses. Returns why it refuses one. */
   readonly checkSource?: (source: string | undefined) => PathStop | undefined
 }
@@ -102,6 +115,80 @@ export class L2Forwarder {
     else yield* this.transmitOnCable(device, vlan, frame, next)
   }
 
+  /** Sends a routed packet to another VTEP through an L3 VNI of the current node, which is polled. */
+  *transmitRouted(
+    vtep: string,
+    { vni, routerMac }: Required<Nexthop>['overlay'],
+    path: PartialPath,
+  ): L2Stream {
+    const { network } = this
+    const { hostname } = getLastHop(path)
+    const blocker = network.findBlocker(hostname, vxlanTable)
+    if (blocker) return yield markUntraceable(path, blocker)
+    // The receiver assigns the VNI, so the sender need not have it.
+    const vnis = network.vnis(hostname)
+    const mapping = vnis.find((one) => one.vni === vni) ?? vnis[0]
+    const link = mapping && network.links(hostname).get(mapping.interface)
+    if (!link) return yield markNotProvided(path, hostname, `a VTEP for VNI ${vni}`)
+    if (!link.isUp) return yield markDropped(path, 'interface-down', { hostname, interface: link.name })
+    for (const result of this.tunnels.carry({ ...mapping, vni }, vtep, path)) {
+      if (!result || 'end' in result) yield result
+      else if (routerMac === undefined) yield this.deliverToRouter(result, hostname)
+      else yield* this.leaveTunnel(result, { mac: routerMac, source: null })
+    }
+  }
+
+  /** Without a known router MAC address, the frame is taken to have that of the VNI's routed interface. */
+  private deliverToRouter({ path, port, mapping }: TunnelExit, sender: string): TracePath | L2DeliveredPath {
+    const { network } = this
+    const { hostname } = getLastHop(path)
+    const routed = findRoutedVni(network, hostname, (one) => one === mapping)
+    if (routed) return this.deliverToVrf(routed, path)
+    const bridge = network.links(hostname).get(port.master ?? '')
+    if (bridge && bridge.name !== IMPLICIT_BRIDGE) return this.deliverToBridge(bridge, mapping.vlan, path)
+    return markNotProvided(path, sender, `the router MAC address of ${hostname}`)
+  }
+
+  private deliverToVrf({ routerInterface, vrf }: RoutedVni, path: PartialPath): TracePath | L2DeliveredPath {
+    const { hostname } = getLastHop(path)
+    if (this.network.links(hostname).get(routerInterface)?.isUp)
+      return { ...path, interface: routerInterface, vrf }
+    return markDropped(path, 'interface-down', { hostname, interface: routerInterface })
+  }
+
+  private *leaveTunnel({ path, port, tag, mapping }: TunnelExit, frame: Frame): L2Stream {
+    const { network } = this
+    const { hostname } = getLastHop(path)
+    if (port.master !== IMPLICIT_BRIDGE) return yield* this.receive(port, tag, frame, path)
+    const blocker = network.provides(evpnTable, hostname) && network.findBlocker(hostname, evpnTable)
+    const routed = findRoutedVni(network, hostname, (one) => one === mapping)
+    const bridge = network.links(hostname).get(IMPLICIT_BRIDGE)!
+    if (routed) yield* this.receiveInRoutedVni(routed, frame, path, port.name)
+    else if (blocker) yield markUntraceable(path, blocker)
+    else if (mapping.vlan !== null) yield* this.forward(bridge, mapping.vlan, frame, path, port.name)
+    else yield markNotProvided(path, hostname, `the VLAN or the VRF of VNI ${mapping.vni}`)
+  }
+
+  /** An MLAG pair shares its VTEP, but each switch may route only the frames for its own MAC address. */
+  private *receiveInRoutedVni(routed: RoutedVni, frame: Frame, path: PartialPath, from: string): L2Stream {
+    const { network } = this
+    const { hostname } = getLastHop(path)
+    const { mac } = frame
+    if (routed.routerMac === mac || hasMac(network, hostname, mac))
+      return yield this.deliverToVrf(routed, path)
+    const blocker = network.findBridgingBlocker(mac, hostname)
+    if (blocker && blocker.code !== 'not-provided') return yield markUntraceable(path, blocker)
+    const bridge = network.links(hostname).get(IMPLICIT_BRIDGE)
+    const entry = bridge && network.findFdbEntry(hostname, bridge, routed.vlan, mac)
+    const port = String(entry?.egressPort)
+    if (entry && !entry.origin && !entry.remote && port !== from && isPeerLink(network, hostname, port))
+      return yield* this.transmit(port, routed.vlan, frame, path)
+    // A device does not report all its MAC addresses.
+    const [owner] = entry?.origin ? [] : network.findPortsByMac(mac)
+    if (!owner) return yield this.deliverToVrf(routed, path)
+    yield markNotProvided(path, hostname, `the way to ${mac}, the router MAC address of ${owner.hostname}`)
+  }
+
   /** Passes the qdisc of an interface of the current node. */
   private enqueue(name: string, path: PartialPath): PartialPath | TracePath {
     const { hostname } = getLastHop(path)
@@ -131,7 +218,8 @@ export class L2Forwarder {
       blocker && blocker.code !== 'not-provided'
         ? undefined
         : (this.network.findMacOwner(bridge, vlan, frame.mac, hostname) ??
-          this.network.findPolledOwner(bridge, vlan, frame.ip, hostname))
+          this.network.findPolledOwner(bridge, vlan, frame.ip, hostname) ??
+          this.findAnycastOwner(bridge, vlan, frame.mac, hostname))
     if (!next) yield markDropped(path, 'bridging-loop', { hostname, bridge: bridge.name })
     else if (localInterface !== undefined) yield { ...next, interface: localInterface }
     else if (blocker) yield markUntraceable(next, blocker)
@@ -142,6 +230,14 @@ export class L2Forwarder {
         yield* this.flood(bridge, vlan, frame, next, from)
       else yield* this.forwardToLearned(learned, vlan, { ...frame, isGuess: false }, next, from)
     }
+  }
+
+  private findAnycastOwner({ name }: TraceInterface, vlan: Tag, mac: string, hostname: string) {
+    if (name !== IMPLICIT_BRIDGE || vlan === null) return undefined
+    return this.network
+      .findVlanInterfaces(hostname, name, vlan)
+      .find((svi) => svi.isUp && findAnsweringMac(this.network, { hostname, interface: svi.name }) === mac)
+      ?.name
   }
 
   private *forwardToLearned(entry: Row, vlan: Tag, frame: Frame, path: PartialPath, from?: string): L2Stream {
@@ -206,7 +302,8 @@ export class L2Forwarder {
         port.name !== from &&
         // Split horizon: each VTEP replicates to all others itself.
         !(isFromTunnel && port.type === 'vxlan') &&
-        (vlan === null || !isVlanAware || isInRanges(port.vlans, vlan)),
+        !isFloodedByPeer(this.network, hostname, port, from) &&
+        (vlan === null || !isVlanAware || isVendorVtep(port) || isInRanges(port.vlans, vlan)),
     )
     const next = addPathWarning(path, pathWarnings.create('flooded', facts))
     const reached: L2DeliveredPath[] = []
@@ -248,9 +345,13 @@ export class L2Forwarder {
     const end = findEgressDrop(network, hostname, port, from) ?? findFloodingDrop(network, hostname, port)
     if (port.type === 'vxlan') {
       const blocker = network.findBlocker(hostname, vxlanTable)
+      const mapping = blocker ? undefined : this.tunnels.findVni(hostname, port.name, vlan)
+      if (isVendorVtep(port) && !blocker && !mapping) return
       if (end) return yield { ...path, end, clue: 'tunnel' }
       if (blocker) return yield markUntraceable(path, blocker)
-      for (const vtep of this.tunnels.findVni(hostname, port.name, vlan)?.floodList ?? [])
+      if (isVendorVtep(port) && !mapping!.listsAllVteps)
+        return yield markNotProvided(path, hostname, `the VTEPs to which it floods VNI ${mapping!.vni}`)
+      for (const vtep of mapping?.floodList ?? [])
         if (parsePrefix(vtep)) yield* this.tunnel(port.name, vlan, vtep, frame, path)
       return
     }
@@ -292,8 +393,7 @@ export class L2Forwarder {
     const sent = updateLastHop(lowerLastHopMtu(path, port.mtu), { outPort: port.name, outVlan: vlan })
     const peers = cabling.listLldpPeers(localPort)
     if (peers.length > 1) return yield* this.transmitOnSegment(port, peers, vlan, frame, sent)
-    const ends =
-      peers.length > 0 ? peers : cabling.inferPeers(localPort, frame.isGuess ? undefined : frame.mac)
+    const ends = peers.length > 0 ? peers : cabling.inferPeers(localPort, frame.isGuess ? undefined : frame)
     if (ends.length === 0 && !this.network.provides(lldpTable, localPort.hostname))
       yield markNotProvided(sent, localPort.hostname, `the neighbor on ${port.name}`)
     else if (ends.length === 0)
@@ -357,7 +457,11 @@ export class L2Forwarder {
     const location = { hostname, interface: port.name }
     // Linux matches subinterfaces before the bridge, so `peerlink.4094` bypasses the bridge of `peerlink`.
     const [subinterface] = tag === null ? [] : this.network.findVlanInterfaces(hostname, port.name, tag)
-    if (subinterface) yield* this.receive(subinterface, null, frame, path)
+    const unit = tag === null && !master ? this.network.findUntaggedUnit(hostname, port.name) : undefined
+    const upper = subinterface ?? unit
+    if (upper && !upper.isUp && this.network.isPolled(hostname))
+      yield markDropped(path, 'interface-down', { hostname, interface: upper.name })
+    else if (upper) yield* this.receive(upper, null, frame, path)
     else if (master?.type === 'bond') yield* this.receive(master, tag, toBondFrame(frame, port, master), path)
     else if (master?.type === 'bridge') yield* this.receiveOnBridge(master, port, tag, frame, path)
     else if (master && master.type !== 'vrf') yield markNotModeled(path, port.name, master.type)
@@ -380,11 +484,9 @@ export class L2Forwarder {
     const { network } = this
     const { hostname } = getLastHop(path)
     const location = { hostname, interface: port.name }
-    // A router may use one MAC address on all its ports, and report it for only one interface.
-    const isOwnMac = [...network.links(hostname).values()].some(({ macAddress }) => macAddress === frame.mac)
     const owner =
       network.findPolledOwner(port, tag, frame.ip, hostname) ??
-      (isOwnMac && tag === null ? port.name : undefined)
+      (tag === null && hasMac(network, hostname, frame.mac) ? port.name : undefined)
     if (owner !== undefined) return { ...path, interface: owner }
     if (tag !== null || network.hasUnknownRole(hostname, port))
       return markNotProvided(path, hostname, `the VLANs of ${port.name}`)
@@ -405,6 +507,11 @@ export class L2Forwarder {
     if (end) return yield { ...path, end, ...(port.type === 'vxlan' && { clue: 'tunnel' }) }
     const isVlanAware = network.isVlanAware(hostname, bridge.name)
     const vlan = isVlanAware ? (tag ?? port.pvid) : tag
+    const routed =
+      tag !== null &&
+      isPeerLink(network, hostname, port.name) &&
+      findRoutedVni(network, hostname, (one) => one.vlan === tag)
+    if (routed) return yield* this.receiveInRoutedVni(routed, frame, path, port.name)
     if (isVlanAware && (vlan === null || !isInRanges(port.vlans, vlan)))
       return yield markDropped(path, 'vlan-missing', { ...location, ...(vlan === null ? {} : { vlan }) })
     if (frame.source !== null && network.settings.get(hostname, port.name).locked === true) {
@@ -422,12 +529,14 @@ export class L2Forwarder {
       if (!result) yield result
       else if ('end' in result) yield frame.flooded ? { ...result, clue: 'tunnel' } : result
       else {
-        yield* this.receive(result.port, result.tag, frame, result.path)
+        yield* this.leaveTunnel(result, frame)
         if (frame.flooded) return
       }
     }
   }
 }
+
+const isVendorVtep = ({ type, master }: TraceInterface) => type === 'vxlan' && master === IMPLICIT_BRIDGE
 
 /** In the modes balance-alb and balance-tlb, each member also receives on a MAC address of its own. */
 const toBondFrame = (frame: Frame, member: TraceInterface, { macAddress }: TraceInterface): Frame =>

@@ -21,6 +21,7 @@ import {
   untraceableReasons,
 } from './path-outcomes.ts'
 import { selectsOn, UNBOUND_SOURCE } from './policy-rules.ts'
+import { findRoutedVni } from './polled-switch.ts'
 import { crossPorts, type FilteredPort, listFilteredPorts, markTunneledCables } from './port-filters.ts'
 import type { NetworkSnapshot } from './snapshot.ts'
 import { listSourceAddresses } from './source-address.ts'
@@ -125,13 +126,13 @@ export class L3Forwarder {
         yield result
         continue
       }
-      const { interface: name, checkSource, ...path } = result
+      const { interface: name, checkSource, vrf: arrivalVrf, ...path } = result
       const refusal = checkSource?.(packet.source)
       if (refusal) {
         yield { ...path, end: refusal }
         continue
       }
-      const { vrf } = this.network.links(getLastHop(path).hostname).get(name)!
+      const vrf = arrivalVrf ?? this.network.links(getLastHop(path).hostname).get(name)!.vrf
       const step = crossPorts(this.network, listFilteredPorts(this.network, path, start), packet)
       const reached = step.last ? cutPath(path, step.last) : path
       yield* applyStep(step, packet, reached, (next, passed) =>
@@ -150,11 +151,12 @@ export class L3Forwarder {
   ): PathStream {
     const out =
       nextHop?.encap === undefined ? this.network.links(at.hostname).get(nextHop?.interface ?? '') : undefined
-    const routing = out && {
+    const exit = nextHop?.overlay ? this.findOverlayExit(at, nextHop.overlay.vni) : out
+    const routing = exit && {
       route: prefix,
       via: nextHop!.gateway ?? null,
-      outRouterIf: out.name,
-      outVrf: out.vrf,
+      outRouterIf: exit.name,
+      outVrf: exit.vrf,
     }
     // At a tunnel's ingress node, the hop shows the routing of the inner packet.
     const next = routing && getLastHop(path).outTunnel === null ? updateLastHop(path, routing) : path
@@ -183,6 +185,12 @@ export class L3Forwarder {
             ),
       )
     })
+  }
+
+  private findOverlayExit({ hostname, vrf }: RoutingPoint, vni: number) {
+    const routed = findRoutedVni(this.network, hostname, (mapping) => mapping.vni === vni)
+    const name = routed?.routerInterface ?? this.network.listPolledVnis(hostname)[0]?.interface
+    return name === undefined ? undefined : { name, vrf: routed?.vrf ?? vrf }
   }
 
   private bindSource(at: RoutingPoint, nextHop: Nexthop | undefined, packet: Packet): Packet {

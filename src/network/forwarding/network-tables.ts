@@ -4,7 +4,7 @@ import { getTableTitle } from '../../tables/index.ts'
 import { clagTable } from '../../tables/l2/clag.ts'
 import { macTable } from '../../tables/l2/mac.ts'
 import { stpTable } from '../../tables/l2/stp.ts'
-import { vxlanTable } from '../../tables/l2/vxlan.ts'
+import { isMulticastGroup, vxlanTable } from '../../tables/l2/vxlan.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { forwardingTable } from '../../tables/l3/forwarding.ts'
 import { ipRuleTable } from '../../tables/l3/ip-rule.ts'
@@ -23,7 +23,7 @@ import { isLinkLocal } from '../../text/net/ip.ts'
 import type { PortRef, TraceInterface } from '../cabling/ports.ts'
 import type { SnapshotLoadState } from '../state/load-state.ts'
 import { IMPLICIT_BRIDGE } from '../state/polled-links.ts'
-import { isNodeLoopback, mayBeHiddenMember } from '../state/polled-nodes.ts'
+import { findUntaggedUnit, isNodeLoopback, mayBeHiddenMember } from '../state/polled-nodes.ts'
 import type { CheckSnapshot } from '../state/snapshot.ts'
 import { NodeSettings } from './node-settings.ts'
 import {
@@ -65,6 +65,8 @@ export interface VniMapping {
   readonly vlan: number | null
   readonly vtepIp: string | undefined
   readonly floodList: readonly string[]
+  /** False if the row has no list, or a multicast group, whose members no table shows. */
+  readonly listsAllVteps: boolean
 }
 
 const stringOrNull = (value: FieldValue | undefined) => (typeof value === 'string' ? value : null)
@@ -197,6 +199,7 @@ export class NetworkTables {
 
   /** A bridge is VLAN-aware if it, or one of its ports, has VLANs. */
   isVlanAware(hostname: string, bridge: string | null | undefined): boolean {
+    if (bridge === IMPLICIT_BRIDGE) return true
     let bridges = this.vlanAwareBridges.get(hostname)
     if (!bridges) {
       const links = [...this.links(hostname).values()]
@@ -267,16 +270,22 @@ export class NetworkTables {
       .find(receives)?.name
   }
 
-  /** True for a polled device's port that has no address, and is in no known VLAN or bond. */
+  /** True for a polled device's port that is in no known VLAN or bond, and has no address on it or above it. */
   hasUnknownRole(hostname: string, { name, master, type }: TraceInterface): boolean {
     if (!this.isPolled(hostname) || master !== null || !['eth', 'swp', 'bond'].includes(type)) return false
-    return this.findRows(addressTable, hostname, 'interface', name).every(({ address }) =>
-      isLinkLocal(String(address)),
-    )
+    const units = this.snapshot.findRows(linkTable, hostname, 'parent', name)
+    return [name, ...units.map(({ row }) => String(row.interface))]
+      .flatMap((one) => this.findRows(addressTable, hostname, 'interface', one))
+      .every(({ address }) => isLinkLocal(String(address)))
   }
 
   mayBeHiddenMember(port: PortRef, peer: PortRef): boolean {
     return mayBeHiddenMember(this.snapshot, port, peer)
+  }
+
+  findUntaggedUnit(hostname: string, port: string): TraceInterface | undefined {
+    const name = findUntaggedUnit(this.snapshot, hostname, port)
+    return name === undefined ? undefined : this.links(hostname).get(name)
   }
 
   isLoopback(hostname: string, name: unknown): boolean {
@@ -305,6 +314,11 @@ export class NetworkTables {
         .sort((a, b) => a.vni - b.vni || naturalCompare(a.interface, b.interface))
     this.vniCache.set(hostname, vnis)
     return vnis
+  }
+
+  /** Like `vnis`, with none for an agent's node, or while they are not known. */
+  listPolledVnis(hostname: string): readonly VniMapping[] {
+    return this.isPolled(hostname) && !this.findBlocker(hostname, vxlanTable) ? this.vnis(hostname) : []
   }
 
   /** @param ip in canonical form */
@@ -403,6 +417,8 @@ const toVniMapping = (row: Row): VniMapping => ({
   vlan: numberOrNull(row.vlan),
   vtepIp: stringOrNull(row.vtepIp) ?? undefined,
   floodList: toListItems(row.replicationList),
+  listsAllVteps:
+    Array.isArray(row.replicationList) && !toListItems(row.replicationList).some(isMulticastGroup),
 })
 
 const toPortRef = ({ hostname, row }: StoredRow): PortRef => ({ hostname, interface: String(row.interface) })

@@ -15,6 +15,7 @@ import {
   pathWarnings,
   untraceableReasons,
 } from './path-outcomes.ts'
+import { findAnsweringMac } from './polled-switch.ts'
 import type { NetworkSnapshot } from './snapshot.ts'
 import type { Underlay } from './vxlan-tunnel.ts'
 
@@ -54,7 +55,8 @@ export class NextHopSender {
     const out = nextHop && this.network.links(hostname).get(nextHop.interface)
     const stopAt = (way: string) =>
       markUntraceable(path, untraceableReasons.create('not-followed', { hostname, way }))
-    if (!out && this.network.isPolled(hostname))
+    if (nextHop?.overlay && this.network.isPolled(hostname)) yield* this.sendThroughVni(nextHop, path)
+    else if (!out && this.network.isPolled(hostname))
       yield markNotProvided(
         path,
         hostname,
@@ -88,6 +90,13 @@ export class NextHopSender {
   /** Continues with a frame that a port of the last hop has received from a sender without an agent. */
   *inject(port: TraceInterface, tag: number | null, mac: string, path: PartialPath): L2Stream {
     yield* this.l2.receive(port, tag, { mac, source: null }, path)
+  }
+
+  private *sendThroughVni({ gateway, overlay }: Nexthop, path: PartialPath): L2Stream {
+    for (const result of this.l2.transmitRouted(gateway!, overlay!, path)) {
+      const isUnclaimed = result && 'end' in result && UNCLAIMED_CODES.includes(getDropCode(result))
+      yield isUnclaimed && overlay!.routerMac ? this.doubtDrop(result, overlay!.routerMac) : result
+    }
   }
 
   private *sendToNeighbor(neighbor: Neighbor, source: string | null, path: PartialPath): L2Stream {
@@ -147,6 +156,7 @@ export class NextHopSender {
   private doubtVrf(arrival: L2DeliveredPath, ip: string): TracePath | undefined {
     const { network } = this
     const { hostname } = getLastHop(arrival)
+    if (arrival.vrf !== undefined) return undefined
     if (!network.isPolled(hostname) || isLinkLocal(ip) || network.findBlocker(hostname, addressTable))
       return undefined
     const isKnown = network
@@ -204,7 +214,7 @@ export class NextHopSender {
   /** Lists the MAC addresses that an ARP or NDP request could return. */
   private listOwnerMacs(neighbor: Neighbor): string[] {
     const owners = this.listOtherOwners(neighbor)
-    return [...new Set(owners.flatMap((port) => this.network.findInterface(port)?.macAddress ?? []))]
+    return [...new Set(owners.flatMap((port) => findAnsweringMac(this.network, port, neighbor.ip) ?? []))]
   }
 
   private listOtherOwners({ hostname, ip }: Neighbor): readonly PortRef[] {

@@ -5,6 +5,7 @@ import { rulesetTable } from '../../tables/l3/ruleset.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 import type { CheckSnapshot } from '../state/snapshot.ts'
+import { findAccessListWarning } from './access-lists.ts'
 import type { TraceHop } from './path.ts'
 import { type PathWarning, pathWarnings } from './path-outcomes.ts'
 
@@ -68,15 +69,10 @@ export class NodeSettings {
   }
 
   /** Warns of the filters that a packet meets on a hop, and that are not evaluated. */
-  findFilterWarning({
-    hostname,
-    inPort,
-    inRouterIf,
-    outRouterIf,
-    outPort,
-  }: TraceHop): PathWarning | undefined {
+  findFilterWarning(hop: TraceHop): PathWarning | undefined {
+    const { hostname, inPort, inRouterIf, outRouterIf, outPort } = hop
     if (!this.snapshot.provides([rulesetTable, packetFilterTable], hostname))
-      return pathWarnings.create('acl-unknown', { hostname })
+      return findAccessListWarning(this.snapshot, hop)
     const names = [inPort, inRouterIf, outRouterIf, outPort]
     const chains = this.snapshot.rows(rulesetTable, hostname)
     const listing = this.snapshot.rows(packetFilterTable, hostname)

@@ -53,6 +53,17 @@ const DEFAULT_RULES = [L3MDEV_TABLE, 'local', 'main', 'default'].map((table, pri
   parseRule({ priority, packets: 'from all', action: `lookup ${table}` }, new Map(), new Map()),
 )
 
+/** A vendor's VRF never falls back on the global table. */
+export const POLLED_RULES = parseRules(
+  [
+    { priority: 0, packets: 'from all', action: `lookup ${L3MDEV_TABLE}` },
+    { priority: 1, packets: 'from all l3mdev set', action: 'unreachable' },
+    { priority: 2, packets: 'from all', action: 'lookup local' },
+    { priority: 3, packets: 'from all', action: 'lookup main' },
+  ],
+  new Map(),
+)
+
 /** @param vrfs the names of the node's VRFs, by their names and table IDs */
 export function parseRules(rows: readonly Row[], vrfs: ReadonlyMap<string, string>): readonly PolicyRule[] {
   if (rows.length === 0) return DEFAULT_RULES

@@ -5,7 +5,7 @@ import { isLinkLocal, parsePrefix } from '../../text/net/ip.ts'
 import { RoutingTables } from './route-lookup.ts'
 import { RouteRegistry } from './route-registry.ts'
 
-/** The type of the default route that stands for the IPv6 routes of a device that reports none. */
+/** The type of the default route that stands for routes that a device omits: those of IPv6, or of a VRF. */
 export const UNKNOWN_ROUTES = 'not-provided'
 /** The longest chain of routes through which a gateway is resolved. */
 export const MAX_RECURSION_DEPTH = 4
@@ -14,11 +14,23 @@ const MAX_NEXT_HOPS = 128
 /** Returns the gateway of a next hop that names no interface: `via 10.0.0.1`. */
 export const findRecursiveGateway = (text: string): string | undefined => /^via (\S+)$/.exec(text)?.[1]
 
+/** What the routes depend on of a device's links. */
+export interface LinkFacts {
+  readonly down: readonly string[]
+  readonly loopbacks: readonly string[]
+  readonly vrfs: readonly string[]
+}
+
 export function completePolledRoutes(
   routes: readonly StoredRow[],
   addresses: readonly StoredRow[],
+  links: LinkFacts,
 ): StoredRow[] {
-  const own = addresses.flatMap((stored) => {
+  const [down, loopbacks] = [new Set<unknown>(links.down), new Set<unknown>(links.loopbacks)]
+  // The first local route wins, and an unnumbered port only borrows its address.
+  const rank = ({ row }: StoredRow) => Number(!loopbacks.has(row.interface))
+  const active = addresses.filter(({ row }) => !down.has(row.interface)).sort((a, b) => rank(a) - rank(b))
+  const own = active.flatMap((stored) => {
     const text = String(stored.row.address)
     const subnet = isLinkLocal(text) ? undefined : parsePrefix(text)
     return subnet ? { stored, subnet, ip: text.split('/')[0]! } : []
@@ -34,9 +46,15 @@ export function completePolledRoutes(
   )
   const [sample] = [...routes.slice(0, 1), ...addresses]
   const hasIpv6 = routes.some(({ row }) => String(row.prefix).includes(':'))
-  const ipv6 =
-    sample && !hasIpv6 ? [toRoute({ ...sample, row: { vrf: 'default' } }, '::/0', UNKNOWN_ROUTES)] : []
-  return [...resolved, ...local, ...ipv6]
+  const toUnknown = (prefix: string) => (vrf: string) =>
+    sample ? toRoute({ ...sample, row: { vrf } }, prefix, UNKNOWN_ROUTES) : []
+  const ipv6 = hasIpv6 ? [] : [...new Set(['default', ...links.vrfs])].flatMap(toUnknown('::/0'))
+  // An address implies a connected route.
+  const addressed = new Set(
+    own.flatMap(({ stored, subnet }) => (subnet.version === 4 ? String(stored.row.vrf) : [])),
+  )
+  const omitted = addressed.difference(new Set(['default', ...routes.map(({ row }) => row.vrf)]))
+  return [...local, ...resolved, ...ipv6, ...[...omitted].flatMap(toUnknown('0.0.0.0/0'))]
 }
 
 function editRecursiveHops(stored: StoredRow, edit: (gateway: string) => readonly string[]): StoredRow {
@@ -78,6 +96,7 @@ function createResolver(routes: readonly StoredRow[], own: readonly { readonly i
     const hops = route && route.prefix.length > 0 ? route.action.nextHops : []
     const found = hops.flatMap((hop) => {
       if (!hop) return []
+      if (hop.overlay) return `vtep ${hop.gateway} ${hop.interface}`
       if (hop.gateway !== undefined) return `${hop.gateway}: ${hop.interface}`
       if (parsePrefix(hop.interface)) return resolve(vrf, hop.interface, depth + 1)
       // Some devices give their own address as the gateway of a connected route.

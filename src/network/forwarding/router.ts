@@ -8,6 +8,7 @@ import { toDrop, toUnknown, untraceableReasons } from './path-outcomes.ts'
 import {
   applyRules,
   listLeadingTables,
+  POLLED_RULES,
   type PolicyRule,
   parseRules,
   type RuleOutcome,
@@ -40,10 +41,12 @@ export class Router {
     )
     const rows = network.rowsIfKnown(ipRuleTable, hostname)
     const parse = (version: 4 | 6) =>
-      parseRules(
-        rows.filter((row) => row.version === version),
-        vrfs,
-      )
+      rows.length === 0 && network.isPolled(hostname)
+        ? POLLED_RULES
+        : parseRules(
+            rows.filter((row) => row.version === version),
+            vrfs,
+          )
     this.rules = { 4: parse(4), 6: parse(6) }
   }
 
@@ -57,8 +60,10 @@ export class Router {
     if (!this.isForwarding(at, version))
       return toDrop('forwarding-off', { hostname, interface: ingress, version })
     if (route?.action.type === 'unicast') return route
-    if (route?.action.type === UNKNOWN_ROUTES)
-      return toUnknown(untraceableReasons.create('not-provided', { hostname, what: 'its IPv6 routes' }))
+    if (route?.action.type === UNKNOWN_ROUTES) {
+      const what = version === 6 ? 'its IPv6 routes' : `the routes of VRF ${vrf}`
+      return toUnknown(untraceableReasons.create('not-provided', { hostname, what }))
+    }
     if (route)
       return toDrop('route-to-nowhere', { hostname, vrf, prefix: route.prefix.text, type: route.action.type })
     // `l3mdev unreachable` serves as the unreachable default route of every VRF.

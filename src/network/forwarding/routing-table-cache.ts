@@ -1,22 +1,41 @@
 import { addressTable } from '../../tables/l3/address.ts'
 import { parseRouteKeyPrefix, routeTable } from '../../tables/l3/route.ts'
+import { linkTable } from '../../tables/link/link.ts'
+import { memoizeByHost } from '../state/host-memo.ts'
 import { toStoredRows } from '../state/host-tables.ts'
 import type { HeldRows } from '../state/packed-rows.ts'
 import { PatchedRows } from '../state/patched-rows.ts'
+import { mayHideNextHops } from '../state/polled-nodes.ts'
 import type { CheckSnapshot } from '../state/snapshot.ts'
-import { completePolledRoutes } from './polled-routes.ts'
+import { completePolledRoutes, type LinkFacts } from './polled-routes.ts'
 import { RoutingTables } from './route-lookup.ts'
 import { RouteRegistry } from './route-registry.ts'
 
 /** A registry never forgets a prefix or an action, so it is replaced when churn has added this many. */
 const MAX_CHURN_ENTRIES = 50_000
 
+const describeLinks = memoizeByHost([linkTable, addressTable], (snapshot, hostname) => {
+  const links = (snapshot.rows(linkTable, hostname) ?? []).map(({ row }) => row)
+  const addressed = new Set(snapshot.rows(addressTable, hostname)?.map(({ row }) => row.interface))
+  const listAddressed = (field: string, value: string) =>
+    links.flatMap((link) =>
+      link[field] === value && addressed.has(link.interface) ? String(link.interface) : [],
+    )
+  const facts: LinkFacts = {
+    // Only Linux answers for the address of an interface that is down.
+    down: mayHideNextHops(snapshot, hostname) ? [] : listAddressed('state', 'down'),
+    loopbacks: listAddressed('type', 'loopback'),
+    vrfs: [...new Set(links.map(({ vrf }) => String(vrf ?? 'default')))],
+  }
+  return { facts, text: JSON.stringify(facts) }
+})
+
 /** Keeps parsed routes for as long as their rows are held. After a change, it parses only that prefix. */
 export class RoutingTableCache {
   registry = new RouteRegistry()
   private byRows = new WeakMap<object, RoutingTables>()
-  /** The routes of a polled device also follow from its addresses. */
-  private polled = new WeakMap<object, WeakMap<object, RoutingTables>>()
+  /** The routes of a polled device also follow from its addresses and links. */
+  private polled = new WeakMap<object, WeakMap<object, { links: string; tables: RoutingTables }>>()
   private readonly parsedHosts = new Set<string>()
   /** The entries that the first parse of each host added to the registry. */
   private initialEntries = 0
@@ -51,11 +70,12 @@ export class RoutingTableCache {
     const addresses = snapshot.identifyRows(addressTable, hostname)
     if (!addresses) return undefined
     const byAddresses = this.polled.get(pages) ?? this.polled.set(pages, new WeakMap()).get(pages)!
-    if (!byAddresses.has(addresses)) {
-      const rows = completePolledRoutes(toStoredRows(pages), toStoredRows(addresses))
-      byAddresses.set(addresses, RoutingTables.parse(this.registry, rows))
+    const { facts, text } = describeLinks(snapshot, hostname)
+    if (byAddresses.get(addresses)?.links !== text) {
+      const rows = completePolledRoutes(toStoredRows(pages), toStoredRows(addresses), facts)
+      byAddresses.set(addresses, { links: text, tables: RoutingTables.parse(this.registry, rows) })
     }
-    return byAddresses.get(addresses)
+    return byAddresses.get(addresses)!.tables
   }
 
   private parse(pages: readonly HeldRows[]): RoutingTables {

@@ -67,7 +67,12 @@ export function findTraceStarts(
       return toUnknownPath(untraceableReasons.create('no-agent', { hostname: from }))
     const blocker = network.findBlocker(hostname, linkTable)
     if (blocker) return toUnknownPath(blocker)
-    const hasVrf = vrf === undefined || vrf === 'default' || network.links(hostname).get(vrf)?.type === 'vrf'
+    const links = network.links(hostname)
+    const hasVrf =
+      vrf === undefined ||
+      vrf === 'default' ||
+      links.get(vrf)?.type === 'vrf' ||
+      (network.isPolled(hostname) && links.values().some((link) => link.vrf === vrf))
     if (!hasVrf) return toUnknownPath(untraceableReasons.create('no-vrf', { hostname, vrf }))
     return [{ path: startPath(hostname), hostname, vrf: vrf ?? 'default' }]
   }

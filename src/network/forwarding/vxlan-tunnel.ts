@@ -16,6 +16,7 @@ import {
 import {
   addPathWarning,
   markDropped,
+  markNotProvided,
   markUntraceable,
   pathWarnings,
   untraceableReasons,
@@ -33,6 +34,7 @@ export interface TunnelExit {
   readonly path: PartialPath
   readonly port: TraceInterface
   readonly tag: number | null
+  readonly mapping: VniMapping
 }
 
 /** Follows a frame from one VXLAN interface through the underlay to that of a remote VTEP. */
@@ -48,7 +50,9 @@ export class VxlanTunnels {
   /** Returns the VNI to which a VXLAN interface maps a VLAN. */
   findVni(hostname: string, name: string, vlan: number | null): VniMapping | undefined {
     const vnis = this.network.vnis(hostname).filter((mapping) => mapping.interface === name)
-    return vnis.find((mapping) => mapping.vlan === vlan) ?? (vnis.length === 1 ? vnis[0] : undefined)
+    // A vendor's VTEP is in every VLAN, and carries only those that it maps.
+    const isDedicated = vnis.length === 1 && !this.network.isPolled(hostname)
+    return vnis.find((mapping) => mapping.vlan === vlan) ?? (isDedicated ? vnis[0] : undefined)
   }
 
   *traverse(
@@ -60,12 +64,20 @@ export class VxlanTunnels {
     const { hostname } = getLastHop(path)
     const blocker = this.network.findBlocker(hostname, vxlanTable)
     const mapping = blocker ? undefined : this.findVni(hostname, name, vlan)
-    if (!mapping) {
-      const reason = blocker ?? untraceableReasons.create('no-interface', { hostname, interface: name })
-      yield markUntraceable(path, reason)
-      return
-    }
-    const { vni, vtepIp } = mapping
+    if (mapping) yield* this.carry(mapping, vtep, path)
+    else if (!blocker && this.network.isPolled(hostname))
+      yield markNotProvided(path, hostname, `a VNI for VLAN ${vlan}`)
+    else
+      yield markUntraceable(
+        path,
+        blocker ?? untraceableReasons.create('no-interface', { hostname, interface: name }),
+      )
+  }
+
+  /** Like `traverse`, for a known VNI of the last hop. */
+  *carry(mapping: VniMapping, vtep: string, path: PartialPath): PathStream<TracePath | TunnelExit> {
+    const { hostname } = getLastHop(path)
+    const { vni, vtepIp, interface: name } = mapping
     const tunnel = { source: vtepIp, destination: vtep, vni, hopIndex: path.hops.length - 1 }
     const entered = { ...updateLastHop(path, { outTunnel: vni }), tunnels: [...path.tunnels, tunnel] }
     if (vtepIp !== undefined && this.lacksAddress(hostname, vtepIp)) {
@@ -86,7 +98,7 @@ export class VxlanTunnels {
 
   /** The kernel sends nothing from a source address that the node does not have. */
   private lacksAddress(hostname: string, ip: string): boolean {
-    if (this.network.findBlocker(hostname, addressTable)) return false
+    if (this.network.isPolled(hostname) || this.network.findBlocker(hostname, addressTable)) return false
     return !this.network
       .rows(addressTable, hostname)
       .some(({ address }) => String(address).startsWith(`${ip}/`))
@@ -102,7 +114,7 @@ export class VxlanTunnels {
     const mtu = Math.min(underlayMtu - (vtep.includes(':') ? 70 : 50), findMtu(mapping.interface))
     const inner = lowerLastHopMtu(
       updateLastHop(path, { inTunnel: mapping.vni, inRouterIf: null, inVrf: null }),
-      mtu,
+      mtu === Infinity ? null : mtu,
     )
     if (mtu >= (getPathMtu(before) ?? 0)) return inner
     return addPathWarning(inner, pathWarnings.create('tunnel-mtu', { vni: mapping.vni, mtu }))
@@ -115,12 +127,14 @@ export class VxlanTunnels {
     if (blocker) return markUntraceable(path, blocker)
     const mapping = this.network.vnis(hostname).find((other) => other.vni === vni)
     const port = mapping && this.network.links(hostname).get(mapping.interface)
+    if (mapping && !port && this.network.isPolled(hostname))
+      return markNotProvided(path, hostname, `an interface by the name ${mapping.interface}`)
     if (!port) return markDropped(path, 'vni-missing', { hostname, vni })
     if (!port.isUp) return markDropped(path, 'interface-down', { hostname, interface: port.name })
     const { udpPort: sentTo } = this.network.settings.get(sender, sent.interface)
     const { udpPort } = this.network.settings.get(hostname, port.name)
     if (typeof sentTo !== 'number' || typeof udpPort !== 'number' || sentTo === udpPort)
-      return { path, port, tag: mapping.vlan === port.pvid ? null : mapping.vlan }
+      return { path, port, mapping, tag: mapping.vlan === port.pvid ? null : mapping.vlan }
     // The reason names the end that deviates from the standard first, whichever way the packet travels.
     const ends = [[hostname, udpPort] as const, [sender, sentTo] as const]
     const [odd, peer] = udpPort === VXLAN_UDP_PORT ? ends.reverse() : ends

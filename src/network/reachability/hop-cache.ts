@@ -160,7 +160,7 @@ export class HopCache {
       const end = 'end' in path ? path.end : undefined
       if (end && end.verdict !== 'delivered') add(end.reason.sentence, { hostname, stop: end }, path)
       else if ('interface' in path) {
-        const { vrf } = this.network.links(hostname).get(path.interface)!
+        const vrf = path.vrf ?? this.network.links(hostname).get(path.interface)!.vrf
         const ports = listFilteredPorts(this.network, path, 0)
         const arrival = {
           hostname,
@@ -169,7 +169,7 @@ export class HopCache {
           checkSource: path.checkSource,
           ...(ports.length > 0 && { ports }),
         }
-        add(`${hostname} ${path.interface}${formatPorts(ports)}`, arrival, path)
+        add(`${hostname} ${path.interface}${path.vrf ?? ''}${formatPorts(ports)}`, arrival, path)
       }
     }
     // The order of an agent's rows must not show in the results.

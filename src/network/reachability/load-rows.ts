@@ -105,7 +105,11 @@ async function loadSelection(
     createFilter: createNeighborFilter,
   })
   const gateways = nextHops.values().map((hop) => hop.split(' ')[0]!)
-  const macs = resolved.keep(BridgedMacLister).list(resolved, new Set([...ips, ...gateways]))
+  const bridged = resolved.keep(BridgedMacLister).list(resolved, new Set([...ips, ...gateways]))
+  // An MLAG switch passes the frames for its peer's router MAC address on.
+  const routerMacs =
+    small.polledHostnames.length > 0 ? [...nextHops].flatMap((hop) => hop.split(' rmac ')[1] ?? []) : []
+  const macs = routerMacs.length > 0 ? bridged.union(new Set(routerMacs)) : bridged
   const bridges = hostnames.filter((name) => small.findRows(linkTable, name, 'type', 'bridge').length > 0)
   if (macs.size === 0) return resolved
   return loadRows(resolved, macTable, bridges, {

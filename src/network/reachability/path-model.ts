@@ -14,6 +14,7 @@ import type { RoutingTables } from '../forwarding/route-lookup.ts'
 import type { RoutePrefix, RouteRegistry } from '../forwarding/route-registry.ts'
 import type { NetworkSnapshot } from '../forwarding/snapshot.ts'
 import { ChangeTracker } from '../state/change-tracker.ts'
+import { POLLED_LINK_TABLES } from '../state/polled-tables.ts'
 import type { CheckSnapshot } from '../state/snapshot.ts'
 import { type Endpoints, type FlowEndpoint, findEndpoints } from './endpoints.ts'
 import type { FlowOutcome, SolverContext } from './flow-solver.ts'
@@ -58,6 +59,7 @@ export const findPaths = (snapshot: CheckSnapshot): NetworkPaths => snapshot.kee
  */
 class PathModel {
   private readonly tracker = new ChangeTracker(HOST_TABLES)
+  private readonly polledTracker = new ChangeTracker(POLLED_LINK_TABLES)
   private readonly recorder = new InputRecorder()
   private readonly gateways = new TrackedCache<GatewayHop>(this.recorder)
   private readonly outcomes = new TrackedCache<FlowOutcome>(this.recorder)
@@ -78,6 +80,8 @@ class PathModel {
   find(snapshot: CheckSnapshot): NetworkPaths {
     // The reused results depend on all of these.
     snapshot.noteReads([...HOST_TABLES, routeTable])
+    for (const hostname of snapshot.polledHostnames)
+      for (const table of POLLED_LINK_TABLES) snapshot.noteRead(table, hostname)
     const state = snapshot.identifyState('all')
     if (this.last?.state !== state) this.last = { state, paths: this.update(snapshot) }
     return this.last.paths
@@ -87,12 +91,15 @@ class PathModel {
     const paths = this.createPaths(snapshot)
     const { network, hops, endpoints } = paths
     const changes = this.tracker.update(snapshot)
+    const polledChanges = snapshot.polledHostnames.length > 0 && this.polledTracker.update(snapshot)
+    const isDetailChanged = (name: string) =>
+      polledChanges !== false && snapshot.isPolled(name) && polledChanges?.has(name) !== false
     const { registry } = network.routes
     const isFull = this.gateways.size + this.outcomes.size + this.routedIps.size > MAX_RESULTS
     if (!changes || registry !== this.registry || isFull) this.reset(registry)
     const changed = new Set<string>()
     for (const hostname of snapshot.hostnames)
-      if (!this.nodes.has(hostname) || changes?.has(hostname))
+      if (!this.nodes.has(hostname) || changes?.has(hostname) || isDetailChanged(hostname))
         this.compareNode(snapshot, network, hostname, changed)
     this.compareRoutes(snapshot, network, changed)
     const vtepText = formatSources(listVteps(endpoints))

@@ -22,7 +22,7 @@ export class ChangeTracker {
   private readonly tables: readonly Table[]
   private readonly seen = new Map<string, SeenHost>()
 
-  /** @param tables must include the link and LLDP tables */
+  /** @param tables must include the link and LLDP tables, for changes of the cabling to be found */
   constructor(tables: readonly Table[]) {
     this.tables = tables
   }

@@ -3,6 +3,7 @@ import type { AgentRecord, StoreHealth, StoreReader } from '../../model/queries/
 import type { StoredRow, Table } from '../../tables/core/table.ts'
 import { HeldTable, type RowSelection } from './held-table.ts'
 import type { HostTable } from './host-tables.ts'
+import { addPolledTables } from './polled-tables.ts'
 import { CheckSnapshot } from './snapshot.ts'
 
 /** Adds what a test needs beyond the small tables. */
@@ -72,7 +73,7 @@ export class NetworkModel {
     const hostnames = agents.map(({ hostname }) => hostname)
     const held = [...this.tables.values()].map(({ table }) => table).filter(({ isLarge }) => !isLarge)
     const byTable = new Map<string, ReadonlyMap<string, HostTable>>()
-    const pending = new Set([...tables, ...held]).values()
+    const pending = new Set([...addPolledTables(tables, agents), ...held]).values()
     const readTables = async () => {
       for (const table of pending) {
         byTable.set(table.name, await this.getTable(table).read(store, hostnames))

@@ -5,13 +5,15 @@ import { isBondType } from '../../tables/link/link.ts'
 export const IMPLICIT_BRIDGE = '-'
 
 /**
- * Adds what the model needs and a device does not report: a bridge that joins the ports and the VLAN
- * interfaces, and the active members of a bond.
+ * Adds what the model needs and a device does not report: a bridge that joins the ports, the VTEP and the
+ * VLAN interfaces, and the active members of a bond.
  */
 export function completePolledLinks(links: readonly StoredRow[]): readonly StoredRow[] {
   const byName = new Map(links.map(({ row }) => [row.interface, row]))
   const isLoose = (row: Row) => toListItems(row.vlans).length > 0 && !byName.has(row.master!)
-  const isSwitched = (row: Row) => isLoose(row) && row.type !== 'vlan' && row.type !== 'bridge'
+  const isSwitched = (row: Row) =>
+    (isLoose(row) && row.type !== 'vlan' && row.type !== 'bridge') ||
+    (row.type === 'vxlan' && typeof row.vtep === 'string' && !byName.has(row.master!))
   const port = links.find(({ row }) => isSwitched(row))
   const complete = (row: Row): Row => ({
     ...row,

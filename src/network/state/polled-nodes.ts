@@ -32,3 +32,14 @@ export function mayBeHiddenMember(snapshot: CheckSnapshot, port: NodePort, peer:
 /** True for a polled Linux host, whose snmpd shows only one next hop of each route. */
 export const mayHideNextHops = (snapshot: CheckSnapshot, hostname: string): boolean =>
   snapshot.isPolled(hostname) && snapshot.findLink(hostname, 'lo')?.type === 'loopback'
+
+/** Returns the interface that routes the untagged frames of a port, if that is a unit of it, as in Junos. */
+export function findUntaggedUnit(
+  snapshot: CheckSnapshot,
+  hostname: string,
+  port: unknown,
+): string | undefined {
+  const unit = snapshot.isPolled(hostname) ? snapshot.findLink(hostname, `${port}.0`) : undefined
+  const isUntagged = unit?.type === 'vlan' && unit.parent === port && toListItems(unit.vlans).length === 0
+  return isUntagged ? `${port}.0` : undefined
+}

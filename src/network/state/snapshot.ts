@@ -27,6 +27,7 @@ import type { HeldRows } from './packed-rows.ts'
 import { PatchedRows } from './patched-rows.ts'
 import { type AgentPort, PeerResolver } from './peer-resolver.ts'
 import { completePolledLinks } from './polled-links.ts'
+import { addPolledTables } from './polled-tables.ts'
 import { indexRows } from './row-index.ts'
 import { listUnreadableTables, type UnreadableTable } from './unreadable-tables.ts'
 
@@ -121,7 +122,7 @@ export class CheckSnapshot {
     selection: RowLoadOptions = {},
   ): Promise<CheckSnapshot> {
     const hostnames = agents.map(({ hostname }) => hostname)
-    const loaded = await loadHostTables(store, tables, hostnames, selection)
+    const loaded = await loadHostTables(store, addPolledTables(tables, agents), hostnames, selection)
     return CheckSnapshot.fromTables(loaded, agents, health, at, {
       memory: new Map(),
       matches: selection.matches,

@@ -4,6 +4,7 @@ import { PER_NODE_TABLES } from '../../network/forwarding/network-tables.ts'
 import { findRecursiveGateway, MAX_RECURSION_DEPTH } from '../../network/forwarding/polled-routes.ts'
 import { NetworkSnapshot } from '../../network/forwarding/snapshot.ts'
 import type { SnapshotLoadState } from '../../network/state/load-state.ts'
+import { POLLED_LINK_TABLES } from '../../network/state/polled-tables.ts'
 import { createRouteFilter } from '../../network/state/route-filter.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import type { StoredRow, Table } from '../../tables/core/table.ts'
@@ -186,6 +187,7 @@ export class SnapshotLoader {
     const fdbHosts = this.macs.size > 0 ? [...new Set([...bridges, ...nodes])] : []
     await this.loadMore(PER_NODE_TABLES, [...nodes])
     const isPolled = (hostname: string) => this.snapshot.isPolled(hostname)
+    await this.loadMore(POLLED_LINK_TABLES, [...nodes].filter(isPolled))
     await this.loadMore(
       [routeTable],
       [...routers].filter((name) => !isPolled(name)),

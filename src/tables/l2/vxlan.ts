@@ -32,3 +32,6 @@ export const vxlanTable: Table = {
     },
   ],
 }
+
+/** True for an entry of a flood list that stands for all VTEPs. */
+export const isMulticastGroup = (ip: string): boolean => /^(22[4-9]|23\d)\.|^ff/.test(ip)

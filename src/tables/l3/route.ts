@@ -75,10 +75,13 @@ export interface Nexthop {
   readonly encap?: string
   /** The route's own MTU, which overrides that of the interface. */
   readonly mtu?: number
+  /** Set for a vendor's route through a VNI. `gateway` is then the VTEP, and `interface` describes the VNI. */
+  readonly overlay?: { readonly vni: number; readonly routerMac: string | undefined }
 }
 
 /** Returns undefined if the text does not name an interface. */
 export function parseNexthop(text: string): Nexthop | undefined {
+  if (text.startsWith('vtep ')) return parseOverlayNexthop(text)
   const [, gateway, name, notes] = /^(?:(\S+): )?(\S+)(?: \((.+)\))?$/.exec(text) ?? []
   if (name === undefined) return undefined
   const attributes = notes?.split(', ') ?? []
@@ -91,6 +94,18 @@ export function parseNexthop(text: string): Nexthop | undefined {
     isForTos: attributes.some((note) => note.startsWith('tos ')),
     ...(encap === undefined ? {} : { encap }),
     ...(mtu > 0 ? { mtu } : {}),
+  }
+}
+
+function parseOverlayNexthop(text: string): Nexthop | undefined {
+  const [, gateway, way, vni, routerMac] = /^vtep (\S+) (vni (\d+)(?: rmac (\S+))?)$/.exec(text) ?? []
+  if (gateway === undefined) return undefined
+  return {
+    gateway,
+    interface: way!,
+    isDead: false,
+    isForTos: false,
+    overlay: { vni: Number(vni), routerMac },
   }
 }
 

@@ -2,10 +2,11 @@ import { checkSpecs } from '../../model/queries/check-specs.ts'
 import type { IntentRule } from '../../model/settings/intent.ts'
 import { trackByHost } from '../../network/state/result-cache.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
-import type { Row, StoredRow } from '../../tables/core/table.ts'
+import { type Row, type StoredRow, toListItems } from '../../tables/core/table.ts'
 import { clagTable } from '../../tables/l2/clag.ts'
 import { addressTable as table } from '../../tables/l3/address.ts'
 import { isBondType, linkTable } from '../../tables/link/link.ts'
+import { linkDetailsTable } from '../../tables/link/link-details.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { type IpPrefix, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
 import { isCabledPort } from '../engine/link-pairs.ts'
@@ -27,10 +28,37 @@ const TUNNEL = 'tunnel'
  */
 function findAnycastKey(snapshot: CheckSnapshot, hostname: string, row: Row): string | undefined {
   if (snapshot.findRows(linkTable, hostname, 'vtep', toBareAddress(row)).length > 0) return TUNNEL
+  const gateway = findGatewayDetails(snapshot, hostname, row)
+  if (typeof gateway?.anycastMac === 'string') return gateway.anycastMac
   const link = snapshot.findLink(hostname, row.interface)
   if (typeof link?.macAddress !== 'string' || isHostAttachment(snapshot, hostname, link, row))
     return undefined
   return link.macAddress
+}
+
+/** Returns the `link-details` of a vendor's interface, if the address is its anycast gateway. */
+function findGatewayDetails(snapshot: CheckSnapshot, hostname: string, row: Row): Row | undefined {
+  if (!snapshot.isPolled(hostname)) return undefined
+  const details = snapshot.findRows(linkDetailsTable, hostname, 'interface', row.interface)[0]?.row
+  return toListItems(details?.anycastAddresses).includes(toBareAddress(row)) ? details : undefined
+}
+
+/**
+ * True for an address in a LAN whose MAC address is known. MLAG pairs reuse the small subnets that join their
+ * two switches.
+ */
+function isKnownGateway(snapshot: CheckSnapshot, { hostname, row }: StoredRow): boolean {
+  const subnet = parsePrefix(String(row.address))
+  const link = snapshot.findLink(hostname, row.interface)
+  if (!subnet || subnet.length >= (subnet.version === 4 ? 29 : 125)) return false
+  if (!['vlan', 'macvlan'].includes(String(link?.type)) || INTERNAL_INTERFACE.test(String(row.interface)))
+    return false
+  if (!snapshot.isPolled(hostname)) return true
+  const gateway = findGatewayDetails(snapshot, hostname, row)
+  return (
+    snapshot.rows(linkDetailsTable, hostname) !== undefined &&
+    (gateway?.anycastMac ?? (gateway ? null : link?.macAddress)) != null
+  )
 }
 
 /** Bounds the search below an interface: a VLAN on a bridge on a bond, with this many ports each. */
@@ -78,11 +106,12 @@ function areKnownNonPeers(snapshot: CheckSnapshot, ...hostnames: [string, string
 }
 
 /**
- * A device does not report the virtual MAC address of a gateway, nor what a loopback address is for, and it
+ * A device may not report the virtual MAC address of a gateway, nor what a loopback address is for, and it
  * lists the addresses that join its own cards, which are alike on all devices of a make.
  */
 function mayShareByDesign(snapshot: CheckSnapshot, ...owners: [StoredRow, StoredRow]): boolean {
   if (!owners.some(({ hostname }) => snapshot.isPolled(hostname))) return false
+  if (owners.every((owner) => isKnownGateway(snapshot, owner))) return false
   return owners.every(({ hostname, row }) => {
     const link = snapshot.findLink(hostname, row.interface) ?? {}
     if (snapshot.isPolled(hostname) && INTERNAL_INTERFACE.test(String(row.interface))) return true

@@ -7,11 +7,19 @@ import { clagTable as table } from '../../tables/l2/clag.ts'
 import { stpTable } from '../../tables/l2/stp.ts'
 import { vxlanTable } from '../../tables/l2/vxlan.ts'
 import { linkTable } from '../../tables/link/link.ts'
+import { linkDetailsTable } from '../../tables/link/link-details.ts'
+import { lldpTable } from '../../tables/link/lldp.ts'
 import { evpnTable } from '../../tables/routing/evpn.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 import { expandVlanRanges, isRangeCovered } from '../../text/parse/number-ranges.ts'
 import { subtractList } from '../../text/parse/subtract-list.ts'
-import { createRowTest, createUniquenessTest, findPeerProblem, NOT_PROVIDED } from '../engine/row-tests.ts'
+import {
+  createRowTest,
+  createUniquenessTest,
+  findPeerProblem,
+  NOT_PROVIDED,
+  type RowProblem,
+} from '../engine/row-tests.ts'
 import type { CheckDefinition, CheckTest } from '../engine/types.ts'
 
 const toSubject = (row: Row) => ({ peer: String(row.peer ?? '-'), sysMac: String(row.sysMac) })
@@ -24,6 +32,7 @@ const viewSwitch = (snapshot: CheckSnapshot, hostname: string) => ({
   pair: snapshot.rows(table, hostname)?.[0]?.row,
   findLink: (name?: FieldValue) => snapshot.findLink(hostname, name),
   listLinks: (type: string) => snapshot.findRows(linkTable, hostname, 'type', type).map(({ row }) => row),
+  isKnown: (other: Table) => snapshot.rows(other, hostname) !== undefined,
   listRows: (other: Table) => (snapshot.rows(other, hostname) ?? []).map(({ row }) => row),
 })
 type MlagSwitch = ReturnType<typeof viewSwitch>
@@ -31,6 +40,21 @@ type MlagSwitch = ReturnType<typeof viewSwitch>
 /** A switch belongs to one pair, however many rows it reports. */
 const where = (row: Row, snapshot: CheckSnapshot, host: string) => row === viewSwitch(snapshot, host).pair
 const OWN_PAIR = { ...PAIRS, extraTables: [linkTable], where }
+
+/** A vendor's switch may not name its peer. That is the other end of the peer link, or has its system MAC. */
+function findPeer(pair: Row, snapshot: CheckSnapshot, hostname: string): string | undefined {
+  const named = snapshot.resolveHost(String(pair.peer))
+  if (named !== undefined || !snapshot.isPolled(hostname)) return named
+  const members = toListItems(snapshot.findLink(hostname, pair.peerInterface)?.members)
+  const [cabled] = [String(pair.peerInterface), ...members]
+    .flatMap((name) => snapshot.findRows(lldpTable, hostname, 'interface', name))
+    .flatMap(({ row }) => snapshot.peers.resolveHost(row) ?? [])
+  if (cabled !== undefined) return cabled
+  const others = snapshot.polledHostnames.filter(
+    (other) => other !== hostname && snapshot.findRows(table, other, 'sysMac', pair.sysMac).length > 0,
+  )
+  return others.length === 1 ? others[0] : undefined
+}
 
 /** Creates a test that both switches agree: attached hosts cannot choose which one receives a packet. */
 function createPairTest(
@@ -40,7 +64,7 @@ function createPairTest(
 ): CheckTest {
   const extraTables = [linkTable, ...otherTables]
   return createRowTest(name, { ...OWN_PAIR, extraTables }, (row, snapshot, hostname) => {
-    const peer = snapshot.resolveHost(String(row.peer))
+    const peer = findPeer(row, snapshot, hostname)
     if (peer === undefined) return { unknown: snapshot.peers.explainUnresolved(`${row.peer ?? 'the peer'}`) }
     const problem = findPeerProblem(snapshot, [table, ...extraTables], peer)
     if (problem) return problem
@@ -66,9 +90,47 @@ function findMismatches(fields: Record<string, string>, self?: Row, peer?: Row, 
 const BOND_FIELDS = { MTU: 'mtu', VLANs: 'vlans', PVID: 'pvid' }
 const STP_FIELDS = { 'STP protocol': 'protocol', 'Bridge ID': 'bridgeId', 'Root bridge': 'rootId' }
 
-/** Returns the VLAN interfaces on bridges, keyed by VLAN. */
-function indexSvis({ listLinks, findLink }: MlagSwitch): ReadonlyMap<string, Row> {
-  const svis = listLinks('vlan').filter(({ parent }) => findLink(String(parent))?.type === 'bridge')
+/** Vendors pair bonds by an ID, and have one VTEP whose VNIs must be on both switches. */
+function compareVendorPair(self: MlagSwitch, peer: MlagSwitch): readonly string[] | typeof NOT_PROVIDED {
+  const indexBonds = ({ listRows, findLink }: MlagSwitch) =>
+    new Map(
+      listRows(linkDetailsTable).flatMap((row) =>
+        row.mlagId === null ? [] : [[row.mlagId, findLink(row.interface)] as const],
+      ),
+    )
+  const isKnown = (other: Table) => self.isKnown(other) && peer.isKnown(other)
+  if (!isKnown(linkDetailsTable)) return NOT_PROVIDED
+  const [own, theirs] = [indexBonds(self), indexBonds(peer)]
+  const mismatches = [...own].flatMap(([id, bond]) => {
+    const other = theirs.get(id)
+    const known = Object.entries(BOND_FIELDS).filter(
+      ([, field]) => bond?.[field] != null && other?.[field] != null,
+    )
+    return findMismatches(Object.fromEntries(known), bond, other, `${bond?.interface}: `)
+  })
+  const listVnis = ({ listRows }: MlagSwitch) => listRows(vxlanTable).map(({ vni }) => `VNI ${vni}`)
+  const missing = [
+    ...[...theirs.keys()].flatMap((id) => (own.has(id) ? [] : `MLAG ID ${id}`)),
+    ...(isKnown(vxlanTable) ? subtractList(listVnis(peer), listVnis(self)) : []),
+  ]
+  return [...mismatches, ...missing.map((name) => `${name} is only on the peer`)]
+}
+
+/** Lists the VLANs of the L3 VNIs. */
+function listRoutedVlans({ listRows }: MlagSwitch): ReadonlySet<unknown> {
+  const l3Vnis = new Set(listRows(evpnTable).flatMap(({ type, vni }) => (type === 'L3' ? [vni] : [])))
+  return new Set(listRows(vxlanTable).flatMap(({ vni, vlan }) => (l3Vnis.has(vni) ? [vlan] : [])))
+}
+
+/** Returns the VLAN interfaces on bridges, keyed by VLAN. A vendor may pick the VLAN of an L3 VNI itself. */
+function indexSvis(self: MlagSwitch): ReadonlyMap<string, Row> {
+  const routed = self.isPolled ? listRoutedVlans(self) : new Set()
+  const svis = self
+    .listLinks('vlan')
+    .filter(
+      ({ parent, vlans }) =>
+        self.findLink(String(parent))?.type === 'bridge' && !routed.has(Number(toListItems(vlans)[0])),
+    )
   return new Map(svis.map((row) => [String(toListItems(row.vlans)[0]), row]))
 }
 
@@ -103,16 +165,16 @@ function findUncarriedVlans(row: Row, snapshot: CheckSnapshot, hostname: string)
 }
 
 /** Lists the VLANs that have local ports. That of an L3 VNI is routed on the switch that receives it. */
-function listSwitchedVlans({ listLinks, listRows }: MlagSwitch): number[] {
-  const l3Vnis = new Set(listRows(evpnTable).flatMap(({ type, vni }) => (type === 'L3' ? [vni] : [])))
-  const routed = new Set(listRows(vxlanTable).flatMap(({ vni, vlan }) => (l3Vnis.has(vni) ? [vlan] : [])))
-  const ranges = ['bond', 'swp', 'eth'].flatMap(listLinks).flatMap(({ vlans }) => toListItems(vlans))
+function listSwitchedVlans(self: MlagSwitch): number[] {
+  const routed = listRoutedVlans(self)
+  const ranges = ['bond', 'swp', 'eth'].flatMap(self.listLinks).flatMap(({ vlans }) => toListItems(vlans))
   return expandVlanRanges(ranges).filter((vlan) => !routed.has(vlan))
 }
 
 /** A traditional bridge has a subinterface of the peerlink as its port. */
-function findBridgesWithoutPeerlink(row: Row, snapshot: CheckSnapshot, hostname: string): string | undefined {
+function findBridgesWithoutPeerlink(row: Row, snapshot: CheckSnapshot, hostname: string): RowProblem {
   const self = viewSwitch(snapshot, hostname)
+  if (self.isPolled) return NOT_PROVIDED
   const listBridges = (port: Row | undefined) => {
     const children = port ? snapshot.findRows(linkTable, hostname, 'parent', port.interface) : []
     const masters = [port, ...children.map((child) => child.row)].map((link) => self.findLink(link?.master))
@@ -156,10 +218,10 @@ export const clagCheck: CheckDefinition = {
         ? NOT_PROVIDED
         : findMismatches({ 'Anycast address': 'anycastIp' }, self.pair, peer.pair),
     ),
-    // clagd does not report which bonds form a pair, so they are matched by name. Vendors pair them by an ID.
+    // clagd does not report which bonds form a pair, so they are matched by name.
     createPairTest('Dual Bonds', [], (self, peer) =>
       self.isPolled || peer.isPolled
-        ? NOT_PROVIDED
+        ? compareVendorPair(self, peer)
         : toListItems(self.pair?.dual).flatMap((name) =>
             findMismatches(BOND_FIELDS, self.findLink(name), peer.findLink(name), `${name}: `),
           ),
@@ -172,6 +234,7 @@ export const clagCheck: CheckDefinition = {
       })
     }),
     createPairTest('Spanning Tree', [stpTable], (self, peer) => {
+      if (self.isPolled || peer.isPolled) return NOT_PROVIDED
       const [local, remote] = [findSpanningTree(self), findSpanningTree(peer)]
       if (!local || !remote)
         return local || remote ? [`only ${local ? 'this switch' : 'the peer'} has a spanning tree`] : []

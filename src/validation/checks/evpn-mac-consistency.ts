@@ -1,3 +1,4 @@
+import { IMPLICIT_BRIDGE } from '../../network/state/polled-links.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import type { FieldValue, Row, StoredRow } from '../../tables/core/table.ts'
 import { macTable } from '../../tables/l2/mac.ts'
@@ -71,7 +72,7 @@ function buildViews(snapshot: CheckSnapshot, hostname: string, isConverged: (sto
     if (!tunnel || !port || typeof vtep !== 'string') continue
     // A MAC address is unique per bridge and VLAN, or per traditional bridge.
     const entries = (byVlan.get(tunnel.vlan ?? null) ?? []).filter(
-      (entry) => entry.row.bridge === port.master,
+      (entry) => entry.row.bridge === port.master || port.master === IMPLICIT_BRIDGE,
     )
     const macs = new Map(entries.map((entry) => [String(entry.row.macAddress), entry]))
     const localMacs = entries

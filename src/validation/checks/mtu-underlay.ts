@@ -1,3 +1,5 @@
+import { IMPLICIT_BRIDGE } from '../../network/state/polled-links.ts'
+import { findUntaggedUnit } from '../../network/state/polled-nodes.ts'
 import { trackByHost } from '../../network/state/result-cache.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import type { Row } from '../../tables/core/table.ts'
@@ -66,13 +68,15 @@ function findLargestLoad(snapshot: CheckSnapshot, hostname: string): TunnelLoad 
   const jumboPorts = listJumboPorts(snapshot, hostname)
   let largest: TunnelLoad | undefined
   for (const { row } of tunnels) {
-    if (typeof row.mtu !== 'number' || row.adminState === 'down') continue
+    // A vendor's VTEP has no MTU of its own.
+    const tunnelMtu = row.mtu ?? (row.master === IMPLICIT_BRIDGE ? Infinity : null)
+    if (typeof tunnelMtu !== 'number' || row.adminState === 'down') continue
     const feeding = jumboPorts.filter(
       ({ port }) =>
         port.master === row.master &&
         (typeof row.pvid !== 'number' || isInRanges(toListItems(port.vlans), row.pvid)),
     )
-    const overlayMtu = Math.min(row.mtu, Math.max(DEFAULT_HOST_MTU, ...feeding.map(({ mtu }) => mtu)))
+    const overlayMtu = Math.min(tunnelMtu, Math.max(DEFAULT_HOST_MTU, ...feeding.map(({ mtu }) => mtu)))
     const underlayMtu = overlayMtu + OVERHEAD_BYTES[String(row.vtep).includes(':') ? 'ipv6' : 'ipv4']
     if (underlayMtu > (largest?.underlayMtu ?? 0)) largest = { overlayMtu, underlayMtu }
   }
@@ -123,7 +127,9 @@ function listUnderlayPorts(snapshot: CheckSnapshot, hostname: string) {
   const names = new Set<string>()
   const add = (link: Row | undefined, isKnownUnderlay: boolean) => {
     if (!link || link.type === 'loopback' || link.type === 'dummy') return
-    if (isKnownUnderlay || facingOverlay.has(link.interface)) names.add(String(link.interface))
+    const isUnit = findUntaggedUnit(snapshot, hostname, link.parent) === link.interface
+    if (isKnownUnderlay || facingOverlay.has(isUnit ? link.parent : link.interface))
+      names.add(String(link.interface))
   }
   for (const session of snapshot.findRows(bgpDetailsTable, hostname, 'vrf', 'default'))
     add(

@@ -1,7 +1,7 @@
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import type { Row, StoredRow } from '../../tables/core/table.ts'
 import { toListItems } from '../../tables/core/table.ts'
-import { vxlanTable } from '../../tables/l2/vxlan.ts'
+import { isMulticastGroup, vxlanTable } from '../../tables/l2/vxlan.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 import { aggregateRows } from '../engine/row-tests.ts'
 import { createVtepFaultLookup } from './evpn-vtep-faults.ts'
@@ -39,7 +39,7 @@ function listMissing(row: Row, vteps: ReadonlySet<string>): string[] {
   const covered = new Set([row.vtepIp, ...list])
   const missing = [...vteps].filter((vtep) => !covered.has(vtep))
   // A multicast group reaches all VTEPs.
-  return missing.length > 0 && list.some((ip) => /^(22[4-9]|23\d)\.|^ff/.test(ip)) ? [] : missing
+  return missing.length > 0 && list.some(isMulticastGroup) ? [] : missing
 }
 
 function analyzeVni(
@@ -55,7 +55,7 @@ function analyzeVni(
   const vteps = new Set(byVtep.keys())
   const absences = new Map<string, number>()
   for (const { row } of members)
-    if (row.protocol === 'EVPN')
+    if (row.protocol === 'EVPN' && row.replicationList !== null)
       for (const vtep of listMissing(row, vteps)) absences.set(vtep, (absences.get(vtep) ?? 0) + 1)
   const culprits = new Map<string, string>()
   for (const [vtep, count] of absences) {
@@ -65,7 +65,7 @@ function analyzeVni(
     // If it has not learned the others either, nothing tells which side is at fault.
     const isOneWay =
       vteps.size > 2 &&
-      count === members.length - owners.length &&
+      count === members.filter(({ row }) => row.replicationList !== null && row.vtepIp !== vtep).length &&
       owners.some(({ row }) => row.protocol === 'EVPN' && toListItems(row.replicationList).length > 0)
     const fault = faults.every(Boolean)
       ? faults[0]

@@ -98,8 +98,10 @@ export const vxlanCheck: CheckDefinition = {
   ],
   tests: [
     createIndexedRowTest('VLAN Consistency', vnisWith(), requireSameVlan),
-    createIndexedRowTest('BUM Replication', vnisWith(evpnTable), (snapshot) =>
-      requireFullReplication(snapshot, findL3Vnis(snapshot)),
+    createIndexedRowTest(
+      'BUM Replication',
+      { ...vnisWith(evpnTable), fields: ['replicationList'] },
+      (snapshot) => requireFullReplication(snapshot, findL3Vnis(snapshot)),
     ),
     createIndexedRowTest('Network Consistency', vnisWith(linkTable, addressTable), requireSameSubnet),
     createRowTest(VXLAN_STATE_TEST, vnisWith(linkTable), (row, snapshot, hostname) =>

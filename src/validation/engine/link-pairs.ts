@@ -1,4 +1,4 @@
-import { mayBeHiddenMember } from '../../network/state/polled-nodes.ts'
+import { findUntaggedUnit, mayBeHiddenMember } from '../../network/state/polled-nodes.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import type { Row, StoredRow, Table } from '../../tables/core/table.ts'
 import { isBondType, linkTable } from '../../tables/link/link.ts'
@@ -178,6 +178,8 @@ function findLinkEnd(
   if (!port) return undefined
   const master = snapshot.findLink(hostname, port.master)
   const end = useBond && master && isBondType(master.type) ? master : port
-  const rows = snapshot.findRows(table, hostname, 'interface', end.interface)
+  const own = snapshot.findRows(table, hostname, 'interface', end.interface)
+  const unit = own.length === 0 && findUntaggedUnit(snapshot, hostname, end.interface)
+  const rows = unit ? snapshot.findRows(table, hostname, 'interface', unit) : own
   return rows.slice(0, MAX_ROWS_PER_INTERFACE).find(({ row }) => matches(row)) ?? NO_ROW
 }

@@ -1,3 +1,4 @@
+import { findUntaggedUnit } from '../../network/state/polled-nodes.ts'
 import { createRowIndex } from '../../network/state/row-index.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import type { FieldValue, Row } from '../../tables/core/table.ts'
@@ -19,7 +20,10 @@ const MAX_ADDRESSES = 16
 export function listUntaggedSubnets(snapshot: CheckSnapshot, hostname: string, port: Row, version: 4 | 6) {
   const master = snapshot.findLink(hostname, port.master)
   const l3Interfaces = new Set<FieldValue | undefined>()
-  if (master?.type !== 'bridge') l3Interfaces.add(port.interface)
+  if (master?.type !== 'bridge')
+    l3Interfaces
+      .add(port.interface)
+      .add(findUntaggedUnit(snapshot, hostname, port.interface) ?? port.interface)
   else {
     if ((master.pvid ?? null) === (port.pvid ?? null)) l3Interfaces.add(master.interface)
     const children = snapshot.findRows(linkTable, hostname, 'parent', master.interface)

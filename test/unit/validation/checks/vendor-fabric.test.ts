@@ -1,0 +1,116 @@
+import { describe, expect, it } from 'vitest'
+import { NetworkModel } from '../../../../src/network/state/network-model.ts'
+import type { Row } from '../../../../src/tables/core/table.ts'
+import { listFindings } from '../../../support/query/check-findings.ts'
+import type { FakeNetwork } from '../../../support/query/fake-network.ts'
+import { NOW, show } from '../../../support/query/fake-reader.ts'
+import { poll } from '../../../support/query/polled-network.ts'
+import { createVendorFabric, editRows, putRow, VENDOR_TABLES } from '../../../support/query/vendor-fabric.ts'
+
+it.each(['clag', 'addresses', 'vxlan', 'vlan', 'reachability'])(
+  'check %s passes a healthy fabric',
+  async (name) => {
+    expect(await listFindings(await createVendorFabric().learn(), name)).toEqual([])
+  },
+)
+
+describe("a vendor's MLAG pair", () => {
+  it('pairs its bonds by their ID', async () => {
+    const network = createVendorFabric().change('leaf2', 'Port-Channel20', { mtu: 1500 })
+    expect(await listFindings(network, 'clag')).toEqual([
+      'leaf1: Port-Channel10: MTU mismatch (9216, 1500)',
+      'leaf2: Port-Channel20: MTU mismatch (1500, 9216)',
+    ])
+  })
+
+  it('needs each ID and VNI on both switches, also without LLDP', async () => {
+    const network = createVendorFabric().drop('lldp', () => true)
+    network.drop('vxlan', ({ hostname, row }) => hostname === 'leaf2' && row.vni === 10)
+    network.drop('link-details', ({ hostname, row }) => hostname === 'leaf1' && row.mlagId === 7)
+    expect(await listFindings(network, 'clag')).toEqual([
+      'leaf1: MLAG ID 7 is only on the peer',
+      'leaf2: VNI 10 is only on the peer',
+    ])
+  })
+})
+
+it('a gateway address is a duplicate unless it is anycast', async () => {
+  const network = editRows(
+    createVendorFabric(),
+    'link-details',
+    'leaf3',
+    { interface: 'irb.10' },
+    { anycastAddresses: [] },
+  )
+  expect(await listFindings(network, 'addresses')).toContain('leaf3: duplicate address: also on leaf1 Vlan10')
+})
+
+it('a flood list is judged only if it is known', async () => {
+  const withList = (replicationList: string[] | null) =>
+    listFindings(editRows(createVendorFabric(), 'vxlan', 'leaf3', { vni: 10 }, { replicationList }), 'vxlan')
+  expect(await withList([])).toEqual(['leaf3: replication list is missing VTEP 10.0.0.12'])
+  expect(await withList(null)).toEqual([])
+})
+
+describe('a unit stands for its port', () => {
+  const addOspf = (network: FakeNetwork, hostname: string, name: string, fields: Row = {}) =>
+    putRow(poll(network, hostname, [...VENDOR_TABLES, 'ospf', 'bgp-details']), 'ospf', hostname, {
+      ...{ daemon: 'ospfd', interface: name, vrf: 'default', helloInterval: 10, neighbors: ['10.0.0.9'] },
+      ...fields,
+    })
+
+  it('in OSPF', async () => {
+    const network = addOspf(addOspf(createVendorFabric(), 'spine', 'Ethernet3'), 'leaf3', 'xe-0/0/0.0', {
+      helloInterval: 5,
+    })
+    expect(await listFindings(network, 'ospf')).toContain('leaf3: Hello interval mismatch (5, 10)')
+  })
+
+  it('in subnets', async () => {
+    const network = editRows(
+      createVendorFabric(),
+      'address',
+      'leaf3',
+      { interface: 'xe-0/0/0.0' },
+      { address: '10.9.7.2/24' },
+    )
+    expect(await listFindings(network, 'vlan')).toContain(
+      'leaf3: IP subnet mismatch (10.9.7.2/24, 10.9.3.1/24)',
+    )
+  })
+
+  it('in the underlay of a VTEP without an MTU', async () => {
+    const network = addOspf(addOspf(createVendorFabric(), 'spine', 'Ethernet3'), 'leaf3', 'xe-0/0/0.0')
+    for (const hostname of ['spine', 'leaf3'])
+      putRow(network, 'bgp-details', hostname, {
+        vrf: 'default',
+        peerName: '10.0.0.9',
+        sentFamilies: ['l2VpnEvpn'],
+      })
+    expect(await listFindings(network, 'mtu')).toContain(
+      'leaf3: MTU 9216 is too small for VXLAN: packets of 9216 bytes need 9266',
+    )
+  })
+})
+
+it('a model notices that an L3 VNI has moved to another VRF', async () => {
+  const [model, network] = [new NetworkModel(), await createVendorFabric().learn()]
+  const sources = { model: async () => model } as never
+  const check = async () =>
+    (
+      await show(
+        { question: 'check-reachability', args: {} },
+        network.reader(),
+        NOW,
+        undefined,
+        [],
+        undefined,
+        sources,
+      )
+    ).body
+  expect(await check()).not.toContain('VRF blue')
+  editRows(network, 'evpn', 'leaf3', { vni: 999 }, { vrf: 'blue' })
+  const changed = network.rows('evpn').find(({ row }) => row.vrf === 'blue')!
+  model.apply('leaf3', 'evpn', ' 999', () => changed)
+  expect(await check()).toContain('leaf3 in VRF blue has no route')
+})
