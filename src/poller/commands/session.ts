@@ -6,10 +6,12 @@ import type { CommandAnswer, CommandRunner } from './runner.ts'
 
 /** An operator may enable a feature at any time, but each attempt is an error in the device's log. */
 const UNSUPPORTED_RECHECK_MS = 15 * 60_000
+/** A command that used to work may be missing only while the device starts. */
+const WITHDRAWN_RECHECK_MS = 60_000
 const MAX_REASON_CHARS = 100
 
 interface CommandState {
-  /** The index of the form that the device accepts, or that is tried next. */
+  /** The index of the form that the device last accepted. */
   form: number
   /** Without its output. Undefined until the command has been sent. */
   answer?: CommandAnswer
@@ -36,15 +38,7 @@ export class CommandSession implements DeviceSession {
     const parsers = this.vendor.tables.filter(({ needs }) => this.getScope(needs[0]) === scope)
     // A table's first rows must be final, so its inputs of the other scope are fetched with it.
     const inputs = new Set(parsers.flatMap(({ needs, uses = [] }) => [...needs, ...uses]))
-    const due = [...this.states].filter(([id, { answer, sentAt }]) =>
-      answer?.state === 'unsupported'
-        ? this.getScope(id) === scope && performance.now() - sentAt > UNSUPPORTED_RECHECK_MS
-        : this.getScope(id) === scope || (!answer && inputs.has(id)),
-    )
-    await this.fetch(
-      due.map(([id]) => id),
-      signal,
-    )
+    await this.fetch(this.listDue(scope, inputs), signal)
     const outputs = Object.fromEntries([...this.states].map(([id, { lastOutput }]) => [id, lastOutput]))
     const tables = new Map(parsers.map((parser) => [parser.table, this.read(parser, outputs, scope)]))
     const result = { ...this.parseSystem(outputs, scope), tables }
@@ -60,27 +54,47 @@ export class CommandSession implements DeviceSession {
     return this.vendor.commands[id]!.scope
   }
 
+  private listDue(scope: PollScope, inputs: ReadonlySet<string>): string[] {
+    const ids = [...this.states.keys()]
+    const due = ids.filter((id) => {
+      const { answer, sentAt, hasAnswered } = this.states.get(id)!
+      if (this.getScope(id) !== scope) return !answer && inputs.has(id)
+      const recheckMs = hasAnswered ? WITHDRAWN_RECHECK_MS : UNSUPPORTED_RECHECK_MS
+      return answer?.state !== 'unsupported' || performance.now() - sentAt > recheckMs
+    })
+    // A poll that sent nothing would make a dead device look reachable.
+    return due.length > 0 ? due : ids.filter((id) => this.getScope(id) === scope).slice(0, 1)
+  }
+
   /** Sends the commands, and then the next form of each that the device lacks. */
   private async fetch(ids: readonly string[], signal: AbortSignal): Promise<void> {
-    const tried = new Map(ids.map((id) => [id, 0]))
-    while (tried.size > 0) {
-      const round = [...tried.keys()]
-      const commands = round.map((id) => this.vendor.commands[id]!.forms[this.states.get(id)!.form]!)
+    // Both scopes may be sending one command, so each call keeps its own place among the forms.
+    let pending = ids.map((id) => ({ id, firstForm: this.states.get(id)!.form }))
+    for (let attempt = 0; pending.length > 0; attempt++) {
+      const round = pending.map(({ id, firstForm }) => {
+        const { forms } = this.vendor.commands[id]!
+        const form = (firstForm + attempt) % forms.length
+        return { id, firstForm, form, command: forms[form]!, isLast: attempt === forms.length - 1 }
+      })
+      const commands = round.map(({ command }) => command)
       const answers = await this.runner.run(commands, signal)
-      for (const [i, id] of round.entries()) {
-        const [state, { forms }] = [this.states.get(id)!, this.vendor.commands[id]!]
-        const answer = decodeAnswer(this.vendor, commands[i]!, answers[i]!)
-        tried.set(id, tried.get(id)! + 1)
-        if (answer.state === 'unsupported') state.form = (state.form + 1) % forms.length
-        if (answer.state === 'unsupported' && tried.get(id)! < forms.length) continue
-        tried.delete(id)
-        state.sentAt = performance.now()
-        state.answer = answer.state === 'answered' ? { state: 'answered', output: undefined } : answer
-        if (answer.state !== 'failed')
-          state.lastOutput = answer.state === 'answered' ? answer.output : undefined
-        state.hasAnswered ||= answer.state === 'answered'
+      pending = []
+      for (const [i, { id, firstForm, form, command, isLast }] of round.entries()) {
+        const answer = decodeAnswer(this.vendor, command, answers[i]!)
+        if (answer.state === 'unsupported' && !isLast) pending.push({ id, firstForm })
+        else this.record(this.states.get(id)!, form, answer)
       }
     }
+  }
+
+  private record(state: CommandState, form: number, answer: CommandAnswer): void {
+    const isAnswered = answer.state === 'answered'
+    // After an upgrade, the preferred form comes first again.
+    state.form = answer.state === 'unsupported' ? 0 : form
+    state.sentAt = performance.now()
+    state.answer = isAnswered ? { state: 'answered', output: undefined } : answer
+    if (answer.state !== 'failed') state.lastOutput = isAnswered ? answer.output : undefined
+    state.hasAnswered ||= isAnswered
   }
 
   private read(parser: TableParser<string>, outputs: CommandOutputs<string>, scope: PollScope): TableReading {

@@ -59,8 +59,9 @@ export function listAddresses({ fields, config }: EosInterface): InterfaceAddres
   return [...own, ...shared]
 }
 
-export const hasGlobalIpv6 = (item: EosInterface): boolean =>
-  listAddresses(item).some(({ ip }) => ip.includes(':') && !isLinkLocal(ip))
+/** A management port does not count, because it carries no transit traffic. */
+export const routesIpv6 = (item: EosInterface): boolean =>
+  item.type !== 'eth' && listAddresses(item).some(({ ip }) => ip.includes(':') && !isLinkLocal(ip))
 
 export function parseAddresses(outputs: EosOutputs): ParsedRows {
   const { items, leftOut } = parseInterfaces(outputs)

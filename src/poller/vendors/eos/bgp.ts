@@ -19,7 +19,7 @@ import {
   toObject,
   toText,
 } from '../values.ts'
-import { hasGlobalIpv6, listAddresses } from './addresses.ts'
+import { listAddresses, routesIpv6 } from './addresses.ts'
 import { convertBgpText } from './bgp-text.ts'
 import type { EosOutputs } from './commands.ts'
 import { parseConfig } from './config.ts'
@@ -62,9 +62,8 @@ export const parseBgpSessions = memoizeLast((outputs: EosOutputs): ParsedEntries
       isLinkLocal(addresses[0]!.ip)
     )
   })
-  const unlisted = outputs.bgp6 === undefined ? configured.size + unnumbered.length : 0
-  const mayHaveSessions =
-    configured.size > 0 || unlisted > 0 || (outputs.bgp6 === undefined && ports.some(hasGlobalIpv6))
+  const unlisted = configured.size + (outputs.bgp6 === undefined ? unnumbered.length : 0)
+  const mayHaveSessions = unlisted > 0 || (outputs.bgp6 === undefined && ports.some(routesIpv6))
   return items.length === 0 && mayHaveSessions ? undefined : { items, leftOut: leftOut + unlisted }
 })
 

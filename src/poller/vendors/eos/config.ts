@@ -21,7 +21,8 @@ const RULES: MaskRules = {
     // Programs take secrets in arguments of any name.
     /^exec \S+ /,
     /^option \S+ value /,
-    /^(?:action bash|environment|alias \S+|schedule \S+|\d+ bash) /,
+    /^environment (?=\S+=)/,
+    /^(?:action bash|alias \S+|schedule \S+|\d+ bash) /,
   ],
   publicStarts: [
     /^aaa (?:authentication (?:login|enable|dot1x|policy)|authorization|accounting) .*/,

@@ -19,7 +19,7 @@ import {
   toText,
 } from '../values.ts'
 import type { ParsedRows } from '../vendor.ts'
-import { hasGlobalIpv6 } from './addresses.ts'
+import { routesIpv6 } from './addresses.ts'
 import type { EosOutputs } from './commands.ts'
 import { listKnownInterfaces, toInterfaceName } from './interfaces.ts'
 
@@ -31,7 +31,7 @@ function listVrfs(output: unknown, key: string): [string, unknown][] {
 
 /** What a missing IPv6 command hides counts as left out, so that the table does not look complete. */
 const countUnreadIpv6 = (outputs: EosOutputs, output: unknown) =>
-  output === undefined ? listKnownInterfaces(outputs).filter(hasGlobalIpv6).length : 0
+  output === undefined ? listKnownInterfaces(outputs).filter(routesIpv6).length : 0
 
 const PROTOCOLS: readonly (readonly [RegExp, string])[] = [
   [/bgp/i, 'bgp'],
