@@ -50,7 +50,7 @@ export function buildRows<Entry>(
 export const toSortedSet = (texts: Iterable<string | undefined>): string[] =>
   [...new Set(texts)].filter((text) => text !== undefined).sort(naturalCompare)
 
-export interface DeviceNexthop {
+interface DeviceNexthop {
   readonly gateway?: string | undefined
   readonly port?: string | undefined
   readonly vtep?: string | undefined

@@ -1,4 +1,4 @@
-/** Accessors for untrusted output. `to...` treats a wrong type as a missing value, and `require...` throws. */
+/** Accessors for untrusted output. `to...` treats a wrong type as missing, and `require...` throws. */
 
 import { isIP } from 'node:net'
 import { normalizeIp } from '../../text/net/ip.ts'

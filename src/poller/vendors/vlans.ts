@@ -23,7 +23,7 @@ export function parseVlanList(text: string): number[] {
 
 export const toVlanRanges = (ids: Iterable<number>): string[] => mergeVlanRanges([...ids].map(String))
 
-export interface VlanCarrier {
+interface VlanCarrier {
   readonly name: string
   readonly vlans: readonly number[]
   readonly isSvi: boolean

@@ -9,9 +9,10 @@ import { describe, expect, it } from 'vitest'
 
 const root = resolve(import.meta.dirname, '../../..')
 /**
- * Exempt: `model` maps the text of earlier releases, `tables` parses other programs, and `text` formats text.
+ * Exempt: `model` maps the text of earlier releases, `tables` and `poller/vendors` parse other programs, and
+ * `text` formats text.
  */
-const EXEMPT = /^src\/(model|tables|text)\//
+const EXEMPT = /^src\/(model|tables|poller\/vendors|text)\//
 
 /** Foreign text that a file may match; `*` allows any. */
 const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals: readonly string[] }>> = {

@@ -9,6 +9,7 @@ const FIELD_PATTERNS = [
   /^ *Hold time is (?<holdTime>\d+), keepalive interval is (?<keepaliveTime>\d+)/m,
   /^ *Configured hold time is (?<configHoldTime>\d+), keepalive interval is (?<configKeepaliveTime>\d+)/m,
   /^ *BGP state is (?<state>\w+)(?:[, ]+(?<idleReason>(?!\w+ for \d)\w.*))?/m,
+  /member of peer-group (?<peerGroupName>\S+)/,
   /^ *Peering failure hint: (?<establishFailHint>.+)/m,
   /^ *Number of transitions to established: (?<establishedTransitions>\d+)/m,
   /^ *IPv4 Unicast: +\d+ +(?<prefixesReceived>\d+)/m,

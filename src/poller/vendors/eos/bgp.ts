@@ -2,7 +2,7 @@ import { BGP_STATE_SHUT_DOWN } from '../../../tables/routing/bgp.ts'
 import { isLinkLocal } from '../../../text/net/ip.ts'
 import { DEFAULT_VRF } from '../../readings.ts'
 import type { BgpSession } from '../bgp.ts'
-import { findSections, flattenConfig } from '../config.ts'
+import { type ConfigSection, findSections, flattenConfig } from '../config.ts'
 import { type ParsedEntries, parseEach, toSortedSet } from '../rows.ts'
 import {
   type Fields,
@@ -43,10 +43,12 @@ function listPeers(output: unknown): readonly Fields[] {
 
 /** `show ip bgp neighbors` omits the sessions over IPv6, which include the unnumbered ones. */
 export const parseBgpSessions = memoizeLast((outputs: EosOutputs): ParsedEntries<BgpSession> | undefined => {
-  const { items, leftOut } = parseEach([...listPeers(outputs.bgp), ...listPeers(outputs.bgp6)], toSession)
-  if (items.some(({ details }) => String(details.peerAddress).includes(':'))) return { items, leftOut }
   const config = parseConfig(outputs.config)
-  const lines = [...findSections(config, /^router bgp (\S+)$/).values()].flatMap((one) => flattenConfig(one))
+  const [bgp] = findSections(config, /^router bgp (\S+)$/).values()
+  const peers = [...listPeers(outputs.bgp), ...listPeers(outputs.bgp6)]
+  const { items, leftOut } = parseEach(peers, (peer) => toSession(peer, bgp))
+  if (items.some(({ details }) => String(details.peerAddress).includes(':'))) return { items, leftOut }
+  const lines = bgp ? flattenConfig(bgp) : []
   const configured = new Set(
     lines.flatMap(({ text }) => /^neighbor (interface \S+|\S*:\S*) /.exec(text)?.[1] ?? []),
   )
@@ -67,13 +69,28 @@ export const parseBgpSessions = memoizeLast((outputs: EosOutputs): ParsedEntries
   return items.length === 0 && mayHaveSessions ? undefined : { items, leftOut: leftOut + unlisted }
 })
 
-function toSession(peer: Fields): BgpSession {
+/** Not every release gives the reason for which a session is idle. */
+function isShutDownInConfig(peer: Fields, bgp: ConfigSection | undefined): boolean {
+  const vrf = toText(peer.vrf) ?? DEFAULT_VRF
+  const own = vrf === DEFAULT_VRF ? bgp : findSections(bgp, /^vrf (\S+)$/).get(vrf)
+  const has = (section: ConfigSection | undefined, line: string) =>
+    section?.children.some(({ text }) => text === line) === true
+  return (
+    has(own, `neighbor ${toText(peer.peerAddress)} shutdown`) ||
+    has(bgp, `neighbor ${toText(peer.peerGroupName)} shutdown`) ||
+    has(own, 'shutdown')
+  )
+}
+
+function toSession(peer: Fields, bgp: ConfigSection | undefined): BgpSession {
   const [address, zone] = requireValue(toText(peer.peerAddress), '"peerAddress"').split('%')
   const peerAddress = requireValue(toIp(address), '"peerAddress"')
   const isUp = requireValue(toText(peer.state), '"state"') === 'Established'
   const idleReason = toText(peer.idleReason ?? peer.peerStateIdleReason)
-  // The peer's own shutdown is in the hint, and is a failure here.
-  const isShutDown = /^admin/i.test(idleReason ?? '')
+  const reason = toText(peer.establishFailHint) ?? idleReason
+  // A shutdown by the peer starts with `Cease`, and is a failure here.
+  const isShutDown =
+    peer.state === 'Idle' && (/^admin/i.test(idleReason ?? reason ?? '') || isShutDownInConfig(peer, bgp))
   const capabilities = toEntries(getAt(peer, 'neighborCapabilities', 'multiprotocolCaps'))
   const listFamilies = (flag: string) =>
     capabilities.length === 0
@@ -93,7 +110,7 @@ function toSession(peer: Fields): BgpSession {
     asn: toAsn(peer.localAsn),
     peerAsn: toAsn(peer.asn),
     state: isUp ? 'established' : isShutDown ? BGP_STATE_SHUT_DOWN : 'failed',
-    reason: toText(peer.establishFailHint) ?? idleReason,
+    reason,
     prefixes: new Map(prefixes),
     details: {
       routerId: toIp(peer.localRouterId),

@@ -1,4 +1,4 @@
-/** VXLAN and EVPN, from the VTEP's entry in `show interfaces`. Route targets are only in the configuration. */
+/** VXLAN and EVPN, from `show interfaces`. Route targets are only in the configuration. */
 
 import { vxlanTable } from '../../../tables/l2/vxlan.ts'
 import { evpnTable } from '../../../tables/routing/evpn.ts'

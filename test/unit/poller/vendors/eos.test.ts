@@ -340,6 +340,13 @@ BGP neighbor is 10.0.0.4, remote AS 65004, external link
     expect(rows('bgp-details')[0]).toMatchObject({ routerId: '10.0.0.1', holdTime: 9, timesDropped: 2 })
   })
 
+  it('finds a shutdown in the configuration', async () => {
+    const peerList = ['10.0.0.2', '10.0.0.3'].map((peerAddress) => ({ peerAddress, state: 'Idle' }))
+    const output = 'router bgp 1\n   neighbor 10.0.0.2 shutdown\n   vrf red\n      neighbor 10.0.0.3 shutdown'
+    const { rows } = await poll({ [BGP]: inDefaultVrf({ peerList }), 'show running-config': { output } })
+    expect(rows('bgp').map(({ state }) => state)).toEqual(['shut down', 'failed'])
+  })
+
   it('never takes unlisted unnumbered sessions for none', async () => {
     const none = { [BGP]: inDefaultVrf({ peerList: [] }) }
     const ports = withInterfaces({ Ethernet1: { ...UP, interfaceAddressIp6: { linkLocalIp6 } } })
