@@ -96,7 +96,9 @@ function assessMlag(context: ImpactContext, hostname: string): ImpactFinding[] {
   const links = listPeerLinks(context, hostname)
   if (failure.nodes.has(hostname) || !areDown(context, links)) return []
   const isPeerFailed = failure.nodes.has(links[0]!.peer?.hostname ?? '')
-  if (isPeerFailed && network.rows(clagTable, hostname)[0]!.backup === 'up') return []
+  const { backup } = network.rows(clagTable, hostname)[0]!
+  // A vendor's MLAG that needs no backup IP reports none.
+  if (isPeerFailed && (backup === 'up' || (backup === null && network.isPolled(hostname)))) return []
   const reason = isPeerFailed
     ? 'MLAG loses its peer, and has no working backup IP'
     : 'MLAG loses its peer link'

@@ -53,8 +53,12 @@ export const listSessions = memoizeByHost(
 export function findSessionPeer(network: NetworkSnapshot, ports: PortMap, session: BgpSession): string {
   const { hostname, advertisedName, peerIp, peerName } = session
   const owners = peerIp === undefined ? [] : network.findPortsByIp(peerIp)
+  // A device's unnumbered ports repeat the address of its loopback.
+  const isOnOneDevice =
+    owners.length > 1 &&
+    owners.every((one) => one.hostname === owners[0]!.hostname && network.isPolled(one.hostname))
   return (
-    (owners.length === 1 ? owners[0]!.hostname : network.resolveHost(advertisedName)) ??
+    (owners.length === 1 || isOnOneDevice ? owners[0]!.hostname : network.resolveHost(advertisedName)) ??
     ports.find({ hostname, interface: peerName })[0]?.peer?.hostname ??
     peerIp ??
     `${hostname}:${peerName}`

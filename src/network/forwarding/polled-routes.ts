@@ -32,7 +32,7 @@ export function completePolledRoutes(
   const active = addresses.filter(({ row }) => !down.has(row.interface)).sort((a, b) => rank(a) - rank(b))
   const own = active.flatMap((stored) => {
     const text = String(stored.row.address)
-    const subnet = isLinkLocal(text) ? undefined : parsePrefix(text)
+    const subnet = isLinkLocal(text) && text.includes(':') ? undefined : parsePrefix(text)
     return subnet ? { stored, subnet, ip: text.split('/')[0]! } : []
   })
   const local = own.map(({ stored, subnet, ip }) =>

@@ -126,6 +126,12 @@ describe('routing across vendors', () => {
     ])
   })
 
+  it('delivers to an IPv4 link-local address', async () => {
+    const network = createVendorFabric().route('leaf4', '169.254.0.0/16', ['10.9.4.1: swp51'])
+    network.put('address', 'spine', { address: '169.254.7.1/30', interface: 'Ethernet3', vrf: 'default' })
+    expect(await follow(network, '169.254.7.1', 'leaf4')).toEqual(['leaf4 spine'])
+  })
+
   it('tells ports with one MAC address apart by their IP addresses, without LLDP', async () => {
     const network = createVendorFabric().drop('lldp', () => true)
     const { paths } = await traceJson(network, '10.0.0.4', 'leaf3')

@@ -1,9 +1,14 @@
 import { describe, expect, it } from 'vitest'
+import { type BgpSession, findSessionPeer } from '../../../../src/network/failures/bgp-sessions.ts'
+import { viewLoadedNetwork } from '../../../../src/network/reachability/loaded-network.ts'
 import { NetworkModel } from '../../../../src/network/state/network-model.ts'
+import { CheckSnapshot } from '../../../../src/network/state/snapshot.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
+import { addressTable } from '../../../../src/tables/l3/address.ts'
+import { linkTable } from '../../../../src/tables/link/link.ts'
 import { listFindings } from '../../../support/query/check-findings.ts'
 import type { FakeNetwork } from '../../../support/query/fake-network.ts'
-import { NOW, show } from '../../../support/query/fake-reader.ts'
+import { healthy, NOW, show } from '../../../support/query/fake-reader.ts'
 import { poll } from '../../../support/query/polled-network.ts'
 import { createVendorFabric, editRows, putRow, VENDOR_TABLES } from '../../../support/query/vendor-fabric.ts'
 
@@ -113,4 +118,30 @@ it('a model notices that an L3 VNI has moved to another VRF', async () => {
   const changed = network.rows('evpn').find(({ row }) => row.vrf === 'blue')!
   model.apply('leaf3', 'evpn', ' 999', () => changed)
   expect(await check()).toContain('leaf3 in VRF blue has no route')
+})
+
+it("the impact of a failure knows a device's BGP peer by its loopback, and needs no backup IP", async () => {
+  const network = createVendorFabric()
+  for (const name of ['Ethernet1', 'Ethernet2'])
+    network.put('address', 'spine', { address: '10.0.0.99/32', interface: name, vrf: 'default' })
+  const session = {
+    hostname: 'leaf3',
+    vrf: 'default',
+    peerName: '10.0.0.99',
+    peerIp: '10.0.0.99',
+    advertisedName: '',
+  }
+  const snapshot = await CheckSnapshot.load(
+    [linkTable, addressTable],
+    network.reader(),
+    [...network.agents.values()],
+    healthy,
+    NOW,
+  )
+  expect(
+    findSessionPeer(viewLoadedNetwork(snapshot), { find: () => [] } as never, session as BgpSession),
+  ).toBe('spine')
+  const { body } = await show({ question: 'impact', args: {}, hostname: 'leaf1' }, network.reader(), NOW)
+  expect(body).toContain('Pairs that survive')
+  expect(body).not.toContain('backup IP')
 })
