@@ -74,7 +74,7 @@ export async function build(root) {
               : {
                   format: 'esm',
                   banner: { js: REQUIRE },
-                  plugins: [httpAsNeeded, englishOnly],
+                  plugins: [httpAsNeeded, englishOnly, sshWithoutAddons],
                   external: UNBUNDLED,
                 }),
             target: 'node24',
@@ -179,6 +179,20 @@ const englishOnly = {
     build.onLoad({ filter: /\/zod\/v4\/locales\/index\.js$/ }, () => ({
       contents: "export { default as en } from './en.js'",
     }))
+  },
+}
+
+/**
+ * Leaves out ssh2's optional native parts, whether or not npm has built them. ssh2 catches the error, and
+ * uses Node's ciphers.
+ * @type {import('esbuild').Plugin}
+ */
+const sshWithoutAddons = {
+  name: 'ssh-without-addons',
+  setup(build) {
+    const namespace = 'left-out'
+    build.onResolve({ filter: /^cpu-features$|\/sshcrypto\.node$/ }, ({ path }) => ({ path, namespace }))
+    build.onLoad({ filter: /./, namespace }, () => ({ contents: "throw new Error('not bundled')" }))
   },
 }
 

@@ -27,12 +27,15 @@ const influx = ['influxd', 'influxdb']
 const nftables = ['nft', 'nftables']
 
 /**
- * Optional: the independent implementations against which encrypted backups and HTTPS are tested.
+ * Optional: the independent implementations against which encrypted backups, HTTPS, SSH and eAPI are
+ * tested.
  * @type {typeof needed}
  */
 const testClientPrograms = [
   ['age', 'age'],
   ['curl', 'curl'],
+  ['sshd', 'openssh-server'],
+  ['pyeapi.py', 'python3-pyeapi'],
 ]
 
 /**
@@ -337,15 +340,17 @@ apt() { apt-get -q -o DPkg::Lock::Timeout=300 -o Acquire::Retries=1 -o Acquire::
 apt install --yes --no-install-recommends "$@" || exit
 for package; do
   case $package in redis-* | influxdb | frr | lldpd | snmpd | prometheus*) systemctl disable "$package" 2>&1 || true ;; esac
+  case $package in openssh-server) systemctl disable ssh.service ssh.socket 2>&1 || true ;; esac
   case $package in docker.io) systemctl disable docker.service docker.socket containerd 2>&1 || true ;; esac
 done
 `
 
 /**
- * Also searches the sbin directories, and finds the modules of PAM and FRR.
+ * Also searches the sbin directories, and finds the modules of PAM, FRR and Python.
  * @param {string} program
  */
 function isOnPath(program) {
+  if (program.endsWith('.py')) return existsSync(join('/usr/lib/python3/dist-packages', program.slice(0, -3)))
   if (program.endsWith('.so')) {
     const modules = program.startsWith('pam_') ? 'security' : 'frr/modules'
     return readdirSync('/lib').some((folder) => existsSync(join('/lib', folder, modules, program)))

@@ -1,20 +1,20 @@
-import type { Login } from '../../src/model/devices/credential.ts'
+import type { SnmpLogin } from '../../src/model/devices/credential.ts'
 
-export const V2C_LOGIN = { type: 'snmp-v2c', community: 'lab-community' } as const satisfies Login
+export const V2C_LOGIN = { type: 'snmp-v2c', community: 'lab-community' } as const satisfies SnmpLogin
 export const V3_LOGIN = {
   type: 'snmp-v3',
   user: 'netq',
   auth: { protocol: 'sha256', passphrase: 'lab-auth-passphrase' },
   privacy: { protocol: 'aes', passphrase: 'lab-privacy-passphrase' },
-} as const satisfies Login
+} as const satisfies SnmpLogin
 
 export interface SnmpdOptions {
   /** V2C_LOGIN and V3_LOGIN by default. Their words must need no quotes. */
-  readonly logins?: readonly Login[]
+  readonly logins?: readonly SnmpLogin[]
   /** Each gets traps, or informs. `target` is `address:port`. */
   readonly trapSinks?: readonly {
     readonly target: string
-    readonly login: Login
+    readonly login: SnmpLogin
     readonly inform?: boolean
   }[]
   /** More lines of snmpd.conf. */
@@ -32,7 +32,7 @@ const AUTH_NAMES = {
 const PRIVACY_NAMES = { aes: 'AES', aes256: 'AES-256', aes256c: 'AES-256-C' }
 
 /** Returns the arguments with which net-snmp's commands use this login. */
-export function toLoginArguments(login: Login): string[] {
+export function toLoginArguments(login: SnmpLogin): string[] {
   if (login.type === 'snmp-v2c') return ['-v', '2c', '-c', login.community]
   const { user, auth, privacy } = login
   return [
@@ -50,7 +50,7 @@ export function formatSnmpdConfig(options: SnmpdOptions): string {
   return [...logins.flatMap(formatAccess), ...sinks, ...lines, ''].join('\n')
 }
 
-function formatAccess(login: Login): string[] {
+function formatAccess(login: SnmpLogin): string[] {
   if (login.type === 'snmp-v2c') return [`rocommunity ${login.community}`, `rocommunity6 ${login.community}`]
   const { user, auth, privacy } = login
   const keys = [

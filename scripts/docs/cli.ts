@@ -147,7 +147,7 @@ const SECTIONS: readonly Section[] = [
   },
   {
     title: 'Polled devices',
-    pattern: /^((add|del) (credential|devices?)|show credentials) /,
+    pattern: /^((add|del) (credential|devices?)|(accept|record) device|show credentials) /,
     intro:
       'Run these commands on any telemetry server. See [Devices without an agent](../guides/devices.md).',
   },

@@ -2,10 +2,10 @@ import { requireServiceSecrets } from '../config/secrets.ts'
 import { Daemon, startLoop } from '../platform/daemon/daemon.ts'
 import { getBoundAddress } from '../platform/net/server-addresses.ts'
 import { listenOnGroupSocket } from '../platform/net/unix-listen.ts'
-import { createDeviceTestServer } from '../poller/device-test.ts'
-import { openDeviceSession } from '../poller/drivers.ts'
+import { DeviceDrivers } from '../poller/drivers.ts'
 import { MasterLink } from '../poller/master-link.ts'
 import { Poller } from '../poller/poller.ts'
+import { createRequestServer } from '../poller/request-server.ts'
 import { TrapRouter } from '../poller/trap-router.ts'
 import { listLocalAddresses } from '../server/peers/local-address.ts'
 import { createReaderConnection } from '../store/client/local-connection.ts'
@@ -27,11 +27,12 @@ export class PollerDaemon extends Daemon {
     const link = new MasterLink(paths, getBoundAddress(deps))
     const traps = new TrapRouter(deps, log, (name) => poller.trigger(name))
     shutdownHooks.add('trap port', () => traps.close())
+    const drivers = new DeviceDrivers()
     const poller: Poller = new Poller({
       local,
       link,
       log,
-      openSession: openDeviceSession,
+      openSession: drivers.openSession,
       findSelf: (servers) =>
         address ?? listLocalAddresses().find((ip) => servers.includes(ip)) ?? '127.0.0.1',
       onDevices(devices) {
@@ -51,7 +52,7 @@ export class PollerDaemon extends Daemon {
       return MASTER_CHECK_INTERVAL_MS
     })
     startLoop(deps, 'traps', () => traps.step())
-    const server = createDeviceTestServer(openDeviceSession, log)
+    const server = createRequestServer(drivers, log)
     await listenOnGroupSocket(server, paths.pollerSocket, undefined)
     shutdownHooks.add('Unix socket', () => {
       server.close()

@@ -39,6 +39,7 @@ const LIMITS: readonly (readonly [keyword: string, limit: AbbreviationLimit])[] 
   ['protocol', { minChars: 3, after: /\btrace\b/ }],
   ['probe', { minChars: 2 }],
   ['probes', { minChars: 2 }],
+  ['record', { minChars: 3, after: /^$/ }],
   ['resource-series', { minChars: 10 }],
   ['rip', { minChars: 2 }],
   ['security', { minChars: 3 }],

@@ -26,7 +26,7 @@ export function observeDevice(
   const reason = info.device?.reason ?? ''
   const login =
     deviceState === 'login-refused'
-      ? { state: 'refused', reason }
+      ? { state: 'refused', reason, ...(info.device?.isWithheld && { isWithheld: true }) }
       : getRow('agent', host, LOGIN_KEY) && { state: deviceState === 'ok' ? 'accepted' : 'unknown' }
   return [
     { table: 'agent', host, key: host, row: { status, device: deviceState, reason } },

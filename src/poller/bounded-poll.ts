@@ -17,7 +17,8 @@ export async function runBoundedPoll(
   stop?.addEventListener('abort', abort)
   try {
     const result = await untilAborted(session.poll(scope, controller.signal), controller.signal)
-    if (!result) throw new Error(`the poll took more than ${Math.round(timeoutMs / 1000)} s`)
+    // Short, because a heartbeat cuts the reasons if all tables are unreadable.
+    if (!result) throw new Error(`poll exceeded ${Math.round(timeoutMs / 1000)} s`)
     return result
   } finally {
     clearTimeout(timer)

@@ -1,4 +1,4 @@
-import { POLL_INTERVALS_MS, type PollStatus } from '../model/devices/poll-status.ts'
+import { MAX_REASON_CHARS, POLL_INTERVALS_MS, type PollStatus } from '../model/devices/poll-status.ts'
 import { truncatePrintable } from '../text/format/table.ts'
 
 /** After a failure, polls start this far apart until the device answers or counts as unreachable. */
@@ -7,16 +7,17 @@ const RETRY_INTERVAL_MS = 5000
 const UNREACHABLE_AFTER_MS = 12_000
 /** Long enough for the usual lockout policies, which count the failures of 5 to 15 minutes, to forget. */
 const LOGIN_RETRY_INTERVAL_MS = 20 * 60_000
-const MAX_REASON_CHARS = 200
+/** A login that the poller withheld has cost the account nothing. */
+const WITHHELD_RETRY_INTERVAL_MS = 60_000
 
-type ContactStatus = Pick<PollStatus, 'state' | 'since' | 'reason' | 'answered' | 'retry'>
+type ContactStatus = Pick<PollStatus, 'state' | 'since' | 'reason' | 'answered' | 'retry' | 'isWithheld'>
 
 /**
  * Decides whether a device is `ok`, `unreachable` or `login-refused`, and when to contact it next.
  *
  * It is `unreachable` once polls have failed for 12 s. A refused login is tried once more, and then every 20
- * minutes; only a successful login ends that. Either state lasts until all tables have been read again, so
- * that old rows never pass for current ones.
+ * minutes, or every minute if it was withheld; only a successful login ends that. Either state lasts until
+ * all tables have been read again, so that old rows never pass for current ones.
  */
 export class DeviceContact {
   status: ContactStatus
@@ -26,8 +27,8 @@ export class DeviceContact {
   private refusals: number
 
   constructor(previous: ContactStatus = { state: 'ok', since: Date.now() }) {
-    const { state, since, reason, answered, retry } = previous
-    this.status = { state, since, reason, answered, retry }
+    const { state, since, reason, answered, retry, isWithheld } = previous
+    this.status = { state, since, reason, answered, retry, ...(isWithheld && { isWithheld }) }
     this.refusals = state === 'login-refused' ? 2 : 0
   }
 
@@ -72,11 +73,13 @@ export class DeviceContact {
   }
 
   /** Returns the time until the next attempt. */
-  recordRefusal(reason: string): number {
+  recordRefusal(reason: string, wasWithheld = false): number {
     this.failingSince = undefined
     if (++this.refusals < 2) return RETRY_INTERVAL_MS
-    this.enter('login-refused', reason, Date.now(), Date.now() + LOGIN_RETRY_INTERVAL_MS)
-    return LOGIN_RETRY_INTERVAL_MS
+    const delayMs = wasWithheld ? WITHHELD_RETRY_INTERVAL_MS : LOGIN_RETRY_INTERVAL_MS
+    this.enter('login-refused', reason, Date.now(), Date.now() + delayMs)
+    if (wasWithheld) this.status = { ...this.status, isWithheld: true }
+    return delayMs
   }
 
   private enter(state: PollStatus['state'], reason: string, since: number, retry?: number): void {

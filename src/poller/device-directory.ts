@@ -10,6 +10,8 @@ export interface AssignedDevice {
   readonly endpoint: DeviceEndpoint
   /** Undefined if the credential is missing, as after a restore, or of a later release. */
   readonly login: Login | undefined
+  /** Differs between credentials, and when one is added again. */
+  readonly credentialId: string
   /** When the device or its credential was last added, in epoch milliseconds. */
   readonly configured: number
   readonly assignment: DeviceAssignment
@@ -57,6 +59,7 @@ export class DeviceDirectory {
         name: device.name,
         endpoint: device,
         login: credential?.login,
+        credentialId: `${device.credential} ${credential?.created}`,
         configured: Math.max(device.created, credential?.created ?? 0),
         assignment,
         revision: [assignment.epoch, assignment.server, device.created, credential?.created].join(),

@@ -11,6 +11,7 @@ import {
   type DeviceSession,
   DeviceUnreachableError,
   LoginRefusedError,
+  LoginWithheldError,
   type PollResult,
   type PollScope,
 } from './driver.ts'
@@ -201,7 +202,7 @@ export class DeviceSource implements RowSource {
     if (isRefused && !lacksRights) {
       tablesTimer.cancel()
       stateTimer.cancel()
-      stateTimer.runBy(performance.now() + contact.recordRefusal(reason))
+      stateTimer.runBy(performance.now() + contact.recordRefusal(reason, error instanceof LoginWithheldError))
     } else if (scope === 'tables')
       this.onTables(startedAt + POLL_INTERVALS_MS[isRefused ? 'tables' : 'state'])
     // Such a failure does not show that the login works.

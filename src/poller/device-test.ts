@@ -1,46 +1,39 @@
-import type { Server } from 'node:http'
-import { createJsonRpcServer } from '../http/json-rpc-server.ts'
+import { MAX_REASON_CHARS } from '../model/devices/poll-status.ts'
 import {
   type DeviceTestRequest,
   type DeviceTestResult,
-  deviceTestRequestSchema,
   TEST_DEVICE_TIMEOUT_MS,
 } from '../model/devices/poller-api.ts'
-import { parseJsonWithSchema } from '../model/schemas.ts'
-import { errorMessage, type Logger } from '../platform/log.ts'
+import { errorMessage } from '../platform/log.ts'
 import { getTableTitle, queryableTableTitles } from '../tables/index.ts'
 import { truncatePrintable } from '../text/format/table.ts'
 import { runBoundedPoll } from './bounded-poll.ts'
 import { LoginRefusedError, type PollResult } from './driver.ts'
 import type { SessionOpener } from './drivers.ts'
 
-/** A private key is the largest login. */
-const MAX_REQUEST_BYTES = 32 * 1024
 /** Leaves time for the reply. */
 const MAX_TEST_MS = TEST_DEVICE_TIMEOUT_MS - 5000
 const MAX_TEXT_CHARS = 300
 
-/** Serves `TEST_DEVICE_PATH`. Only root and the service user can open the socket. */
-export const createDeviceTestServer = (openSession: SessionOpener, log: Logger): Server =>
-  createJsonRpcServer(MAX_REQUEST_BYTES, log, (_, text) =>
-    testDevice(parseJsonWithSchema(deviceTestRequestSchema, text, 'invalid device'), openSession),
-  )
-
 /** Polls both scopes once, with one login. */
 export async function testDevice(
-  { endpoint, login }: DeviceTestRequest,
+  { isFirstUse, ...device }: DeviceTestRequest,
   openSession: SessionOpener,
 ): Promise<DeviceTestResult> {
-  const session = openSession(endpoint, login)
+  const trusted: { fingerprint?: string } = {}
+  const onFirstUse = (fingerprint: string) => {
+    trusted.fingerprint = fingerprint
+  }
+  const session = openSession({ ...device, ...(isFirstUse && { onFirstUse }) })
   const deadline = performance.now() + MAX_TEST_MS
   try {
     const state = await runBoundedPoll(session, 'state', MAX_TEST_MS)
     // A device with very large tables is still worth adding.
     const rest = await runBoundedPoll(session, 'tables', deadline - performance.now()).catch(errorMessage)
-    return summarize(state, rest)
+    return { ...summarize(state, rest), ...trusted }
   } catch (error) {
-    const reason = truncatePrintable(errorMessage(error), MAX_TEXT_CHARS)
-    return { state: error instanceof LoginRefusedError ? 'login-refused' : 'unreachable', reason }
+    const reason = truncatePrintable(errorMessage(error), MAX_REASON_CHARS)
+    return { state: error instanceof LoginRefusedError ? 'login-refused' : 'unreachable', reason, ...trusted }
   } finally {
     session.close()
   }

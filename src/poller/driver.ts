@@ -12,6 +12,9 @@ export class DeviceUnreachableError extends Error {}
 /** The device answered, and refused the login. The message is like that of DeviceUnreachableError. */
 export class LoginRefusedError extends Error {}
 
+/** The poller sent no credential, so another attempt cannot lock the account. */
+export class LoginWithheldError extends LoginRefusedError {}
+
 /** `state` is what changes fast and is cheap: links, sessions and counters. `tables` is all the rest. */
 export type PollScope = 'state' | 'tables'
 
@@ -57,7 +60,7 @@ export interface DeviceSession {
   close(): void
 }
 
-export interface DeviceDriver {
+export interface DeviceDriver<L extends Login> {
   /** Sends nothing before the first poll. */
-  open(endpoint: DeviceEndpoint, login: Login): DeviceSession
+  open(endpoint: DeviceEndpoint, login: L): DeviceSession
 }

@@ -1,13 +1,73 @@
-import type { Login } from '../model/devices/credential.ts'
-import type { DeviceEndpoint, DriverName } from '../model/devices/device.ts'
-import { type DeviceDriver, type DeviceSession, LoginRefusedError } from './driver.ts'
+import { isSnmpLogin, type Login } from '../model/devices/credential.ts'
+import { type DeviceEndpoint, formatDeviceAddress } from '../model/devices/device.ts'
+import { describeLoginMismatch, getTransport } from '../model/devices/drivers.ts'
+import { EapiRunner } from './commands/eapi-runner.ts'
+import { IdentityCheck } from './commands/identity-check.ts'
+import { createLimits } from './commands/limits.ts'
+import { LoginGate } from './commands/login-gate.ts'
+import type { CommandRunner } from './commands/runner.ts'
+import { CommandSession } from './commands/session.ts'
+import { SshRunner } from './commands/ssh-runner.ts'
+import { type DeviceSession, DeviceUnreachableError, LoginRefusedError } from './driver.ts'
 import { snmpDriver } from './snmp/snmp-driver.ts'
+import { VENDORS } from './vendors/index.ts'
+import type { Vendor } from './vendors/vendor.ts'
 
-const DRIVERS: Readonly<Record<DriverName, DeviceDriver>> = { snmp: snmpDriver }
+interface DeviceAccess {
+  readonly endpoint: DeviceEndpoint
+  readonly login: Login | undefined
+  /** Absent until the device has been added. */
+  readonly name?: string | undefined
+  /** Devices with the same one are held back together. An operator's own attempt has none. */
+  readonly credentialId?: string
+  /** With this, the first certificate or host key is trusted. It is called if that needs a pin. */
+  onFirstUse?(fingerprint: string): void
+}
 
-export type SessionOpener = (endpoint: DeviceEndpoint, login: Login | undefined) => DeviceSession
+export type SessionOpener = (device: DeviceAccess) => DeviceSession
 
-export const openDeviceSession: SessionOpener = (endpoint, login) =>
-  login
-    ? DRIVERS[endpoint.driver].open(endpoint, login)
-    : { poll: () => Promise.reject(new LoginRefusedError('its credential is missing')), close() {} }
+/** Opens the driver of each device. All devices of a poller share the limits on logins. */
+export class DeviceDrivers {
+  private readonly gate = new LoginGate()
+  private readonly vendors: Readonly<Partial<Record<string, Vendor>>>
+
+  constructor(vendors: DeviceDrivers['vendors'] = VENDORS) {
+    this.vendors = vendors
+  }
+
+  /** Sends nothing before the first poll, which also reports why a device cannot be read at all. */
+  readonly openSession: SessionOpener = (device) => {
+    const { endpoint, login } = device
+    if (endpoint.driver === 'snmp' && login && isSnmpLogin(login)) return snmpDriver.open(endpoint, login)
+    try {
+      const { vendor, runner } = this.openRunner(device)
+      return new CommandSession(vendor, runner)
+    } catch (error) {
+      return { poll: () => Promise.reject(error), close() {} }
+    }
+  }
+
+  /** Throws if the device has no vendor's driver, or no credential that fits it. */
+  openRunner(device: DeviceAccess): { vendor: Vendor; runner: CommandRunner } {
+    const { endpoint, login, name, credentialId, onFirstUse } = device
+    const { driver, address, port = getTransport(driver).port, fingerprint } = endpoint
+    if (!login) throw new LoginRefusedError('its credential is missing')
+    const mismatch = describeLoginMismatch(driver, login.type)
+    if (mismatch) throw new LoginRefusedError(mismatch)
+    const vendor = this.vendors[driver]
+    if (!vendor || isSnmpLogin(login))
+      throw new DeviceUnreachableError(
+        `this release has no parsers for the driver ${driver}; use an SNMP credential`,
+      )
+    const options = {
+      address,
+      port,
+      vendor,
+      identity: new IdentityCheck({ pin: fingerprint, name, onFirstUse }),
+      logins: this.gate.open(credentialId, formatDeviceAddress(endpoint)),
+      limits: createLimits(vendor),
+    }
+    const isEapi = vendor.transport === 'eapi' && login.type === 'password'
+    return { vendor, runner: isEapi ? new EapiRunner(options, login) : new SshRunner(options, login) }
+  }
+}

@@ -1,6 +1,6 @@
 import { lookup } from 'node:dns/promises'
 import { isIP } from 'node:net'
-import type { Login } from '../model/devices/credential.ts'
+import { isSnmpLogin, type SnmpLogin } from '../model/devices/credential.ts'
 import { TRAP_PORT } from '../model/devices/poll-status.ts'
 import { errorMessage, type Logger } from '../platform/log.ts'
 import { listenOnServerAddress, type ServerAddresses } from '../platform/net/server-addresses.ts'
@@ -11,6 +11,8 @@ import { TrapReceiver } from './snmp/trap-receiver.ts'
 const STEP_INTERVAL_MS = 1000
 /** Names are resolved again, and a port that was taken is tried again, after this time. */
 const REFRESH_INTERVAL_MS = 5 * 60_000
+
+type Sender = AssignedDevice & { readonly login: SnmpLogin }
 
 /** Maps the sender of a trap to its devices. The port is open only while there is a device. */
 export class TrapRouter {
@@ -31,7 +33,9 @@ export class TrapRouter {
 
   /** Returns the delay until the next step, in milliseconds. */
   async step(): Promise<number> {
-    const senders = this.devices.filter(({ endpoint, login }) => endpoint.driver === 'snmp' && login)
+    const senders = this.devices.filter(
+      (device): device is Sender => !!device.login && isSnmpLogin(device.login),
+    )
     const version = senders.map(({ name, configured }) => `${name} ${configured}`).join()
     if (version === this.applied.version && performance.now() - this.applied.at < REFRESH_INTERVAL_MS)
       return STEP_INTERVAL_MS
@@ -46,8 +50,8 @@ export class TrapRouter {
     this.receiver = undefined
   }
 
-  private async accept(senders: readonly AssignedDevice[]): Promise<void> {
-    const byAddress = new Map<string, AssignedDevice[]>()
+  private async accept(senders: readonly Sender[]): Promise<void> {
+    const byAddress = new Map<string, Sender[]>()
     // One at a time, which leaves the resolver's threads to the polls.
     for (const device of senders)
       for (const address of await resolveAddresses(device.endpoint.address))
@@ -59,8 +63,8 @@ export class TrapRouter {
           `cannot receive traps on UDP port ${TRAP_PORT}; polls go on: ${errorMessage(error)}`,
         ),
       )
-    const logins = new Map<string, Login>(
-      [...byAddress].map(([address, [first]]) => [address, first!.login!]),
+    const logins = new Map<string, SnmpLogin>(
+      [...byAddress].map(([address, [first]]) => [address, first!.login]),
     )
     this.receiver?.setSenders(logins)
   }

@@ -1,8 +1,12 @@
+import { fstatSync } from 'node:fs'
 import type { DeviceList } from '../../config/devices/device-list.ts'
-import { LOGIN_TYPES, type LoginType } from '../../model/devices/login-types.ts'
+import { DRIVER_NAMES, DRIVERS, TRANSPORTS } from '../../model/devices/drivers.ts'
+import { LOGIN_TYPES, type LoginType, type LoginValues } from '../../model/devices/login-types.ts'
+import { UserError } from '../../model/messages/exit-status.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
 import type { CommandIo } from '../core/io.ts'
+import { readKeyFile, STDIN_PATH } from '../core/key-files.ts'
 import { readUserFile } from './cluster-settings.ts'
 
 const CREDENTIAL_HELP = {
@@ -10,25 +14,43 @@ const CREDENTIAL_HELP = {
   completeFrom: 'credentials',
 } as const
 
+const DEVICE_HELP = { description: 'name, as listed by netq show devices', completeFrom: 'devices' } as const
+const DRIVER_HELP = {
+  description: `how the device is read: ${DRIVER_NAMES.map((name) => (name === 'snmp' ? name : `${name} (${DRIVERS[name].transport})`)).join(', ')}. An SNMP credential needs none`,
+  choices: DRIVER_NAMES,
+}
+const FINGERPRINT_HELP = "SHA-256 fingerprint of the device's certificate or SSH host key"
+/** Longer than the poller takes for a recording. */
+const RECORD_TIMEOUT_MS = 190_000
+
+function readKey(path: unknown, io: CommandIo): string {
+  // A terminal would show the key. Touching process.stdin would make a pipe non-blocking.
+  if (path === undefined && (!io.readSecrets || fstatSync(0).isCharacterDevice()))
+    throw new UserError('give the private key with `file`, or on standard input. Nothing was changed.')
+  return readKeyFile(String(path ?? STDIN_PATH)).trim()
+}
+
 function toCredentialCommand([type, login]: [string, LoginType]): [string, AdminCommandSpecs[string]] {
   const values = Object.entries(login.values)
-  const help = values.map(([name, { description, choices, secret }]) => [
+  const help = values.map(([name, { description, choices, secret, isFile }]) => [
     name,
     {
-      description: secret
-        ? `${description}; if omitted, it is asked for or read from standard input`
-        : description,
+      description: isFile
+        ? `path of ${description} (default: standard input)`
+        : `${description}${secret ? '; if omitted, it is asked for or read from standard input' : ''}`,
       ...(choices && { choices }),
     },
   ])
+  const files = values.filter(([, { isFile }]) => isFile).map(([name]) => name)
   const readSecrets = async (args: QueryArguments, io: CommandIo) => {
+    const contents = Object.fromEntries(files.map((name) => [name, readKey(args[name], io)]))
+    const known = { ...args, ...contents } as LoginValues
     const missing = values.filter(
-      ([name, { secret }]) =>
-        secret && !(name in args) && (secret.after === undefined || secret.after in args),
+      ([name, { secret }]) => secret && !(name in args) && (secret.isNeeded?.(known) ?? true),
     )
-    if (missing.length === 0 || !io.readSecrets) return {}
+    if (missing.length === 0 || !io.readSecrets) return contents
     const lines = await io.readSecrets(missing.map(([, { secret }]) => `${secret!.prompt}: `))
-    return Object.fromEntries(missing.map(([name], i) => [name, lines[i] ?? '']))
+    return { ...contents, ...Object.fromEntries(missing.map(([name], i) => [name, lines[i] ?? ''])) }
   }
   return [
     `add credential <name> ${type} ${login.usage}`,
@@ -36,6 +58,7 @@ function toCredentialCommand([type, login]: [string, LoginType]): [string, Admin
       summary: `Add or replace a credential for polling devices: ${login.summary}`,
       values: { name: 'up to 64 letters, digits, dots, dashes or underscores', ...Object.fromEntries(help) },
       examples: [`netq add credential campus ${type} ${login.example}`.trim()],
+      ...(files.length > 0 && { readsFile: true as const }),
       readInput: readSecrets,
       path: '/v1/credentials/add',
       body: (args) => ({
@@ -47,7 +70,7 @@ function toCredentialCommand([type, login]: [string, LoginType]): [string, Admin
   ]
 }
 
-const IMPORT_OPTIONS = '[credential <credential-name>] [dry-run] [force]'
+const IMPORT_OPTIONS = '[credential <credential-name>] [driver <driver>] [dry-run] [force]'
 
 /** The parts of the commands that add many devices. Only the parsed list leaves this process. */
 const importDevices = (parse: (text: string, args: QueryArguments) => Promise<DeviceList>) => ({
@@ -64,6 +87,7 @@ const importDevices = (parse: (text: string, args: QueryArguments) => Promise<De
       ...audited,
       ...list,
       credential: args['credential-name'],
+      driver: args.driver,
       dryRun: args['dry-run'],
       force: args.force,
     }
@@ -89,28 +113,39 @@ export const deviceCommands: AdminCommandSpecs = {
     mutates: false,
     path: '/v1/credentials/show',
   },
-  'add device <address> credential <credential-name> [name <device-name>] [port <1-65535>] [force]': {
-    summary: 'Test a device that has no agent, and poll it from now on. With force, also if the test fails',
-    values: {
-      address: 'IP address or DNS name of the device',
-      'credential-name': CREDENTIAL_HELP,
-      'device-name': "the device's hostname in netq (default: its system name)",
-      '1-65535': 'port (default: 161 for SNMP)',
+  'add device <address> credential <credential-name> [driver <driver>] [name <device-name>] [port <1-65535>] [fingerprint <device-fingerprint>] [force]':
+    {
+      summary: 'Test a device that has no agent, and poll it from now on. With force, also if the test fails',
+      values: {
+        address: 'IP address or DNS name of the device',
+        'credential-name': CREDENTIAL_HELP,
+        'device-name': "the device's hostname in netq (default: its system name)",
+        driver: DRIVER_HELP,
+        '1-65535': `port (default: ${Object.entries(TRANSPORTS)
+          .map(([name, { port }]) => `${port} for ${name}`)
+          .join(', ')})`,
+        'device-fingerprint': `${FINGERPRINT_HELP} (default: the one that it presents first)`,
+      },
+      examples: [
+        'netq add device 10.0.0.21 credential campus',
+        'netq add device 10.0.0.31 credential fabric driver eos',
+      ],
+      path: '/v1/devices/add',
+      body: (args) => ({
+        address: args.address,
+        credential: args['credential-name'],
+        name: args['device-name'],
+        port: args['1-65535'],
+        driver: args.driver,
+        fingerprint: args['device-fingerprint'],
+        force: args.force,
+      }),
     },
-    examples: ['netq add device 10.0.0.21 credential campus'],
-    path: '/v1/devices/add',
-    body: (args) => ({
-      address: args.address,
-      credential: args['credential-name'],
-      name: args['device-name'],
-      port: args['1-65535'],
-      force: args.force,
-    }),
-  },
   [`add devices file <file> ${IMPORT_OPTIONS}`]: {
     summary: 'Test and add the devices of a YAML or CSV file',
     values: {
-      file: 'path of a file with address, and optionally name, port and credential, or /dev/stdin',
+      file: 'path of a file with address, and optionally name, port, credential and driver, or /dev/stdin',
+      driver: { ...DRIVER_HELP, description: 'driver of the devices that name none' },
       'credential-name': DEFAULT_CREDENTIAL_HELP,
     },
     examples: ['netq add devices file switches.csv credential campus dry-run'],
@@ -123,6 +158,10 @@ export const deviceCommands: AdminCommandSpecs = {
     values: {
       file: 'path of an INI or YAML inventory, or of the output of ansible-inventory --list',
       pattern: "groups or hosts: 'switches,!lab' (default: hosts with ansible_network_os or netq_credential)",
+      driver: {
+        ...DRIVER_HELP,
+        description: 'driver of the devices without netq_driver (default: by ansible_network_os)',
+      },
       'credential-name': DEFAULT_CREDENTIAL_HELP,
     },
     examples: ['netq add devices inventory hosts.ini group switches credential campus'],
@@ -131,11 +170,22 @@ export const deviceCommands: AdminCommandSpecs = {
       return parseInventoryDevices(String(file), text, pattern === undefined ? undefined : String(pattern))
     }),
   },
+  'accept device <device-name> <device-fingerprint>': {
+    summary: "Trust a device's new certificate or SSH host key, in place of the pinned one",
+    values: { 'device-name': DEVICE_HELP, 'device-fingerprint': FINGERPRINT_HELP },
+    path: '/v1/devices/accept',
+    body: (args) => ({ name: args['device-name'], fingerprint: args['device-fingerprint'] }),
+  },
+  'record device <device-name>': {
+    summary: "Print the output of a device's show commands as JSON, with secrets masked, for a bug report",
+    values: { 'device-name': DEVICE_HELP },
+    timeoutMs: RECORD_TIMEOUT_MS,
+    path: '/v1/devices/record',
+    body: (args) => ({ name: args['device-name'] }),
+  },
   'del device <device-name>': {
     summary: 'Stop polling a device, and remove it from the current state. Its history is kept',
-    values: {
-      'device-name': { description: 'name, as listed by netq show devices', completeFrom: 'devices' },
-    },
+    values: { 'device-name': DEVICE_HELP },
     path: '/v1/devices/delete',
     body: (args) => ({ name: args['device-name'] }),
   },

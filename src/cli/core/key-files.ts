@@ -6,6 +6,8 @@ import { useAndClose } from '../../platform/files.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { containsPrivateKey } from '../../text/parse/age-keys.ts'
 
+export const STDIN_PATH = '/dev/stdin'
+
 /**
  * Reads a key or a certificate with the user's own rights, so that cts-auth, which is root, never opens it.
  * The file may be a pipe.
@@ -17,10 +19,13 @@ export function readKeyBytes(path: string): Buffer {
   const buffer = Buffer.alloc(MAX_KEY_FILE_BYTES + 1)
   let length = 0
   try {
-    useAndClose(openSync(path, 'r'), (fd) => {
+    const read = (fd: number) => {
       for (let count = -1; count !== 0 && length < buffer.length; length += count)
         count = readSync(fd, buffer, length, buffer.length - length, null)
-    })
+    }
+    // Standard input cannot be opened by its name if it is a socket, or another user's pipe.
+    if (path === STDIN_PATH) read(0)
+    else useAndClose(openSync(path, 'r'), read)
     if (length <= MAX_KEY_FILE_BYTES) return buffer.subarray(0, length)
   } catch (error) {
     throw new UserError(`cannot read ${path} (${errorMessage(error)}). Nothing was changed.`)

@@ -286,6 +286,8 @@ const VERIFY_COMMANDS: Readonly<Record<string, string>> = {
   'add device': 'show devices',
   'add devices file': 'show devices',
   'add devices inventory': 'show devices',
+  'accept device': 'show devices',
+  'record device': 'show devices',
   'del device': 'show devices',
   'check all save': 'config ts show snapshot',
   'config ts accept agent': 'config ts show enrollment',

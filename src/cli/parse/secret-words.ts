@@ -17,8 +17,10 @@ export function mayContainSecret(words: readonly string[]): boolean {
     (word, i) => isLike(word, 'credentials') && isLike(lowercased[i - 1] ?? '', 'add'),
   )
   if (noun >= 0 && words.length > noun + 2) return true
+  // Commands for other things have the keyword `password` too.
+  const isAboutDevices = lowercased.some((word) => isLike(word, 'credentials') || isLike(word, 'devices'))
   const isLoginKeyword = (word: string) =>
-    SECRET_KEYWORD_PATTERN.test(word) || Object.hasOwn(LOGIN_TYPES, word)
+    SECRET_KEYWORD_PATTERN.test(word) || (Object.hasOwn(LOGIN_TYPES, word) && isAboutDevices)
   return (
     lowercased.some((word) => word === 'add' || isLike(word, 'credentials')) &&
     lowercased.some(isLoginKeyword)

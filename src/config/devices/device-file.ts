@@ -11,7 +11,7 @@ import {
   stripCodeFences,
 } from './device-list.ts'
 
-const EXPECTED = 'expected `devices:` and a list of entries with address, name, port and credential'
+const EXPECTED = 'expected `devices:` and a list of entries with address, name, port, credential and driver'
 
 /** Parses a list of devices in YAML, JSON or CSV. The content decides which. */
 export async function parseDeviceFile(written: string): Promise<DeviceList> {
@@ -61,11 +61,11 @@ async function parseDeviceYaml(text: string): Promise<DeviceList> {
   for (const { key, value } of pairs.filter((pair) => pair !== listPair)) {
     const line = findLine(key)
     const field = findDeviceField(String(key))
-    if (field === 'credential' || field === 'port')
+    if (field === 'credential' || field === 'port' || field === 'driver')
       Object.assign(defaults, readFields({ [field]: readValue(value) }, line))
     // A key with an anchor only holds values for the entries to merge.
     else if (!(value as Node | null)?.anchor)
-      mistakes.push({ line, problem: 'only credential, port and devices are valid at the top level' })
+      mistakes.push({ line, problem: 'only credential, driver, port and devices are valid at the top level' })
   }
   const entries = list.items.map((item) => {
     const line = findLine(item)
@@ -79,5 +79,5 @@ function describeUnknownKey(key: string): string {
     return 'secrets do not belong in this file. Store them with `netq add credential`, and name that credential here'
   // With a space missing after its colon, a key includes the value.
   const quoted = /^[a-z_-]{1,20}$/i.test(key) ? ` \`${key}\`` : ''
-  return `unknown key${quoted} (valid keys: address, name, port, credential)`
+  return `unknown key${quoted} (valid keys: address, name, port, credential, driver)`
 }

@@ -4,8 +4,8 @@ export interface DeviceList {
   readonly mistakes: FileMistake[]
 }
 
-export type DeviceField = 'address' | 'name' | 'port' | 'credential'
-export type ListedEntry = { readonly line: number } & { [Field in DeviceField]?: string }
+export type DeviceField = 'address' | 'name' | 'port' | 'credential' | 'driver'
+export type ListedEntry = { readonly line: number; networkOs?: string } & { [Field in DeviceField]?: string }
 
 export interface FileMistake {
   readonly line?: number
@@ -17,6 +17,7 @@ const SPELLINGS: Readonly<Record<DeviceField, RegExp>> = {
   name: /^(name|hostname|host|device|devicename)$/,
   port: /^(snmp)?port$/,
   credential: /^credentials?(name)?$/,
+  driver: /^driver$/,
 }
 
 /** Returns the field that a key or a column head stands for: `IP Address` is `address`. */

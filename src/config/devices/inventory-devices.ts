@@ -22,6 +22,7 @@ const VARIABLES_BY_FIELD: Readonly<Record<DeviceField, readonly string[]>> = {
   name: ['netq_name'],
   port: ['netq_port'],
   credential: ['netq_credential'],
+  driver: ['netq_driver'],
 }
 
 interface ResolvedHost {
@@ -155,5 +156,9 @@ function toEntry(
     }
     entry[field] = text.trim()
   }
+  // It counts only for some credentials, so a template is no mistake here.
+  const os = variables.ansible_network_os
+  const networkOs = isMapping(os) ? os.__ansible_unsafe : os
+  if (typeof networkOs === 'string' && /^[\w.-]{1,100}$/.test(networkOs)) entry.networkOs = networkOs
   return entry
 }

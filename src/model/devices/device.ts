@@ -1,28 +1,29 @@
 import { z } from 'zod'
 import { formatEndpoint } from '../../text/net/endpoint.ts'
 import { namedRecordSchema, SETTING_NAME_PATTERN } from '../settings/named-setting.ts'
-
-/** The ways of reading a device. `poller/drivers.ts` has a driver for each. */
-const DEVICE_DRIVERS = ['snmp'] as const
-export type DriverName = (typeof DEVICE_DRIVERS)[number]
-export const STANDARD_PORTS: Readonly<Record<DriverName, number>> = { snmp: 161 }
+import { DRIVER_NAMES } from './drivers.ts'
+import { isDeviceFingerprint } from './fingerprint.ts'
 
 export const MAX_DEVICES = 5000
 
 /** A hostname as the store spells it: lowercase, without a trailing dot. */
 export const DEVICE_NAME_PATTERN = /^[a-z0-9]([a-z0-9._-]{0,98}[a-z0-9_-])?$/
 
+export const deviceFingerprintSchema = z.string().refine(isDeviceFingerprint)
+
 /** Where and how a device is read. */
 export const deviceEndpointSchema = z.object({
-  driver: z.enum(DEVICE_DRIVERS),
+  driver: z.enum(DRIVER_NAMES),
   /** An IP address or a DNS name. */
   address: z.union([z.ipv4(), z.ipv6(), z.hostname()]),
   /** The driver's standard port if absent. */
   port: z.int().min(1).max(65_535).optional(),
+  /** The pinned certificate or host key. Without it, only a certificate from a system CA is trusted. */
+  fingerprint: deviceFingerprintSchema.optional(),
 })
 export type DeviceEndpoint = z.infer<typeof deviceEndpointSchema>
 
-export const formatDeviceAddress = ({ address, port }: DeviceEndpoint): string =>
+export const formatDeviceAddress = ({ address, port }: Pick<DeviceEndpoint, 'address' | 'port'>): string =>
   port === undefined ? address : formatEndpoint(address, port)
 
 /** A record of the Redis hash `c:devices`. Its name is the node's hostname. */

@@ -1,4 +1,4 @@
-import type { DriverName } from './device.ts'
+import { isEncryptedKey } from './private-key.ts'
 
 // The CLI loads this file at every start, so it must not import zod.
 
@@ -15,13 +15,13 @@ interface LoginValue {
   readonly choices?: readonly string[]
   /** The value's place in the stored login. */
   readonly path: string
-  /** Marks a secret. The CLI asks for one that is omitted, unless the value `after` is omitted too. */
-  readonly secret?: { readonly prompt: string; readonly after?: string }
+  /** Marks a secret. The CLI asks for one that is omitted, unless `isNeeded` returns false. */
+  readonly secret?: { readonly prompt: string; isNeeded?(values: LoginValues): boolean }
+  /** The command names a file, or else standard input has it. The CLI sends the content. */
+  readonly isFile?: true
 }
 
 export interface LoginType {
-  /** The driver of the devices that use such a credential. */
-  readonly driver: DriverName
   readonly summary: string
   /** What follows `netq add credential <name> <type>`. */
   readonly usage: string
@@ -31,10 +31,11 @@ export interface LoginType {
   findProblem?(values: LoginValues): string | undefined
 }
 
+const USER = { description: '1 to 64 characters, without spaces or colons', path: 'user' } as const
+
 /** The commands, their prompts and `show credentials` derive from this table. `loginSchema` validates. */
 export const LOGIN_TYPES = {
   'snmp-v2c': {
-    driver: 'snmp',
     summary: 'an SNMP v2c community',
     usage: '[community [<secret>]]',
     example: '',
@@ -43,7 +44,6 @@ export const LOGIN_TYPES = {
     },
   },
   'snmp-v3': {
-    driver: 'snmp',
     summary: 'an SNMP v3 user',
     usage:
       'user <user> [auth <auth-protocol> [<auth-secret>]] [privacy <privacy-protocol> [<privacy-secret>]] [context <context-name>]',
@@ -58,7 +58,7 @@ export const LOGIN_TYPES = {
       'auth-secret': {
         description: '8 to 255 characters',
         path: 'auth.passphrase',
-        secret: { prompt: 'Authentication passphrase', after: 'auth-protocol' },
+        secret: { prompt: 'Authentication passphrase', isNeeded: (values) => 'auth-protocol' in values },
       },
       'privacy-protocol': {
         description: "aes (128 bits), aes256, or aes256c (Cisco's AES-256)",
@@ -68,7 +68,7 @@ export const LOGIN_TYPES = {
       'privacy-secret': {
         description: '8 to 255 characters',
         path: 'privacy.passphrase',
-        secret: { prompt: 'Privacy passphrase', after: 'privacy-protocol' },
+        secret: { prompt: 'Privacy passphrase', isNeeded: (values) => 'privacy-protocol' in values },
       },
       'context-name': { description: 'up to 32 characters', path: 'context' },
     },
@@ -77,6 +77,37 @@ export const LOGIN_TYPES = {
         return 'DES and 3DES are not supported. Configure AES on the device, and use: privacy aes'
       return privacy !== undefined && auth === undefined ? 'SNMP v3 has no privacy without auth' : undefined
     },
+  },
+  password: {
+    summary: 'a user and password for eAPI or SSH',
+    usage: 'user <user> [<secret>]',
+    example: 'user netq',
+    values: {
+      user: USER,
+      secret: { description: '1 to 255 characters', path: 'password', secret: { prompt: 'Password' } },
+    },
+  },
+  'ssh-key': {
+    summary: 'a user and private key for SSH',
+    usage: 'user <user> [file <private-key>] [passphrase <secret>]',
+    example: 'user netq file id_ed25519',
+    values: {
+      user: USER,
+      'private-key': {
+        description: 'a private key as ssh-keygen writes it, of up to 16 kB',
+        path: 'key',
+        isFile: true,
+      },
+      secret: {
+        description: '1 to 255 characters',
+        path: 'passphrase',
+        secret: { prompt: 'Passphrase', isNeeded: (values) => isEncryptedKey(values['private-key'] ?? '') },
+      },
+    },
+    findProblem: ({ 'private-key': key = '', secret }) =>
+      isEncryptedKey(key) && !secret
+        ? 'The key is encrypted. Give it with `file`, and netq asks for its passphrase'
+        : undefined,
   },
 } as const satisfies Readonly<Record<string, LoginType>>
 

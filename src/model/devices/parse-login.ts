@@ -4,7 +4,8 @@ import { findLoginType, LOGIN_TYPES, type LoginValues } from './login-types.ts'
 
 /** Builds a login from the values of a command. Throws an ApiError that quotes none of them. */
 export function parseLogin(type: string, values: LoginValues): Login {
-  const loginType = findLoginType(type) ?? refuse(`The type must be ${Object.keys(LOGIN_TYPES).join(' or ')}`)
+  const loginType =
+    findLoginType(type) ?? refuse(`The type must be one of ${Object.keys(LOGIN_TYPES).join(', ')}`)
   const problem = loginType.findProblem?.(values)
   if (problem) refuse(problem)
   const login: Record<string, unknown> = { type }

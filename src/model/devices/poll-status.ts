@@ -7,6 +7,9 @@ export const POLL_INTERVALS_MS = { state: 15_000, tables: 60_000 } as const
 /** A poller reports to the master every second. After this much silence, its devices move to the others. */
 export const POLLER_TIMEOUT_MS = 5000
 
+/** Fits the command that accepts a certificate, with the longest name. */
+export const MAX_REASON_CHARS = 350
+
 /** The UDP port for SNMP traps and informs. The poller has no privilege for port 162. */
 export const TRAP_PORT = 9162
 
@@ -35,6 +38,8 @@ export const pollStatusSchema = z.object({
   answered: z.number().optional(),
   /** While logins are refused: the next attempt. */
   retry: z.number().optional(),
+  /** The refusal is the poller's own: it sent no credential, for example to a changed host key. */
+  isWithheld: z.boolean().optional(),
   /** The name that the device gives itself, and by which its LLDP neighbors know it. */
   systemName: safeTextSchema.optional(),
   /** When the device or its credential was last added. A newer one resets what is remembered here. */

@@ -1,12 +1,9 @@
 /** Derives events from the rows that the notifier writes about polled devices and their pollers. */
 
-import {
-  createEventBuilder,
-  type EventBuilder,
-  formatFieldForEvent,
-} from '../../tables/core/event-builder.ts'
+import { createEventBuilder, type EventBuilder } from '../../tables/core/event-builder.ts'
 import type { EventDraft, Row, TableChange } from '../../tables/core/table.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
+import { MAX_REASON_CHARS } from '../devices/poll-status.ts'
 
 /** The key of the `agent` row that records whether a device accepts the login. It is not a valid hostname. */
 export const LOGIN_KEY = 'device login'
@@ -20,8 +17,8 @@ const createDeviceEventBuilder = (hostname: string, about: string) =>
   createEventBuilder('Agent', `DEVICE: ${truncatePrintable(hostname)}`, about)
 
 function formatReason(row: Row | undefined): string {
-  const reason = formatFieldForEvent(row, 'reason')
-  return reason ? `: ${reason}` : ''
+  const reason = row?.reason
+  return typeof reason === 'string' && reason !== '' ? `: ${truncatePrintable(reason, MAX_REASON_CHARS)}` : ''
 }
 
 /** A device may take the name of a node whose agent was Rotten. */
@@ -46,6 +43,8 @@ export function toLoginEvent(hostname: string, { before, after }: TableChange): 
   if (wasRefused === isRefused) return undefined
   if (after?.state === 'accepted') return buildEvent('INFO', 'accepts the login again', true)
   if (!isRefused) return buildEvent('INFO', 'no longer refuses the login, because it is not being read', true)
+  // The reason says what to do.
+  if (after?.isWithheld) return buildEvent('ERROR', `is not read${formatReason(after)}; ${STALE_NOTICE}`)
   const advice = 'Correct its credential; for the next attempt: netq show devices'
   return buildEvent('ERROR', `refuses the login${formatReason(after)}; ${STALE_NOTICE}. ${advice}`)
 }

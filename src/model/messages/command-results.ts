@@ -367,6 +367,10 @@ export const commandResults = defineCatalog({
     (f) => `Replaced credential ${f.name}, which is used by ${pluralize(f.devices, 'device')}.`,
   ),
   'credential-deleted': defineMessage(named, (f) => `Deleted credential ${f.name}.`),
+  'device-accepted': defineMessage(
+    { ...named, identity: safeTextSchema },
+    (f) => `Pinned the ${f.identity} of ${f.name}. To see its state: netq ${f.name} show devices`,
+  ),
   'device-deleted': defineMessage(
     named,
     (f) => `Deleted device ${f.name}. It leaves the current state within seconds, and its history is kept.`,

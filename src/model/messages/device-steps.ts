@@ -22,6 +22,7 @@ export const deviceSteps = {
     { address: safeTextSchema, credential: safeNameSchema },
     (f) => `Testing ${f.address} with credential ${f.credential}...`,
   ),
+  'device-trust': defineMessage({ trust: safeTextSchema }, (f) => `  Identity: ${f.trust}`),
   'device-found': defineMessage(
     {
       systemName: optionalField(safeTextSchema),

@@ -82,6 +82,10 @@ const badRequest = {
     { problems: textListSchema },
     (f) => `Cannot add the device: ${f.problems.join('; ')}. Nothing was changed.`,
   ),
+  'bad-device-fingerprint': defineMessage(
+    { problem: safeTextSchema },
+    (f) => `Cannot accept the fingerprint: ${f.problem}. Nothing was changed.`,
+  ),
   'host-missing': fixedMessage('No hostname was given. Nothing was changed.'),
   'bad-agent-fingerprint': defineMessage(
     { fingerprint: safeTextSchema },
@@ -546,6 +550,10 @@ const conflicts = {
     { limit: numberFactSchema },
     (f) =>
       `The limit of ${f.limit} credentials has been reached. Nothing was changed. To delete one: netq del credential <name>`,
+  ),
+  'device-not-recorded': defineMessage(
+    { name: safeTextSchema, problem: safeTextSchema },
+    (f) => `Cannot record ${f.name}: ${f.problem}.`,
   ),
   'labels-changed': fixedMessage(
     'The labels are being changed on another server, or this server lags behind the master. Nothing was changed. Try again, on the master.',

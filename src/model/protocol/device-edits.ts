@@ -6,7 +6,13 @@ import { safeNameSchema } from '../schemas.ts'
 export const deviceEditSchema = z.discriminatedUnion('do', [
   z.object({ do: z.literal('put-credential'), credential: credentialSchema }),
   // Without `mayMove`, a device of that name at another address is left as it is.
-  z.object({ do: z.literal('put-device'), device: deviceSchema, mayMove: z.boolean() }),
+  z.object({
+    do: z.literal('put-device'),
+    device: deviceSchema,
+    mayMove: z.boolean(),
+    /** The `created` of the record that is replaced, or 0 for none. With another, nothing is stored. */
+    replaces: z.number().optional(),
+  }),
   z.object({ do: z.enum(['del-credential', 'del-device']), name: z.string().max(253) }),
 ])
 
@@ -14,7 +20,7 @@ export const deviceEditSchema = z.discriminatedUnion('do', [
 export const deviceEditResultSchema = z.object({
   outcome: z.enum([
     ...['ADDED', 'UPDATED', 'DELETED', 'UNKNOWN', 'FULL'],
-    ...['USED', 'NOCREDENTIAL', 'AGENT', 'ADDRESS', 'NAME'],
+    ...['USED', 'NOCREDENTIAL', 'AGENT', 'ADDRESS', 'NAME', 'CHANGED'],
   ] as const),
   others: z.array(safeNameSchema),
 })

@@ -37,10 +37,12 @@ export const PROTOCOL_VERSIONS = {
   changeGate: 11,
   /** Release 0.3.0. Polled devices, their credentials, and the pollers. */
   devices: 12,
+  /** Release 0.3.0. Devices that are read by eAPI or SSH, their logins and their fingerprints. */
+  commandDrivers: 13,
 } as const
 
 /** The protocol version of this build. */
-export const PROTOCOL_VERSION: number = PROTOCOL_VERSIONS.devices
+export const PROTOCOL_VERSION: number = PROTOCOL_VERSIONS.commandDrivers
 
 /**
  * Returns the protocol version of a server, a store or an agent.

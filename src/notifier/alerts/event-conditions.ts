@@ -1,6 +1,11 @@
 import { isCoveredByAlerts } from '../../model/alerts/alert-event.ts'
 import type { AlertCondition, ConditionScope } from '../../model/alerts/condition.ts'
-import { type Diagnosis, diagnoseDeviceFailure, formatBgpObject } from '../../model/alerts/diagnosis.ts'
+import {
+  type Diagnosis,
+  diagnoseDeviceFailure,
+  formatBgpObject,
+  LOGIN_OBJECT,
+} from '../../model/alerts/diagnosis.ts'
 import { LOGIN_KEY } from '../../model/events/device-events.ts'
 import {
   changeToEvent,
@@ -84,7 +89,11 @@ function diagnoseEvent(
   const getField = (field: string) => formatFieldForEvent(row, field)
   if (scope === 'node')
     return row.device ? diagnoseDeviceFailure(hostname, 'unreachable') : { kind: 'silent' }
-  if (type === 'Agent' && key === LOGIN_KEY) return diagnoseDeviceFailure(hostname, 'login-refused')
+  // A title would take the place of the message, which has the command that ends a withheld login.
+  if (type === 'Agent' && key === LOGIN_KEY)
+    return row.isWithheld
+      ? { kind: 'other', object: LOGIN_OBJECT }
+      : diagnoseDeviceFailure(hostname, 'login-refused')
   if (scope === 'local') return { kind: 'other' }
   switch (type) {
     case 'Link': {

@@ -1,5 +1,5 @@
 import snmp from 'net-snmp'
-import type { Login } from '../../model/devices/credential.ts'
+import type { SnmpLogin } from '../../model/devices/credential.ts'
 import type { DeviceEndpoint } from '../../model/devices/device.ts'
 import type { SnmpColumn, SnmpReader, SnmpValue } from './reader.ts'
 import { ColumnWalk } from './transport/column-walk.ts'
@@ -32,7 +32,11 @@ export class SnmpClient implements SnmpReader {
   private size = MAX_VALUES_PER_REQUEST
   private resizedAt = 0
 
-  constructor(endpoint: Pick<DeviceEndpoint, 'address' | 'port'>, login: Login, limits: ClientLimits = {}) {
+  constructor(
+    endpoint: Pick<DeviceEndpoint, 'address' | 'port'>,
+    login: SnmpLogin,
+    limits: ClientLimits = {},
+  ) {
     const { address, port = SNMP_PORT } = endpoint
     this.requester = new SnmpRequester(address, port, login, limits.waitsMs ?? WAITS_MS)
     this.limits = { ...WALK_LIMITS, ...limits.walk }

@@ -3,7 +3,7 @@ import { createSocket, type RemoteInfo, type Socket } from 'node:dgram'
 import { once } from 'node:events'
 import { isIPv6 } from 'node:net'
 import snmp from 'net-snmp'
-import type { Login } from '../../model/devices/credential.ts'
+import type { SnmpLogin } from '../../model/devices/credential.ts'
 import { describeError, errorMessage, type Logger } from '../../platform/log.ts'
 import { toCanonicalAddress } from './transport/address.ts'
 import { type Envelope, PDU, readEnvelope, VERSION } from './transport/envelope.ts'
@@ -28,7 +28,7 @@ export interface TrapReceiverOptions {
 
 interface Sender {
   readonly address: string
-  readonly login: Login
+  readonly login: SnmpLogin
   /** The community or the user. */
   readonly principal: Buffer
   spent: { readonly since: number; messages: number; bytes: number }
@@ -68,7 +68,7 @@ export class TrapReceiver {
   }
 
   /** Replaces all senders. The keys are IP addresses; a DNS name matches nothing. */
-  setSenders(loginsByAddress: ReadonlyMap<string, Login>): void {
+  setSenders(loginsByAddress: ReadonlyMap<string, SnmpLogin>): void {
     this.senders = new Map()
     for (const [address, login] of loginsByAddress)
       this.senders.set(toCanonicalAddress(address), {

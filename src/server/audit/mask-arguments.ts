@@ -12,7 +12,7 @@ const PUBLIC_KEYS: ReadonlySet<string> = new Set([
   ...['from', 'to', 'security', 'user', 'recipient', 'id', 'comment'],
   ...['eventId', 'tcaId', 'threshold', 'thresholdType', 'recovery', 'suppressSeconds'],
   ...['channels', 'dropChannels', 'labels', 'keys', 'for', 'interface', 'credential', 'group'],
-  ...['nodes', 'silence', 'expect', 'ignore', 'settle', 'timeout', 'since'],
+  ...['nodes', 'silence', 'expect', 'ignore', 'settle', 'timeout', 'since', 'driver'],
 ])
 
 /** Secrets that were pasted in the wrong place: tokens, keys, HTTP URLs and any URL with credentials. */

@@ -32,10 +32,11 @@ local function delete_credential(_, args)
   return { call('HDEL', CREDENTIALS, args[1]) == 1 and 'DELETED' or 'UNKNOWN' }
 end
 
--- netq_put_device record max-records may-move
+-- netq_put_device record max-records may-move [replaces]
 -- Stores a device and reserves its hostname. Returns ADDED, UPDATED, FULL, NOCREDENTIAL, AGENT (the name is
--- an agent's), ADDRESS (another device has this address and port) or NAME (the device of this name has
--- another address or port, and may-move is not 1).
+-- an agent's), ADDRESS (another device has this address and port), NAME (the device of this name has
+-- another address or port, and may-move is not 1) or CHANGED (`replaces` is not the time of the stored
+-- record, or 0 without one: the caller has not seen the fingerprint that it would overwrite).
 local function put_device(_, args)
   local device = decode(args[1])
   local name = device.name
@@ -49,6 +50,8 @@ local function put_device(_, args)
     end
   end
   if not is_in_place and args[3] ~= '1' and call('HEXISTS', DEVICES, name) == 1 then return { 'NAME' } end
+  local replaces, stored = tonumber(args[4] or ''), call('HGET', DEVICES, name)
+  if replaces and replaces ~= (stored and decode(stored).created or 0) then return { 'CHANGED' } end
   local outcome = put_record(DEVICES, name, args[1], args[2])
   if outcome ~= 'FULL' then call('HSET', OWNERS, name, POLLED_OWNER) end
   return { outcome }

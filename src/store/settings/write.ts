@@ -57,8 +57,10 @@ const toAuditArguments = ({ sender, sequence, category, text }: SpooledAuditEntr
 function toDeviceEditCall(edit: SettingEdit<'devices'>): Parameters<FunctionCaller> {
   if (edit.do === 'put-credential')
     return ['netq_put_credential', JSON.stringify(edit.credential), MAX_CREDENTIALS]
-  if (edit.do === 'put-device')
-    return ['netq_put_device', JSON.stringify(edit.device), MAX_DEVICES, Number(edit.mayMove)]
+  if (edit.do === 'put-device') {
+    const { device, mayMove, replaces = '' } = edit
+    return ['netq_put_device', JSON.stringify(device), MAX_DEVICES, Number(mayMove), replaces]
+  }
   return [edit.do === 'del-device' ? 'netq_del_device' : 'netq_del_credential', edit.name]
 }
 

@@ -7,7 +7,7 @@ import {
   type Misbehavior,
 } from '../../../lab/snmp/fake-agent.ts'
 import { V2C_LOGIN, V3_LOGIN } from '../../../lab/snmp/snmpd-config.ts'
-import type { Login } from '../../../src/model/devices/credential.ts'
+import type { SnmpLogin } from '../../../src/model/devices/credential.ts'
 import { DeviceUnreachableError, LoginRefusedError } from '../../../src/poller/driver.ts'
 import { type ClientLimits, SnmpClient } from '../../../src/poller/snmp/client.ts'
 
@@ -25,7 +25,7 @@ const waitsMs = { request: [20, 20], probe: [20, 20], patient: [40, 40] }
 const { signal } = new AbortController()
 const countValues = ({ oids, repetitions }: FakeRequest) => oids.length * Math.max(repetitions, 1)
 
-describe.each<Login>([V2C_LOGIN, V3_LOGIN])('the client against a fake agent, with $type', (login) => {
+describe.each<SnmpLogin>([V2C_LOGIN, V3_LOGIN])('the client against a fake agent, with $type', (login) => {
   async function connect(misbehavior?: Misbehavior, records = RECORDS, limits: ClientLimits = {}) {
     const agent = new FakeSnmpAgent(records)
     const requests: FakeRequest[] = []

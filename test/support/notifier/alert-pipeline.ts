@@ -39,6 +39,8 @@ export class AlertPipeline {
   readonly pollDelaysMs = new Map<string, number>()
   /** What their pollers report about living devices, unless it is `ok`. */
   readonly deviceStates = new Map<string, 'unreachable' | 'login-refused'>()
+  /** Why the poller sends a device no login. */
+  withheldReason: string | undefined
   private readonly observed: Record<string, string> = {}
   tracker = new AlertTracker(
     { nextId: 1, alerts: new Map(), conditions: new Map(), pastFaults: new Map() },
@@ -145,7 +147,8 @@ export class AlertPipeline {
     const isDead = this.now - (this.deadSince.get(host) ?? this.now) >= UNREACHABLE_AFTER_MS
     const state = isDead ? 'unreachable' : (this.deviceStates.get(host) ?? 'ok')
     const times = this.isDated && { answered: this.deadSince.get(host) ?? this.now }
-    return polledDevice(host, { state, ...times }, this.isDated ? { seen: this.now } : {})
+    const withheld = this.withheldReason && { isWithheld: true, reason: this.withheldReason }
+    return polledDevice(host, { state, ...times, ...withheld }, this.isDated ? { seen: this.now } : {})
   }
 
   private observeDevices(): void {

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { LabSnmpd } from '../../../lab/snmp/snmpd.ts'
 import { toLoginArguments, V2C_LOGIN, V3_LOGIN } from '../../../lab/snmp/snmpd-config.ts'
-import type { Login } from '../../../src/model/devices/credential.ts'
+import type { SnmpLogin } from '../../../src/model/devices/credential.ts'
 import { SNMP_AUTH_PROTOCOLS, SNMP_PRIVACY_PROTOCOLS } from '../../../src/model/devices/login-types.ts'
 import { DeviceUnreachableError, LoginRefusedError } from '../../../src/poller/driver.ts'
 import { SnmpClient } from '../../../src/poller/snmp/client.ts'
@@ -14,9 +14,9 @@ const LINES = ['sysName switch1']
 const { signal } = new AbortController()
 const { auth, privacy } = V3_LOGIN
 
-const USERS: Login[] = [
+const USERS: SnmpLogin[] = [
   { type: 'snmp-v3', user: 'open' },
-  ...SNMP_AUTH_PROTOCOLS.flatMap((hash): Login[] => {
+  ...SNMP_AUTH_PROTOCOLS.flatMap((hash): SnmpLogin[] => {
     const user = { type: 'snmp-v3', user: hash, auth: { ...auth, protocol: hash } } as const
     const encrypted = SNMP_PRIVACY_PROTOCOLS.map((protocol) => ({
       ...user,
@@ -27,7 +27,7 @@ const USERS: Login[] = [
   }),
 ]
 
-function connect({ port }: LabSnmpd, login: Login, address = '127.0.0.1'): SnmpClient {
+function connect({ port }: LabSnmpd, login: SnmpLogin, address = '127.0.0.1'): SnmpClient {
   const client = new SnmpClient({ address, port }, login)
   onTestFinished(() => client.close())
   return client
@@ -64,7 +64,7 @@ describe('the client against snmpd', () => {
   )
 
   it('tells each wrong login apart, and names no secret', async () => {
-    const cases: [Login, typeof LoginRefusedError, RegExp][] = [
+    const cases: [SnmpLogin, typeof LoginRefusedError, RegExp][] = [
       [{ ...V3_LOGIN, user: 'nobody' }, LoginRefusedError, /does not know the SNMPv3 user/],
       [
         { ...V3_LOGIN, auth: { ...auth, passphrase: 'lab-wrong' } },

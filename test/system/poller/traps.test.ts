@@ -8,13 +8,13 @@ import { afterAll, expect, it, onTestFinished } from 'vitest'
 import { spawnCommand } from '../../../lab/cluster/run-cli.ts'
 import { LabSnmpd } from '../../../lab/snmp/snmpd.ts'
 import { toLoginArguments, V2C_LOGIN, V3_LOGIN } from '../../../lab/snmp/snmpd-config.ts'
-import type { Login } from '../../../src/model/devices/credential.ts'
+import type { SnmpLogin } from '../../../src/model/devices/credential.ts'
 import { TrapReceiver } from '../../../src/poller/snmp/trap-receiver.ts'
 import { recordingLog } from '../../support/agent/helpers.ts'
 
 const LINK_DOWN = ['0', '1.3.6.1.6.3.1.1.5.3', '1.3.6.1.2.1.2.2.1.1.7', 'i', '7']
 const { auth, privacy } = V3_LOGIN
-const LOGINS: Login[] = [
+const LOGINS: SnmpLogin[] = [
   V2C_LOGIN,
   V3_LOGIN,
   { type: 'snmp-v3', user: 'open' },
@@ -29,7 +29,7 @@ const LOGINS: Login[] = [
 const state = mkdtempSync(join(tmpdir(), 'snmptrap-'))
 afterAll(() => rmSync(state, { recursive: true }))
 
-async function listen(senders: Record<string, Login>, address = '127.0.0.1') {
+async function listen(senders: Record<string, SnmpLogin>, address = '127.0.0.1') {
   const [traps, log] = [[] as string[], recordingLog()]
   const receiver = new TrapReceiver({ address, port: 0, log, onTrap: (source) => traps.push(source) })
   onTestFinished(() => receiver.close())
@@ -45,7 +45,7 @@ async function send(program: string, argv: string[], from = '127.0.0.1'): Promis
 }
 
 /** Returns the first datagram that a real program sends. */
-async function capture(program: string, login: Login, ...more: string[]): Promise<Buffer> {
+async function capture(program: string, login: SnmpLogin, ...more: string[]): Promise<Buffer> {
   const socket = createSocket('udp4')
   await once(socket.bind(0, '127.0.0.1'), 'listening')
   const argv = [program, ...toLoginArguments(login), ...more, '-r', '0', '-t', '0.01']
@@ -118,7 +118,7 @@ it('drops everything else without a reply', async () => {
   const engine = ['-e', '0x80000000046e657471', '-Z', '1,1']
   const [v2c, v3] = [await capture('snmpinform', V2C_LOGIN), await capture('snmptrap', V3_LOGIN)]
   const discovery = await capture('snmpinform', V3_LOGIN)
-  const wrongUsers: Login[] = [
+  const wrongUsers: SnmpLogin[] = [
     { ...V3_LOGIN, user: 'other' },
     { ...V3_LOGIN, auth: { ...auth, passphrase: 'wrong-key' } },
     { ...V3_LOGIN, privacy: { ...privacy, passphrase: 'wrong-key' } },

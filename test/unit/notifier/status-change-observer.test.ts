@@ -302,6 +302,14 @@ describe('polled devices', () => {
     expect(watch(2, {})).toEqual(['RECOVERY DEVICE: fw1: is not polled any more; it was unreachable'])
   })
 
+  test('a withheld login is told with the whole command that ends it', () => {
+    const reason = `its certificate has changed. Run netq accept device fw1 ${'AB:'.repeat(31)}AB`
+    const agents = [polledDevice('fw1', { state: 'login-refused', reason, isWithheld: true })]
+    expect(createWatcher()(2, { agents })).toEqual([
+      `ERROR DEVICE: fw1: is not read: ${reason}; the data shown for this device is stale`,
+    ])
+  })
+
   test('the loss of all pollers is one event, and none about a device', () => {
     const watch = createWatcher()
     const agents = [polledDevice('fw1'), polledDevice('fw2', { state: 'unreachable' })]

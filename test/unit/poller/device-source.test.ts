@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } fro
 import { AWAITING_FIRST_POLL } from '../../../src/model/devices/poll-status.ts'
 import { DeviceSource } from '../../../src/poller/device-source.ts'
 import { DeviceTables } from '../../../src/poller/device-tables.ts'
-import { DeviceUnreachableError, LoginRefusedError } from '../../../src/poller/driver.ts'
+import { DeviceUnreachableError, LoginRefusedError, LoginWithheldError } from '../../../src/poller/driver.ts'
 import { linkTable } from '../../../src/tables/link/link.ts'
 import { FakeDevice } from '../../support/fake-device.ts'
 
@@ -76,7 +76,7 @@ test('a table that never ends costs neither the link state nor the device', asyn
   await advance(5 * MINUTE + SECOND)
   expect(countPolls('state')).toBe(21)
   expect(source.status.state).toBe('ok')
-  expect(source.unreadable.route.why).toBe('the poll took more than 300 s')
+  expect(source.unreadable.route.why).toBe('poll exceeded 300 s')
   expect(source.unreadable.link).toBeUndefined()
 })
 
@@ -166,6 +166,17 @@ describe('a device that stops answering', () => {
 })
 
 describe('a refused login', () => {
+  test('that was withheld is tried again each minute', async () => {
+    device.intercept = () => Promise.reject(new LoginWithheldError('its host key has changed'))
+    const source = start()
+    await advance(10 * SECOND)
+    expect(source.status).toMatchObject({ state: 'login-refused', isWithheld: true })
+    device.intercept = () => undefined
+    await advance(MINUTE)
+    expect(source.status).toMatchObject({ state: 'ok' })
+    expect(source.status).not.toHaveProperty('isWithheld')
+  })
+
   test('is retried once, then slowly, whatever traps and moves happen', async () => {
     device.intercept = refuse
     let source = start()

@@ -44,6 +44,8 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
   'src/query/samples/ethtool-stats.ts': { why: "names of drivers' counters", literals: ['*'] },
   'src/agent/sample/optics.ts': { why: 'ethtool', literals: ['*'] },
   'src/agent/sample/driver-counters.ts': { why: 'a script of its own', literals: ['/^port /m'] },
+  'src/poller/commands/eapi-runner.ts': { why: "eAPI's errors", literals: ['*'] },
+  'src/poller/commands/mask-json.ts': { why: "keys of devices' JSON", literals: ['*'] },
   'src/poller/snmp/mibs/interfaces.ts': { why: "devices' interface names and sysDescr", literals: ['*'] },
   'src/poller/snmp/mibs/inventory.ts': { why: "devices' sysDescr", literals: ['*'] },
   'src/poller/snmp/mibs/entity-sensors.ts': { why: "devices' sensor names", literals: ['*'] },

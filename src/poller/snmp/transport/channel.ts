@@ -1,7 +1,7 @@
 import { createSocket, type RemoteInfo, type Socket } from 'node:dgram'
 import { isIPv6 } from 'node:net'
 import snmp, { type LibraryError, type Session, type Varbind } from 'net-snmp'
-import type { Login } from '../../../model/devices/credential.ts'
+import type { SnmpLogin } from '../../../model/devices/credential.ts'
 import { type Envelope, PDU, readEnvelope, SECURITY, VERSION } from './envelope.ts'
 import { LibrarySocket } from './library-socket.ts'
 import { getSecurity, toLibraryUser, waitForKeyTurn } from './usm.ts'
@@ -67,7 +67,7 @@ const REMEMBERED_IDS = 4
 
 /** A UDP socket and a net-snmp session, for one request at a time. */
 export class SnmpChannel {
-  private readonly login: Login
+  private readonly login: SnmpLogin
   private readonly port: number
   private readonly librarySocket = new LibrarySocket((message) => this.onLibrarySend(message))
   private socket: Socket | undefined
@@ -76,7 +76,7 @@ export class SnmpChannel {
   private current: Exchange | undefined
   private unansweredIds: (number | undefined)[] = []
 
-  constructor(login: Login, port: number) {
+  constructor(login: SnmpLogin, port: number) {
     this.login = login
     this.port = port
   }

@@ -1,4 +1,4 @@
-import type { Login } from '../../../model/devices/credential.ts'
+import type { SnmpLogin } from '../../../model/devices/credential.ts'
 import { DeviceUnreachableError, LoginRefusedError } from '../../driver.ts'
 import { AddressResolver } from './address.ts'
 import { type Outcome, SnmpChannel, type SnmpRequest } from './channel.ts'
@@ -25,7 +25,7 @@ interface Waiter {
 
 /** Sends requests to one device, and tells a failed request from an unreachable device or a refused login. */
 export class SnmpRequester {
-  private readonly login: Login
+  private readonly login: SnmpLogin
   private readonly port: number
   private readonly waitsMs: Waits
   private readonly resolver: AddressResolver
@@ -36,7 +36,7 @@ export class SnmpRequester {
   private answeredAt: number | undefined
   private isClosed = false
 
-  constructor(address: string, port: number, login: Login, waitsMs: Waits) {
+  constructor(address: string, port: number, login: SnmpLogin, waitsMs: Waits) {
     this.login = login
     this.port = port
     this.waitsMs = waitsMs

@@ -2,10 +2,10 @@
 
 import { createHash, createHmac, createSecretKey, type KeyObject } from 'node:crypto'
 import snmp, { type User } from 'net-snmp'
-import type { Login } from '../../../model/devices/credential.ts'
+import type { SnmpLogin } from '../../../model/devices/credential.ts'
 import { SECURITY } from './envelope.ts'
 
-export type UsmLogin = Extract<Login, { type: 'snmp-v3' }>
+export type UsmLogin = Extract<SnmpLogin, { type: 'snmp-v3' }>
 
 const PRIVACY_PROTOCOLS = { aes: 'aes', aes256: 'aes256b', aes256c: 'aes256r' } as const
 const STRETCHED_PASSPHRASE_BYTES = 1024 * 1024
@@ -13,7 +13,7 @@ const STRETCHED_PASSPHRASE_BYTES = 1024 * 1024
 const MAX_CACHED_KEYS = 30_000
 
 /** Returns the SECURITY bits that the login's messages have. */
-export function getSecurity(login: Login): number {
+export function getSecurity(login: SnmpLogin): number {
   if (login.type !== 'snmp-v3' || !login.auth) return 0
   return SECURITY.auth | (login.privacy ? SECURITY.privacy : 0)
 }

@@ -1,9 +1,10 @@
+import { getTransport } from '../../../model/devices/drivers.ts'
 import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
 import { EXIT_STATUS } from '../../../model/messages/exit-status.ts'
 import { type ProgressStep, progressSteps } from '../../../model/messages/progress.ts'
 import { emitFinalSteps } from '../core/progress.ts'
 import type { StreamingCommand } from '../core/stream-steps.ts'
-import type { DeviceAdder, TestOutcome } from './device-adder.ts'
+import type { DeviceAdder, PlannedDevice, TestOutcome } from './device-adder.ts'
 import type { DeviceEntry } from './device-entry.ts'
 
 /** Prepares `netq add device`. Throws ApiError if the entry is invalid. */
@@ -14,6 +15,8 @@ export function prepareAddDevice(adder: DeviceAdder, entry: DeviceEntry, force: 
   return async (emit, isClientConnected) => {
     emit(progressSteps.create('device-testing', { address, credential: planned.credential.name }))
     const test = await adder.test(planned)
+    const trust = describeTrust(planned, test)
+    if (trust) emit(progressSteps.create('device-trust', { trust }))
     if (test.state === 'ok') emit(describeFindings(test))
     else {
       emit(progressSteps.create('device-test-failed', { address, problem: test.problem }))
@@ -33,6 +36,16 @@ export function prepareAddDevice(adder: DeviceAdder, entry: DeviceEntry, force: 
       progressSteps.create('device-added', { address, ...stored }),
     )
   }
+}
+
+/** Says what identifies the device from now on. Returns undefined if its driver verifies nothing. */
+export function describeTrust({ endpoint }: PlannedDevice, test: TestOutcome): string | undefined {
+  const { identity } = getTransport(endpoint.driver)
+  if (!identity) return undefined
+  if (test.fingerprint) return `${identity} ${test.fingerprint}, trusted at first use`
+  if (endpoint.fingerprint) return `${identity} pinned to ${endpoint.fingerprint}`
+  if (test.state === 'ok') return 'certificate verified by a system CA'
+  return `no ${identity} is pinned; with \`force\`, \`netq show devices\` names the one to accept`
 }
 
 function describeFindings(test: Extract<TestOutcome, { state: 'ok' }>): ProgressStep {

@@ -1,6 +1,7 @@
 import type { FastifyInstance } from 'fastify'
 import { z } from 'zod'
-import { MAX_CREDENTIALS } from '../../../model/devices/credential.ts'
+import { isSnmpLogin, MAX_CREDENTIALS } from '../../../model/devices/credential.ts'
+import { describeLoginMismatch } from '../../../model/devices/drivers.ts'
 import { describeLogin, parseLogin } from '../../../model/devices/parse-login.ts'
 import { commandResults } from '../../../model/messages/command-results.ts'
 import { validateRequest } from '../../../model/messages/error-http.ts'
@@ -39,9 +40,14 @@ export function registerCredentialRoutes(server: FastifyInstance, deps: Settings
     if (!SETTING_NAME_PATTERN.test(name)) throw new ApiError(apiErrors.create('bad-credential'))
     const { type, values } = validateRequest(addRequestSchema, request.body, 'invalid credential')
     const login = parseLogin(type, Object.fromEntries(values))
-    await requireProtocol(deps, PROTOCOL_VERSIONS.devices)
+    await requireProtocol(deps, PROTOCOL_VERSIONS[isSnmpLogin(login) ? 'devices' : 'commandDrivers'])
     const store = await openLocalStore(deps)
     const users = (await readDevices(store)).filter((device) => device.credential === name)
+    for (const device of users) {
+      const mismatch = describeLoginMismatch(device.driver, login.type)
+      const problem = `It is used by ${device.name}, and ${mismatch}. Give the new credential another name`
+      if (mismatch) throw new ApiError(apiErrors.create('bad-credential', { problem }))
+    }
     const previous = (await readCredentials(store)).filter((credential) => credential.name === name)
     // Pollers notice a rotation by a later time, and the servers' clocks may differ.
     const created = Math.max(base.created, ...[...previous, ...users].map((record) => record.created + 1))

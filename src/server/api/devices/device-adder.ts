@@ -4,9 +4,9 @@ import {
   type DeviceEndpoint,
   formatDeviceAddress,
   MAX_DEVICES,
-  STANDARD_PORTS,
 } from '../../../model/devices/device.ts'
-import { LOGIN_TYPES } from '../../../model/devices/login-types.ts'
+import { getTransport } from '../../../model/devices/drivers.ts'
+import { parseDeviceFingerprint } from '../../../model/devices/fingerprint.ts'
 import { POLLED_OWNER } from '../../../model/devices/poll-status.ts'
 import {
   type DeviceTestResult,
@@ -24,6 +24,7 @@ import { formatShortList } from '../../../text/format/short-list.ts'
 import { openLocalStore, writeSetting } from '../core/forward-to-master.ts'
 import { requireProtocol } from '../core/require-protocol.ts'
 import type { SettingsDeps } from '../settings/named-settings.ts'
+import { chooseDriver } from './choose-driver.ts'
 import { type DeviceEntry, parseDeviceEntry, toDeviceName } from './device-entry.ts'
 
 export interface DeviceDeps extends SettingsDeps {
@@ -39,12 +40,18 @@ export interface PlannedDevice {
   readonly name?: string
   /** The record that it replaces. */
   readonly previous?: Device
+  /** Nothing identifies the device yet, so its test trusts the certificate or host key that it finds. */
+  readonly isFirstUse: boolean
 }
 
 /** In place of `unreachable` or `login-refused`, the state is `untested` if the poller did not answer. */
 export type TestOutcome =
   | Extract<DeviceTestResult, { state: 'ok' }>
-  | { readonly state: 'unreachable' | 'login-refused' | 'untested'; readonly problem: string }
+  | {
+      readonly state: 'unreachable' | 'login-refused' | 'untested'
+      readonly problem: string
+      readonly fingerprint?: string | undefined
+    }
 
 interface StoredState {
   readonly credentials: ReadonlyMap<string, Credential>
@@ -54,6 +61,9 @@ interface StoredState {
 }
 
 const POLLER_MARGIN_MS = 5000
+
+export const CHANGED_MEANWHILE =
+  'the device has just been changed, or this server lags behind the master. Try again'
 
 const describeAgentName = (name: string) =>
   `${name} is the hostname of an agent. Give the device another name, or first stop that agent and run \`netq decommission ${name}\``
@@ -102,17 +112,32 @@ export class DeviceAdder {
     const credential = credentials.get(entry.credential ?? '')
     if (!credential) problems.push(this.describeMissingCredential(entry))
     if (!credential || Array.isArray(parsed)) return problems
-    const { driver } = LOGIN_TYPES[credential.login.type]
-    const { port = STANDARD_PORTS[driver] } = parsed
-    const endpoint = { driver, address: parsed.address, ...(port !== STANDARD_PORTS[driver] && { port }) }
-    const address = formatDeviceAddress(endpoint)
+    const known = parsed.name ? byName.get(parsed.name) : byAddress.get(formatDeviceAddress(parsed))
+    const driver = chooseDriver(entry, credential.login, known?.driver)
+    if (typeof driver !== 'string') return [driver.problem]
+    const { port: standardPort, identity } = getTransport(driver)
+    const { port = standardPort } = parsed
+    const location = { driver, address: parsed.address, ...(port !== standardPort && { port }) }
+    const address = formatDeviceAddress(location)
     const sameAddress = byAddress.get(address)
     const name = parsed.name ?? sameAddress?.name
-    if (name === undefined) return { endpoint, address, credential }
-    if (agentHosts.has(name)) return [describeAgentName(name)]
+    if (name !== undefined && agentHosts.has(name)) return [describeAgentName(name)]
     if (sameAddress && sameAddress.name !== name) return [describeUsedAddress(address, sameAddress.name)]
-    const previous = byName.get(name)
-    return { endpoint, address, credential, name, ...(previous && { previous }) }
+    const previous = byName.get(name ?? '')
+    const given =
+      entry.fingerprint === undefined ? undefined : parseDeviceFingerprint(driver, entry.fingerprint)
+    if (given && 'problem' in given) return [given.problem]
+    // A device that was added before is never trusted blindly again, whether or not it has a pin.
+    const isKnown = previous !== undefined && getTransport(previous.driver).identity === identity
+    const fingerprint = given?.fingerprint ?? (isKnown ? previous.fingerprint : undefined)
+    return {
+      endpoint: { ...location, ...(fingerprint && { fingerprint }) },
+      address,
+      credential,
+      isFirstUse: identity !== undefined && !isKnown && !given,
+      ...(name !== undefined && { name }),
+      ...(previous && { previous }),
+    }
   }
 
   /** Does not repeat the name, because a community in its place is a likely mistake. */
@@ -124,17 +149,18 @@ export class DeviceAdder {
   }
 
   /** Has this server's poller read the device once. */
-  async test({ endpoint, credential: { login } }: PlannedDevice): Promise<TestOutcome> {
+  async test({ endpoint, credential: { login }, previous, isFirstUse }: PlannedDevice): Promise<TestOutcome> {
     try {
       const result = await callDaemon(
         this.deps.paths.pollerSocket,
         TEST_DEVICE_PATH,
-        { endpoint, login },
+        { endpoint, login, name: previous?.name, ...(isFirstUse && { isFirstUse }) },
         TEST_DEVICE_TIMEOUT_MS + POLLER_MARGIN_MS,
         { schema: deviceTestResultSchema },
       )
       if (result.state === 'ok') return result
-      return { state: result.state, problem: `${result.state.replace('-', ' ')}: ${result.reason}` }
+      const { state, reason, fingerprint } = result
+      return { state, problem: `${state.replace('-', ' ')}: ${reason}`, fingerprint }
     } catch (error) {
       const start = formatServiceCommand('start', 'netq-poller')
       const problem = `netq-poller on this server did not test it (${errorMessage(error)}). Use another server, or run \`${start}\``
@@ -158,13 +184,16 @@ export class DeviceAdder {
     }
     // Pollers notice a change by a later time, and the servers' clocks may differ.
     const created = Math.max(Date.now(), credential.created + 1, (previous?.created ?? 0) + 1)
-    const device = { name, created, by: this.by, ...endpoint, credential: credential.name }
+    const pin = test.fingerprint && { fingerprint: test.fingerprint }
+    const device = { name, created, by: this.by, ...endpoint, ...pin, credential: credential.name }
+    const guard = endpoint.driver !== 'snmp' && { replaces: previous?.created ?? 0 }
     // Two devices may have the same system name, so only a name from the operator moves a device.
-    const edit = { do: 'put-device', device, mayMove: planned.name !== undefined } as const
+    const edit = { do: 'put-device', device, mayMove: planned.name !== undefined, ...guard } as const
     const { outcome, others } = await writeSetting(this.deps, 'devices', edit)
     if (outcome === 'ADDED' || outcome === 'UPDATED') return { name, isUpdate: outcome === 'UPDATED' }
     if (outcome === 'AGENT') return { problem: describeAgentName(name) }
     if (outcome === 'ADDRESS') return { problem: describeUsedAddress(address, others[0] ?? '') }
+    if (outcome === 'CHANGED') return { problem: CHANGED_MEANWHILE }
     if (outcome === 'FULL') return { problem: `the limit of ${MAX_DEVICES} devices has been reached` }
     if (outcome === 'NOCREDENTIAL') return { problem: `the credential ${credential.name} has been deleted` }
     return {

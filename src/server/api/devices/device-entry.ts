@@ -9,7 +9,16 @@ import { explainInvalidIp, parseTypedHostIp } from '../../../text/net/typed-addr
 const text = z.string().max(1000).optional()
 
 /** A device as an operator wrote it, in a command or a file. */
-export const deviceEntrySchema = z.object({ address: text, name: text, port: text, credential: text })
+export const deviceEntrySchema = z.object({
+  address: text,
+  name: text,
+  port: text,
+  credential: text,
+  driver: text,
+  fingerprint: text,
+  /** From an Ansible inventory. Unlike `driver`, it does not count with an SNMP credential. */
+  networkOs: text,
+})
 export type DeviceEntry = z.infer<typeof deviceEntrySchema>
 
 export interface ParsedDeviceEntry {

@@ -7,6 +7,7 @@ import { errorMessage } from '../../../platform/log.ts'
 import { pluralize } from '../../../text/format/plurals-and-periods.ts'
 import type { ClientConnectedCheck } from '../core/deps.ts'
 import { emitFinalSteps } from '../core/progress.ts'
+import { describeTrust } from './add-device.ts'
 import type { DeviceAdder, PlannedDevice, TestOutcome } from './device-adder.ts'
 import { deviceEntrySchema } from './device-entry.ts'
 import { MAX_REFUSALS, scheduleTests } from './test-scheduler.ts'
@@ -23,6 +24,7 @@ export const importRequestSchema = z.object({
   mistakes: z.array(mistakeSchema),
   /** For the entries that name none. */
   credential: z.string().optional(),
+  driver: z.string().max(1000).optional(),
   dryRun: z.boolean().optional(),
   force: z.boolean().optional(),
 })
@@ -65,15 +67,22 @@ export async function importDevices(
 }
 
 /** Adding a device again resets what its poller remembers, which a repeated import must not do. */
-const isUnchanged = ({ previous, address, credential }: PlannedDevice): boolean =>
-  previous?.credential === credential.name && formatDeviceAddress(previous) === address
+const isUnchanged = ({ previous, address, credential, endpoint }: PlannedDevice): boolean =>
+  previous?.credential === credential.name &&
+  previous.driver === endpoint.driver &&
+  formatDeviceAddress(previous) === address
 
 function planImport(adder: DeviceAdder, request: ImportRequest) {
   const devices: ListedDevice[] = []
   const mistakes: Mistake[] = [...request.mistakes]
   const firstLines = new Map<string, number>()
-  for (const { line, credential = request.credential, ...entry } of request.entries) {
-    const planned = adder.plan({ ...entry, credential })
+  for (const {
+    line,
+    credential = request.credential,
+    driver = request.driver,
+    ...entry
+  } of request.entries) {
+    const planned = adder.plan({ ...entry, credential, driver })
     if (Array.isArray(planned)) {
       mistakes.push(...planned.map((problem) => ({ line, problem })))
       continue
@@ -114,7 +123,8 @@ async function addAll(
       emit(progressSteps.create('device-not-imported', { ...(name && { name }), address, line, ...result }))
     else {
       totals.stored++
-      emit(progressSteps.create('device-imported', { address, ...result, summary: summarizeTest(test) }))
+      const summary = [summarizeTest(test), describeTrust(device, test)].filter(Boolean).join('; ')
+      emit(progressSteps.create('device-imported', { address, ...result, summary }))
     }
     return test.state
   }

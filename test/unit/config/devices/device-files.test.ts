@@ -39,7 +39,7 @@ test.each([
   [`[all]\nsw1 ansible_password=${SECRET}\n`, 'use `netq add devices inventory`'],
   [`devices:\n  - address: a\n    password: ${SECRET}\n`, '2: secrets do not belong'],
   [`devices:\n  - { address: a } ${SECRET}\n`, '2: not valid YAML: '],
-  [`community: ${SECRET}\ndevices: []\n`, '1: only credential, port and devices'],
+  [`community: ${SECRET}\ndevices: []\n`, '1: only credential, driver, port and devices'],
 ])('explains %j without quoting a secret', async (text, mistake) => {
   const list = await parseDeviceFile(text)
   expect(listMistakes(list).join('\n')).toContain(mistake)

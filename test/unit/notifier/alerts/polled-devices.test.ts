@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { foldConditions } from '../../../../src/model/alerts/alert.ts'
 import { Scenario } from '../../../support/notifier/scenario.ts'
 import { FakeNetwork } from '../../../support/query/fake-network.ts'
 
@@ -91,6 +92,16 @@ describe('the state of a device', () => {
       expect(await scenario.run(15)).toMatchObject({ pages: [page], open: [] })
     },
   )
+
+  test('the alert of a withheld login shows the command that ends it', async () => {
+    const scenario = await start(SPINES)
+    scenario.withheldReason = `run netq accept device spine01 ${'AB:'.repeat(31)}AB`
+    scenario.deviceStates.set('spine01', 'login-refused')
+    const { open } = await scenario.run(90)
+    expect(open.flatMap((alert) => foldConditions(alert).rows.map(({ message }) => message))).toEqual([
+      expect.stringContaining(scenario.withheldReason),
+    ])
+  })
 
   test('a device that comes back and refuses the login has a new alert', async () => {
     const scenario = await start(SPINES)

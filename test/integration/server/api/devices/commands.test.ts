@@ -80,7 +80,7 @@ describe('credentials', () => {
     [`add credential x snmp-v2c community ${SECRET} extra`, 'word 7 after netq is not valid: expected json'],
     [`add credential x snmp-v2c community -${SECRET}`, 'omit it and netq asks for it'],
     [`add credential x snmp-v2c ${SECRET}`, 'word 5'],
-    [`add credential x ${SECRET}`, 'expected snmp-v2c or snmp-v3'],
+    [`add credential x ${SECRET}`, 'expected password, snmp-v2c, snmp-v3 or ssh-key'],
     [`add credentail x v2 ${SECRET} json`, 'word 2'],
     [`config ts add credential x snmp-v2c community ${SECRET}`, 'netq add credential <name> snmp-v2c'],
     [`add device 10.1.0.1 community ${SECRET}`, 'expected credential'],

@@ -1,0 +1,105 @@
+import { z } from 'zod'
+import type { PasswordLogin } from '../../model/devices/credential.ts'
+import type { ShowCommand } from '../vendors/vendor.ts'
+import { AnswerLimitError, buildRunCmds, EapiClient } from './eapi-client.ts'
+import type { CommandAnswer, CommandRunner } from './runner.ts'
+import { sendShowCommands } from './show-guard.ts'
+import { quoteDeviceError, type TransportOptions, toFailure } from './transport.ts'
+
+/** An invalid command, and one without a JSON form. */
+const UNSUPPORTED_CODES = [1002, 1003]
+/** These come with the code of an invalid command, but the device has the table. */
+const MISSING_RIGHT_PATTERN = /privileged mode|authoriz|permission/i
+/** After a list was too slow or too large, its commands are sent one by one for this long. */
+const SINGLY_FOR_MS = 15 * 60_000
+
+const responseSchema = z.object({
+  result: z.array(z.unknown()).optional(),
+  error: z
+    .object({ code: z.number(), message: z.string(), data: z.array(z.unknown()).optional().catch(undefined) })
+    .optional(),
+})
+const errorsSchema = z.object({ errors: z.array(z.string()) })
+const textResultSchema = z.object({ output: z.string() })
+
+/** Sends show commands to Arista's eAPI, as one list for each format. */
+export class EapiRunner implements CommandRunner {
+  private readonly options: TransportOptions
+  private readonly client: EapiClient
+  /** By command, in performance.now() time. */
+  private readonly singlyUntil = new Map<string, number>()
+
+  constructor(options: TransportOptions, login: PasswordLogin) {
+    this.options = options
+    this.client = new EapiClient(options, login)
+  }
+
+  run(commands: readonly ShowCommand[], signal: AbortSignal): Promise<CommandAnswer[]> {
+    return sendShowCommands(commands, async (allowed) => {
+      const answers = new Map<ShowCommand, CommandAnswer>()
+      for (let left = allowed; left.length > 0; left = left.filter((command) => !answers.has(command))) {
+        const list = this.takeList(left)
+        const received = await this.send(list, signal)
+        if (typeof received !== 'string')
+          for (const [i, one] of received.entries()) answers.set(list[i]!, one)
+        else {
+          for (const { text } of list) this.singlyUntil.set(text, performance.now() + SINGLY_FOR_MS)
+          if (list.length === 1) answers.set(list[0]!, toFailure(list[0]!, received))
+        }
+      }
+      return answers
+    })
+  }
+
+  close(): void {
+    this.client.close()
+  }
+
+  private takeList(commands: readonly ShowCommand[]): readonly ShowCommand[] {
+    const shared = commands.filter(({ text }) => (this.singlyUntil.get(text) ?? 0) <= performance.now())
+    return shared.length > 0 ? shared.filter(({ format }) => format === shared[0]!.format) : [commands[0]!]
+  }
+
+  /** Returns the answers up to the first command that fails, or a problem that names no command. */
+  private async send(list: readonly ShowCommand[], signal: AbortSignal): Promise<CommandAnswer[] | string> {
+    const texts = list.map(({ text }) => text)
+    const timeoutMs = Math.max(...list.map(this.options.limits.getTimeoutMs))
+    const reply = await this.client
+      .call(buildRunCmds(texts, list[0]!.format), timeoutMs, signal)
+      .catch((error: unknown) => (error instanceof AnswerLimitError ? error.message : Promise.reject(error)))
+    if (typeof reply === 'string') return reply
+    if (reply.status !== 200) return `eAPI answers with HTTP status ${reply.status}`
+    const { result, error } = parseResponse(reply.text)
+    const toAnswers = (values: readonly unknown[]) => values.map((value, i) => toAnswer(list[i]!, value))
+    if (!error) return result?.length === list.length ? toAnswers(result) : 'the answer is not valid eAPI'
+    const { code, message, data = [] } = error
+    const errors = errorsSchema.safeParse(data.at(-1)).data?.errors.join('; ')
+    const index = list.length === 1 ? 0 : data.length - 1
+    if (list.length > 1 && (errors === undefined || index >= list.length)) return 'the list failed'
+    return [...toAnswers(data.slice(0, index)), this.explainError(list[index]!, code, errors ?? message)]
+  }
+
+  private explainError(command: ShowCommand, code: number, message: string): CommandAnswer {
+    const isUnsupported =
+      UNSUPPORTED_CODES.includes(code) ||
+      this.options.vendor.classifyError?.(`% ${message}`) === 'unsupported'
+    return isUnsupported && !MISSING_RIGHT_PATTERN.test(message)
+      ? { state: 'unsupported' }
+      : toFailure(command, quoteDeviceError(this.options, message))
+  }
+}
+
+function parseResponse(text: string): z.infer<typeof responseSchema> {
+  try {
+    return responseSchema.parse(JSON.parse(text))
+  } catch {
+    return {}
+  }
+}
+
+function toAnswer(command: ShowCommand, value: unknown): CommandAnswer {
+  const output = command.format === 'json' ? value : textResultSchema.safeParse(value).data?.output
+  return output === undefined || output === null
+    ? toFailure(command, 'the answer is not valid eAPI')
+    : { state: 'answered', output }
+}

@@ -1,0 +1,141 @@
+import { createHash } from 'node:crypto'
+import type { Socket } from 'node:net'
+import ssh2, { type Algorithms, type AnyAuthMethod, type Client, type ParsedKey } from 'ssh2'
+import type { UserLogin } from '../../model/devices/credential.ts'
+import { DeviceUnreachableError, LoginRefusedError, LoginWithheldError } from '../driver.ts'
+import { type TransportOptions, toUnreachableError } from './transport.ts'
+
+/** Offered last, for old devices. The host key signs the negotiation, so nobody else can force them. */
+const LEGACY_ALGORITHMS = {
+  kex: {
+    append: [
+      'diffie-hellman-group14-sha1',
+      'diffie-hellman-group-exchange-sha1',
+      'diffie-hellman-group1-sha1',
+    ],
+  },
+  cipher: { append: ['aes128-cbc', 'aes192-cbc', 'aes256-cbc'] },
+  serverHostKey: { append: ['ssh-dss'] },
+} as Algorithms
+const KEEPALIVE_INTERVAL_MS = 5000
+
+type KeyLogin = Extract<UserLogin, { type: 'ssh-key' }>
+
+/** Decrypting a key blocks the process for up to a second, so the devices of a credential share it. */
+const parsedKeys = new WeakMap<KeyLogin, ParsedKey | Error>()
+
+function parsePrivateKey(login: KeyLogin): ParsedKey {
+  const key = parsedKeys.get(login) ?? ssh2.utils.parseKey(login.key, login.passphrase)
+  parsedKeys.set(login, key)
+  if (key instanceof Error || !key?.isPrivateKey())
+    throw new LoginWithheldError('the private key of its credential is damaged, or the passphrase is wrong')
+  return key
+}
+
+/**
+ * Verifies the host key, and tries one method of authentication once. The caller destroys the socket if this
+ * rejects.
+ * @param socket is connecting
+ */
+export async function logInBySsh(
+  socket: Socket,
+  options: TransportOptions,
+  login: UserLogin,
+): Promise<Client> {
+  const { port, identity, logins, limits } = options
+  const client = new ssh2.Client()
+  const offer = Promise.withResolvers<{ methods: readonly string[]; send(method: AnyAuthMethod): void }>()
+  const ready = new Promise<undefined>((resolve) => client.once('ready', () => resolve(undefined)))
+  const { promise: failure, reject: fail } = Promise.withResolvers<never>()
+  failure.catch(() => {})
+  const refuse = () => {
+    const secret = login.type === 'password' ? 'password' : 'key'
+    fail(new LoginRefusedError(`SSH rejects the user ${login.user} or the ${secret}`))
+  }
+  let isSent = false
+  // Some devices answer a wrong password by closing the connection.
+  const onLoss = (error: Error) => (isSent ? refuse() : fail(explainSshError(port, error)))
+  client.on('error', onLoss).on('change password', refuse)
+  client.on('close', () => onLoss(Object.assign(new Error(), { code: 'ECONNRESET' })))
+  const within = <T>(timeoutMs: number, error: Error, step: Promise<T>) => {
+    // Timers run before I/O, so after a stall of this process the answer may be waiting already.
+    let isDone = false
+    const timer = setTimeout(() => setImmediate(() => isDone || fail(error)), timeoutMs)
+    return Promise.race([failure, step]).finally(() => {
+      isDone = true
+      clearTimeout(timer)
+    })
+  }
+  const key = login.type === 'ssh-key' ? parsePrivateKey(login) : undefined
+  const handshake = new Promise((resolve) => client.once('handshake', resolve))
+  client.connect({
+    sock: socket,
+    username: login.user,
+    algorithms: LEGACY_ALGORITHMS,
+    readyTimeout: 0,
+    keepaliveInterval: KEEPALIVE_INTERVAL_MS,
+    hostVerifier(hostKey: Buffer) {
+      const digest = createHash('sha256').update(hostKey).digest('base64').replace(/=$/, '')
+      try {
+        identity.verify('host key', `SHA256:${digest}`)
+        return true
+      } catch (error) {
+        fail(error)
+        return false
+      }
+    },
+    authHandler(methods, _isPartial, send) {
+      // `none` only asks which methods the device takes.
+      if (methods === null) send({ type: 'none', username: login.user })
+      else if (isSent) refuse()
+      else offer.resolve({ methods, send })
+    },
+  })
+  await within(limits.silenceMs, toUnreachableError('SSH', port, { code: 'ETIMEDOUT' }), handshake)
+  const slow = new DeviceUnreachableError(
+    `the login took more than ${limits.loginMs / 1000} s; check the device's AAA servers`,
+  )
+  const offered = await within(limits.loginMs, slow, Promise.race([offer.promise, ready]))
+  if (!offered) return client
+  const method = chooseMethod(offered.methods, login, key, refuse)
+  await logins.attempt(() => {
+    if (socket.destroyed) return failure
+    isSent = true
+    offered.send(method)
+    return within(limits.loginMs, slow, ready)
+  })
+  return client
+}
+
+function chooseMethod(
+  methods: readonly string[],
+  login: UserLogin,
+  key: ParsedKey | undefined,
+  refuse: () => void,
+): AnyAuthMethod {
+  const username = login.user
+  if (key && methods.includes('publickey')) return { type: 'publickey', username, key }
+  if (login.type === 'password' && methods.includes('password'))
+    return { type: 'password', username, password: login.password }
+  if (login.type !== 'password' || !methods.includes('keyboard-interactive'))
+    throw new LoginWithheldError(`its SSH server takes no ${key ? 'key' : 'password'}`)
+  let isAnswered = false
+  return {
+    type: 'keyboard-interactive',
+    username,
+    prompt(_name, _instructions, _language, prompts, finish) {
+      // A second question is another attempt, a new password or a one-time code.
+      if (prompts.length > (isAnswered ? 0 : 1)) return refuse()
+      isAnswered ||= prompts.length > 0
+      finish(prompts.map(() => login.password))
+    },
+  }
+}
+
+export function explainSshError(port: number, error: Error & { level?: string }): DeviceUnreachableError {
+  if (error.level === 'handshake')
+    return new DeviceUnreachableError(
+      `the SSH handshake on port ${port} failed; check the device's algorithms`,
+    )
+  return toUnreachableError('SSH', port, error.level === 'client-timeout' ? { code: 'ETIMEDOUT' } : error)
+}

@@ -1,0 +1,20 @@
+import type { Server } from 'node:http'
+import { createJsonRpcServer } from '../http/json-rpc-server.ts'
+import { deviceTestRequestSchema, RECORD_DEVICE_PATH } from '../model/devices/poller-api.ts'
+import { parseJsonWithSchema } from '../model/schemas.ts'
+import type { Logger } from '../platform/log.ts'
+import { recordDevice } from './commands/record-device.ts'
+import { testDevice } from './device-test.ts'
+import type { DeviceDrivers } from './drivers.ts'
+
+/** A private key is the largest login. */
+const MAX_REQUEST_BYTES = 32 * 1024
+
+/** Tests or records a device for cts-auth. Only root and the service user can open the socket. */
+export const createRequestServer = (drivers: DeviceDrivers, log: Logger): Server =>
+  createJsonRpcServer(MAX_REQUEST_BYTES, log, (url, text) => {
+    const request = parseJsonWithSchema(deviceTestRequestSchema, text, 'invalid device')
+    if (url !== RECORD_DEVICE_PATH) return testDevice(request, drivers.openSession)
+    const { vendor, runner } = drivers.openRunner(request)
+    return recordDevice(request.endpoint.driver, vendor, runner, request.login)
+  })

@@ -1,0 +1,62 @@
+import { expect, onTestFinished, test } from 'vitest'
+import { EapiReplay } from '../../../lab/replay/eapi-replay.ts'
+import { REPLAY_LOGIN } from '../../../lab/replay/replay.ts'
+import { TestCluster } from '../../support/cluster.ts'
+import { until } from '../../support/until.ts'
+
+const CONFIG_SECRET = 'Tr0ub4dor'
+const PORT = { lineProtocolStatus: 'up', interfaceStatus: 'connected', mtu: 9214 }
+const COMMANDS = {
+  'show version': { modelName: 'vEOS', version: '4.30.1F' },
+  'show hostname': { hostname: 'leaf1', fqdn: 'leaf1' },
+  'show interfaces': { interfaces: { Ethernet1: PORT } },
+  'show running-config': { output: `hostname leaf1\nsnmp-server community ${CONFIG_SECRET} ro\nend\n` },
+}
+
+test('an EOS replay is polled and recorded, and its new certificate is refused until it is accepted', {
+  timeout: 120_000,
+}, async () => {
+  const cluster = new TestCluster()
+  const replay = new EapiReplay({ os: 'eos', transport: 'eapi', commands: COMMANDS })
+  onTestFinished(async () => void (await Promise.all([cluster.end(), replay.remove()])))
+  for (const server of cluster.servers) server.extras = ['netq-poller']
+  await Promise.all([cluster.form(), replay.start()])
+  const outputs: string[] = []
+  const run = async (on: string, line: string) => {
+    const result = await cluster.netq(on, ...line.split(' '))
+    outputs.push(result.out, result.err)
+    expect(result, line).toMatchObject({ status: 0 })
+    return result.out
+  }
+  const waitForOutput = (on: string, line: string, pattern: RegExp) =>
+    until(`${line} on ${on} matches ${pattern}`, async () => pattern.test(await run(on, line)))
+
+  const addCredential = `add credential fabric password user ${REPLAY_LOGIN.user} ${REPLAY_LOGIN.password}`
+  await run('ts02', addCredential)
+  // This fails until the replica has the credential, and the poller listens.
+  await waitForOutput(
+    'ts03',
+    `add device 127.0.0.1 credential fabric driver eos name leaf1 port ${replay.port}`,
+    new RegExp(`certificate ${replay.fingerprint}, trusted at first use.*Added device leaf1`, 's'),
+  )
+  await waitForOutput('ts01', 'leaf1 show interfaces', /^leaf1 +Ethernet1 /m)
+
+  await replay.replaceIdentity()
+  const { logins } = replay
+  // This starts a poll, which would otherwise take up to 15 s.
+  await run('ts02', addCredential)
+  const accept = `accept device leaf1 ${replay.fingerprint}`
+  await waitForOutput('ts02', 'show devices', new RegExp(`^leaf1 .* login refused .*netq ${accept}`, 'm'))
+  expect(replay.logins).toBe(logins)
+  replay.setOutput('show interfaces', { interfaces: { Ethernet1: PORT, Ethernet2: PORT } })
+  await run('ts02', accept)
+  await waitForOutput('ts03', 'leaf1 show interfaces', /^leaf1 +Ethernet2 /m)
+
+  const { leaf1 } = JSON.parse(await run('ts03', 'record device leaf1'))
+  expect(leaf1).toMatchObject({ os: 'eos', commands: { 'show version': COMMANDS['show version'] } })
+  expect(leaf1.commands['show running-config'].output).toContain('hostname leaf1')
+  for (const action of ['accept device', 'record device'])
+    await waitForOutput('ts01', 'show audit json', new RegExp(`"netq ${action}"`))
+  const secrets = [CONFIG_SECRET, REPLAY_LOGIN.password]
+  expect(secrets.filter((secret) => outputs.some((text) => text.includes(secret)))).toEqual([])
+})

@@ -1,0 +1,125 @@
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
+import { DRIVERS } from '../../../../src/model/devices/drivers.ts'
+import { LoginGate } from '../../../../src/poller/commands/login-gate.ts'
+import { maskJsonText } from '../../../../src/poller/commands/mask-json.ts'
+import { isShowCommand } from '../../../../src/poller/commands/show-guard.ts'
+import { testDevice } from '../../../../src/poller/device-test.ts'
+import { LoginRefusedError, LoginWithheldError } from '../../../../src/poller/driver.ts'
+import { DeviceDrivers } from '../../../../src/poller/drivers.ts'
+import { VENDORS } from '../../../../src/poller/vendors/index.ts'
+
+test.each(Object.entries(VENDORS))('%s is a driver, and has only show commands', (name, vendor) => {
+  expect(DRIVERS).toHaveProperty([name, 'transport'], vendor.transport)
+  const texts = Object.values(vendor.commands).flatMap(({ forms }) => forms.map(({ text }) => text))
+  expect(texts.filter((text) => !isShowCommand(text))).toEqual([])
+})
+
+test('a driver without parsers, or with a credential that does not fit, says so', async () => {
+  const endpoint = { driver: 'nxos', address: '127.0.0.1' } as const
+  const { openSession } = new DeviceDrivers({})
+  const logins = [
+    { type: 'password', user: 'u', password: 'p' },
+    { type: 'snmp-v2c', community: 'c' },
+  ] as const
+  expect(
+    await Promise.all(logins.map((login) => testDevice({ endpoint, login }, openSession))),
+  ).toMatchObject([
+    { reason: expect.stringContaining('no parsers for the driver nxos') },
+    { reason: expect.stringContaining('of type password or ssh-key, not snmp-v2c') },
+  ])
+})
+
+test('the guard passes show commands with pipes that format or filter, and nothing else', () => {
+  const allowed = [
+    ...['show interfaces Vxlan $', 'show vpc | json native', 'show vlans | display json |no-more'],
+    ...["show interface | egrep '^\\w|Hardware|MTU'", 'show configuration | except SECRET-DATA'],
+  ]
+  const refused = [
+    ...[
+      'reload',
+      'show',
+      ' show a',
+      'showx a',
+      'show a\n',
+      'show a\rb',
+      'show a ; b',
+      'show a > f',
+      'show a & b',
+    ],
+    ...['show a | save f', 'show a | json | tee f', 'show a | include x | email b', 'show $(a)', 'show `a`'],
+    ...["show a | egrep 'x| save f'", "show a | egrep 'x' > 'f'", 'show a ?', 'show a |'],
+  ]
+  expect([...allowed, ...refused].filter(isShowCommand)).toEqual(allowed)
+})
+
+test('secrets in JSON are masked, and the rest of the text stays as it is', () => {
+  const mask = (text: string) => maskJsonText(text, (one) => one.replace(/(secret) \w+/, '$1 <removed>'))
+  const harmless = '{"a": 1, "a": "x\ty \\" ]", "community": [{"data": "target:65000:1"}], "keyId": 7,\n}'
+  expect(mask(harmless)).toBe(harmless)
+  expect(mask('{"authentication-key" : [{"data" : "S1"}, {"n": 12}], "peer": "a", "password": 1234}')).toBe(
+    '{"authentication-key" : [{"data" : "<removed>"}, {"n": "<removed>"}], "peer": "a", "password": "<removed>"}',
+  )
+  expect(mask('{"user a secret S1": {"text": "b\\nsecret S2", "c": "$9$S3"}, "md5Key": "S4')).not.toMatch(
+    /S\d/,
+  )
+})
+
+describe('the login gate', () => {
+  const MINUTE_MS = 60_000
+  let gate: LoginGate
+  let sent: { device: string; at: number }[]
+  /** Keeps the logins of each device, as its session does. */
+  let sessions: Map<string, ReturnType<LoginGate['open']>>
+  beforeEach(() => {
+    vi.useFakeTimers()
+    ;[gate, sent, sessions] = [new LoginGate(), [], new Map()]
+  })
+  afterEach(() => void vi.useRealTimers())
+
+  /** Each letter is a device. Returns the outcomes: accepted, refused or held. */
+  async function logIn(devices: string, accepting: string, credential = 'tacacs'): Promise<string> {
+    const outcomes = [...devices].map((device) => {
+      const key = credential + device
+      sessions.set(key, sessions.get(key) ?? gate.open(credential, device))
+      const attempt = sessions.get(key)!.attempt(async () => {
+        sent.push({ device, at: performance.now() })
+        await new Promise((resolve) => setTimeout(resolve, 1000))
+        if (!accepting.includes(device)) throw new LoginRefusedError()
+      })
+      return attempt.then(
+        () => 'a',
+        (error) => (error instanceof LoginWithheldError ? 'h' : 'r'),
+      )
+    })
+    await vi.runAllTimersAsync()
+    return (await Promise.all(outcomes)).join('')
+  }
+
+  test('paces the logins', async () => {
+    expect(await logIn('abcdefghij', 'abcdefghij')).toBe('a'.repeat(10))
+    expect(Math.min(...sent.slice(1).map(({ at }, i) => at - sent[i]!.at))).toBe(50)
+  })
+
+  test('holds back a wrong credential after three devices, until it is replaced or a probe succeeds', async () => {
+    expect(await logIn('abcdef', '')).toBe('rrrhhh')
+    expect(await logIn('ad', 'ad', 'replaced')).toBe('aa')
+    vi.advanceTimersByTime(10 * MINUTE_MS)
+    expect(await logIn('ade', '')).toBe('hrh')
+    vi.advanceTimersByTime(20 * MINUTE_MS)
+    expect(await logIn('abcdef', 'abcdef')).toBe('aaaaaa')
+  })
+
+  test('holds back a password that was changed centrally', async () => {
+    await logIn('abcdef', 'abcdef')
+    vi.advanceTimersByTime(5 * MINUTE_MS)
+    expect(await logIn('abcdef', '')).toBe('rrrhhh')
+  })
+
+  test('does not let devices that lack the account lock out the others', async () => {
+    await logIn('a', 'a')
+    expect(await logIn('xyz', 'a')).toBe('rrr')
+    expect(await logIn('a', 'a')).toBe('a')
+    expect(await logIn('xyz', 'a')).toBe('rrr')
+    expect(await logIn('b', 'ab')).toBe('a')
+  })
+})
