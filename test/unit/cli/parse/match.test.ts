@@ -188,6 +188,7 @@ describe('completion', () => {
         'help',
         'mcp',
         'query',
+        'record',
         'resolve',
         'show',
         'silence',
