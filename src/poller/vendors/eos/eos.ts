@@ -16,6 +16,7 @@ import { evpnTable } from '../../../tables/routing/evpn.ts'
 import { ospfTable } from '../../../tables/routing/ospf.ts'
 import { defineBgpTables } from '../bgp.ts'
 import { defineConfigTables, flattenConfig } from '../config.ts'
+import { parseNtpPeers } from '../ntp.ts'
 import { requireValue } from '../values.ts'
 import type { TableParser, Vendor } from '../vendor.ts'
 import { parseAddresses, parseForwarding, parseLinkDetails } from './addresses.ts'
@@ -29,7 +30,7 @@ import { parseEvpn, parseVxlan } from './overlay.ts'
 import { parseNeighbors, parseRoutes } from './routes.ts'
 import { parseSensors } from './sensors.ts'
 import { parseMacs, parseVlans } from './switching.ts'
-import { INVENTORY_PARSERS, parseNtp, parseSystem } from './system.ts'
+import { INVENTORY_PARSERS, parseSystem } from './system.ts'
 
 const tables: readonly TableParser<EosCommand>[] = [
   { table: linkTable, needs: ['interfaces'], uses: ['vrfs', 'config', 'vlans'], parse: parseLinks },
@@ -65,7 +66,7 @@ const tables: readonly TableParser<EosCommand>[] = [
   { table: neighborTable, needs: ['arp'], uses: ['ndp', 'interfaces'], parse: parseNeighbors },
   { table: macTable, needs: ['macs'], uses: ['remoteMacs'], parse: parseMacs },
   { table: sensorsTable, needs: ['temperature'], uses: ['cooling', 'power'], parse: parseSensors },
-  { table: ntpTable, needs: ['ntp'], parse: parseNtp },
+  { table: ntpTable, needs: ['ntp'], parse: ({ ntp }) => parseNtpPeers(ntp) },
 ]
 
 const UNSUPPORTED =

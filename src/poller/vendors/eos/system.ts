@@ -1,13 +1,12 @@
-/** The inventory, the clock, and the parts of a poll that are not tables. */
+/** The inventory, and the parts of a poll that are not tables. */
 
 import { boardInventoryTable, inventoryBriefTable, osTable } from '../../../tables/host/inventory.ts'
-import { ntpTable } from '../../../tables/host/ntp.ts'
 import type { PollResult, PollScope } from '../../driver.ts'
 import type { PartialRow } from '../../readings.ts'
 import { findSetting } from '../config.ts'
 import { buildRows } from '../rows.ts'
 import { type Fields, getAt, requireValue, toMac, toNumber, toObject, toText } from '../values.ts'
-import type { ParsedRows, TableParser } from '../vendor.ts'
+import type { TableParser } from '../vendor.ts'
 import type { EosCommand, EosOutputs } from './commands.ts'
 import { parseConfig } from './config.ts'
 import { listKnownInterfaces } from './interfaces.ts'
@@ -46,20 +45,6 @@ export const INVENTORY_PARSERS = (
     parse: ({ version }) => buildRows(table, [toObject(version)], toRow),
   }),
 )
-
-const MAX_STRATUM = 15
-
-/** The output is that of `ntpq -p`, in which `*` marks the selected server. */
-export function parseNtp({ ntp }: EosOutputs): ParsedRows {
-  const text = String(ntp)
-  if (/NTP is disabled/i.test(text)) return { rows: [] }
-  if (!/^\s*remote\s+refid\s+st\s|No association ID/im.test(text)) throw new Error('no list of servers')
-  const [, server, refid, stratum, reach] =
-    /^[*o](\S+)\s+(\S+)\s+(\d+)\s+\S+\s+\S+\s+\S+\s+(\d+)\s/m.exec(text) ?? []
-  const isInSync = Number(reach) > 0 && Number(stratum) < MAX_STRATUM && refid !== '.LOCL.'
-  const source = isInSync && { currentServer: toText(server), stratum: Number(stratum) + 1 }
-  return buildRows(ntpTable, [{ ntpApp: 'ntp', ntpSync: isInSync ? 'yes' : 'no', ...source }], (row) => row)
-}
 
 export function parseSystem(outputs: EosOutputs, scope: PollScope): Omit<PollResult, 'tables'> {
   if (scope === 'tables') {
