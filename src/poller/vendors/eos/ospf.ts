@@ -1,7 +1,7 @@
 import { ospfTable } from '../../../tables/routing/ospf.ts'
 import { toOspfRow } from '../../../tables/routing/ospf-row.ts'
 import { naturalCompare } from '../../../text/format/natural-sort.ts'
-import { formatIp } from '../../../text/net/ip.ts'
+import { OSPF_DAEMON, toOspfArea, toOspfState } from '../ospf.ts'
 import { buildRows, parseEach } from '../rows.ts'
 import {
   getAt,
@@ -19,27 +19,10 @@ import type { ParsedRows } from '../vendor.ts'
 import type { EosOutputs } from './commands.ts'
 import { listKnownInterfaces, toInterfaceName } from './interfaces.ts'
 
-/** The table's name for OSPFv2. */
-const DAEMON = 'ospfd'
 const NETWORK_TYPES: ReadonlyMap<unknown, string> = new Map([
   ['p2p', 'Point-to-point'],
   ['broadcast', 'Broadcast'],
 ])
-/** EOS has `2Ways` and `exchStart`. The other states differ from FRR's only in case. */
-const STATES: readonly (readonly [RegExp, string])[] = [
-  [/^(2|two)/i, '2-Way'],
-  [/start$/i, 'ExStart'],
-]
-
-const toState = (text: string) =>
-  STATES.find(([pattern]) => pattern.test(text))?.[1] ?? text[0]!.toUpperCase() + text.slice(1)
-
-function toArea(value: unknown): string | null {
-  const number = toInteger(value)
-  return number === undefined
-    ? (toText(value) ?? null)
-    : formatIp({ version: 4, bits: BigInt(number), length: 32 })
-}
 
 const listInstances = (output: unknown) =>
   toEntries(requireObject(output, 'vrfs')).flatMap(([vrf, entry]) =>
@@ -53,11 +36,11 @@ export function parseOspf(outputs: EosOutputs): ParsedRows | undefined {
   const neighbors = parseEach(entries, ({ vrf, instanceId, entry }) => {
     const name = requireValue(toInterfaceName(entry.interfaceName), '"interfaceName"')
     return {
-      ...{ vrf, instanceId, name, interfaceKey: `${DAEMON} ${name}` },
+      ...{ vrf, instanceId, name, interfaceKey: `${OSPF_DAEMON} ${name}` },
       id: requireValue(toIp(entry.routerId), '"routerId"'),
       address: toIp(entry.interfaceAddress) ?? null,
-      state: toState(requireValue(toText(entry.adjacencyState), '"adjacencyState"')),
-      area: toArea(getAt(entry, 'details', 'areaId')),
+      state: toOspfState(requireValue(toText(entry.adjacencyState), '"adjacencyState"')),
+      area: toOspfArea(getAt(entry, 'details', 'areaId')),
     }
   })
   const adjacent = neighbors.items
@@ -78,10 +61,10 @@ export function parseOspf(outputs: EosOutputs): ParsedRows | undefined {
     const [name, fields] = [requireValue(toInterfaceName(key), 'interface'), toObject(entry)]
     const type = name.startsWith('Loopback') ? 'Loopback' : NETWORK_TYPES.get(fields.interfaceType)
     const passive = toBoolean(fields.passive)
-    const row = toOspfRow(DAEMON, name, adjacent, {
+    const row = toOspfRow(OSPF_DAEMON, name, adjacent, {
       ...{
         vrf,
-        area: toArea(fields.area),
+        area: toOspfArea(fields.area),
         type: type ?? '',
         up: fields.state !== 'down',
         passive: passive ?? false,
