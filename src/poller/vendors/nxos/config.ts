@@ -42,7 +42,7 @@ const RULES: MaskRules = {
     /^(?:ip ospf )?message-digest-key \d+ \S+ /,
     /^(?:ospfv3 |area \S+ )?(?:authentication|encryption) ipsec spi \d+ /,
     /^(?:key-string|key-octet-string|sap pmk|cts device-id \S+ password|ip msdp password \S+) /,
-    /^(?:ip pim hello-authentication ah-md5|bfd (?:ipv[46] )?authentication \S+ key-?id \d+ \S+) /i,
+    /^(?:ip pim hello-authentication ah-md5|bfd (?:ipv[46] )?authentication \S+ key-?id \d+) /i,
     /^(?:ip|ipv6) lisp (?:\S+ )*?(?:key|authentication-key) /,
     /^(?:fcsp dhchap|mpls ldp neighbor) (?:\S+ )*?password /,
     // Commands and scripts take secrets in arguments of any name.

@@ -13,11 +13,16 @@ import { listRows } from './output.ts'
 const listParts = ({ environment }: NxosOutputs, table: string): Fields[] =>
   [environment, ...toEntries(environment).map(([, part]) => part)].flatMap((part) => listRows(part, table))
 
-const listThermometers = (outputs: NxosOutputs): Fields[] =>
-  listParts(outputs, 'tempinfo').map((row) => ({
-    ...row,
-    name: toText(row.sensor) && `Module${toText(row.tempmod) ?? ''} ${toText(row.sensor)}`,
-  }))
+/** Several sensors of a module may have one name, so the later ones are numbered. */
+function listThermometers(outputs: NxosOutputs): Fields[] {
+  const counts = new Map<string, number>()
+  return listParts(outputs, 'tempinfo').map((row) => {
+    const name = `Module${toText(row.tempmod) ?? ''} ${toText(row.sensor) ?? 'sensor'}`
+    const count = (counts.get(name) ?? 0) + 1
+    counts.set(name, count)
+    return { ...row, name: count === 1 ? name : `${name} ${count}` }
+  })
+}
 
 /** The Nexus 3000 has the number in a row of its own, or not at all. */
 const listSupplies = (outputs: NxosOutputs): Fields[] =>
