@@ -1,4 +1,4 @@
-export const MASK = '<removed>'
+import { MASK } from '../../tables/host/config-secrets.ts'
 
 const SECRET_KEY_PATTERN =
   /passw|passphrase|secret|psk$|hash$|^key$|^community$|community.?(name|string)|(auth|md5|sha|crypt|priv|shared|simple|digest|cipher|text).*key$|key.?(string|data|value|text)/i
@@ -26,7 +26,7 @@ export function maskJsonText(json: string, maskText: (text: string) => string): 
       if (colon) level.isSecret = level.isInherited || SECRET_KEY_PATTERN.test(text)
       const isSecret = !colon && level.isSecret && text !== '' && !BGP_COMMUNITY_PATTERN.test(text)
       const masked = isSecret ? MASK : maskText(text).replace(HASH_PATTERN, MASK)
-      if (masked !== text) return JSON.stringify(masked) + (colon ?? '')
+      if (masked.trim() !== text.trim()) return JSON.stringify(masked) + (colon ?? '')
     }
     return token
   })

@@ -1,7 +1,8 @@
 import type { Login } from '../../model/devices/credential.ts'
 import { type DeviceRecording, RECORD_DEVICE_TIMEOUT_MS } from '../../model/devices/poller-api.ts'
+import { MASK } from '../../tables/host/config-secrets.ts'
 import type { ShowCommand, Vendor } from '../vendors/vendor.ts'
-import { MASK, maskJsonText } from './mask-json.ts'
+import { maskJsonText } from './mask-json.ts'
 import type { CommandRunner } from './runner.ts'
 
 /** Leaves time for the reply. */

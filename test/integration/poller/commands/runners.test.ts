@@ -54,7 +54,7 @@ function open(replay: Pick<Replay, 'address' | 'port' | 'fingerprint'>, { login,
   const options = {
     ...{ address: replay.address, port: replay.port, limits },
     vendor: {
-      maskSecrets: (text: string) => text.replace(/key \S+/, 'key <removed>'),
+      maskSecrets: (text: string) => text.replace(/key \S+/, 'key <masked>'),
       classifyError: (text: string) =>
         text.startsWith('Syntax error') ? ('unsupported' as const) : undefined,
     },
@@ -193,7 +193,7 @@ except pyeapi.eapilib.CommandError as error: print(json.dumps([results, error.er
     const [a, b, c] = [A, B, C].map((command): ShowCommand => ({ ...command, format: 'json' }))
     expect(await run(b!, B, c!, a!)).toEqual([
       ...[{ state: 'unsupported' }, answered('B')],
-      ...[{ state: 'failed', reason: 'show c: bad key <removed>' }, answered({ a: 1 })],
+      ...[{ state: 'failed', reason: 'show c: bad key <masked>' }, answered({ a: 1 })],
     ])
     // One was for the login.
     expect(replay.connections).toBe(2)

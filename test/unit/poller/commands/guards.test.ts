@@ -53,11 +53,11 @@ test('the guard passes show commands with pipes that format or filter, and nothi
 })
 
 test('secrets in JSON are masked, and the rest of the text stays as it is', () => {
-  const mask = (text: string) => maskJsonText(text, (one) => one.replace(/(secret) \w+/, '$1 <removed>'))
+  const mask = (text: string) => maskJsonText(text, (one) => one.replace(/(secret) \w+/, '$1 <masked>'))
   const harmless = '{"a": 1, "a": "x\ty \\" ]", "community": [{"data": "target:65000:1"}], "keyId": 7,\n}'
   expect(mask(harmless)).toBe(harmless)
   expect(mask('{"authentication-key" : [{"data" : "S1"}, {"n": 12}], "peer": "a", "password": 1234}')).toBe(
-    '{"authentication-key" : [{"data" : "<removed>"}, {"n": "<removed>"}], "peer": "a", "password": "<removed>"}',
+    '{"authentication-key" : [{"data" : "<masked>"}, {"n": "<masked>"}], "peer": "a", "password": "<masked>"}',
   )
   expect(mask('{"user a secret S1": {"text": "b\\nsecret S2", "c": "$9$S3"}, "md5Key": "S4')).not.toMatch(
     /S\d/,

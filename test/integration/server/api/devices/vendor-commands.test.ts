@@ -24,7 +24,7 @@ const FAKE_VENDOR: Vendor = {
   },
   tables: [{ table: linkTable, needs: ['version'], parse: () => ({ rows: [] }) }],
   parseSystem: () => ({ systemName: 'sw1' }),
-  maskSecrets: (text) => text.replace(/(secret) \S+/g, '$1 <removed>'),
+  maskSecrets: (text) => text.replace(/(secret) \S+/g, '$1 <masked>'),
 }
 const replay = new EapiReplay({
   ...{ os: 'eos', transport: 'eapi' },
@@ -91,8 +91,8 @@ test('a recording has every command, and no secret', async () => {
     sw1: {
       ...{ os: 'eos', transport: 'eapi', failed: ['show lacking'] },
       commands: {
-        'show version': { version: '1.0', md5Key: '<removed>' },
-        'show config': { output: 'enable secret <removed>\nbanner <removed>\n' },
+        'show version': { version: '1.0', md5Key: '<masked>' },
+        'show config': { output: 'enable secret <masked>\nbanner <masked>\n' },
       },
     },
   })
