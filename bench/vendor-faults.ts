@@ -88,7 +88,12 @@ export const FAULTS: Readonly<Record<string, readonly RecordedFault[]>> = {
       ...MISSING_VNI,
       check: 'reachability',
       edits: [
-        ['leaf02', 'evpn instance', /,\{"vlan-id":\[\{"data":"30"\}\],"domain-id".*?\}\]\}(?=\])/, ''],
+        [
+          'leaf02',
+          'evpn instance',
+          /,\{"attributes":\{[^}]*\},"vlan-id":\[\{"data":"30"\}\],"domain-id".*?\}\]\}(?=\])/,
+          '',
+        ],
         ['leaf02', 'show configuration |', /vxlan \{\s*vni 30;\s*\}/, ''],
       ],
     },

@@ -11,7 +11,7 @@ import { requireValue, toIp, toMac } from '../values.ts'
 import type { ParsedRows } from '../vendor.ts'
 import type { JunosOutputs } from './commands.ts'
 import { findSection, parseConfig } from './config.ts'
-import { getText, listElements, toPortName } from './elements.ts'
+import { getText, hasElement, isIpv4Mapped, listElements, toPortName } from './elements.ts'
 import { findPhysicalType, type JunosInterface, parseInterfaces } from './interfaces.ts'
 import { listVlans } from './switching.ts'
 
@@ -26,7 +26,7 @@ const DEFAULT_GATEWAY_MACS = { v4: '00:00:5e:00:01:01', v6: '00:00:5e:00:02:01' 
 const listOwnAddresses = ({ families }: JunosInterface): UnitAddress[] =>
   families
     .flatMap((family) => listElements(family, 'interface-address'))
-    .filter((entry) => getText(entry, 'ifa-local') !== undefined)
+    .filter((entry) => hasElement(entry, 'ifa-local') && !isIpv4Mapped(getText(entry, 'ifa-local') ?? ''))
     .map((entry) => ({
       ip: toIp(getText(entry, 'ifa-local')),
       // The subnet is abbreviated: `10.1/16`.

@@ -31,7 +31,8 @@ const RULES: MaskRules = {
     /^(?:inactive: |protect: )*(?:message|announcement|arguments) /,
   ],
   publicStarts: [
-    /^(?:authentication-(?:order|type|algorithm|key-chain)|authorization read-\w+$).*/,
+    /^authentication-(?:order|type|algorithm|key-chain) .*/,
+    /^authorization (?:read-only|read-write|any|none|info|notice|warning|error|critical|alert|emergency)$/,
     /^(?:interface|instance-type|vrf-target|input|output|input-list|output-list|import|export) .*/,
   ],
 }

@@ -35,7 +35,7 @@ export function listRoots(output: unknown, ...names: string[]): readonly unknown
   return [output, ...members].flatMap((one) => names.flatMap((name) => listElements(one, name)))
 }
 
-/** Returns the entries of a table. It throws without `root`, so that an unknown form is not taken as empty. */
+/** Lists a table's entries. It throws without `root`, so that an unknown form is not taken as empty. */
 export function requireEntries(output: unknown, root: string, key: string, ...rest: string[]): unknown[] {
   const roots = listRoots(output, root)
   if (roots.length === 0) throw new Error(`no "${root}"`)
@@ -48,6 +48,9 @@ export const isNotRunning = (output: unknown): boolean =>
 
 export const toVrf = (instance: string | undefined): string | undefined =>
   instance === 'master' ? DEFAULT_VRF : instance
+
+/** Such an address only resolves the next hops of IPv6 over MPLS. */
+export const isIpv4Mapped = (address: string): boolean => address.startsWith('::ffff:')
 
 /** Removes the unit from a name. */
 export const toPortName = (name: string): string => name.replace(/\.\d+$/, '')

@@ -25,6 +25,8 @@ function findMessage(text: string): string | undefined {
 
 /** Junos prints an error as text, or as an element of the JSON. */
 export function classifyJunosError(text: string): 'unsupported' | 'failed' | undefined {
+  // The NTP daemon runs only if it is configured.
+  if (/^\S*ntpq: read: Connection refused/.test(text)) return 'unsupported'
   const message = text.length > MAX_ERROR_CHARS ? undefined : findMessage(text)
   if (message === undefined) return undefined
   return UNSUPPORTED.test(message) ? 'unsupported' : 'failed'

@@ -9,7 +9,15 @@ import { requireValue, toIp, toMac } from '../values.ts'
 import type { ParsedRows } from '../vendor.ts'
 import { routesIpv6 } from './addresses.ts'
 import type { JunosOutputs } from './commands.ts'
-import { getInteger, getText, hasElement, listElements, requireEntries, requireText } from './elements.ts'
+import {
+  getInteger,
+  getText,
+  hasElement,
+  isIpv4Mapped,
+  listElements,
+  requireEntries,
+  requireText,
+} from './elements.ts'
 import { indexInterfaces } from './interfaces.ts'
 import { isRemoteUnit } from './switching.ts'
 import { createVrfLookup, findTableVrf } from './vrfs.ts'
@@ -49,12 +57,14 @@ function readTunnels({ evpnPrefixes }: JunosOutputs): Tunnels {
   return tunnels
 }
 
-export function parseRoutes(outputs: JunosOutputs): ParsedRows {
+export function parseRoutes(outputs: JunosOutputs): ParsedRows | undefined {
   const tunnels = readTunnels(outputs)
   const entries = requireEntries(outputs.routes, 'route-information', 'route-table').flatMap((table) => {
     const vrf = findTableVrf(requireText(table, 'table-name'))
     return vrf ? listElements(table, 'rt').map((route) => ({ vrf, route })) : []
   })
+  // A device that answers has at least a connected route.
+  if (entries.length === 0) return undefined
   return buildRows(routeTable, entries, ({ vrf, route }) => toRouteRow(vrf, route, tunnels))
 }
 
@@ -70,10 +80,12 @@ const toNexthop = (hop: unknown) =>
   )
 
 function toRouteRow(vrf: string, route: unknown, tunnels: Tunnels): PartialRow | [] {
-  const destination = requireText(route, 'rt-destination')
+  // Some forms have the length in an element of its own.
+  const [text, bits] = [requireText(route, 'rt-destination'), getInteger(route, 'rt-prefix-length')]
+  const destination = text.includes('/') || bits === undefined ? text : `${text}/${bits}`
   const { length } = requireValue(parsePrefix(destination), 'prefix')
   const address = destination.split('/')[0]!
-  if (isLoopbackOrLinkLocal(address) || MULTICAST.test(address)) return []
+  if (isLoopbackOrLinkLocal(address) || MULTICAST.test(address) || isIpv4Mapped(address)) return []
   const paths = listElements(route, 'rt-entry')
   requireValue(paths[0], '"rt-entry"')
   const findPath = (tags: RegExp) => paths.find((path) => tags.test(getText(path, 'active-tag') ?? ''))

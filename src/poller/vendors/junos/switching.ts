@@ -7,7 +7,7 @@ import { memoizeLast, requireValue, toIp, toMac } from '../values.ts'
 import type { ParsedRows } from '../vendor.ts'
 import { buildVlanRows, toVlanId } from '../vlans.ts'
 import type { JunosOutputs } from './commands.ts'
-import { getText, hasElement, listElements, requireEntries, toPortName } from './elements.ts'
+import { getText, hasElement, listElements, listRoots, requireEntries, toPortName } from './elements.ts'
 import { isSvi, type JunosInterface, parseInterfaces, VTEP_LINK } from './interfaces.ts'
 import { listBridgedVlans } from './overlay.ts'
 
@@ -23,7 +23,7 @@ interface InterfaceVlans {
   readonly pvid?: number | undefined
 }
 
-const ELS_VLANS = 'l2ng-l2ald-vlan-instance-information'
+const VLAN_ROOTS = ['l2ng-l2ald-vlan-instance-information', 'vlan-information']
 
 /** @param prefix the start of the names of the elements */
 function toVlan(entry: unknown, prefix: string, members: readonly unknown[]): Vlan[] {
@@ -41,9 +41,9 @@ function toVlan(entry: unknown, prefix: string, members: readonly unknown[]): Vl
 }
 
 export const listVlans = memoizeLast((output: unknown): readonly Vlan[] => [
-  ...listElements(output, ELS_VLANS, 'l2ng-l2ald-vlan-instance-group').flatMap((entry) =>
-    toVlan(entry, 'l2ng-l2rtb-vlan-', listElements(entry, 'l2ng-l2rtb-vlan-member')),
-  ),
+  ...listRoots(output, ...VLAN_ROOTS)
+    .flatMap((root) => listElements(root, 'l2ng-l2ald-vlan-instance-group'))
+    .flatMap((entry) => toVlan(entry, 'l2ng-l2rtb-vlan-', listElements(entry, 'l2ng-l2rtb-vlan-member'))),
   ...listElements(output, 'vlan-information', 'vlan').flatMap((entry) =>
     toVlan(entry, 'vlan-', listElements(entry, 'vlan-detail', 'vlan-member-list', 'vlan-member')),
   ),
@@ -71,8 +71,7 @@ export function createVlanLookup(outputs: JunosOutputs): (item: JunosInterface) 
 }
 
 export function parseVlans(outputs: JunosOutputs): ParsedRows {
-  if (!hasElement(outputs.vlans, ELS_VLANS) && !hasElement(outputs.vlans, 'vlan-information'))
-    throw new Error('no list of VLANs')
+  if (listRoots(outputs.vlans, ...VLAN_ROOTS).length === 0) throw new Error('no list of VLANs')
   const getVlans = createVlanLookup(outputs)
   const carriers = parseInterfaces(outputs)
     .items.filter(({ name, physical }) => !physical || isSvi(name))

@@ -1,7 +1,7 @@
 /** The routing instances that interfaces belong to. */
 
 import { DEFAULT_VRF } from '../../readings.ts'
-import { getAt, memoizeLast, toList, toText } from '../values.ts'
+import { getAt, memoizeLast, toEntries, toList, toText } from '../values.ts'
 import { getText, hasElement, listElements, toVrf } from './elements.ts'
 
 type VrfLookup = (unit: string) => string | undefined
@@ -49,8 +49,11 @@ function inferFromRoutes(output: unknown): VrfLookup {
 
 /** @param output that of any form of the command `instances` */
 export const createVrfLookup = memoizeLast((output: unknown): VrfLookup => {
-  if (output === undefined) return () => undefined
   if (hasElement(output, 'route-information')) return inferFromRoutes(output)
+  // A configuration without instances is an empty answer.
+  const isEmpty = output !== undefined && toEntries(output).length === 0
+  if (!isEmpty && !hasElement(output, 'instance-information') && !hasElement(output, 'configuration'))
+    return () => undefined
   const vrfs = new Map(listMembers(output).map(([unit, vrf]) => [unit, vrf]))
   return (unit) => vrfs.get(unit) ?? DEFAULT_VRF
 })
