@@ -2,6 +2,7 @@ import { ospfTable } from '../../../tables/routing/ospf.ts'
 import { toOspfRow } from '../../../tables/routing/ospf-row.ts'
 import { naturalCompare } from '../../../text/format/natural-sort.ts'
 import { DEFAULT_VRF } from '../../readings.ts'
+import { OSPF_DAEMON, toOspfState } from '../ospf.ts'
 import { buildRows, parseEach } from '../rows.ts'
 import { requireValue, toIp } from '../values.ts'
 import type { ParsedRows } from '../vendor.ts'
@@ -17,8 +18,6 @@ import {
   toVrf,
 } from './elements.ts'
 
-/** The table's name for OSPFv2. */
-const DAEMON = 'ospfd'
 const NETWORK_TYPES: ReadonlyMap<unknown, string> = new Map(
   Object.entries({ P2P: 'Point-to-point', LAN: 'Broadcast' }),
 )
@@ -37,10 +36,10 @@ function listEntries(output: unknown, kind: 'neighbor' | 'interface'): { vrf: st
 
 export function parseOspf({ ospfNeighbors, ospfInterfaces, ospf }: JunosOutputs): ParsedRows | undefined {
   const neighbors = parseEach(listEntries(ospfNeighbors, 'neighbor'), ({ vrf, entry }) => ({
-    ...{ vrf, entry, interfaceKey: `${DAEMON} ${requireText(entry, 'interface-name')}` },
+    ...{ vrf, entry, interfaceKey: `${OSPF_DAEMON} ${requireText(entry, 'interface-name')}` },
     id: requireValue(toIp(getText(entry, 'neighbor-id')), '"neighbor-id"'),
     address: toIp(getText(entry, 'neighbor-address')) ?? null,
-    state: requireText(entry, 'ospf-neighbor-state').replace('2Way', '2-Way'),
+    state: toOspfState(requireText(entry, 'ospf-neighbor-state')),
   }))
   const adjacent = neighbors.items
     .filter(({ state }) => state !== 'Down')
@@ -57,7 +56,7 @@ export function parseOspf({ ospfNeighbors, ospfInterfaces, ospf }: JunosOutputs)
     const [name, state] = [requireText(entry, 'interface-name'), getText(entry, 'ospf-interface-state')]
     const type = name.startsWith('lo0.') ? 'Loopback' : NETWORK_TYPES.get(getText(entry, 'interface-type'))
     const passive = hasElement(entry, 'passive')
-    const row = toOspfRow(DAEMON, name, adjacent, {
+    const row = toOspfRow(OSPF_DAEMON, name, adjacent, {
       ...{ vrf, passive, type: type ?? '', up: state !== 'Down' },
       area: getText(entry, 'ospf-area') ?? null,
       routerId: (vrf === DEFAULT_VRF && routerId) || null,
