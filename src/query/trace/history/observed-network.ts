@@ -82,6 +82,8 @@ export class TraceObserver {
     if (change.isSearched) return this.searched.has(table)
     const rows = [before?.row, after?.row].filter((row) => row !== undefined)
     const reads = this.nodes.get(hostname)
+    // The local routes and the bonds of a polled device follow from the states of its links.
+    if (isPortFlap(change) && this.snapshot?.isPolled(hostname)) return reads !== undefined
     if (isPortFlap(change)) return reads?.states.has(String(rows[0]!.interface)) === true
     if (table === probeTable && rows.length === 2 && !rows.some(isFailingProbe)) return false
     const owned = rows.map((row) => getOwnedAddress(table, row))

@@ -1,4 +1,5 @@
-import { describe, expect, it } from 'vitest'
+import { BEGIN, RecordedNetwork } from '../../../support/history/recorded-network.ts'
+import { describe, expect, it, onTestFinished } from 'vitest'
 import type { TraceHop } from '../../../../src/network/forwarding/path.ts'
 import type { FakeNetwork } from '../../../support/query/fake-network.ts'
 import { poll } from '../../../support/query/polled-network.ts'
@@ -170,4 +171,19 @@ describe('an access list', () => {
     putRow(network, 'link-details', 'leaf3', { interface: 'Loopback1', aclIn: 'GUARD' })
     expect((await follow(network, '10.0.0.3', 'leaf4'))[0]).toContain('GUARD on Loopback1')
   })
+})
+
+it('a trace over time sees the interface of its destination go down', async () => {
+  const network = createVendorFabric()
+  const recorded = new RecordedNetwork(network)
+  onTestFinished(() => recorded.close())
+  for (const [hostname, { info }] of network.agents) {
+    const { answered: _, ...device } = info.device ?? { answered: 0 }
+    if (info.device) recorded.setStatus(BEGIN, hostname, {}, { ...info, device: device as never })
+  }
+  const { row } = network.rows('link').find((one) => one.row.interface === 'irb.20')!
+  recorded.put(BEGIN + 600_000, 'leaf3', 'link', { ...row, state: 'down' })
+  const args = { json: true, 'text-time': '1h', 'text-endtime': 'now', ip: '10.1.20.1', source: 'h4' } as const
+  const { intervals } = JSON.parse((await recorded.query({ question: 'trace-history', args })).body)
+  expect([intervals[0].state, intervals.at(-1).state]).toEqual(['delivered', 'dropped'])
 })
