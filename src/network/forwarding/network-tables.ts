@@ -324,7 +324,8 @@ export class NetworkTables {
   /** @param ip in canonical form */
   findPortsByIp(ip: string): readonly PortRef[] {
     this.loadState.onOwnerLookup?.(ip)
-    this.ipOwners ??= this.indexAllRows(addressTable, (row) => String(row.address).split('/')[0])
+    // An address in no VRF joins the cards of one device.
+    this.ipOwners ??= this.indexAllRows(addressTable, (row) => row.vrf !== null && String(row.address).split('/')[0])
     return this.listActivePorts(this.ipOwners?.get(ip))
   }
 

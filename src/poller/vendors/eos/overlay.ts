@@ -84,10 +84,10 @@ function getProtocol(outputs: EosOutputs, { fields }: EosInterface): string {
 export function parseVxlan(outputs: EosOutputs): ParsedRows {
   const { items, leftOut } = listVnis(outputs)
   const protocol = items[0] && getProtocol(outputs, items[0].vtep)
-  const toRow = ({ vni, vtep, vlan, remoteVteps }: Vni) => ({
+  const toRow = ({ vni, vtep, vlan, vrf, remoteVteps }: Vni) => ({
     ...{ vni, interface: vtep.name, protocol, vlan },
     vtepIp: toIp(vtep.fields.srcIpAddr),
-    replicationList: remoteVteps,
+    replicationList: vrf ? [] : toSortedSet([...remoteVteps, toIp(vtep.fields.floodMcastGrp)]),
   })
   return buildRows(vxlanTable, items, toRow, leftOut)
 }

@@ -46,12 +46,8 @@ export function parseRoutes(outputs: EosOutputs): ParsedRows {
     .flatMap(([vrf, entry]) =>
       toEntries(requireObject(entry, 'routes')).map((route) => [vrf, ...route] as const),
     )
-  return buildRows(
-    routeTable,
-    entries,
-    (entry) => toRouteRow(...entry),
-    countUnreadIpv6(outputs, outputs.routes6),
-  )
+  // Rows that are left out would stop IPv4 traces too. The model treats absent IPv6 routes as unknown.
+  return buildRows(routeTable, entries, (entry) => toRouteRow(...entry))
 }
 
 function toRouteRow(vrf: string, prefix: string, entry: unknown): PartialRow | [] {

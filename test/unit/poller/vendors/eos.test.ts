@@ -205,6 +205,12 @@ describe('the overlay of EOS', () => {
     ])
   })
 
+  it('floods to a multicast group', async () => {
+    const Vxlan1 = { ...UP, hardware: 'vxlan', vlanToVniMap: { 10: { vni: 100 } }, floodMcastGrp: '239.1.1.1' }
+    const { rows } = await poll(withInterfaces({ Vxlan1 }))
+    expect(rows('vxlan')).toMatchObject([{ replicationList: ['239.1.1.1'] }])
+  })
+
   it('gives a remote MAC address its VTEP', async () => {
     const entry = { macAddress: '02:00:00:00:00:02', vlanId: 10 }
     const { rows } = await poll({
@@ -283,13 +289,13 @@ describe('the routing of EOS', () => {
     })
   })
 
-  it('tells that IPv6 routes are missing', async () => {
+  it('keeps the routes usable without the IPv6 command', async () => {
     const interfaceAddressIp6 = { globalUnicastIp6s: [{ address: '2001:db8::1', subnet: '2001:db8::/64' }] }
     const device = {
       ...withInterfaces({ Ethernet1: { ...UP, interfaceAddressIp6 } }),
       'show ip route vrf all': inDefaultVrf({ routes: {} }),
     }
-    expect((await poll(device)).get('route')).toMatchObject({ leftOut: 1 })
+    expect((await poll(device)).get('route')).toEqual({ state: 'read', rows: [] })
     const ipv6 = inDefaultVrf({
       routes: { '2001:DB8::/64': { routeType: 'connected', vias: { interface: 'Et1' } } },
     })

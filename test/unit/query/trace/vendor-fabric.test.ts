@@ -133,6 +133,12 @@ describe('routing across vendors', () => {
     expect(await follow(network, '169.254.7.1', 'leaf4')).toEqual(['leaf4 spine'])
   })
 
+  it("does not start at an address that joins a device's own cards", async () => {
+    const network = createVendorFabric().put('address', 'leaf3', { address: '10.0.0.4/8', interface: 'em1.0', vrf: null })
+    network.link('leaf3', 'em1.0', { type: 'eth', vrf: null })
+    expect(await follow(network, '10.0.0.3', '10.0.0.4')).toEqual(['leaf4 spine leaf3'])
+  })
+
   it('tells ports with one MAC address apart by their IP addresses, without LLDP', async () => {
     const network = createVendorFabric().drop('lldp', () => true)
     const { paths } = await traceJson(network, '10.0.0.4', 'leaf3')
