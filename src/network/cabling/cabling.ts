@@ -85,7 +85,9 @@ export class Cabling {
       ).length
   }
 
-  /** Returns the one routed port of a MAC address's owner that has an IP address, unless it has a neighbor. */
+  /**
+   * Returns the one routed port of a MAC address's owner that has an IP address, unless it has a neighbor.
+   */
   private findAddressedPort(owners: readonly PortRef[], ip: string | undefined): readonly PortRef[] {
     const { hostname } = owners[0]!
     if (ip === undefined || owners.some((port) => port.hostname !== hostname)) return []

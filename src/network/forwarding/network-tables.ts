@@ -270,7 +270,9 @@ export class NetworkTables {
       .find(receives)?.name
   }
 
-  /** True for a polled device's port that is in no known VLAN or bond, and has no address on it or above it. */
+  /**
+   * True for a polled device's port that is in no known VLAN or bond, and has no address on it or above it.
+   */
   hasUnknownRole(hostname: string, { name, master, type }: TraceInterface): boolean {
     if (!this.isPolled(hostname) || master !== null || !['eth', 'swp', 'bond'].includes(type)) return false
     const units = this.snapshot.findRows(linkTable, hostname, 'parent', name)
@@ -325,7 +327,10 @@ export class NetworkTables {
   findPortsByIp(ip: string): readonly PortRef[] {
     this.loadState.onOwnerLookup?.(ip)
     // An address in no VRF joins the cards of one device.
-    this.ipOwners ??= this.indexAllRows(addressTable, (row) => row.vrf !== null && String(row.address).split('/')[0])
+    this.ipOwners ??= this.indexAllRows(
+      addressTable,
+      (row) => row.vrf !== null && String(row.address).split('/')[0],
+    )
     return this.listActivePorts(this.ipOwners?.get(ip))
   }
 

@@ -1,4 +1,5 @@
 import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
+import { findTable } from '../../tables/index.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import { correctClockSkew, evaluateLiveness } from './agent-liveness.ts'
 
@@ -20,7 +21,7 @@ export interface UnreadableTable {
 export function listUnreadableTables(agents: readonly AgentRecord[], table?: string): UnreadableTable[] {
   return agents
     .flatMap((agent) =>
-      Object.entries(agent.info.unreadable ?? {}).map(([name, { since, read, why, forgotten = false }]) => ({
+      listFailures(agent).map(([name, { since, read, why, forgotten = false }]) => ({
         hostname: agent.hostname,
         table: name,
         since: correctClockSkew(since, agent),
@@ -32,6 +33,16 @@ export function listUnreadableTables(agents: readonly AgentRecord[], table?: str
     )
     .filter((entry) => table === undefined || entry.table === table)
     .sort((a, b) => a.since - b.since)
+}
+
+/** An internal table is named only if no other has its failure. Before the first poll, all have the same. */
+function listFailures({ info }: AgentRecord) {
+  const failures = Object.entries(info.unreadable ?? {})
+  return failures.filter(
+    ([name, { why }]) =>
+      !findTable(name)?.isInternal ||
+      !failures.some(([other, failure]) => other !== name && failure.why === why),
+  )
 }
 
 /** Returns true if the stored rows of the agent's table are known to be up to date. */

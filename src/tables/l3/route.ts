@@ -75,7 +75,9 @@ export interface Nexthop {
   readonly encap?: string
   /** The route's own MTU, which overrides that of the interface. */
   readonly mtu?: number
-  /** Set for a vendor's route through a VNI. `gateway` is then the VTEP, and `interface` describes the VNI. */
+  /**
+   * Set for a vendor's route through a VNI. `gateway` is then the VTEP, and `interface` describes the VNI.
+   */
   readonly overlay?: { readonly vni: number; readonly routerMac: string | undefined }
 }
 

@@ -289,6 +289,9 @@ export async function show(
             objects: 0,
             objectsInScope: 0,
             matches: 0,
+            examples: [],
+            knownHosts: [],
+            otherObjects: new Set<string>(),
           })),
       }),
       blueprint: async () => undefined,
@@ -306,5 +309,8 @@ export async function show(
     },
     at,
   )
-  return result.chunks ? { ...result, body: (await Array.fromAsync(result.chunks)).join('') } : result
+  if (!result.chunks) return result
+  let body = ''
+  for await (const chunk of result.chunks) body += chunk
+  return { ...result, body }
 }

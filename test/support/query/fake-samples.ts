@@ -8,8 +8,10 @@ export type FakeSamples = { readonly [Kind in SampleKind]?: Readonly<Record<stri
 /** An in-memory SampleAccess, by kind and hostname. It has no past. */
 export function createFakeSamples(samples: FakeSamples = {}): SampleAccess {
   return {
-    readLatest: async (kind, hostnames) =>
-      new Map(Object.entries(samples[kind] ?? {}).filter(([host]) => hostnames.includes(host))),
+    readLatest: async (kind, hostnames) => {
+      const byHost = (samples[kind] ?? {}) as Readonly<Record<string, LatestSample<typeof kind>>>
+      return new Map(Object.entries(byHost).filter(([host]) => hostnames.includes(host)))
+    },
     readInterfacesAt: async () => new Map(),
     readStreamStart: async () => undefined,
   }

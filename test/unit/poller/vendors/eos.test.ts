@@ -206,7 +206,12 @@ describe('the overlay of EOS', () => {
   })
 
   it('floods to a multicast group', async () => {
-    const Vxlan1 = { ...UP, hardware: 'vxlan', vlanToVniMap: { 10: { vni: 100 } }, floodMcastGrp: '239.1.1.1' }
+    const Vxlan1 = {
+      ...UP,
+      hardware: 'vxlan',
+      vlanToVniMap: { 10: { vni: 100 } },
+      floodMcastGrp: '239.1.1.1',
+    }
     const { rows } = await poll(withInterfaces({ Vxlan1 }))
     expect(rows('vxlan')).toMatchObject([{ replicationList: ['239.1.1.1'] }])
   })

@@ -1,6 +1,6 @@
-import { BEGIN, RecordedNetwork } from '../../../support/history/recorded-network.ts'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import type { TraceHop } from '../../../../src/network/forwarding/path.ts'
+import { BEGIN, RecordedNetwork } from '../../../support/history/recorded-network.ts'
 import type { FakeNetwork } from '../../../support/query/fake-network.ts'
 import { poll } from '../../../support/query/polled-network.ts'
 import {
@@ -134,7 +134,11 @@ describe('routing across vendors', () => {
   })
 
   it("does not start at an address that joins a device's own cards", async () => {
-    const network = createVendorFabric().put('address', 'leaf3', { address: '10.0.0.4/8', interface: 'em1.0', vrf: null })
+    const network = createVendorFabric().put('address', 'leaf3', {
+      address: '10.0.0.4/8',
+      interface: 'em1.0',
+      vrf: null,
+    })
     network.link('leaf3', 'em1.0', { type: 'eth', vrf: null })
     expect(await follow(network, '10.0.0.3', '10.0.0.4')).toEqual(['leaf4 spine leaf3'])
   })
@@ -189,7 +193,13 @@ it('a trace over time sees the interface of its destination go down', async () =
   }
   const { row } = network.rows('link').find((one) => one.row.interface === 'irb.20')!
   recorded.put(BEGIN + 600_000, 'leaf3', 'link', { ...row, state: 'down' })
-  const args = { json: true, 'text-time': '1h', 'text-endtime': 'now', ip: '10.1.20.1', source: 'h4' } as const
+  const args = {
+    json: true,
+    'text-time': '1h',
+    'text-endtime': 'now',
+    ip: '10.1.20.1',
+    source: 'h4',
+  } as const
   const { intervals } = JSON.parse((await recorded.query({ question: 'trace-history', args })).body)
   expect([intervals[0].state, intervals.at(-1).state]).toEqual(['delivered', 'dropped'])
 })

@@ -3,12 +3,13 @@ import { type BgpSession, findSessionPeer } from '../../../../src/network/failur
 import { viewLoadedNetwork } from '../../../../src/network/reachability/loaded-network.ts'
 import { NetworkModel } from '../../../../src/network/state/network-model.ts'
 import { CheckSnapshot } from '../../../../src/network/state/snapshot.ts'
+import { listUnreadableTables } from '../../../../src/network/state/unreadable-tables.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import { addressTable } from '../../../../src/tables/l3/address.ts'
 import { linkTable } from '../../../../src/tables/link/link.ts'
 import { listFindings } from '../../../support/query/check-findings.ts'
 import type { FakeNetwork } from '../../../support/query/fake-network.ts'
-import { healthy, NOW, show } from '../../../support/query/fake-reader.ts'
+import { agent, healthy, NOW, show } from '../../../support/query/fake-reader.ts'
 import { poll } from '../../../support/query/polled-network.ts'
 import { createVendorFabric, editRows, putRow, VENDOR_TABLES } from '../../../support/query/vendor-fabric.ts'
 
@@ -144,4 +145,13 @@ it("the impact of a failure knows a device's BGP peer by its loopback, and needs
   const { body } = await show({ question: 'impact', args: {}, hostname: 'leaf1' }, network.reader(), NOW)
   expect(body).toContain('Pairs that survive')
   expect(body).not.toContain('backup IP')
+})
+
+it('link-details is named as unreadable only for a reason of its own', () => {
+  const list = (why: string) => {
+    const unreadable = { link: { since: 1, why: 'timeout' }, 'link-details': { since: 2, why } }
+    return listUnreadableTables([agent('sw', {}, { unreadable })]).map(({ table }) => table)
+  }
+  expect(list('timeout')).toEqual(['link'])
+  expect(list('malformed')).toEqual(['link', 'link-details'])
 })
