@@ -102,8 +102,8 @@ function measureTakeover({ trials = 3 }: BenchOptions, report: BenchReport): Pro
 }
 
 /**
- * Each trial has its own device, and starts at a random point of the polling cycle. The trials of one case run
- * in turn, because devices that fail together share an alert.
+ * Each trial has its own device, and starts at a random point of the polling cycle. The trials of one case
+ * run in turn, because devices that fail together share an alert.
  */
 async function measureAlerts({ trials = 5 }: BenchOptions, report: BenchReport): Promise<void> {
   const plan = ALERT_CASES.flatMap((one) => Array.from({ length: trials }, () => one))

@@ -138,7 +138,7 @@ export class CommandSession implements DeviceSession {
 }
 
 /** Turns an error message into a failure, masks text, and decodes JSON. */
-export function decodeAnswer(vendor: Vendor, command: ShowCommand, answer: CommandAnswer): CommandAnswer {
+function decodeAnswer(vendor: Vendor, command: ShowCommand, answer: CommandAnswer): CommandAnswer {
   if (answer.state !== 'answered' || typeof answer.output !== 'string') return answer
   const { output } = answer
   const error = vendor.classifyError?.(output)
