@@ -45,7 +45,7 @@ export class EapiReplay implements Replay {
   private readonly namespace: string | undefined
   private readonly outputs = new Map<string, unknown>()
   private readonly faults = new Map<string, CommandFault | undefined>()
-  private readonly sockets = new Set<Socket>()
+  readonly sockets = new Set<Socket>()
   private server: Server | undefined
 
   constructor(device: DeviceRecording, { address = '127.0.0.1', port = 0, namespace }: ReplayOptions = {}) {

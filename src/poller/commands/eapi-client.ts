@@ -54,6 +54,8 @@ export class EapiClient {
   private session: Promise<Headers> | undefined
   private hasCookies = true
   private isClosed = false
+  /** The logout is over. A connection opened now would stay in the agent for good. */
+  private hasEnded = false
 
   constructor(options: TransportOptions, login: PasswordLogin) {
     this.options = options
@@ -94,7 +96,10 @@ export class EapiClient {
   close(): void {
     if (this.isClosed) return
     this.isClosed = true
-    const end = () => this.agent.destroy()
+    const end = () => {
+      this.hasEnded = true
+      this.agent.destroy()
+    }
     // The device would keep the session for a day.
     const logOut = async (headers: Headers) =>
       headers.cookie && this.post({ path: '/logout', body: {}, headers, timeoutMs: 1000 })
@@ -153,6 +158,7 @@ export class EapiClient {
       { connectMs, secureContext: createSecureContext() },
     ).catch((error: unknown) => Promise.reject(toUnreachableError('eAPI', port, error)))
     try {
+      if (this.hasEnded) throw new Error('the session was closed')
       const fingerprint = getPeerFingerprint(socket)
       if (!fingerprint) throw toUnreachableError('eAPI', port, {})
       identity.verify('certificate', fingerprint, socket.authorized)

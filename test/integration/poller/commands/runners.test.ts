@@ -203,6 +203,18 @@ except pyeapi.eapilib.CommandError as error: print(json.dumps([results, error.er
     await expect.poll(() => replay.sessions.size).toBe(0)
   })
 
+  test('closing during a request leaves no connection', async () => {
+    const replay = await start(new EapiReplay(DEVICE))
+    const { run, runner } = open(replay)
+    await run(A)
+    replay.setFault('show b', 'slow')
+    const pending = run(B)
+    await expect.poll(() => replay.commands).toContain('show b')
+    runner.close()
+    await expect(pending).rejects.toThrow()
+    await expect.poll(() => replay.sockets.size).toBe(0)
+  })
+
   test('without a login page, each request has the password', async () => {
     const replay = await start(new EapiReplay(DEVICE))
     replay.hasLoginPage = false
