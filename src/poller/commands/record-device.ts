@@ -31,7 +31,7 @@ export async function recordDevice(
   const mask = ({ format }: ShowCommand, output: unknown): unknown => {
     if (typeof output !== 'string') return JSON.parse(maskJsonText(JSON.stringify(output), maskText))
     // A note may come before the JSON, or in its place.
-    const start = format === 'json' ? output.search(/^\s*[[{]/m) : -1
+    const start = format === 'json' ? output.search(/^[ \t]*[[{]/m) : -1
     const text =
       start < 0
         ? maskText(output)

@@ -3,12 +3,15 @@ import { truncatePrintable } from '../../text/format/table.ts'
 import type { DeviceSession, PollResult, PollScope, TableReading } from '../driver.ts'
 import type { CommandOutputs, ShowCommand, TableParser, Vendor } from '../vendors/vendor.ts'
 import type { CommandAnswer, CommandRunner } from './runner.ts'
+import { quoteDeviceError } from './transport.ts'
 
 /** An operator may enable a feature at any time, but each attempt is an error in the device's log. */
 const UNSUPPORTED_RECHECK_MS = 15 * 60_000
 /** A command that used to work may be missing only while the device starts. */
 const WITHDRAWN_RECHECK_MS = 60_000
 const MAX_REASON_CHARS = 100
+/** Masking and parsing a text block the polls of all devices. */
+const MAX_TEXT_LINES = 200_000
 
 interface CommandState {
   /** The index of the form that the device last accepted. */
@@ -144,7 +147,9 @@ function decodeAnswer(vendor: Vendor, command: ShowCommand, answer: CommandAnswe
   const error = vendor.classifyError?.(output)
   if (error === 'unsupported') return { state: 'unsupported' }
   const fail = (detail: string): CommandAnswer => ({ state: 'failed', reason: `${command.text}: ${detail}` })
-  if (error) return fail(truncatePrintable(vendor.maskSecrets(output.trim()), MAX_REASON_CHARS))
+  if (error) return fail(quoteDeviceError({ vendor }, output))
+  if (command.format === 'text' && output.split('\n', MAX_TEXT_LINES + 1).length > MAX_TEXT_LINES)
+    return fail(`the answer exceeds ${MAX_TEXT_LINES} lines`)
   if (command.format === 'text') return { state: 'answered', output: vendor.maskSecrets(output) }
   try {
     return { state: 'answered', output: (vendor.decodeJson ?? JSON.parse)(output) }

@@ -9,6 +9,8 @@ import type { DeviceLogins } from './login-gate.ts'
 import type { CommandAnswer } from './runner.ts'
 
 const MAX_DETAIL_CHARS = 100
+/** Masking all of a huge message would stall the poller. */
+const MAX_MASKED_CHARS = 4000
 
 export interface TransportOptions {
   readonly address: string
@@ -25,8 +27,11 @@ export const toFailure = ({ text }: ShowCommand, detail: string): CommandAnswer 
 })
 
 /** Makes a device's error message fit for a reason. */
-export const quoteDeviceError = ({ vendor }: TransportOptions, message: string): string =>
-  truncatePrintable(vendor.maskSecrets(message).trim().replace(/\s+/g, ' '), MAX_DETAIL_CHARS)
+export const quoteDeviceError = ({ vendor }: Pick<TransportOptions, 'vendor'>, message: string): string =>
+  truncatePrintable(
+    vendor.maskSecrets(message.trim().slice(0, MAX_MASKED_CHARS)).trim().replace(/\s+/g, ' '),
+    MAX_DETAIL_CHARS,
+  )
 
 /** Quotes only the error's code, because its message may hold text from the device. */
 export function toUnreachableError(service: string, port: number, error: unknown): DeviceUnreachableError {

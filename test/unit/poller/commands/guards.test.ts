@@ -2,6 +2,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { DRIVERS } from '../../../../src/model/devices/drivers.ts'
 import { LoginGate } from '../../../../src/poller/commands/login-gate.ts'
 import { maskJsonText } from '../../../../src/poller/commands/mask-json.ts'
+import { CommandSession } from '../../../../src/poller/commands/session.ts'
 import { isShowCommand } from '../../../../src/poller/commands/show-guard.ts'
 import { testDevice } from '../../../../src/poller/device-test.ts'
 import { LoginRefusedError, LoginWithheldError } from '../../../../src/poller/driver.ts'
@@ -62,6 +63,19 @@ test('secrets in JSON are masked, and the rest of the text stays as it is', () =
   expect(mask('{"user a secret S1": {"text": "b\\nsecret S2", "c": "$9$S3"}, "md5Key": "S4')).not.toMatch(
     /S\d/,
   )
+})
+
+test('a text with too many lines costs its tables', async () => {
+  const answer = { state: 'answered', output: 'a\n'.repeat(200_000) } as const
+  const fakeRunner = { run: async (commands: readonly unknown[]) => commands.map(() => answer), close() {} }
+  const { tables } = await new CommandSession(VENDORS.eos!, fakeRunner).poll(
+    'tables',
+    new AbortController().signal,
+  )
+  expect([...tables].find(([{ name }]) => name === 'config')?.[1]).toEqual({
+    state: 'unreadable',
+    reason: 'show running-config sanitized: the answer exceeds 200000 lines',
+  })
 })
 
 describe('the login gate', () => {
