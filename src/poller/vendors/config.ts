@@ -2,7 +2,7 @@
 
 import { configOrderTable, configTable } from '../../tables/host/config.ts'
 import { type ConfigLine, toKeyedLines } from '../../tables/host/config-lines.ts'
-import { MASK, maskText } from '../../tables/host/config-secrets.ts'
+import { introducesSecret, MASK, maskText } from '../../tables/host/config-secrets.ts'
 import { buildRows } from './rows.ts'
 import { memoizeLast } from './values.ts'
 import type { TableParser } from './vendor.ts'
@@ -75,6 +75,41 @@ export function defineConfigTables<Id extends string>(
   }))
 }
 
+/** Longer than any list of VLANs. Some patterns take quadratic time. */
+const MAX_LINE_CHARS = 16_000
+/** On several lines, or on one with `\n`. Its end may be cut off. */
+const PRIVATE_KEY = /-----BEGIN [A-Z\d ]{0,30}PRIVATE KEY-----.*?(?:-----END [A-Z\d ]{1,50}-----|$)/gs
+
+/** Splits a text that is to be masked. Private keys and the end of an overlong line are masked already. */
+export const splitForMasking = (text: string): string[] =>
+  text
+    .replace(PRIVATE_KEY, MASK)
+    .split(/\r?\n/)
+    .map((line) =>
+      line.length > MAX_LINE_CHARS ? line.slice(0, line.lastIndexOf(' ', MAX_LINE_CHARS) + 1) + MASK : line,
+    )
+
+/** A name follows each of these. It is public, even if it is `AUTH` or `PASSWORD`. */
+const NAME_KEYWORDS: ReadonlySet<string> = new Set([
+  ...['route-map', 'prefix-list', 'prefix-list-filter', 'access-list', 'community-list', 'addrgroup'],
+  ...['standard', 'expanded', 'vrf', 'use-vrf', 'peer-group', 'peer-policy', 'peer-session', 'term'],
+])
+/** Free text, SNMP and URLs, in which a keyword proves nothing. */
+const END_OF_NAMES = /^(?:description$|remark$|snmp|[!#"]|\/\*)|@|:\//
+
+/** Returns the words up to the last name that comes before any secret. */
+function findNamedStart(text: string): string {
+  const words = text.split(' ')
+  let count = 0
+  for (const [i, word] of words.entries()) {
+    const isName = NAME_KEYWORDS.has(words[i - 1] ?? '') && /^[\w.-]+$/.test(word)
+    // A word in lower case may be a keyword after all, as in `neighbor standard password`.
+    if (!(isName && /[A-Z]/.test(word)) && (END_OF_NAMES.test(word) || introducesSecret(word))) break
+    if (isName) count = i + 1
+  }
+  return words.slice(0, count).join(' ')
+}
+
 /** Each pattern matches the start of a line without its indentation. */
 export interface MaskRules {
   /** Commands up to their secret. All that follows is masked. */
@@ -92,5 +127,8 @@ export function maskConfigLine(line: string, { beforeSecret, publicStarts }: Mas
   const known = findStart(beforeSecret)
   if (known !== undefined) return indent + known + MASK
   const start = findStart(publicStarts) ?? ''
-  return indent + start + maskText(text.slice(start.length))
+  const masked = start + maskText(text.slice(start.length))
+  if (masked === text) return indent + text
+  const { length } = findNamedStart(text)
+  return indent + (length > start.length ? text.slice(0, length) + maskText(text.slice(length)) : masked)
 }

@@ -12,7 +12,8 @@ const SECRET = new RegExp(
   `((?:(?<![a-z\\d])(?:${SECRET_WORD})|${SECRET_SUFFIX})[\\\\"']*[\\s=:]+)\\S.*`,
   'is',
 )
-const URL_CREDENTIALS = /(?<=:\/\/)\S+@/g
+/** The second branch skips the rest of a word without `@`, which keeps the time linear. */
+const URL_CREDENTIALS = /(?<=:\/\/)(?:(\S+@)|\S+)/g
 /** The path of a webhook, or the query of a signed URL, is itself the secret. */
 const URL_PATH = /(:\/\/[^\s/?#]*[/?#])\S+/g
 
@@ -20,4 +21,7 @@ export const introducesSecret = (word: string): boolean => SECRET.test(`${word} 
 
 /** Masks everything after the first word that introduces a secret, because a secret can contain spaces. */
 export const maskText = (text: string): string =>
-  text.replace(URL_CREDENTIALS, `${MASK}@`).replace(URL_PATH, `$1${MASK}`).replace(SECRET, `$1${MASK}`)
+  text
+    .replace(URL_CREDENTIALS, (all, credentials) => (credentials ? `${MASK}@` : all))
+    .replace(URL_PATH, `$1${MASK}`)
+    .replace(SECRET, `$1${MASK}`)

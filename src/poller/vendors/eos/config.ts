@@ -1,7 +1,13 @@
 /** The running configuration, and the masking of its secrets. */
 
 import { MASK } from '../../../tables/host/config-secrets.ts'
-import { type ConfigSection, type MaskRules, maskConfigLine, parseIndentedConfig } from '../config.ts'
+import {
+  type ConfigSection,
+  type MaskRules,
+  maskConfigLine,
+  parseIndentedConfig,
+  splitForMasking,
+} from '../config.ts'
 
 export const parseConfig = (output: unknown): ConfigSection | undefined =>
   typeof output === 'string' && output.trim() !== '' ? parseIndentedConfig(output) : undefined
@@ -14,7 +20,7 @@ const RULES: MaskRules = {
     /^snmp-server user \S+ \S+ (?:remote \S+ (?:udp-port \d+ )?)?v3 /,
     /^ntp authentication-key \d+ \S+ /,
     /^ip ospf message-digest-key \d+ \S+ /,
-    /^(?:ospfv3 (?:ipv[46] )?|ipv6 ospf |area \S+ )(?:authentication|encryption) ipsec spi \d+ /,
+    /^(?:ospfv3 (?:ipv[46] )?|ipv6 ospf |area \S+ )?(?:authentication|encryption) ipsec spi \d+ /,
     /^(?:isis )?authentication key-id \d+ algorithm \S+ (?:rfc-5310 )?key /,
     // A MACsec key follows its name, and a shared secret its number.
     /^(?:key|secret) [\da-f]+ (?=(?:0|7|8a) )/i,
@@ -38,16 +44,19 @@ const RULES: MaskRules = {
 const TEXT_BLOCK_START = /^\s*(?:banner \S+|action bash)\s*$/
 /** Hashes and the reversible types 7 and 8a, in a command that is unknown here. */
 const ENCODED_SECRET = /(?<= )(?:7 \d\d[\dA-F]{6,}\b|7 [\w+/]{10,}=|(?:8a )?\$\w{1,2}\$).*/
+/** EOS also takes a URL with one slash or none. */
+const SHORT_URL_LOGIN = /(?<= (?:s?ftp|scp|https?):\/?)[^\s/:]+:\S*@.*/
 
 export function maskEosSecrets(text: string): string {
   let isInBlock = false
-  const lines = text.split('\n').flatMap((line) => {
+  const lines = splitForMasking(text).flatMap((line) => {
     if (isInBlock) {
       isInBlock = line.trim() !== 'EOF'
       return []
     }
     isInBlock = TEXT_BLOCK_START.test(line)
-    return isInBlock ? `${line.trimEnd()} ${MASK}` : maskConfigLine(line, RULES).replace(ENCODED_SECRET, MASK)
+    if (isInBlock) return `${line.trimEnd()} ${MASK}`
+    return maskConfigLine(line, RULES).replace(ENCODED_SECRET, MASK).replace(SHORT_URL_LOGIN, MASK)
   })
   return lines.join('\n')
 }

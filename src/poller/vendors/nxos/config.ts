@@ -7,6 +7,7 @@ import {
   type MaskRules,
   maskConfigLine,
   parseIndentedConfig,
+  splitForMasking,
 } from '../config.ts'
 import type { NxosOutputs } from './commands.ts'
 
@@ -45,6 +46,7 @@ const RULES: MaskRules = {
     /^(?:ip pim hello-authentication ah-md5|bfd (?:ipv[46] )?authentication \S+ key-?id \d+) /i,
     /^(?:ip|ipv6) lisp (?:\S+ )*?(?:key|authentication-key) /,
     /^(?:fcsp dhchap|mpls ldp neighbor) (?:\S+ )*?password /,
+    /^crypto ca (?:import|export) \S+ pkcs12 \S+ /,
     // Commands and scripts take secrets in arguments of any name.
     /^(?:cli alias name \S+|cli var name \S+|event manager environment \S+|action \S+ cli) /,
   ],
@@ -55,6 +57,8 @@ const RULES: MaskRules = {
     /^(?:ntp trusted-key \d+|ntp (?:server|peer) .* key \d+.*)$/,
     /^(?:ip|ipv6|mac) (?:(?:port )?(?:access-group|traffic-filter) \S+(?: in| out)?|prefix-list \S+ seq .*)$/,
     /^(?:route-map|vrf(?: context| member)?|template peer|inherit (?:peer|port-profile)|vlan filter) \S+/,
+    /^(?:key chain \S+(?: macsec)?|key \d{1,5}|logging level \S+ \d)$/,
+    /^(?:ip ospf |isis )?authentication (?:md5 )?key-chain \S+(?: level-[12])?$/,
     /^(?:hostname|switchname|vdc|Local Port id:|System Name:) \S+/,
   ],
 }
@@ -68,7 +72,7 @@ const JOB_START = /^scheduler job name /
 
 export function maskNxosSecrets(text: string): string {
   let isInBlock: ((line: string) => boolean) | undefined
-  const lines = text.split(/\r?\n/).flatMap((line) => {
+  const lines = splitForMasking(text).flatMap((line) => {
     if (isInBlock) {
       if (!isInBlock(line)) isInBlock = undefined
       return []

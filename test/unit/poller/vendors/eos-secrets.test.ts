@@ -36,6 +36,13 @@ describe('the secrets of EOS', () => {
     '   action bash |curl -u ops:hunter2 example.net',
     'alias backup |bash sshpass -p hunter2 scp a b',
     'ip ftp client password |hunter2',
+    'boot system ftp:/|ops:hunter2@192.0.2.1/EOS.swi',
+    '   url scp:|ops:hunter2@192.0.2.1/list',
+    '   encryption ipsec spi 1 |esp null sha1 0a1b',
+    'tacacs-server host 192.0.2.1 vrf AUTH key |0 vrf hunter2',
+    '   neighbor standard password |0 hunter2',
+    '   exec /bin/tool |-p hunter2 ftp:/a:b@c',
+    '   description vrf password |hunter2',
     'future-command |7 0207165218120E',
     'future-command |8a $1$abc$def',
   ])('masks %s', (line) => {
@@ -50,8 +57,22 @@ describe('the secrets of EOS', () => {
     '   vxlan vrf secret vni 100',
     '   ip ospf authentication message-digest',
     'ntp server 192.0.2.1 key 1',
+    'ntp server vrf AUTH 192.0.2.1',
+    '   neighbor 192.0.2.1 prefix-list PASSWORD in',
+    'ip community-list AUTH permit 65000:1',
     'environment fan-speed override 50',
   ])('keeps %s', (line) => expect(maskSecrets(line)).toBe(line))
+
+  it('masks a private key, even without its end', () => {
+    const start = '-----BEGIN EC PRIVATE KEY-----\nhunter2\n'
+    expect(maskSecrets(`${start}-----END EC PRIVATE KEY-----\nvlan 1\n${start}`)).toBe(
+      '<masked>\nvlan 1\n<masked>',
+    )
+  })
+
+  it('cuts an overlong line between words', () => {
+    expect(maskSecrets(`url ${'://'.repeat(1_000_000)}\nvlan 1`)).toBe('url <masked>\nvlan 1')
+  })
 
   it('masks banners and scripts up to their end', () => {
     const text =

@@ -35,6 +35,7 @@ describe('the secrets of NX-OS', () => {
     '    key-string |7 0207165218120e',
     '    key-octet-string |7 0a1b cryptographic-algorithm AES_128_CMAC',
     '    sap pmk |0a1b',
+    'crypto ca import a pkcs12 bootflash:a.p12 |hunter2',
     'future command |3 0a1b2c3d4e5f6071',
   ])('masks %s', (line) => {
     expect(maskSecrets(line.replace('|', ''))).toBe(`${line.split('|')[0]}<masked>`)
@@ -48,6 +49,12 @@ describe('the secrets of NX-OS', () => {
     '  ip ospf authentication message-digest',
     '  ip port access-group KEY in',
     '      send-community extended',
+    '      prefix-list PASSWORD in',
+    'ip community-list standard AUTH seq 5 permit 65000:1',
+    'logging server 192.0.2.1 5 use-vrf AUTH facility local1',
+    'key chain ospf',
+    '  key 1',
+    '  ip ospf authentication key-chain ospf',
   ])('keeps %s', (line) => {
     expect(maskSecrets(line)).toBe(line)
   })
