@@ -2,6 +2,7 @@
 
 import { type Row, type StoredRow, toListItems } from '../../tables/core/table.ts'
 import { isLinkLocal, parsePrefix } from '../../text/net/ip.ts'
+import { isInternalAddress } from '../state/internal-addresses.ts'
 import { RoutingTables } from './route-lookup.ts'
 import { RouteRegistry } from './route-registry.ts'
 
@@ -22,10 +23,13 @@ export interface LinkFacts {
 }
 
 export function completePolledRoutes(
-  routes: readonly StoredRow[],
-  addresses: readonly StoredRow[],
+  allRoutes: readonly StoredRow[],
+  allAddresses: readonly StoredRow[],
   links: LinkFacts,
 ): StoredRow[] {
+  const addresses = allAddresses.filter((stored) => !isInternalAddress(stored))
+  const internal = new Set(allAddresses.filter(isInternalAddress).map(({ row }) => row.interface))
+  const routes = allRoutes.filter(({ row }) => !internal.has(toListItems(row.nexthops)[0] ?? ''))
   const [down, loopbacks] = [new Set<unknown>(links.down), new Set<unknown>(links.loopbacks)]
   // The first local route wins, and an unnumbered port only borrows its address.
   const rank = ({ row }: StoredRow) => Number(!loopbacks.has(row.interface))

@@ -9,6 +9,7 @@ import {
   type Table,
 } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
+import { addressTable } from '../../tables/l3/address.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
@@ -23,6 +24,7 @@ import {
   type RowLoadOptions,
   toStoredRows,
 } from './host-tables.ts'
+import { isInternalAddress } from './internal-addresses.ts'
 import type { HeldRows } from './packed-rows.ts'
 import { PatchedRows } from './patched-rows.ts'
 import { type AgentPort, PeerResolver } from './peer-resolver.ts'
@@ -353,7 +355,9 @@ export class CheckSnapshot {
     const toRows = (held: readonly HeldRows[]) =>
       table === linkTable && this.isPolled(hostname)
         ? completePolledLinks(toStoredRows(held))
-        : toStoredRows(held)
+        : table === addressTable && this.isPolled(hostname)
+          ? toStoredRows(held).filter((stored) => !isInternalAddress(stored))
+          : toStoredRows(held)
     const cached = pages
       ? (cachedTables.get(pages) ?? { rows: toRows(pages), indexes: new Map() })
       : UNKNOWN_TABLE

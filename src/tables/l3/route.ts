@@ -83,7 +83,8 @@ export interface Nexthop {
 
 /** Returns undefined if the text does not name an interface. */
 export function parseNexthop(text: string): Nexthop | undefined {
-  if (text.startsWith('vtep ')) return parseOverlayNexthop(text)
+  // An interface may be named `vtep` too.
+  if (/^vtep [^(]/.test(text)) return parseOverlayNexthop(text)
   const [, gateway, name, notes] = /^(?:(\S+): )?(\S+)(?: \((.+)\))?$/.exec(text) ?? []
   if (name === undefined) return undefined
   const attributes = notes?.split(', ') ?? []

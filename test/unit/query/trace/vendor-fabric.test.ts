@@ -1,5 +1,6 @@
 import { describe, expect, it, onTestFinished } from 'vitest'
 import type { TraceHop } from '../../../../src/network/forwarding/path.ts'
+import { parseNexthop } from '../../../../src/tables/l3/route.ts'
 import { BEGIN, RecordedNetwork } from '../../../support/history/recorded-network.ts'
 import type { FakeNetwork } from '../../../support/query/fake-network.ts'
 import { poll } from '../../../support/query/polled-network.ts'
@@ -27,6 +28,22 @@ async function follow(network: FakeNetwork, to: string, from: string, args = {})
 const TO_LEAF3 = (host: string) => [`h1 leaf1 spine leaf3 ${host}`, `h1 leaf2 spine leaf3 ${host}`]
 const dropRows = (network: FakeNetwork, table: string, hostname: string, field?: string, value?: unknown) =>
   network.drop(table, (one) => one.hostname === hostname && (!field || one.row[field] === value))
+
+it.each([
+  ['bme0.0', '128.0.0.1/2', false],
+  ['em1.0', '169.254.0.2/24', false],
+  ['em1.0', '10.7.0.2/24', true],
+])('the address of %s, %s, is reached only if it is not internal', async (name, address, isReached) => {
+  const [network, ip] = [createVendorFabric(), address.split('/')[0]!]
+  network.link('leaf3', name, { type: 'vlan' })
+  network.address('leaf3', name, address)
+  network.route('leaf3', `${ip}/32`, [name], { type: 'local' }).route('spine', `${ip}/32`, ['via 10.9.3.2'])
+  expect((await follow(network, ip, 'spine')).includes('spine leaf3')).toBe(isReached)
+})
+
+it('an interface named vtep is no overlay next hop', () => {
+  expect(parseNexthop('vtep (mtu 1400)')).toMatchObject({ interface: 'vtep', mtu: 1400 })
+})
 
 describe('a VLAN across vendors', () => {
   it('follows remote MAC addresses, to both switches of an anycast VTEP', async () => {
