@@ -1,5 +1,6 @@
 import { checkSpecs } from '../../model/queries/check-specs.ts'
 import type { IntentRule } from '../../model/settings/intent.ts'
+import { isManagementPort } from '../../network/cabling/ports.ts'
 import { trackByHost } from '../../network/state/result-cache.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { type Row, type StoredRow, toListItems } from '../../tables/core/table.ts'
@@ -111,12 +112,24 @@ function areKnownNonPeers(snapshot: CheckSnapshot, ...hostnames: [string, string
  */
 function mayShareByDesign(snapshot: CheckSnapshot, ...owners: [StoredRow, StoredRow]): boolean {
   if (!owners.some(({ hostname }) => snapshot.isPolled(hostname))) return false
+  if (owners.every((owner) => mayBeBehindNat(snapshot, owner))) return true
   if (owners.every((owner) => isKnownGateway(snapshot, owner))) return false
   return owners.every(({ hostname, row }) => {
     const link = snapshot.findLink(hostname, row.interface) ?? {}
     if (snapshot.isPolled(hostname) && INTERNAL_INTERFACE.test(String(row.interface))) return true
     return !isCabledPort(link) && !isCabledPort(snapshot.findLink(hostname, link.parent) ?? {})
   })
+}
+
+/** Virtual devices have one management address, each behind its own NAT. LLDP would show a real segment. */
+function mayBeBehindNat(snapshot: CheckSnapshot, { hostname, row }: StoredRow): boolean {
+  const port = String(row.interface).replace(/\.0$/, '')
+  return (
+    snapshot.isPolled(hostname) &&
+    isManagementPort(port) &&
+    port !== 'eth0' &&
+    snapshot.findRows(lldpTable, hostname, 'interface', port).length === 0
+  )
 }
 
 /** Of Junos. */

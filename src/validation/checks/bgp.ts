@@ -146,6 +146,19 @@ const establishmentTest: CheckTest = {
   },
 }
 
+/** The last known rows identify a device, so that its sessions do not fail while it is unreachable. */
+function hasPolledPeer({ peerRouterId, peerAddress }: Row, snapshot: CheckSnapshot): boolean {
+  const hasRow = (source: Table, matches: (row: Row) => boolean) =>
+    snapshot.polledHostnames.some((device) => {
+      snapshot.noteRead(source, device)
+      return snapshot.getLastKnownRows(source, device).some(({ row }) => matches(row))
+    })
+  return (
+    hasRow(bgpDetailsTable, ({ routerId }) => typeof routerId === 'string' && routerId === peerRouterId) ||
+    hasRow(addressTable, ({ address }) => String(address).startsWith(`${peerAddress}/`))
+  )
+}
+
 const hasNoFamily = ({ activeFamilies }: Row) => Array.isArray(activeFamilies) && activeFamilies.length === 0
 
 export const bgpLossTest = createLostAdjacencyTest(dynamicBgpAdjacencies, {
@@ -181,9 +194,13 @@ export const bgpCheck: CheckDefinition = {
     createRowTest(
       'Hold Time',
       { ...DETAILS, fields: ['holdTime', 'configuredHoldTime'] },
-      ({ holdTime: negotiated, configuredHoldTime: configured }) => {
+      (row, snapshot, hostname) => {
+        const { holdTime: negotiated, configuredHoldTime: configured } = row
         if (typeof negotiated !== 'number' || typeof configured !== 'number') return undefined
-        return negotiated === configured ? undefined : `Hold time mismatch (${configured}, ${negotiated})`
+        // Vendors' defaults differ, and both ends use the lower one.
+        if (negotiated === configured || snapshot.isPolled(hostname)) return undefined
+        if (hasPolledPeer(row, snapshot)) return undefined
+        return `Hold time mismatch (${configured}, ${negotiated})`
       },
     ),
     createUniquenessTest('Router ID', { ...DETAILS, fields: ['routerId'] }, ({ routerId, vrf }) =>

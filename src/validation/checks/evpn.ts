@@ -11,6 +11,8 @@ import {
   createIndexedRowTest,
   createRowTest,
   evaluateRows,
+  lacksFields,
+  NOT_PROVIDED,
   requireMajorityValue,
 } from '../engine/row-tests.ts'
 import { type CheckDefinition, NODE_SUMMARY_COUNTERS } from '../engine/types.ts'
@@ -42,10 +44,11 @@ export const evpnCheck: CheckDefinition = {
     ['Failed VNIs', 'failedVnisCount', 'failedItems'],
   ],
   tests: [
-    createRowTest('Kernel and Duplicates', { ...VNIS, fields: ['duplicates'] }, (row, snapshot, host) => {
+    createRowTest('Kernel and Duplicates', VNIS, (row, snapshot, host) => {
       // Without `advertise-all-vni`, FRR ignores the kernel's interfaces. The next test reports that.
       if (row.inKernel === false && row.advertiseAll !== false)
-        return `VNI has no ${snapshot.isPolled(host) ? '' : 'kernel '}interface`
+        return snapshot.isPolled(host) ? 'VNI is down' : 'VNI has no kernel interface'
+      if (lacksFields(snapshot, host, row, ['duplicates'])) return NOT_PROVIDED
       const duplicates = toListItems(row.duplicates)
       return duplicates.length === 0 ? undefined : `duplicate address detected: ${duplicates.join(', ')}`
     }),

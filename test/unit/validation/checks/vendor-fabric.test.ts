@@ -51,6 +51,39 @@ it('a gateway address is a duplicate unless it is anycast', async () => {
   expect(await listFindings(network, 'addresses')).toContain('leaf3: duplicate address: also on leaf1 Vlan10')
 })
 
+it('a negotiated hold time fails only between agents', async () => {
+  const network = poll(createVendorFabric(), 'spine', [...VENDOR_TABLES, 'bgp', 'bgp-details'])
+  const addSession = (hostname: string, routerId: string, peerRouterId: string, holdTime: number) =>
+    putRow(network, 'bgp-details', hostname, {
+      ...{ vrf: 'default', peerName: peerRouterId, routerId, peerRouterId },
+      ...{ holdTime, configuredHoldTime: 180 },
+    })
+  addSession('spine', '10.0.0.99', '10.0.0.4', 90)
+  addSession('leaf4', '10.0.0.4', '10.0.0.99', 90)
+  addSession('leaf4', '10.0.0.4', '10.1.40.4', 9)
+  // SNMP does not tell the router ID.
+  addSession('leaf4', '10.0.0.4', '10.0.0.98', 90)
+  editRows(network, 'bgp-details', 'leaf4', { peerName: '10.0.0.98' }, { peerAddress: '10.9.4.1' })
+  expect(await listFindings(network, 'bgp')).toEqual(['leaf4: Hold time mismatch (180, 9)'])
+})
+
+it('a management address is a duplicate only on a port with a neighbor', async () => {
+  const network = createVendorFabric()
+  for (const leaf of ['leaf1', 'leaf3']) {
+    network.link(leaf, 'mgmt0', { type: 'eth' })
+    network.address(leaf, 'mgmt0', '10.0.2.15/24', 'management')
+  }
+  expect(await listFindings(network, 'addresses')).toEqual([])
+  network.link('spine', 'Ethernet8', { type: 'eth' })
+  network.cable('leaf1', 'mgmt0', 'spine', 'Ethernet8')
+  expect(await listFindings(network, 'addresses')).toContain('leaf3: duplicate address: also on leaf1 mgmt0')
+})
+
+it("a device's VNI that is not in service is down", async () => {
+  const network = editRows(createVendorFabric(), 'evpn', 'leaf3', { vni: 10 }, { inKernel: false })
+  expect(await listFindings(network, 'evpn')).toContain('leaf3: VNI is down')
+})
+
 it('a flood list is judged only if it is known', async () => {
   const withList = (replicationList: string[] | null) =>
     listFindings(editRows(createVendorFabric(), 'vxlan', 'leaf3', { vni: 10 }, { replicationList }), 'vxlan')
