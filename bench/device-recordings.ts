@@ -7,6 +7,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
+import { pollOnce } from '../lab/replay/poll-once.ts'
 import { type RecordedCommands, RecordedRunner } from '../lab/replay/recorded-runner.ts'
 import { POLL_INTERVALS_MS } from '../src/model/devices/poll-status.ts'
 import { CommandSession } from '../src/poller/commands/session.ts'
@@ -84,7 +85,7 @@ function meets(fact: Fact, expected: Fact, os: string, table: string): boolean {
 async function readDevice(vendor: Vendor, commands: RecordedCommands) {
   const session = new CommandSession(vendor, new RecordedRunner(commands))
   const pollBoth = async () => {
-    const results = [await session.poll('state', signal), await session.poll('tables', signal)]
+    const results = await pollOnce(session)
     return new Map(results.flatMap(({ tables }) => [...tables].map(([{ name }, reading]) => [name, reading])))
   }
   const readings: Map<string, TableReading> = await pollBoth()

@@ -7,6 +7,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
+import { pollOnce } from '../lab/replay/poll-once.ts'
 import type { SnmpValue } from '../src/poller/snmp/reader.ts'
 import { SnmpSession } from '../src/poller/snmp/session.ts'
 import { type Row, toListItems } from '../src/tables/core/table.ts'
@@ -34,8 +35,7 @@ type Comparison = readonly [rows: readonly Row[], matches: (row: Row, expected: 
 async function readDevice(walk: Walk): Promise<Record<string, Comparison>> {
   const objects = Object.fromEntries(walk.map(([oid, tag, text]) => [oid, decodeValue(tag, text)]))
   const session = new SnmpSession(new FakeSnmpReader(objects))
-  const { signal } = new AbortController()
-  const [state, rest] = [await session.poll('state', signal), await session.poll('tables', signal)]
+  const [state, rest] = await pollOnce(session)
   const getRows = (name: string) =>
     [...state.tables, ...rest.tables].flatMap(([table, reading]) =>
       table.name === name && reading.state === 'read' ? reading.rows : [],

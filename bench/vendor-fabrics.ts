@@ -7,6 +7,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
+import { pollOnce } from '../lab/replay/poll-once.ts'
 import { type RecordedCommands, RecordedRunner } from '../lab/replay/recorded-runner.ts'
 import type { QueryRequest } from '../src/model/protocol/local-api.ts'
 import { CommandSession } from '../src/poller/commands/session.ts'
@@ -57,8 +58,7 @@ async function pollDevice(
   commands: RecordedCommands,
 ) {
   const session = new CommandSession(vendor, new RecordedRunner(commands))
-  const { signal } = new AbortController()
-  const polls = [await session.poll('state', signal), await session.poll('tables', signal)]
+  const polls = await pollOnce(session)
   const readings = new Map(polls.flatMap((result) => [...result.tables]))
   const unreadable: Record<string, { since: number; why: string }> = {}
   const leftOut: Record<string, number> = {}

@@ -5,6 +5,8 @@ import { toInteger } from './values.ts'
 import type { ParsedRows } from './vendor.ts'
 
 const MAX_VLAN = 4094
+/** The interface is the row's key, which cannot be empty. */
+const NO_INTERFACE = '-'
 
 export function toVlanId(value: unknown): number | undefined {
   const id = toInteger(value)
@@ -32,10 +34,10 @@ interface VlanCarrier {
 /** Each switched port and each VLAN interface has a row. The other VLANs share one without an interface. */
 export function buildVlanRows(existing: readonly number[], carriers: readonly VlanCarrier[]): ParsedRows {
   const carried = new Set(carriers.flatMap(({ vlans }) => vlans))
-  const unused = { name: null, vlans: existing.filter((id) => !carried.has(id)), isSvi: false }
+  const unused = { name: NO_INTERFACE, vlans: existing.filter((id) => !carried.has(id)), isSvi: false }
   return buildRows(vlanTable, [...carriers, unused], ({ name, vlans: ids, isSvi }) => {
     const vlans = toVlanRanges(ids)
-    const ports = isSvi || name === null ? [] : [`${name} ${vlans.join(' ')}`]
+    const ports = isSvi || name === NO_INTERFACE ? [] : [`${name} ${vlans.join(' ')}`]
     return vlans.length === 0 ? [] : { interface: name, vlans, svis: isSvi ? vlans : [], ports }
   })
 }

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest'
+import { pollOnce } from '../../../../lab/replay/poll-once.ts'
 import { type RecordedCommands, RecordedRunner } from '../../../../lab/replay/recorded-runner.ts'
 import { CommandSession } from '../../../../src/poller/commands/session.ts'
 import { eosVendor } from '../../../../src/poller/vendors/eos/eos.ts'
 
 async function poll(commands: RecordedCommands) {
   const session = new CommandSession(eosVendor, new RecordedRunner(commands))
-  const { signal } = new AbortController()
-  const [state, rest] = [await session.poll('state', signal), await session.poll('tables', signal)]
+  const [state, rest] = await pollOnce(session)
   const tables = [...state.tables, ...rest.tables]
   const get = (name: string) => tables.find(([table]) => table.name === name)![1]
   const rows = (name: string) => {
@@ -137,7 +137,7 @@ describe('the interfaces of EOS', () => {
       { interface: 'Port-Channel1', mlagId: 7 },
       { anycastAddresses: ['10.1.0.254'], anycastMac: '00:00:5e:00:01:01' },
     ])
-    expect(rows('vlan').at(-1)).toEqual({ interface: null, vlans: ['30'], svis: [], ports: [] })
+    expect(rows('vlan').at(-1)).toEqual({ interface: '-', vlans: ['30'], svis: [], ports: [] })
     expect(rows('forwarding')[5]).toMatchObject({ interface: 'Vlan10', ipv4Forwarding: true })
   })
 

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { pollOnce } from '../../../../lab/replay/poll-once.ts'
 import { RecordedRunner } from '../../../../lab/replay/recorded-runner.ts'
 import { CommandSession } from '../../../../src/poller/commands/session.ts'
 import { JUNOS_COMMANDS, type JunosCommand } from '../../../../src/poller/vendors/junos/commands.ts'
@@ -16,8 +17,7 @@ async function poll(outputs: Partial<Record<JunosCommand, object | string>>) {
     typeof output === 'string' ? output : JSON.stringify(toElement(output)),
   ])
   const session = new CommandSession(junosVendor, new RecordedRunner(Object.fromEntries(commands)))
-  const { signal } = new AbortController()
-  const [state, rest] = [await session.poll('state', signal), await session.poll('tables', signal)]
+  const [state, rest] = await pollOnce(session)
   const get = (name: string) => [...state.tables, ...rest.tables].find(([table]) => table.name === name)![1]
   const rows = (name: string) => {
     const reading = get(name)
