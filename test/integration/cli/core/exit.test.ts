@@ -96,6 +96,8 @@ async function expectAll(expected: (command: Remote) => number): Promise<void> {
   const statuses: Record<string, number> = {}
   for (const command of remote) {
     const words = toShortestWords(getCommandGrammar(command).root)
+    // The key would otherwise come from standard input.
+    if (words.includes('ssh-key')) words.push('file', import.meta.filename)
     // This command parses its file before it sends anything.
     const [status] = await netq(...(words.includes('import') ? words.with(-1, getInventoryPath()) : words))
     statuses[formatUsageLines(command)[0]!] = status

@@ -40,6 +40,11 @@ test('finds a master that a real Sentinel and replica report by hostname, and di
     sentinel.disconnect()
     return (reply as string[])[0] === 'localhost'
   })
+  await until('the replica follows the master', async () => {
+    const redis = await connect({ host: replica, port: PORT })
+    const role = await redis.role().finally(() => redis.disconnect())
+    return role[3] === 'connected'
+  })
 
   const dialed = new Set<string>()
   // With one server only Sentinel can lead to the master. With both, the replica's ROLE confirms it.
