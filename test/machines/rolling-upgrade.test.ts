@@ -164,6 +164,15 @@ function defineTests(previous: (typeof RELEASES)[number]): void {
     expect(/^IGNORED.* switch\b/m.test(err), err).toBe(wasIgnored)
   })
 
+  it('has started the pollers, which test and take a device from within their sandbox', async () => {
+    await cluster.run('ts02', 'netq add credential lab snmp-v2c community public')
+    // Nothing listens on this port.
+    const add = 'netq add device 127.0.0.1 credential lab name sw1 port 16100 force'
+    await cluster.waitForOutput('ts02', add, /unreachable.*Added device sw1/s)
+    await cluster.waitForOutput('ts03', 'netq show agents', /^sw1 .* polled /m)
+    await cluster.run('ts02', 'netq del device sw1')
+  })
+
   it('loses and duplicates no change, and logs no error', async () => {
     await cluster.expectNothingLost()
     await cluster.expectNoErrorsLogged()
