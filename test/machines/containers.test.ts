@@ -38,14 +38,22 @@ function defineTests(): void {
     const host = lab.hosts[0]!
     const status = await host.run('netq-service status')
     const services = [...status.matchAll(/^(\S+) +running, pid (\d+)$/gm)]
-    expect(services).toHaveLength(9)
+    expect(services).toHaveLength(10)
     for (const [, name, pid] of services.filter(([, service]) => service !== 'cts-auth'))
       expect(await host.run(`grep -E '^(Uid|CapEff)' /proc/${pid}/status`), name).toMatch(
         new RegExp(`^Uid:(\t${/redis|sentinel/.test(name!) ? 60902 : 60900}){4}\nCapEff:\t0+\n$`),
       )
     expect(await host.run(REDIS_USER_CHECK)).toBe('netq-redis\nnetq-redis\n')
     const logs = await host.readLogs()
-    for (const name of ['cts-auth', 'cts-redis', 'cts-sentinel', 'netqd', 'netq-history', 'netq-gui'])
+    for (const name of [
+      'cts-auth',
+      'cts-redis',
+      'cts-sentinel',
+      'netqd',
+      'netq-history',
+      'netq-poller',
+      'netq-gui',
+    ])
       expect(logs).toContain(`\n${name} | `)
   })
 
