@@ -30,7 +30,7 @@ export function isPhysicalInterface(name: string, hasDevice: (name: string) => b
 }
 
 /**
- * Converts /proc/net/dev to batch lines (docs/concepts/architecture.md). Counters are copied as text because
+ * Converts /proc/net/dev to batch lines (src/store/lua/README.md). Counters are copied as text because
  * 64-bit values do not fit a JavaScript number. Zero counters, the majority, are omitted.
  */
 export function toCounterSampleLines(

@@ -1,6 +1,6 @@
 /**
  * The only TypeScript encoder and decoder of batches, log entries and stored rows (see
- * docs/concepts/architecture.md). The store's side is store/lua/batch.lua.
+ * src/store/lua/README.md). The store's side is store/lua/batch.lua.
  */
 
 import { parseEntryTime } from './entry-id.ts'

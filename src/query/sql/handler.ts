@@ -19,10 +19,7 @@ const columnFields = { name: stringSchema, type: createEnumSchema(...Object.keys
 const extraFields = { columns: createArraySchema(createObjectSchema(columnFields)) }
 const SQL_SCHEMA = { name: 'query', fields: {}, columns: [], extraFields }
 
-/**
- * Handles `netq query`: SQL over current state, past state and changes (see
- * docs/development/decisions/32-sql.md).
- */
+/** Handles `netq query`: SQL over current state, past state and changes. */
 export const sqlHandler = defineQuery(builtinQueries.query, SQL_SCHEMA, async (params, sources, at) => {
   let loadSummary: SqlLoadSummary | undefined
   const runSql = (sql: string) =>

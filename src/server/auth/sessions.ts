@@ -22,7 +22,7 @@ interface SessionClaims extends RevokedSession {
 
 /**
  * Console sessions. A session token carries its user and expiry and is signed with the cluster key, so every
- * server accepts it, even with a server down or the store read-only (decision 31).
+ * server accepts it, even with a server down or the store read-only.
  *
  * Admin rights are not in the token, because anyone with the cluster key could forge one. The cts-auth that
  * checked the password remembers them until it exits.

@@ -1,4 +1,4 @@
--- Parses the lines of a batch. docs/concepts/architecture.md describes the format.
+-- Parses the lines of a batch. src/store/lua/README.md describes the format.
 
 local MAX_LINES = 1000
 -- Must match model/protocol/batch.ts.

@@ -1,4 +1,4 @@
--- Applies the agents' batches. docs/concepts/architecture.md describes the format.
+-- Applies the agents' batches. src/store/lua/README.md describes the format.
 
 -- The master is blocked while it applies batches, so a call starts no further batch after MAX_WORK units. A
 -- line, a row scanned at the end of a full sync, and a KiB of payload are one unit each.

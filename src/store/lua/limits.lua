@@ -1,4 +1,4 @@
--- Per-host and global quotas (docs/development/decisions/26-limits-and-retention.md). The limits in effect
+-- Per-host and global quotas (docs/operations/limits.md). The limits in effect
 -- are one string in the cluster hash, which every call reads anyway. netq_tend writes it every second;
 -- without it nothing is limited. Usage is tracked in this library's memory on the master, so a batch needs no
 -- extra command (keeping it in the agent's hash cost 9 of 28 us). Row counts come from the replies to HSET

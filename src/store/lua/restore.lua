@@ -103,7 +103,7 @@ local function swap(id, name)
 end
 
 -- netq_restore begin|stage|ready|fence|drop|swap id [name]
--- Runs one step of a restore (decision 13). Fails with STALE if another restore is staged.
+-- Runs one step of a restore (src/server/backup/README.md). Fails with STALE if another restore is staged.
 -- - begin: discards any staged keys, and starts staging `id`
 -- - stage: records that staging is still in progress
 -- - ready: marks staging as complete; a replica that has this mark has all staged keys

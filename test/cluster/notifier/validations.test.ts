@@ -121,7 +121,7 @@ test('a scheduled check survives a failover and notifies once on failure and onc
   inSync(false)
   const failing = await shows('ts02', 'failed')
   expect(failing).toMatchObject({ judged: 1, failed: 1, first: 'leaf01 chrony: the clock is not in sync' })
-  // Wait for the record to replicate, or the next master would notify again (decision 12).
+  // Wait for the record to replicate, or the next master would notify again.
   await until('the notification is recorded on the replicas', async () => {
     for (const name of ['ts02', 'ts03'])
       expect((await cluster.netq(name, 'show', 'notifications')).out).toMatch(

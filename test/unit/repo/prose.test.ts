@@ -3,7 +3,7 @@ import { join, resolve } from 'node:path'
 import { describe, expect, it } from 'vitest'
 
 /*
- * Code must not parse netq's own messages, so that rewording one breaks nothing (decision 22). Only the
+ * Code must not parse netq's own messages, so that rewording one breaks nothing. Only the
  * output of other programs may be matched.
  */
 

@@ -46,7 +46,7 @@ const MAX_RETENTION_MS = 24 * 3600 * 1000
 /** Retained unless memory is critical. Every server's InfluxDB has copied the samples well before then. */
 const MIN_STATS_RETENTION_MS = 10 * 60 * 1000
 /**
- * Trimming thresholds, as fractions of the data memory (decision 26). Above `beyond`, a stream is trimmed if
+ * Trimming thresholds, as fractions of the data memory. Above `beyond`, a stream is trimmed if
  * it exceeds its `budget`; above `within`, it is trimmed regardless. Above CRITICAL_USAGE both are trimmed
  * below their minimum retention, so that updates to the current state are not rejected.
  */
