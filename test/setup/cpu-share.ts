@@ -4,7 +4,7 @@ import { loadLibrary } from '../../src/platform/native/ffi.ts'
 /**
  * Gives each Vitest process its own session and so its own CPU share. Linux schedules sessions first
  * (sched(7), "autogroup"), and every service under test has one. Otherwise all tests together get the share
- * of one service in 40, and in-process agents time out (docs/development/testing.md). Ctrl-C does not reach
+ * of one service in 40, and in-process agents time out (test/README.md). Ctrl-C does not reach
  * other sessions, so reaper.ts stops these processes.
  */
 const GROUP = '/proc/self/autogroup'

@@ -18,7 +18,7 @@ export function useRigPerTest(): void {
 
 /**
  * Shares one cluster among the tests of a file, because forming it takes longer than most tests
- * (docs/development/testing.md). Each test inherits the state that the previous one left, so destructive
+ * (test/README.md). Each test inherits the state that the previous one left, so destructive
  * tests go last.
  */
 export function useSharedRig(): void {
