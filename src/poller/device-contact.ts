@@ -5,7 +5,7 @@ import { truncatePrintable } from '../text/format/table.ts'
 const RETRY_INTERVAL_MS = 5000
 /** Three polls that time out take this long. A device that is merely busy answers one of them. */
 const UNREACHABLE_AFTER_MS = 12_000
-/** Long enough for the usual lockout policies, which count the failures of 5 to 15 minutes, to forget. */
+/** Long enough for the usual lockout policies, which count the failures of 5 to 15 minutes, to expire. */
 const LOGIN_RETRY_INTERVAL_MS = 20 * 60_000
 /** A login that the poller withheld has cost the account nothing. */
 const WITHHELD_RETRY_INTERVAL_MS = 60_000

@@ -81,7 +81,7 @@ export class DevicePusher {
     this.pipeline?.source.trigger()
   }
 
-  /** Ends the polling at once. Resolves when a call to the master that is in progress has ended. */
+  /** Ends the polling immediately. Resolves when a call to the master that is in progress has ended. */
   stop(): Promise<void> {
     this.isStopped = true
     this.discardPipeline()
@@ -114,7 +114,7 @@ export class DevicePusher {
   /** Returns the delay before the next session. */
   private async runSession({ ip, redis, key }: MasterHandle): Promise<number> {
     const { name, assignment } = this.device
-    // A hello makes the node look alive, so the heartbeat that tells the truth must be ready to follow it.
+    // A hello makes the node look alive, so the heartbeat with its real state must be ready to follow it.
     const previous = await this.deps.readPrevious()
     const storedLinks = await this.deps.readStoredLinks()
     const session = new IngestSession(ip, redis, name, hash('sha1', name).slice(0, 32))

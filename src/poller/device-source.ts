@@ -56,9 +56,9 @@ export class DeviceSource implements RowSource {
   private systemName: string | undefined
   private followUpUntil = 0
   private wereTablesRefused = false
-  /** True if the last `tables` poll got no answer, and no `state` poll has failed since. */
+  /** True if the last `tables` poll got no response, and no `state` poll has failed since. */
   private wereTablesUnanswered = false
-  /** The states of all links and sessions in the last poll. Undefined before the first answer. */
+  /** The states of all links and sessions in the last poll. Undefined before the first response. */
   private stateDigest: string | undefined
   /** In epoch milliseconds, or 0 if unknown. */
   bootTime: number
@@ -160,7 +160,7 @@ export class DeviceSource implements RowSource {
     else if (digest !== this.stateDigest) this.pollTablesSoon()
     this.stateDigest = digest
     this.contact.recordAnswer()
-    // After a move, the last heartbeat has the previous poller's last answer.
+    // After a move, the last heartbeat has the previous poller's last response.
     if (isFirst) this.options.sink.onHealthChange()
     // Devices that arrived together would otherwise be polled together for ever.
     const intervalMs = POLL_INTERVALS_MS.state * (isFirst ? 0.3 + 0.7 * Math.random() : 1)

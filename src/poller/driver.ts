@@ -27,7 +27,7 @@ export type TableReading =
       /** Only for links: the fields that may be empty because a part of the poll failed. */
       readonly unreadFields?: readonly string[]
     }
-  /** The answer was slow, endless or malformed. `reason` is a lowercase clause. */
+  /** The response was slow, endless or malformed. `reason` is a lowercase clause. */
   | { readonly state: 'unreadable'; readonly reason: string }
   | { readonly state: 'not-provided' }
 

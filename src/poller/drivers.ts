@@ -18,7 +18,7 @@ interface DeviceAccess {
   readonly login: Login | undefined
   /** Absent until the device has been added. */
   readonly name?: string | undefined
-  /** Devices with the same one are held back together. An operator's own attempt has none. */
+  /** Devices with the same one are throttled together. An operator's own attempt has none. */
   readonly credentialId?: string
   /** With this, the first certificate or host key is trusted. It is called if that needs a pin. */
   onFirstUse?(fingerprint: string): void

@@ -16,7 +16,7 @@ export class MemoryOutbox implements BatchQueue {
   readonly capBytes = CAP_BYTES
   last: number
   bytes = 0
-  /** True once a batch has been dropped for lack of room. The outbox accepts nothing more. */
+  /** True once a batch has been dropped for lack of capacity. The outbox accepts nothing more. */
   hasLostBatches = false
   isHeartbeatRequested = false
   private batches: Batch[] = []

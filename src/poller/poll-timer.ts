@@ -19,7 +19,7 @@ export class PollTimer {
     if (!this.isRunning) this.arm()
   }
 
-  /** Forgets the planned poll. */
+  /** Cancels the planned poll. */
   cancel(): void {
     clearTimeout(this.timer)
     this.dueAt = Number.POSITIVE_INFINITY

@@ -11,7 +11,7 @@ export class Cabling {
   private readonly network: PortDirectory
   private readonly snapshot: CheckSnapshot
   private readonly loadState: SnapshotLoadState
-  /** The ports that hear each `<hostname> <interface>`. */
+  /** The ports that see each `<hostname> <interface>`. */
   private listeners: ReadonlyMap<string, readonly PortRef[]> | undefined
 
   constructor(network: PortDirectory, snapshot: CheckSnapshot, loadState: SnapshotLoadState) {
@@ -68,12 +68,14 @@ export class Cabling {
     // A bond shares its MAC address with its members, and a bridge with one of its ports.
     const top = owners.find((port) => network.links(port.hostname).get(port.interface)?.master === null)
     if (!top || owners.some(({ hostname }) => hostname !== top.hostname)) return []
-    // The frame would skip a switch whose tables did not show the way.
+    // The frame would skip a switch whose tables did not show the path.
     const isBehindDevice = this.listPeersBelow(top).some(({ hostname }) => this.snapshot.isPolled(hostname))
     return isBehindDevice ? [] : [top]
   }
 
-  /** The routed ports of a vendor's device may share one MAC address, which then tells nothing of a cable. */
+  /**
+   * The routed ports of a vendor's device may share one MAC address, which then does not identify a cable.
+   */
   private countPortsWithMac(hostname: string, mac: string | null): number {
     if (mac === null || !this.snapshot.isPolled(hostname)) return 0
     return this.snapshot
@@ -129,7 +131,7 @@ export class Cabling {
   }
 
   private indexListeners(): ReadonlyMap<string, readonly PortRef[]> {
-    // A change of who hears a port counts as a change of the port's own host: see `ChangeTracker`.
+    // A change in which neighbors see a port counts as a change of the port's own host: see `ChangeTracker`.
     const snapshot = this.snapshot.unobserved
     const pairs = snapshot.allRows(lldpTable).flatMap(({ hostname, row }) => {
       const heard = snapshot.resolvePeerPort(row, hostname)

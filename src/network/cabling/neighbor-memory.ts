@@ -11,7 +11,7 @@ export interface KnownNeighbor {
   readonly lostAt?: number
 }
 
-/** Remembers the neighbor at the other end of each port, because LLDP forgets it when the link goes down. */
+/** Remembers the neighbor at the other end of each port, because LLDP drops it when the link goes down. */
 export class NeighborMemory {
   /** Unlike a cache, it cannot be computed again when the model starts over. */
   static readonly outlivesGaps = true
@@ -47,7 +47,7 @@ export class NeighborMemory {
       this.remember(hostname, port, neighbor)
   }
 
-  /** Forgets the other hosts. */
+  /** Removes the other hosts. */
   retain(isKept: (hostname: string) => boolean): void {
     for (const memory of [this.byHost, this.learned])
       for (const hostname of memory.keys()) if (!isKept(hostname)) memory.delete(hostname)

@@ -13,7 +13,7 @@ import type { ImpactFinding } from './failure.ts'
 import type { ImpactContext } from './impact-context.ts'
 import { carriesData, formatPort, type Port } from './port-map.ts'
 
-/** Assesses what hangs on the failed ports and nodes, and has no route or agent to show it. */
+/** Assesses what depends on the failed ports and nodes, and has no route or agent to show it. */
 export function assessAttachments(context: ImpactContext): ImpactFinding[] {
   const { failure, findIsland } = context
   const byHost = Map.groupBy(failure.ports, ({ hostname }) => hostname)

@@ -33,9 +33,9 @@ export type FailureState = GraphState<readonly FailureBranch[]>
 /** One way of a next hop. */
 interface FailureWay {
   readonly to: FailureState | undefined
-  /** The bits that the way itself contributes. */
+  /** The bits that the path itself contributes. */
   readonly fate: number
-  /** True if the packets would take the other ways at once. */
+  /** True if the packets would take the other paths immediately. */
   readonly isDiverted: boolean
 }
 
@@ -219,7 +219,7 @@ export class FailureSolver {
   }
 }
 
-/** Returns none unless every way only leads to the next state. */
+/** Returns none unless every path only leads to the next state. */
 function listPlainTargets(branches: readonly FailureBranch[]): FailureState[] {
   const ways = branches.flatMap((branch) => branch.ways)
   return ways.every(({ to, fate, isDiverted }) => to && !fate && !isDiverted) ? ways.map(({ to }) => to!) : []

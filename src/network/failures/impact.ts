@@ -126,7 +126,7 @@ function listOwnIps(
   return new Set(ips.filter((ip) => network.findPortsByIp(ip).every(({ hostname }) => nodes.has(hostname))))
 }
 
-/** The forwarding graph has no packet filters, so the flow solver says which nodes drop what. */
+/** The forwarding graph has no packet filters, so the flow solver determines which nodes drop what. */
 function createDropperLookup(
   snapshot: CheckSnapshot,
   { endpoints, createSolver }: NetworkPaths,

@@ -40,7 +40,7 @@ export function assessPairs(context: ImpactContext, onPair?: PairListener): Pair
   const hosts = selectHosts(context)
   for (const version of [4, 6] as const) {
     const { sources, destinations } = listEnds(context, hosts, version)
-    // One address at a time is several times faster than the order in which the replies ask.
+    // One address at a time is several times faster than the order of the replies.
     for (const [to] of destinations)
       if (context.hasTime()) for (const { state } of sources) context.solver.solve(state, to!.address)
     for (const owners of destinations) {
@@ -91,7 +91,7 @@ function assessPair(
     if (isFailed) failedReply |= solver.solve(state, from.address)
     else reply |= solver.solve(state, from.address)
   }
-  // The other owners of an anycast address may have no way back.
+  // The other owners of an anycast address may have no return path.
   if (failedReply & FATE.delivered && (reply & FATE.dropped || !(reply & FATE.delivered)))
     reply |= FATE.delivered | FATE.doubtful
   if (!(reply & (FATE.delivered | FATE.unknown))) return undefined

@@ -111,7 +111,7 @@ export class PortMap {
         ends.get(port)!.add(peer)
         if (peer) ends.get(peer)!.add(port)
       }
-    // Two routed ports that share a subnet with a third are on a switch, even if they hear only each other.
+    // Two routed ports that share a subnet with a third are on a switch, even if they see only each other.
     const members = new Map<string | undefined, Set<string>>()
     for (const { subnet, hostname } of this.all)
       members.set(subnet, (members.get(subnet) ?? new Set<string>()).add(hostname))

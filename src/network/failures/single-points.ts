@@ -94,7 +94,7 @@ export class SinglePointSolver {
       const own = legs.length === 0 ? [{ from: hostname, outPort: name, to: undefined }] : legs
       const crossed = own.map((leg) => this.listPoints(leg))
       const points = crossed.flatMap((found) => found ?? [])
-      // A way of which nothing is known must not be learned as redundant.
+      // A path of which nothing is known must not be learned as redundant.
       if (isStale || crossed.includes(undefined) || (to === 'unknown' && points.length === 0))
         return { points: NONE, to: 'unknown' }
       return { points, to: to === 'unknown' ? 'end' : to }

@@ -26,7 +26,7 @@ const OPAQUE: RuleAction = { type: 'opaque' }
 
 const toKind = ({ action }: Ending) => (action.type === 'nat' ? JSON.stringify(action) : action.type)
 
-/** Runs a base chain. The verdict is certain only if every way through the undecided rules has it. */
+/** Runs a base chain. The verdict is certain only if every path through the undecided rules has it. */
 export function evaluateChain(base: BaseChain, packet: FilterPacket): ChainVerdict {
   const type = base.hasDropPolicy ? 'drop' : 'accept'
   const policy = { action: { type }, by: { chain: base.name, rule: `policy ${type}` } } as const

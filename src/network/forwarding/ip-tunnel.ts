@@ -43,7 +43,7 @@ interface Encapsulation {
 }
 
 const VISIT_PREFIX = 'tunnel '
-/** The reasons that say nothing about the underlay, only about the data. */
+/** The reasons that concern only the data, not the underlay. */
 const MISSING_DATA_CODES: readonly string[] = ['not-current', 'not-read']
 
 /**
@@ -110,7 +110,7 @@ export class IpTunnels {
     if (local !== undefined && !network.rows(addressTable, hostname).some(isLocal))
       return yield markDropped(path, 'tunnel-address-missing', { ...toPortFacts(near), ip: local })
     const vrf = network.links(hostname).get(String(row.underlay))?.vrf ?? 'default'
-    // Filters cannot be told the protocol of these tunnels, and must not take it for a ping.
+    // Filters cannot be given the protocol of these tunnels, and must not take it for a ping.
     const transport = { protocol: 'any', isLongLived: true } as const
     const packet = { source: local ?? UNBOUND_SOURCE, destination: remote, transport }
     const findFarEnd = (arrival: string | undefined) => findIpTunnelEnd(network, near, remote, arrival)

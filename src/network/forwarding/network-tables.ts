@@ -126,7 +126,7 @@ export class NetworkTables {
 
   /** Like `findBlocker`, for the tables needed to route to an address. */
   findRoutingBlocker(ip: string, hostname: string): UntraceableReason | undefined {
-    // Ask for the routes first, so that they load in the same round as the node's other tables.
+    // Request the routes first, so that they load in the same round as the node's other tables.
     const isLoaded = !this.snapshot.hasAgent(hostname) || this.loadState.hasRoutes(hostname, ip)
     const tables = this.isPolled(hostname)
       ? this.listPolledTables(hostname, [linkTable, routeTable, addressTable], ROUTING_TABLES)
@@ -248,7 +248,7 @@ export class NetworkTables {
 
   /**
    * Like `findMacOwner`, by the IP address that the frame is sent to. A device may answer with a MAC address
-   * that it does not report, and may not say which VLAN an interface is in.
+   * that it does not report, and may omit the VLAN of an interface.
    */
   findPolledOwner(
     base: TraceInterface,

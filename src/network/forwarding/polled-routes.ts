@@ -96,7 +96,7 @@ function createResolver(routes: readonly StoredRow[], own: readonly { readonly i
     if (cache.has(key)) return cache.get(key)!
     tables ??= RoutingTables.parse(new RouteRegistry(), routes)
     const route = depth < MAX_RECURSION_DEPTH ? tables.lookUp(vrf, gateway) : undefined
-    // Routers do not resolve a gateway by the default route, unless told to.
+    // Routers do not resolve a gateway by the default route, unless configured to.
     const hops = route && route.prefix.length > 0 ? route.action.nextHops : []
     const found = hops.flatMap((hop) => {
       if (!hop) return []

@@ -4,7 +4,7 @@ import type { PartialPath } from './path.ts'
 import type { NetworkSnapshot } from './snapshot.ts'
 import type { Underlay } from './vxlan-tunnel.ts'
 
-/** A port on the way of a frame that has chains of the `netdev` family. */
+/** A port on the path of a frame that has chains of the `netdev` family. */
 export interface FilteredPort {
   readonly hostname: string
   readonly hook: 'ingress' | 'egress'

@@ -36,7 +36,7 @@ export class RouteRegistry {
   /** One prefix of each IP version and length, with all such prefixes by network address. */
   private readonly byLength = new Map<string, { sample: IpPrefix; networks: Map<bigint, RoutePrefix> }>()
   private readonly covering = new Map<string, readonly RoutePrefix[]>()
-  /** All nodes are asked for the same address in a row. */
+  /** All nodes are queried for the same address in a row. */
   private last: { readonly ip: string; readonly prefixes: readonly RoutePrefix[] } | undefined
 
   get size(): number {

@@ -11,7 +11,7 @@ import { completePolledRoutes, type LinkFacts } from './polled-routes.ts'
 import { RoutingTables } from './route-lookup.ts'
 import { RouteRegistry } from './route-registry.ts'
 
-/** A registry never forgets a prefix or an action, so it is replaced when churn has added this many. */
+/** A registry never drops a prefix or an action, so it is replaced when churn has added this many. */
 const MAX_CHURN_ENTRIES = 50_000
 
 const describeLinks = memoizeByHost([linkTable, addressTable], (snapshot, hostname) => {

@@ -21,7 +21,7 @@ export class NetworkSnapshot extends NetworkTables {
     this.cabling = new Cabling(this, snapshot, loadState)
   }
 
-  /** A judge is valid for one evaluation, because its results depend on the time of the snapshot. */
+  /** An instance is valid for one evaluation, because its results depend on the time of the snapshot. */
   createLagJudge(snapshot = this.snapshot): LagJudge {
     return new LagJudge(snapshot, this)
   }

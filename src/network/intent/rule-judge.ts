@@ -13,7 +13,7 @@ import type { SourceSet } from '../reachability/source-set.ts'
 import type { CheckSnapshot } from '../state/snapshot.ts'
 import type { RuleDestination, RulePlan, RuleSource } from './rule-plan.ts'
 
-/** Pairs of a rule that fail, or cannot be judged, for one reason. */
+/** Pairs of a rule that fail, or cannot be evaluated, for one reason. */
 export interface RuleProblem {
   readonly verdict: 'failed' | 'unknown'
   /** The node on which the packets end; undefined if the source is to blame. */
@@ -274,8 +274,8 @@ export class RuleJudge {
   }
 
   /**
-   * Says where the paths that may arrive meet a filter that cannot be evaluated. Returns undefined if one
-   * arrives for certain, and '' if all are dropped.
+   * Describes where the paths that may arrive meet a filter that cannot be evaluated. Returns undefined if
+   * one arrives for certain, and '' if all are dropped.
    */
   private findFilter(source: RuleSource, ip: string, protocol: 'icmp' | 'any'): string | undefined {
     const { network } = this.paths

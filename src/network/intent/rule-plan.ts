@@ -28,7 +28,7 @@ export interface RuleDestination {
   readonly attached: readonly NodeAddress[]
 }
 
-/** Why a part of a rule cannot be judged. */
+/** Why a part of a rule cannot be evaluated. */
 export interface RuleGap {
   readonly reason: string
   /** The item of the rule, or the hostname that it matched. */

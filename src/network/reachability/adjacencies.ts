@@ -56,7 +56,7 @@ function listExpected(baseline: Baseline, hostname: string): readonly ExpectedAd
   return expectedByBaseline.get(baseline)!.get(hostname) ?? []
 }
 
-/** `undecided` is neither a failure nor forgotten: the link is down, or the node's tables are unknown. */
+/** `undecided` is neither a failure nor removed: the link is down, or the node's tables are unknown. */
 type AdjacencyState = 'up' | 'lost' | 'undecided' | 'removed'
 
 function judgeAdjacency(
@@ -110,7 +110,7 @@ export function listLostAdjacencies(
   )
 }
 
-/** Adds the adjacencies that are up, and those to keep expecting. The learner forgets all others. */
+/** Adds the adjacencies that are up, and those to keep expecting. The learner removes all others. */
 export function observeAdjacencies(
   snapshot: CheckSnapshot,
   baseline: Baseline,

@@ -10,7 +10,7 @@ import {
 } from './baseline.ts'
 import { SetAlgebra } from './set-algebra.ts'
 
-/** What has worked for this long is expected, and what has been removed for this long is forgotten. */
+/** What has worked for this long is expected, and what has been removed for this long expires. */
 const LEARNING_TIME_MS = 120_000
 
 /** What works now for one destination. */
@@ -40,7 +40,7 @@ interface Candidate {
   readonly since: number
 }
 
-/** More would not tell which node took a destination with it. */
+/** More would not show which node took a destination with it. */
 const MAX_ORIGINS = 16
 
 /**
@@ -55,7 +55,7 @@ export class BaselineLearner {
   /** When a step could next have another result, although the network has not changed. */
   dueAt = Infinity
 
-  /** @param learningTimeMs applies only to what works: nothing is forgotten sooner */
+  /** @param learningTimeMs applies only to what works: nothing expires sooner */
   constructor(learningTimeMs = LEARNING_TIME_MS) {
     this.learningTimeMs = learningTimeMs
   }

@@ -79,9 +79,9 @@ export class Baseline {
   readonly prefixes: readonly string[]
   /** The nodes whose agents reported no rules during learning. Their filters are not reflected. */
   readonly oldAgents: ReadonlySet<string>
-  /** True if something that works was left out for lack of room. */
+  /** True if something that works was left out for lack of capacity. */
   readonly isFull: boolean
-  /** True if a row is damaged, or from a later release. Such a baseline is never edited. */
+  /** True if a row is corrupt, or from a later release. Such a baseline is never edited. */
   readonly isUnreadable: boolean
 
   private constructor(rows: BaselineRows) {

@@ -24,7 +24,7 @@ export interface SolverContext {
   readonly network: NetworkSnapshot
   readonly hops: HopCache
   readonly recorder: InputRecorder
-  /** Is told when a node's routes to the sources decide which packets it accepts. */
+  /** Called when a node's routes to the sources decide which packets it accepts. */
   onReverseLookup(hostname: string): void
   /** Makes the running computation depend on the routes of all nodes to an address. */
   watchRoutes(ip: string): void
@@ -40,7 +40,7 @@ export function collectDelivered({ ends }: FlowOutcome, base: SourceSet, isStric
 /** One routing decision: a node and VRF and, only where it matters, the ingress interface. */
 interface State {
   readonly at: RoutingPoint
-  /** Undefined if the node's data is not current; `final` then says so. */
+  /** Undefined if the node's data is not current; `final` then reports that. */
   readonly router: Router | undefined
   /** Set if the node has rules. `guard` applies those before the route lookup. */
   readonly filter: NodeFilter | undefined
@@ -84,7 +84,7 @@ interface Edge {
   readonly filter: { readonly at: RoutingPoint; readonly rejected: SourceSet } | undefined
   /** The sources that the far end of a tunnel does not accept. */
   readonly gate?: { readonly hostname: string; readonly check: SourceCheck; readonly refused: SourceSet }
-  /** The packet filters on the way, in order. */
+  /** The packet filters on the path, in order. */
   readonly guards: readonly Guard[] | undefined
 }
 

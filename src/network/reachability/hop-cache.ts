@@ -31,7 +31,7 @@ export interface HopArrival extends RoutingPoint {
   readonly ports?: readonly FilteredPort[]
 }
 
-/** One of the ways to a result. */
+/** One of the paths to a result. */
 interface HopWay {
   readonly legs: readonly HopLeg[]
   readonly result: HopResult
@@ -79,7 +79,7 @@ export class HopCache {
     return this.resolveGateway(hostname, nextHop!).results
   }
 
-  /** Like `resolve`, with the cables and tunnels on the way. */
+  /** Like `resolve`, with the cables and tunnels on the path. */
   listWays(hostname: string, nextHop: Nexthop | undefined, destination: string): readonly HopWay[] {
     if (!this.isFixed(hostname, nextHop)) return this.follow(hostname, nextHop, destination).ways
     return this.resolveGateway(hostname, nextHop!).ways

@@ -1,6 +1,6 @@
 import type { PartialPath } from '../forwarding/path.ts'
 
-/** One step of a frame between two nodes. With neither `outPort` nor `tunnel`, the way is not known. */
+/** One step of a frame between two nodes. With neither `outPort` nor `tunnel`, the path is not known. */
 export interface HopLeg {
   readonly from: string
   readonly outPort: string | null

@@ -44,7 +44,7 @@ function createRangeFilter(terms: Iterable<string>): (key: string) => boolean {
 }
 
 /**
- * Loads the baseline, the routes, the neighbors on the way to an endpoint, and the FDB entries of those that
+ * Loads the baseline, the routes, the neighbors on the path to an endpoint, and the FDB entries of those that
  * may be behind a bridge. Of a very large routing table, it keeps the routes that cover a known address, and
  * the discard routes.
  */

@@ -2,7 +2,7 @@ import type { StoredRow, Table } from '../../tables/core/table.ts'
 import { NetworkSnapshot } from '../forwarding/snapshot.ts'
 import type { CheckSnapshot } from '../state/snapshot.ts'
 
-/** Is told what the forwarding model asks for. */
+/** Receives what the forwarding model requests. */
 interface NetworkListener {
   onNode(hostname: string): void
   onRoutes(ip: string): void

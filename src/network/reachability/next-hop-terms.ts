@@ -57,7 +57,7 @@ export class NextHopLister {
     const covering = new Set(
       (ips === 'all' ? [] : [...ips, '0.0.0.0', '::']).flatMap((ip) => registry.listCovering(ip)),
     )
-    // Tests ask for different addresses in turn.
+    // Tests query different addresses in turn.
     if (!covering.isSubsetOf(this.prefixes)) this.prefixes = covering.union(this.prefixes)
     const prefixes = ips === 'all' ? undefined : [...this.prefixes]
     return this.collector.collect(

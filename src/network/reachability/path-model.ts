@@ -30,7 +30,7 @@ const HOST_TABLES = [...PER_NODE_TABLES.filter((table) => table !== probeTable),
 const SEARCH_INPUT = '*search'
 const toRouteInput = (ip: string) => `>${ip}`
 const toOwnerInput = (address: string) => `@${address}`
-/** Results that nothing asks for any more are not noticed, so the model starts over at this many. */
+/** Results that are no longer requested are not noticed, so the model starts over at this many. */
 const MAX_RESULTS = 300_000
 const MAX_IDLE_UPDATES = 20
 

@@ -9,7 +9,7 @@ import { findExactRoute, getFirstAddress, isUsable } from './route-holdings.ts'
 /**
  * What becomes of a prefix at a node, worst first.
  * - `lost`: no route or a discard route, here or further on
- * - `default`: no node on the way knows it, and it leaves the monitored network by a default route or, if it
+ * - `default`: no node on the path knows it, and it leaves the monitored network by a default route or, if it
  *   belongs inside, by any
  * - `unknown`: it reaches a node without current data
  * - `routed`: it reaches a node with a route for it, or leaves by a route for a larger prefix

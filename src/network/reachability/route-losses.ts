@@ -64,7 +64,7 @@ export function listNewDiscards(
 ): NewDiscard[] {
   const holdings = RouteHoldings.of(snapshot, network)
   const { registry } = network.routes
-  // The prefix around a discard route may be lost at the moment.
+  // The prefix around a discard route may currently be lost.
   for (const text of baseline.prefixes) registry.register(text)
   return snapshot.hostnames.flatMap((hostname) =>
     holdings.listLastingDiscards(hostname).flatMap(({ vrf, prefix }) => {

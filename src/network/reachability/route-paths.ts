@@ -33,7 +33,7 @@ export function getExampleAddress(prefix: RoutePrefix): string {
     : formatIp({ ...prefix, bits: toNetworkAddress(prefix) + 1n })
 }
 
-/** Some routers whose packets for a prefix go astray in the same way. */
+/** Some routers whose packets for a prefix are misrouted in the same way. */
 interface PathFailure {
   readonly reason: string
   readonly culprit: string | undefined

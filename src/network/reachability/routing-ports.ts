@@ -99,7 +99,7 @@ export const ripAdjacencies: AdjacencySource = {
           protocol: String(row.protocol),
           interface: name,
           neighbors: heard.filter(isBehind).map((address) => ({ id: address, address })),
-          // A link-local neighbor is still heard if only LLDP has lost it.
+          // A link-local neighbor is still reachable if only LLDP has lost it.
           expects: (id: string) => !heard.includes(id) && (isLinkLocal(id) || isBehind(id)),
         }
       })

@@ -21,7 +21,7 @@ export type LivenessStatus = 'Fresh' | 'Waiting' | 'Rotten'
 
 export interface AgentLiveness {
   readonly status: LivenessStatus
-  /** One sentence with no final period. */
+  /** One message with no final period. */
   readonly reason: string
   /** Set only for a polled device. */
   readonly deviceState?: DeviceState
@@ -44,7 +44,7 @@ export function getLastContact(agent: AgentRecord): number {
   const { device } = agent.info
   if (!device) return agent.isAwaitingPoll ? 0 : agent.seen
   if (device.answered !== undefined) return correctClockSkew(device.answered, agent)
-  // The history does not record each answer of a working device.
+  // The history does not record each response of a working device.
   return device.state === 'ok' ? agent.seen : 0
 }
 

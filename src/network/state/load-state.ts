@@ -12,6 +12,6 @@ export interface SnapshotLoadState {
   searchRows(table: Table, field: string, value: string): readonly StoredRow[] | undefined
   /** True if the tables are loaded for all nodes. */
   hasTables(...tables: readonly Table[]): boolean
-  /** Is told of each search for the nodes that have an IP or MAC address. */
+  /** Called for each search for the nodes that have an IP or MAC address. */
   onOwnerLookup?(address: string): void
 }

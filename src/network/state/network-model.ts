@@ -22,7 +22,7 @@ export type PartialTableLoader = (snapshot: CheckSnapshot, selector: RowSelector
 
 /**
  * The state of the network, kept current by applying each change to it. It reads a table from the store the
- * first time that a snapshot needs it. A model of a past moment reads from the history instead. Calls must
+ * first time that a snapshot needs it. A model of a past time reads from the history instead. Calls must
  * not overlap, and a snapshot is valid until the next change.
  */
 export class NetworkModel {
@@ -62,7 +62,7 @@ export class NetworkModel {
 
   /**
    * Returns the state of these small tables, and of the others that the model holds.
-   * @param onMalformed is told of each row that was left out
+   * @param onMalformed is called for each row that was left out
    */
   async takeSnapshot(
     store: StoreReader,

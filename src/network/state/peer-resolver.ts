@@ -38,7 +38,7 @@ export class PeerResolver {
   private readonly snapshot: RowReader
   readonly hosts: HostResolver
   private ownersByMac: ReadonlyMap<unknown, readonly string[]> | undefined
-  /** Per host, its ports by the `hostname interface` of the neighbor that they hear. */
+  /** Per host, its ports by the `hostname interface` of the neighbor that they see. */
   private readonly listeners = new Map<string, ReadonlyMap<string, readonly Row[]>>()
 
   constructor(snapshot: RowReader, hosts: HostResolver) {
@@ -63,7 +63,7 @@ export class PeerResolver {
     return undefined
   }
 
-  /** Says why a name resolves to no agent. */
+  /** Describes why a name resolves to no agent. */
   explainUnresolved(name: string): string {
     const candidates = this.hosts.listCandidates(name)
     if (candidates.length === 0) return `${name} has no agent`

@@ -13,8 +13,8 @@ export function isNodeLoopback(snapshot: CheckSnapshot, hostname: string, name: 
 }
 
 /**
- * True if a device's port may belong to a bond whose members the device does not tell, because the other end
- * of its cable is in a bond. The port's own settings then mean nothing.
+ * True if a device's port may belong to a bond whose members the device does not report, because the other
+ * end of its cable is in a bond. The port's own settings then mean nothing.
  */
 export function mayBeHiddenMember(snapshot: CheckSnapshot, port: NodePort, peer: NodePort): boolean {
   const isMember = ({ hostname, interface: name }: NodePort) =>

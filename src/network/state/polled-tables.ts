@@ -6,7 +6,7 @@ import { linkDetailsTable } from '../../tables/link/link-details.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { evpnTable } from '../../tables/routing/evpn.ts'
 
-/** They tell of a vendor's device what its links would tell on Linux. */
+/** They show of a vendor's device what its links would show on Linux. */
 export const POLLED_LINK_TABLES: readonly Table[] = [linkDetailsTable, evpnTable]
 
 /** Adds what completes a device's links, and finds its MLAG peer. A network of agents reads no more. */

@@ -35,7 +35,7 @@ import { listUnreadableTables, type UnreadableTable } from './unreadable-tables.
 
 type ReadListener = (table: Table, hostname: string) => void
 
-/** Is told what a result depends on. */
+/** Receives what a result depends on. */
 interface ReadObserver {
   readonly onRead: ReadListener
   /** Called for the time, and for what changes with it, such as the age of a heartbeat. */
@@ -219,7 +219,7 @@ export class CheckSnapshot {
     return memory.get(Cache) as T
   }
 
-  /** Runs a computation, and tells the observer what it reads. */
+  /** Runs a computation, and reports its reads to the observer. */
   observe<T>(observer: ReadObserver, compute: () => T): T {
     const outer = this.observer
     this.observer = outer ? combineObservers(outer, observer) : observer
@@ -230,7 +230,7 @@ export class CheckSnapshot {
     }
   }
 
-  /** A copy whose reads are reported to nobody. */
+  /** A copy whose reads are not reported. */
   get unobserved(): CheckSnapshot {
     this.quietCopy ??= this.with({ onRead: () => {}, onRows: () => {} })
     return this.quietCopy
@@ -423,7 +423,7 @@ export class CheckSnapshot {
     return this.data.agents.get(hostname)?.labels ?? {}
   }
 
-  /** In ms since the epoch, or 0. For a polled device, it is the last answer. */
+  /** In ms since the epoch, or 0. For a polled device, it is the last response. */
   getLastHeartbeat(hostname: string): number | undefined {
     this.observer?.onClock()
     const agent = this.data.agents.get(hostname)

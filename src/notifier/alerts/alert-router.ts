@@ -26,7 +26,7 @@ export interface NotificationRequest {
   readonly faults: Faults
   /** The highest severity of a condition. */
   readonly fixedSeverity: Severity
-  /** Says how the alert has become worse, other than in severity. */
+  /** Describes how the alert has become worse, other than in severity. */
   readonly update: string | undefined
   readonly isAcknowledged: boolean
   readonly time: number
@@ -154,7 +154,7 @@ export class AlertRouter {
   }
 }
 
-/** A port that was shut down reports no failure itself, and its owners must hear of it too. */
+/** A port that was shut down reports no failure itself, and its owners must be notified too. */
 function listShutPort({ diagnosis, message }: AlertCondition): Location[] {
   return diagnosis?.shutPort ? [{ ...diagnosis.shutPort, message }] : []
 }

@@ -19,7 +19,7 @@ import {
   type TrackedCondition,
 } from './tracked-condition.ts'
 
-/** The lost paths of one fault keep arriving for this long, and its loss grows without being news. */
+/** The lost paths of one fault keep arriving for this long, and its loss grows without a new notification. */
 const ONSET_MS = 60_000
 /** A second fault can take the same route from more nodes, and shows in no other way. */
 const ROUTE_ONSET_MS = 5000

@@ -89,8 +89,8 @@ export function listFailedEdges(
 }
 
 /**
- * Tells which failed links and sessions can have taken a route away. netq does not model routing policy, so a
- * detour may or may not be used: the edges count if every shortest path crosses one of them.
+ * Determines which failed links and sessions can have taken a route away. netq does not model routing policy,
+ * so a detour may or may not be used: the edges count if every shortest path crosses one of them.
  */
 export class CutFinder {
   readonly graph: NetworkGraph

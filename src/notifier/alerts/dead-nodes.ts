@@ -8,7 +8,7 @@ const MIN_LOST_CABLES = 2
 
 /**
  * Infers the nodes that are down, before their agents count as silent: most of their cables have lost the
- * carrier at the far end, and they have not said so themselves.
+ * carrier at the far end, and they have not reported that themselves.
  * @param repaired ended conditions that still count as a node's own report
  */
 export function inferDeadNodes(

@@ -16,7 +16,7 @@ export const addReturn = ({ returns, longestPauseMs, ...rest }: Recurrence, paus
 
 /** The faults that have paged and ended, by the ID of their last alert. */
 export class FaultMemory extends Map<string, PastFault> {
-  /** Returns the record of a fault that begins, and forgets its predecessor. */
+  /** Returns the record of a fault that begins, and drops its predecessor. */
   recall(objects: readonly string[], since: number): Recurrence {
     const [id, past] =
       this.entries().find(([, fault]) => fault.objects.some((name) => objects.includes(name))) ?? []

@@ -25,7 +25,7 @@ const DETECTION_DELAYS_MS: Partial<Record<FaultKind, number>> = {
   daemon: 90_000,
   probe: 60_000,
 }
-/** Links and routes are seen at once, and so cannot be the cause of something earlier. These can. */
+/** Links and routes are seen immediately, and so cannot be the cause of something earlier. These can. */
 const POLLED_KINDS: readonly FaultKind[] = [
   'daemon',
   'session-setting',

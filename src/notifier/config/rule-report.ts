@@ -43,7 +43,7 @@ export function vetRuleValue(
   return problem ? [toWarning(problem.text)] : []
 }
 
-/** Says what a valid rule matches now, so that a typing error shows at once. */
+/** Describes what a valid rule matches now, so that a typing error shows immediately. */
 export async function describeRule(
   rule: FilterRule,
   nodes: readonly LabeledNode[],

@@ -64,7 +64,7 @@ export class LossSelector {
     return losses.filter((one) => !isProbe(one) || !trailsModel(one))
   }
 
-  /** Call after the step, which may still ask for the end of a condition that has just been deleted. */
+  /** Call after the step, which may still request the end of a condition that has just been deleted. */
   expire({ conditions }: TrackerState, now: number): void {
     const tracked = new Set(conditions.values().map(({ condition }) => getReportedKey(condition)))
     for (const [key, { notedAt }] of this.changes)

@@ -31,7 +31,7 @@ interface Reply {
   readonly cookies: readonly string[]
 }
 
-/** The answer was too slow or too large. The message is a lowercase clause. */
+/** The response was too slow or too large. The message is a lowercase clause. */
 export class AnswerLimitError extends Error {}
 
 export const buildRunCmds = (cmds: readonly string[], format: 'json' | 'text'): object => ({
@@ -43,7 +43,7 @@ export const buildRunCmds = (cmds: readonly string[], format: 'json' | 'text'): 
 })
 
 /**
- * Posts to eAPI on kept connections. It logs in for a cookie, because the device asks its TACACS server
+ * Posts to eAPI on kept connections. It logs in for a cookie, because the device queries its TACACS server
  * about each request that has a password.
  */
 export class EapiClient {
@@ -128,7 +128,7 @@ export class EapiClient {
       const { status, cookies } = await this.post(socket.destroyed ? post : { ...post, socket })
       const cookie = cookies.map((line) => line.split(';')[0]!).find((pair) => pair.startsWith('Session='))
       if (status === 200 && cookie) return { cookie }
-      // These statuses mean that the device has no such page, and has not judged the password.
+      // These statuses mean that the device has no such page, and has not checked the password.
       if (status >= 400 && status !== 404 && status !== 405) throw this.explainStatus(status)
       this.hasCookies = false
     }

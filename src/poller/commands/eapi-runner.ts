@@ -60,7 +60,7 @@ export class EapiRunner implements CommandRunner {
     return shared.length > 0 ? shared.filter(({ format }) => format === shared[0]!.format) : [commands[0]!]
   }
 
-  /** Returns the answers up to the first command that fails, or a problem that names no command. */
+  /** Returns the responses up to the first command that fails, or a problem that names no command. */
   private async send(list: readonly ShowCommand[], signal: AbortSignal): Promise<CommandAnswer[] | string> {
     const texts = list.map(({ text }) => text)
     const timeoutMs = Math.max(...list.map(this.options.limits.getTimeoutMs))

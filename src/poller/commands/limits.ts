@@ -2,7 +2,7 @@ import { formatSiUnits } from '../../text/format/units.ts'
 import type { ShowCommand, Vendor } from '../vendors/vendor.ts'
 
 export interface TransportLimits {
-  /** A device that is silent for this long when it should answer at once is unreachable. */
+  /** A device that is silent for this long when it should answer immediately is unreachable. */
   readonly silenceMs: number
   readonly loginMs: number
   readonly maxAnswerBytes: number
@@ -16,7 +16,7 @@ export function createLimits({ commands }: Pick<Vendor, 'commands'>): TransportL
   const frequent = Object.values(commands).flatMap(({ forms, scope }) => (scope === 'state' ? forms : []))
   return {
     silenceMs: 5000,
-    // A device waits for each TACACS server that is down before it asks the next.
+    // A device waits for each TACACS server that is down before it queries the next.
     loginMs: 20_000,
     maxAnswerBytes: 32_000_000,
     getTimeoutMs: (command) => COMMAND_TIMEOUTS_MS[frequent.includes(command) ? 'state' : 'tables'],

@@ -8,7 +8,7 @@ const LOGIN_SPACING_MS = 50
 const MAX_WAIT_MS = 30_000
 /** The credential may have been changed on the TACACS server since an older success. */
 const PROOF_LIFETIME_MS = 60_000
-/** While a credential is held back, a device that has not refused it yet may try it this often. */
+/** While a credential is throttled, a device that has not refused it yet may try it this often. */
 const PROBE_INTERVAL_MS = 10 * 60_000
 
 /** The logins to one device. */
@@ -22,7 +22,7 @@ export interface DeviceLogins {
   recordRefusal(): void
 }
 
-/** What the devices have said about one credential. Times are in performance.now() time. */
+/** What the devices have reported about one credential. Times are in performance.now() time. */
 class CredentialRecord {
   running = 0
   /** The devices that have refused it since any device accepted it. */
@@ -76,7 +76,7 @@ export class LoginGate {
   private readonly records = new Map<string, WeakRef<CredentialRecord>>()
   private nextLoginAt = 0
 
-  /** @param credentialId undefined for logins that are paced, but never held back */
+  /** @param credentialId undefined for logins that are paced, but never throttled */
   open(credentialId: string | undefined, device: string): DeviceLogins {
     const record = this.records.get(credentialId ?? '')?.deref() ?? new CredentialRecord()
     if (credentialId) this.records.set(credentialId, new WeakRef(record))

@@ -5,13 +5,13 @@ export type CommandAnswer =
   | { readonly state: 'answered'; readonly output: unknown }
   /** The device lacks the command, or its JSON form. */
   | { readonly state: 'unsupported' }
-  /** The answer was an error, too slow or too large. `reason` is a lowercase clause. */
+  /** The response was an error, too slow or too large. `reason` is a lowercase clause. */
   | { readonly state: 'failed'; readonly reason: string }
 
 /** A transport for show commands. It logs in on first use, and keeps the connection open. */
 export interface CommandRunner {
   /**
-   * Returns one answer per command, whatever happens to the others. Rejects with DeviceUnreachableError or
+   * Returns one response per command, whatever happens to the others. Rejects with DeviceUnreachableError or
    * LoginRefusedError if none can be sent. Two calls may overlap, and then share one login.
    */
   run(commands: readonly ShowCommand[], signal: AbortSignal): Promise<CommandAnswer[]>

@@ -12,7 +12,7 @@ import { quoteDeviceError, type TransportOptions, toFailure, toUnreachableError 
 const MAX_CHANNELS = 3
 /** A device keeps the channel of a command that hangs. Only a new connection frees them. */
 const MAX_ABANDONED_CHANNELS = 3
-/** A device frees a closed channel a moment after it has said so. */
+/** A device frees a closed channel shortly after it has confirmed the close. */
 const REOPEN_DELAY_MS = 200
 
 /** One SSH connection, with an exec channel for each command. */
@@ -93,7 +93,7 @@ export class SshConnection {
     const timeoutMs = limits.getTimeoutMs(command)
     const timers = [
       setTimeout(() => resolve(toFailure(command, describeSlowAnswer(timeoutMs))), timeoutMs),
-      // A live device confirms the channel at once. Timers run before I/O, so that gets its turn first.
+      // A live device confirms the channel immediately. Timers run before I/O, so that gets its turn first.
       setTimeout(() => setImmediate(checkSilence), limits.silenceMs),
     ]
     client.exec(command.text, (error, opened) => {

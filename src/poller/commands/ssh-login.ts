@@ -5,7 +5,7 @@ import type { UserLogin } from '../../model/devices/credential.ts'
 import { DeviceUnreachableError, LoginRefusedError, LoginWithheldError } from '../driver.ts'
 import { type TransportOptions, toUnreachableError } from './transport.ts'
 
-/** Offered last, for old devices. The host key signs the negotiation, so nobody else can force them. */
+/** Offered last, for old devices. The host key signs the negotiation, so no third party can force them. */
 const LEGACY_ALGORITHMS = {
   kex: {
     append: [
@@ -58,7 +58,7 @@ export async function logInBySsh(
   client.on('error', onLoss).on('change password', refuse)
   client.on('close', () => onLoss(Object.assign(new Error(), { code: 'ECONNRESET' })))
   const within = <T>(timeoutMs: number, error: Error, step: Promise<T>) => {
-    // Timers run before I/O, so after a stall of this process the answer may be waiting already.
+    // Timers run before I/O, so after a stall of this process the response may be waiting already.
     let isDone = false
     const timer = setTimeout(() => setImmediate(() => isDone || fail(error)), timeoutMs)
     return Promise.race([failure, step]).finally(() => {
@@ -85,7 +85,7 @@ export async function logInBySsh(
       }
     },
     authHandler(methods, _isPartial, send) {
-      // `none` only asks which methods the device takes.
+      // `none` only queries which methods the device takes.
       if (methods === null) send({ type: 'none', username: login.user })
       else if (isSent) refuse()
       else offer.resolve({ methods, send })
@@ -124,7 +124,7 @@ function chooseMethod(
     type: 'keyboard-interactive',
     username,
     prompt(_name, _instructions, _language, prompts, finish) {
-      // A second question is another attempt, a new password or a one-time code.
+      // A second prompt is another attempt, a new password or a one-time code.
       if (prompts.length > (isAnswered ? 0 : 1)) return refuse()
       isAnswered ||= prompts.length > 0
       finish(prompts.map(() => login.password))

@@ -10,8 +10,8 @@ export type SnmpValue = number | bigint | Buffer | string
 export type SnmpColumn = ReadonlyMap<string, SnmpValue>
 
 /**
- * Reads objects from one device. Methods reject with DeviceUnreachableError if a request gets no answer, with
- * LoginRefusedError, or with another Error if the answer is malformed, endless or too slow.
+ * Reads objects from one device. Methods reject with DeviceUnreachableError if a request gets no response,
+ * with LoginRefusedError, or with another Error if the response is malformed, endless or too slow.
  */
 export interface SnmpReader {
   /** Returns one value per OID, or undefined if the device has no such object. */

@@ -10,7 +10,7 @@ import { type Envelope, PDU, readEnvelope, VERSION } from './transport/envelope.
 import { LibrarySocket } from './transport/library-socket.ts'
 import { getSecurity, toLibraryUser } from './transport/usm.ts'
 
-/** The same on all servers, because some devices must be told the engine ID to which they send informs. */
+/** The same on all servers, because some devices must be given the engine ID to which they send informs. */
 const ENGINE_ID = Buffer.concat([Buffer.from('8000000004', 'hex'), Buffer.from('netq')])
 
 /** What one sender may have decoded in a second. The first trap of a burst has already caused the poll. */
@@ -35,7 +35,7 @@ interface Sender {
   decode?: (message: Buffer, from: RemoteInfo) => void
 }
 
-/** Receives traps and informs. Their contents are ignored: they only say which device to poll. */
+/** Receives traps and informs. Their contents are ignored: they only indicate which device to poll. */
 export class TrapReceiver {
   private readonly options: TrapReceiverOptions
   private senders = new Map<string, Sender>()
@@ -124,7 +124,7 @@ export class TrapReceiver {
 function isAcceptable(message: Buffer, envelope: Envelope, { login, principal }: Sender): boolean {
   const { version, pdu, security, usm } = envelope
   if ((version === VERSION.v3) !== (login.type === 'snmp-v3')) return false
-  // Before its first SNMPv3 inform, a device asks for the engine ID without a login.
+  // Before its first SNMPv3 inform, a device requests the engine ID without a login.
   if (usm?.engineId.length === 0) return pdu === PDU.get && security === 0 && envelope.principal.length === 0
   if (envelope.principal.length !== principal.length || !timingSafeEqual(envelope.principal, principal))
     return false

@@ -7,7 +7,7 @@ import { type EventDraft, type Table, type TableChange, toListItems } from '../c
 
 /**
  * RIP and RIPng instances. `interfaces` are those that are up and send updates. `neighbors` are the addresses
- * from which an update has arrived; FRR does not say on which interface. Times are in seconds.
+ * from which an update has arrived; FRR does not report the interface. Times are in seconds.
  */
 export const ripTable: Table = {
   name: 'rip',

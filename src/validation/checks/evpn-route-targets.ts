@@ -100,7 +100,7 @@ function toMember({ hostname, row }: StoredRow, asns?: ReadonlySet<number>): Vni
   return { row, vtep: String(row.vtepIp ?? hostname), importKeys, exportKeys, plausibility }
 }
 
-/** Tells in constant time whether a key is used by a VTEP other than a given one. */
+/** Determines in constant time whether a key is used by a VTEP other than a given one. */
 class VtepIndex {
   /** Null if several VTEPs use the key. */
   private readonly vteps = new Map<string, string | null>()

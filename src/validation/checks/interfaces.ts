@@ -79,7 +79,7 @@ export const interfacesCheck: CheckDefinition = {
       if (typeof lacp === 'string') return lacp === 'up' ? undefined : `LACP on ${master}: ${lacp}`
       if (!isUnknownTeam(snapshot.findLink(hostname, master))) return undefined
       const unknown = `teamd does not report the state of ${master}, or the agent is older than 0.2.0`
-      // Such an agent does not ask teamd, so nothing points to a fault.
+      // Such an agent does not query teamd, so nothing points to a fault.
       const isOldAgent = (snapshot.getAgentProtocol(hostname) ?? 0) < PROTOCOL_VERSIONS.explicitVersion
       return isOldAgent ? { unknown, isAdvisory: true } : { unknown }
     }),

@@ -81,7 +81,7 @@ export const unidentifiedLinkTest: CheckTest = {
   },
 }
 
-/** Counts the live ports that hear a neighbor, and lists the switch ports that do not. */
+/** Counts the live ports that see a neighbor, and lists the switch ports that do not. */
 const trackLivePorts = trackByHost((snapshot, hostname) => {
   const ports = (snapshot.rows(linkTable, hostname) ?? []).filter(({ row }) => isLivePort(row))
   const neighbors = snapshot.rows(lldpTable, hostname)

@@ -64,7 +64,7 @@ const listSilentInterfaces = memoizeByHost([lldpTable, addressTable, linkTable],
 )
 
 /**
- * Lists a switch's bridge ports without a neighbor. On a node that hears none at all, such a port may be the
+ * Lists a switch's bridge ports without a neighbor. On a node that sees none at all, such a port may be the
  * uplink of a hypervisor, which learns every address of its segment.
  */
 const listUnheardPorts = memoizeByHost([lldpTable, linkTable], (snapshot, hostname) => {

@@ -115,7 +115,8 @@ function shareOverlay(snapshot: CheckSnapshot, hostname: string, peer: string): 
 
 /**
  * Lists the interfaces that carry tunnels: those that a VXLAN device is bound to, and those with a routing
- * adjacency to another node of the overlay. The routing tables would tell exactly, but are too large to read.
+ * adjacency to another node of the overlay. The routing tables would show that exactly, but are too large to
+ * read.
  */
 function listUnderlayPorts(snapshot: CheckSnapshot, hostname: string) {
   const facingOverlay = new Set<unknown>()

@@ -70,7 +70,7 @@ export const ospfCheck: CheckDefinition = {
   tests: [
     createRowTest('Adjacency', { ...INTERFACES, where: isActive }, (row, snapshot, hostname) => {
       const states = listNeighborStates(row)
-      // OSPF-MIB does not tell a passive interface. `Lost Neighbors` reports one that had a neighbor.
+      // OSPF-MIB does not identify a passive interface. `Lost Neighbors` reports one that had a neighbor.
       if (states.length === 0 && lacksFields(snapshot, hostname, row, ['passive'])) return UNDECIDED
       // Without a designated router, all neighbors stay at 2-Way and exchange no routes.
       const isUp = states.includes('Full') && states.every((state) => STABLE_STATES.includes(state))

@@ -12,7 +12,7 @@ import {
 
 export const ripLossTest = createLostAdjacencyTest(ripAdjacencies)
 
-/** RIP has no sessions, so only the baseline tells which neighbors there should be. */
+/** RIP has no sessions, so only the baseline shows which neighbors there should be. */
 export const ripCheck: CheckDefinition = {
   line: checkSpecs.rip,
   reads: [ripTable, ...ADJACENCY_TABLES],

@@ -42,7 +42,7 @@ function listAddressKeys(snapshot: CheckSnapshot, { hostname, row }: StoredRow):
 
 const listHosts = (routers: readonly StoredRow[]) => [...new Set(routers.map(({ hostname }) => hostname))]
 
-/** Judges one virtual address by all its routers, including the last known ones of silent nodes. */
+/** Evaluates one virtual address by all its routers, including the last known ones of silent nodes. */
 function judgeElection(
   snapshot: CheckSnapshot,
   routers: readonly StoredRow[],
@@ -55,7 +55,8 @@ function judgeElection(
     const silent = routers.find(({ hostname }) => !snapshot.rows(table, hostname))
     if (silent)
       return { unknown: `no master is known; ${snapshot.explainUnknownPeer([table], silent.hostname)}` }
-    // vrrpd is a backup only while it hears a master. A keepalived may instead have failed a tracked script.
+    // vrrpd is a backup only while it receives a master's advertisements. A keepalived may instead have
+    // failed a tracked script.
     const backups = current.filter(({ row }) => row.state === 'backup')
     const isHeldElsewhere = toListItems(routers[0]!.row.addresses)
       .slice(0, MAX_ADDRESSES)

@@ -26,7 +26,7 @@ export interface TestFinding {
   readonly isAdvisory?: true
   /** Set on an unknown item that waits for the next poll of a device. The monitor repeats the test. */
   readonly isPending?: true
-  /** Set on the unknown item that stands for a device's skipped entries. Its other items were judged. */
+  /** Set on the unknown item that stands for a device's skipped entries. Its other items were evaluated. */
   readonly isRemainder?: true
   /** Identifies the item, keyed like the check's columns. */
   readonly about: Readonly<Record<string, string>>

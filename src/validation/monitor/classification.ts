@@ -117,7 +117,7 @@ export function classifyKind(check: string, { test, about }: CheckFinding): Faul
   return exceptions?.[test] ?? usual
 }
 
-/** The columns that can change while a failure lasts. FRR forgets the name of a peer, for example. */
+/** The columns that can change while a failure lasts. FRR drops the name of a peer, for example. */
 const VOLATILE_COLUMNS: Readonly<Record<string, readonly string[]>> = {
   agents: ['status'],
   bgp: ['peerHostname'],

@@ -29,7 +29,7 @@ export class LiveModel {
   private changed: Set<string> | 'all' = new Set()
   /** The number of hosts that were decommissioned or renamed. */
   removalCount = 0
-  /** Is told of each change, with the inputs that it belongs to. */
+  /** Called for each change, with the inputs that it belongs to. */
   onChange: ((change: LoggedChange, inputs: readonly string[]) => void) | undefined
 
   constructor(readChanges: ChangeFeed) {

@@ -230,7 +230,7 @@ export class CheckMonitor {
 
   private async refreshContext(sources: CheckSources, at: number): Promise<void> {
     const [previous, now] = [this.context, this.clock.now()]
-    // A removed host must not be judged as a live one without rows.
+    // A removed host must not be evaluated as a live one without rows.
     const isIntact = this.removalCount === this.live.removalCount
     this.removalCount = this.live.removalCount
     if (previous && isIntact && now - previous.readAt < CONTEXT_AGE_PER_AGENT_MS * previous.agents.length)

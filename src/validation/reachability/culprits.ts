@@ -45,7 +45,7 @@ export class CulpritTally {
   private readonly vteps: ReadonlyMap<string, FlowEndpoint>
   private readonly flows: FailedFlow[] = []
   private readonly checked = new Map<string, number>()
-  /** The pairs that cross a device which does not provide the way. They are not counted. */
+  /** The pairs that cross a device which does not provide the path. They are not counted. */
   private readonly untraced: FailedFlow[] = []
   private lag: LagJudge | undefined
   /** False if some destinations were skipped for lack of time. */
@@ -160,7 +160,7 @@ export class CulpritTally {
     }
   }
 
-  /** Returns the address that has no route: the destination, or the VTEP of a tunnel on the way. */
+  /** Returns the address that has no route: the destination, or the VTEP of a tunnel on the path. */
   private findUnrouted({ end, destination }: FailedFlow): FlowEndpoint {
     return this.vteps.get(getFact(end.stop, 'ip')) ?? destination
   }
@@ -238,7 +238,7 @@ function toFinding(flows: readonly FailedFlow[], reason: string, key: string): T
   const about = { pairs: String(pairs), example }
   if (pathStop.code === 'not-sampled')
     return { verdict, about, reason, pathStop, examplePath, isPending: true }
-  // Missing data is not a loss. Accepting it would forget pairs that may well work.
+  // Missing data is not a loss. Accepting it would remove pairs that may well work.
   const memories = ['not-current', 'not-read'].includes(pathStop.code)
     ? []
     : flows.flatMap(({ memory }) => memory ?? [])

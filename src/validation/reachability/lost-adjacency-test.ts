@@ -60,7 +60,7 @@ function toFinding(group: readonly ExpectedAdjacency[], about: TestFinding['abou
   }
 }
 
-/** Says how to accept the failures that have a Loss ID. */
+/** Describes how to accept the failures that have a Loss ID. */
 export function listLossWarnings(failed: readonly TestFinding[]): QueryWarning[] {
   const losses = failed.filter(({ about }) => about.lossId !== undefined).length
   return losses > 0 ? [queryWarnings.create('losses', { losses })] : []

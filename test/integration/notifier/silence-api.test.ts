@@ -173,7 +173,7 @@ test.each([
   ['silence leaf01,laef02 for 2h', 'Warning: no node matches the rule hostname laef02'],
   ['silence role=leaf for 2h', 'Warning: no node matches role=leaf'],
   ['silence leaf01 interface swp9 for 2h', 'Warning: no interface matches swp9'],
-])('%s says what it matches', async (line, report) => {
+])('%s reports what it matches', async (line, report) => {
   expect(await netq(line)).toContain(report)
   expect((await store.settings()).version).toBe(1)
 })

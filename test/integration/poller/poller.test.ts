@@ -191,7 +191,7 @@ test('the key changes with the set of servers, but not with their order', async 
   await expect(former.hget(handle.keys.pollerKey, 'key')).rejects.toThrow('NOPERM')
 })
 
-test('the test of a device says what it provides, or what is wrong', async () => {
+test('the test of a device reports what it provides, or what is wrong', async () => {
   const run = () => testDevice({ endpoint: { driver: 'snmp', address: '192.0.2.1' } }, () => device.open())
   device.routes = { state: 'unreadable', reason: 'the answer\ndoes not end' }
   expect(await run()).toMatchObject({

@@ -116,7 +116,7 @@ describe.each<SnmpLogin>([V2C_LOGIN, V3_LOGIN])('the client against a fake agent
     ['reports tooBig', () => [{ varbinds: [], errorStatus: 1 }]],
     ['stays silent', () => []],
     ['sends nothing but a header', () => [{ varbinds: [] }]],
-  ])('asks for less, and remembers it, if the agent %s beyond 8 values', async (_, refuse) => {
+  ])('requests less, and remembers it, if the agent %s beyond 8 values', async (_, refuse) => {
     const { client, requests } = await connect((request, right) =>
       countValues(request) > 8 ? refuse(request, right) : [right],
     )
@@ -126,7 +126,7 @@ describe.each<SnmpLogin>([V2C_LOGIN, V3_LOGIN])('the client against a fake agent
     expect(Math.max(...requests.map(countValues))).toBeLessThanOrEqual(8)
   })
 
-  it('goes on if the agent cuts its answers in the middle of a row', async () => {
+  it('goes on if the agent cuts its responses in the middle of a row', async () => {
     const { client } = await connect((_, right) => [{ varbinds: right.varbinds.slice(0, 2) }])
     expect(await client.walk([A, A, A], signal)).toEqual([COLUMN_A, COLUMN_A, COLUMN_A])
   })
@@ -170,7 +170,7 @@ describe.each<SnmpLogin>([V2C_LOGIN, V3_LOGIN])('the client against a fake agent
     await expectTableError(client.walk([B], signal, { vlan: 99 }), /not in time/)
   })
 
-  it('survives lost and duplicated answers', async () => {
+  it('survives lost and duplicated responses', async () => {
     let count = 0
     const { client } = await connect((_, right) => (count++ % 2 === 0 ? [] : [right, right]))
     expect(await client.walk([A], signal)).toEqual([COLUMN_A])
@@ -178,12 +178,12 @@ describe.each<SnmpLogin>([V2C_LOGIN, V3_LOGIN])('the client against a fake agent
 
   const forged: FakeVarbind[] = [[UPTIME, encodeInteger(666)]]
 
-  it('ignores an answer with a wrong ID', async () => {
+  it('ignores a response with a wrong ID', async () => {
     const { client } = await connect((_, right) => [{ varbinds: forged, hasWrongId: true }, right])
     expect(await client.get([UPTIME], signal)).toEqual([7])
   })
 
-  it('takes an answer from another address only if it is authenticated', async () => {
+  it('takes a response from another address only if it is authenticated', async () => {
     const { client } = await connect((_, right) => [{ ...right, isFromOtherAddress: true }])
     const result = await client.get([UPTIME], signal).catch((error) => error)
     if (login.type === 'snmp-v3') expect(result).toEqual([7])

@@ -122,7 +122,7 @@ it('reads the same rows by SNMP as the agent does, from snmpd, lldpd and FRR', a
     return JSON.parse((await lines.next()).value)
   }
 
-  // snmpd keeps the routes of its first answer for a minute, so it is asked only when they are complete.
+  // snmpd keeps the routes of its first response for a minute, so it is queried only when they are complete.
   const learned = { '10.255.0.2/32': 'bgp', '10.9.2.0/24': 'ospf' }
   await expect
     .poll(async () => (await read('agent')).agent, POLL)

@@ -77,7 +77,7 @@ it.each(LOGINS)('takes a trap and acknowledges an inform with $type $user', asyn
   expect(traps.slice(0, 2)).toEqual(['127.0.0.1', '127.0.0.1'])
 })
 
-it('takes a version 1 trap, and believes the source of the packet rather than the address in it', async () => {
+it('takes a version 1 trap, and trusts the source of the packet rather than the address in it', async () => {
   const { traps, target } = await listen({ '127.0.0.1': V2C_LOGIN, '127.0.0.2': V2C_LOGIN })
   await send('snmptrap', [
     '-v',
@@ -103,7 +103,7 @@ it.each([
   expect(traps[0]).toBe(sender)
 })
 
-it.each([false, true])('hears snmpd start, with inform %s', async (inform) => {
+it.each([false, true])('receives the start trap of snmpd, with inform %s', async (inform) => {
   const { traps, target } = await listen({ '127.0.0.1': V3_LOGIN })
   const snmpd = new LabSnmpd({ trapSinks: [{ target, login: V3_LOGIN, inform }] })
   onTestFinished(() => snmpd.remove())
@@ -146,7 +146,7 @@ it('drops everything else without a reply', async () => {
   expect([new Set(traps), replies.flat(), log.lines]).toEqual([new Set(['127.0.0.1']), [], []])
 })
 
-it('decodes only a part of a flood, and still hears other devices', async () => {
+it('decodes only a part of a flood, and still receives from other devices', async () => {
   const { traps, port, target } = await listen({ '127.0.0.1': V2C_LOGIN, '127.0.0.2': V2C_LOGIN })
   const [trap, { post }] = [await capture('snmptrap', V2C_LOGIN), await openSocket('127.0.0.2', port)]
   const startedAt = performance.now()

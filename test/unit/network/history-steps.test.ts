@@ -15,7 +15,7 @@ import { leafSpine } from '../query/trace/helpers.ts'
 
 const START = NOW - HOUR
 
-test('a model of a past moment steps through the history, and agrees with one loaded at each step', async () => {
+test('a model of a past time steps through the history, and agrees with one loaded at each step', async () => {
   const fixture = new HistoryFixture(START - HOUR)
   onTestFinished(() => fixture.close())
   const network = await leafSpine().learn()

@@ -21,7 +21,7 @@ it.each([
 
 const MAC = '02:aa:00:00:00:01'
 
-/** leaf01 hears a neighbor. Only `Ethernet1` of `core1.pod1` has a different MTU. */
+/** leaf01 sees a neighbor. Only `Ethernet1` of `core1.pod1` has a different MTU. */
 function createNetwork(neighbor: Row): FakeNetwork {
   const network = new FakeNetwork().node('leaf01').node('core1.pod1').node('core1.pod2')
   network.link('leaf01', 'swp1')

@@ -302,7 +302,7 @@ describe('polled devices', () => {
     expect(watch(2, {})).toEqual(['RECOVERY DEVICE: fw1: is not polled any more; it was unreachable'])
   })
 
-  test('a withheld login is told with the whole command that ends it', () => {
+  test('a withheld login is reported with the whole command that ends it', () => {
     const reason = `its certificate has changed. Run netq accept device fw1 ${'AB:'.repeat(31)}AB`
     const agents = [polledDevice('fw1', { state: 'login-refused', reason, isWithheld: true })]
     expect(createWatcher()(2, { agents })).toEqual([

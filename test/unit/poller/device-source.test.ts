@@ -202,7 +202,7 @@ describe('a refused login', () => {
     expect([source.status.state, device.polls.length]).toEqual(['login-refused', 3])
   })
 
-  test('is retried at once when the credential is replaced', async () => {
+  test('is retried immediately when the credential is replaced', async () => {
     device.intercept = refuse
     const refused = start()
     await advance(10 * SECOND)
@@ -246,7 +246,7 @@ describe('after a move', () => {
     expect(after.status).toEqual(before.status)
   })
 
-  test('the first answer is reported at once', async () => {
+  test('the first response is reported immediately', async () => {
     const before = start()
     await advance(20 * SECOND)
     const [after, movedAt] = [start(before), Date.now()]
@@ -254,7 +254,7 @@ describe('after a move', () => {
     expect(after.answers).toContain(movedAt)
   })
 
-  test('rows that nobody has polled for minutes are not current', async () => {
+  test('rows that have not been polled for minutes are not current', async () => {
     const before = start()
     await advance(SECOND)
     await before.stop()

@@ -48,7 +48,7 @@ export async function readSpeeds(mib: MibReader): Promise<PortSpeeds> {
   return speeds
 }
 
-/** @param isUp tells by ifIndex whether the port has a link, without which it has no speed */
+/** @param isUp returns by ifIndex whether the port has a link, without which it has no speed */
 export async function readCounters(
   mib: MibReader,
   directory: InterfaceDirectory,

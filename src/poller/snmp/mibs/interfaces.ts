@@ -18,7 +18,7 @@ export interface DeviceInterface {
   /** Unique on the device. */
   readonly name: string
   readonly description: string | undefined
-  /** As in the link table. Null if the agent does not tell. */
+  /** As in the link table. Null if the agent does not report it. */
   readonly type: string | null
   /** True for a physical port, or what may be one. */
   readonly hasCounters: boolean

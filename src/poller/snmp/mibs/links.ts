@@ -87,7 +87,7 @@ export function toLinkReading({ byIndex, leftOut }: LinkStates, details: LinkDet
       pvid: port?.pvid,
       mode: members.some((member) => getLacp(member) !== null) ? '802.3ad' : null,
       lacp: getLacp(link),
-      // A device may not tell the members of an aggregate.
+      // A device may not report the members of an aggregate.
       active: item.type === 'bond' && members.length === 0 ? null : listNames(members.filter(isActive)),
     }
   })

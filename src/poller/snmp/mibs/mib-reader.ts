@@ -89,7 +89,7 @@ export class MibReader {
     return nameValues(list, (position) => columns[position])
   }
 
-  /** Tells whether a column has more than one row, without walking it. */
+  /** Determines whether a column has more than one row, without walking it. */
   hasRows(column: string): Promise<boolean> {
     const walk = async (mib: MibReader) => (await mib.walk({ column }, { maxRows: 1 })).column.size > 1
     return this.attempt(walk, () => true)
@@ -118,7 +118,7 @@ export class MibReader {
 
   /**
    * Runs a part of a poll, and returns `recover`'s result if only that part fails. An agent may stay silent
-   * about one MIB, so a timeout ends the poll only if the device no longer tells its uptime either.
+   * about one MIB, so a timeout ends the poll only if the device no longer reports its uptime either.
    */
   async attempt<T>(read: (mib: MibReader) => Promise<T>, recover: (reason: string) => T): Promise<T> {
     const timeMs = Math.min(this.limits.partMs, this.limits.deadline - performance.now())

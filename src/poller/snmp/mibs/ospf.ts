@@ -1,4 +1,4 @@
-/** OSPFv2 interfaces and neighbors, from OSPF-MIB. It does not tell whether an interface is passive. */
+/** OSPFv2 interfaces and neighbors, from OSPF-MIB. It does not report whether an interface is passive. */
 
 import { ospfTable } from '../../../tables/routing/ospf.ts'
 import { type OspfNeighbor, toOspfRow } from '../../../tables/routing/ospf-row.ts'
@@ -40,7 +40,7 @@ export interface OspfObjects {
 interface OspfPort {
   readonly index: string
   readonly address: string
-  /** The interface's name, or its address if the device does not tell where that is. */
+  /** The interface's name, or its address if the device does not report where that is. */
   readonly name: string
   readonly owner: DeviceInterface | undefined
   readonly subnet: InterfaceAddress['subnet'] | undefined

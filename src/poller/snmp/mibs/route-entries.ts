@@ -37,7 +37,7 @@ export interface RouteEntry {
   readonly network: string
   readonly length: number
   readonly gateway: string
-  /** 0 if the device does not tell. */
+  /** 0 if the device does not report it. */
   readonly ifIndex: number
   readonly type: number | undefined
   readonly protocol: number | undefined

@@ -53,7 +53,7 @@ export function toRouteReading(
   return toReading(routeTable, rows, leftOut)
 }
 
-/** Tells for each connected network whether one of its interfaces is up. */
+/** Determines for each connected network whether one of its interfaces is up. */
 function listConnectedNetworks({ list }: DeviceAddresses): Map<string, boolean> {
   const networks = new Map<string, boolean>()
   for (const { subnet, owner } of list) {

@@ -24,7 +24,7 @@ export interface SystemInfo {
   /** sysUpTime, which falls when the agent restarts. */
   readonly agentTicks: number | undefined
   readonly uptimeMs: number | undefined
-  /** True if the device says that it serves applications and does not bridge. */
+  /** True if the device reports that it serves applications and does not bridge. */
   readonly isHost: boolean
 }
 

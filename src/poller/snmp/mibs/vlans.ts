@@ -52,7 +52,7 @@ export interface Bridge {
   readonly vlanByDatabase: ReadonlyMap<number, number | null>
   /** True if each VLAN has a BRIDGE-MIB of its own. */
   readonly isPerVlan: boolean
-  /** True if the device tells which VLANs each port has, or that it has no bridge port. */
+  /** True if the device reports which VLANs each port has, or that it has no bridge port. */
   readonly isKnown: boolean
 }
 

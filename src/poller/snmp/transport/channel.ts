@@ -15,7 +15,7 @@ export interface SnmpRequest {
 
 /** No outcome holds the library's error text, which may quote the community. */
 export type Outcome =
-  /** A list for each OID. A GetBulk answer may have fewer. */
+  /** A list for each OID. A GetBulk response may have fewer. */
   | { readonly kind: 'answer'; readonly lists: readonly (readonly Varbind[])[] }
   | { readonly kind: 'error-status'; readonly status: number }
   | { readonly kind: 'undecodable' }
@@ -24,13 +24,13 @@ export type Outcome =
   | { readonly kind: 'out-of-sync' }
   | ({ readonly kind: 'silence' } & Readonly<Signs>)
 
-/** What happened in place of an answer. */
+/** What happened in place of a response. */
 interface Signs {
   /** The device answered an earlier request. */
   isLate?: boolean
   /** The device answered the discovery of its SNMPv3 engine. */
   isDiscovered?: boolean
-  /** An answer came from this other address. */
+  /** A response came from this other address. */
   otherAddress?: string
   /** The code of a local error. */
   sendError?: string
@@ -209,7 +209,7 @@ export class SnmpChannel {
       exchange.signs.otherAddress = from.address
       return
     }
-    // A report has no data, and cannot be authenticated if it says that the key is wrong.
+    // A report has no data, and cannot be authenticated if it states that the key is wrong.
     if (envelope.pdu !== PDU.report && envelope.security !== security) return
     this.accept(exchange, envelope, message, from)
   }

@@ -25,7 +25,7 @@ export class ColumnWalk {
     return this.values.size + this.holes.size
   }
 
-  /** Takes this column's part of an answer. Throws if the walk would never end, or would miss rows. */
+  /** Takes this column's part of a response. Throws if the walk would never end, or would miss rows. */
   add(varbinds: readonly Varbind[]): void {
     const rowsBefore = this.rows
     for (const varbind of varbinds) {

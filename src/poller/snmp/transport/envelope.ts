@@ -22,7 +22,7 @@ const USM_STATS = Buffer.from('2b060106030f0101', 'hex')
 
 export interface Envelope {
   readonly version: number
-  /** What pairs an answer with its request. A version 1 trap has none. */
+  /** What pairs a response with its request. A version 1 trap has none. */
   readonly id: number | undefined
   /** The community or the user. */
   readonly principal: Buffer

@@ -4,7 +4,7 @@ import { isWellFramed } from './framing.ts'
 
 /**
  * Takes the place of net-snmp's UDP socket, so that netq owns the real one and decides what the library sees.
- * The library would accept an answer from any address and at any security level.
+ * The library would accept a response from any address and at any security level.
  */
 export class LibrarySocket {
   /** The library's `dgramModule` option. */

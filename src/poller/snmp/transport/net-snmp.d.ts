@@ -19,7 +19,7 @@ declare module 'net-snmp' {
     readonly privKey?: string
   }
 
-  /** `code` is a ResponseInvalidCode, and `status` the error status of an answer. */
+  /** `code` is a ResponseInvalidCode, and `status` the error status of a response. */
   export interface LibraryError extends Error {
     readonly code?: number
     readonly status?: number
@@ -31,7 +31,7 @@ declare module 'net-snmp' {
     community: string
     context: string
     get(oids: readonly string[], done: (error: LibraryError | null, answer: Varbind[]) => void): void
-    /** The answer has a list for each OID, or fewer if the agent cut it short. */
+    /** The response has a list for each OID, or fewer if the agent cut it short. */
     getBulk(
       oids: readonly string[],
       nonRepeaters: 0,

@@ -1,4 +1,4 @@
-/** Joins what the state, the VRFs and the configuration tell about each interface. */
+/** Joins what the state, the VRFs and the configuration report about each interface. */
 
 import { DEFAULT_VRF } from '../../readings.ts'
 import { type ConfigSection, findSections, findSetting } from '../config.ts'

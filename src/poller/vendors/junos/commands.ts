@@ -32,7 +32,7 @@ export const JUNOS_COMMANDS = {
     'show configuration | display inheritance no-comments | except SECRET-DATA',
     'show configuration | except SECRET-DATA',
   ),
-  // Each of these tells the VRFs of the interfaces.
+  // Each of these reports the VRFs of the interfaces.
   instances: declare(
     'tables',
     asJson('show route instance detail'),
@@ -47,7 +47,7 @@ export const JUNOS_COMMANDS = {
   evpn: declare('tables', asJson('show evpn instance extensive')),
   evpnVrfs: declare('tables', asJson('show evpn l3-context extensive')),
   remoteVteps: declare('tables', asJson('show ethernet-switching vxlan-tunnel-end-point remote')),
-  // A path takes about 3 KB, so the inactive ones are not asked for.
+  // A path takes about 3 KB, so the inactive ones are not requested.
   routes: declare(
     'tables',
     asJson('show route active-path'),

@@ -42,7 +42,7 @@ export function requireEntries(output: unknown, root: string, key: string, ...re
   return roots.flatMap((one) => listElements(one, key, ...rest))
 }
 
-/** True for the answer of a protocol that is not configured. */
+/** True for the response of a protocol that is not configured. */
 export const isNotRunning = (output: unknown): boolean =>
   /^(BGP|OSPF instance) is not running/.test(getText(output, 'output') ?? '')
 

@@ -1,7 +1,7 @@
 import { getText, listElements, listRoots } from './elements.ts'
 import { decodeJunosJson } from './json.ts'
 
-/** A longer answer is a table. */
+/** A longer response is a table. */
 const MAX_ERROR_CHARS = 4000
 const TEXT_ERROR = /^\s*(?:\^\s*)?((?:error:|warning:|syntax error|unknown command|permission denied).*)/i
 /** Every device needs its routing daemon, so the lack of that one is a failure. */
@@ -9,7 +9,7 @@ const UNSUPPORTED =
   /syntax error|unknown command|not valid on|not supported|unrecognized command|not needed by config|(?<!routing) subsystem (is )?not running/i
 
 function findMessage(text: string): string | undefined {
-  // A warning may be followed by an answer.
+  // A warning may be followed by a response.
   if (!/^\s*\{\s*"/m.test(text)) return TEXT_ERROR.exec(text)?.[1]
   try {
     const output = decodeJunosJson(text)

@@ -1,4 +1,4 @@
-/** Joins what the state, the routing instances and the configuration tell about each port and unit. */
+/** Joins what the state, the routing instances and the configuration report about each port and unit. */
 
 import { type ConfigSection, findSections } from '../config.ts'
 import { type ParsedEntries, parseEach } from '../rows.ts'

@@ -22,7 +22,7 @@ const NETWORK_TYPES: ReadonlyMap<unknown, string> = new Map(
   Object.entries({ P2P: 'Point-to-point', LAN: 'Broadcast' }),
 )
 
-/** Reads the answer for all instances, or that for the global one. */
+/** Reads the response for all instances, or that for the global one. */
 function listEntries(output: unknown, kind: 'neighbor' | 'interface'): { vrf: string; entry: unknown }[] {
   if (isNotRunning(output)) return []
   const [root, key] = [`ospf-${kind}-information`, `ospf-${kind}`]

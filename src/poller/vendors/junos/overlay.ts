@@ -72,7 +72,7 @@ function createFloodLookup({ remoteVteps }: JunosOutputs): (vni: number) => stri
     sources.length > 0 ? toSortedSet(byVni.get(vni)?.map(({ address }) => address) ?? []) : undefined
 }
 
-/** Returns undefined for a VTEP without EVPN, whose VNIs these commands do not tell. */
+/** Returns undefined for a VTEP without EVPN, whose VNIs these commands do not report. */
 function listVnis(outputs: JunosOutputs): ParsedEntries<Vni> | undefined {
   requireEntries(outputs.evpn, 'evpn-instance-information', 'evpn-instance')
   const [instances, contexts] = [listInstances(outputs), listContexts(outputs)]

@@ -50,7 +50,7 @@ function inferFromRoutes(output: unknown): VrfLookup {
 /** @param output that of any form of the command `instances` */
 export const createVrfLookup = memoizeLast((output: unknown): VrfLookup => {
   if (hasElement(output, 'route-information')) return inferFromRoutes(output)
-  // A configuration without instances is an empty answer.
+  // A configuration without instances is an empty response.
   const isEmpty = output !== undefined && toEntries(output).length === 0
   if (!isEmpty && !hasElement(output, 'instance-information') && !hasElement(output, 'configuration'))
     return () => undefined

@@ -43,7 +43,7 @@ export const listRows = (parent: unknown, ...names: [string, ...string[]]): Fiel
 
 /**
  * Like listRows, but throws for an unknown form, so that it is not taken for an empty table.
- * @param headings matches the keys that an answer without rows may have
+ * @param headings matches the keys that a response without rows may have
  */
 export function requireRows(output: unknown, name: string, headings = /^$/): Fields[] {
   const rows = listRows(output, name)

@@ -53,7 +53,7 @@ export function listKnownVnis(outputs: NxosOutputs): readonly Vni[] {
   }
 }
 
-/** Returns undefined if the device has a VTEP, and does not tell its VNIs. */
+/** Returns undefined if the device has a VTEP, and does not report its VNIs. */
 function listVnis(outputs: NxosOutputs): ParsedEntries<Vni> | undefined {
   const vtep = parseInterfaces(outputs).items.find(({ type }) => type === 'vxlan')
   if (outputs.vnis === undefined) return vtep ? undefined : { items: [], leftOut: 0 }
@@ -69,7 +69,7 @@ const isInRanges = (ranges: unknown, vni: number) =>
       return first !== undefined && last !== undefined && first <= vni && vni <= last
     })
 
-/** `cp-vni` has the VNIs that a peer has advertised. Returns undefined if they are not told. */
+/** `cp-vni` has the VNIs that a peer has advertised. Returns undefined if they are not reported. */
 function listRemoteVteps({ nvePeers }: NxosOutputs, { vni, isLayer3, isEvpn }: Vni): string[] | undefined {
   if (isLayer3) return []
   if (nvePeers === undefined || !isEvpn) return undefined

@@ -38,7 +38,7 @@ export function parseVpc(outputs: NxosOutputs): ParsedRows | undefined {
   if (/^not.configured/i.test(`${vpc['vpc-domain-id']}`)) return { rows: [] }
   const domain = requireValue(toInteger(vpc['vpc-domain-id']), '"vpc-domain-id"')
   const isPaired = requireValue(toText(vpc['vpc-peer-status']), '"vpc-peer-status"') === 'peer-ok'
-  // The state of the peer's own bond is not told. It is in the peer's row.
+  // The state of the peer's own bond is not reported. It is in the peer's row.
   const classify = (row: Fields) => {
     if (!isUp(row['vpc-port-state'])) return 'down'
     const isConsistent = ![vpc['vpc-peer-consistency'], row['vpc-consistency']].some(isInconsistent)

@@ -13,9 +13,9 @@ export interface PeerCounters {
 interface PeerSample extends PeerCounters {
   readonly handshakeAt: number
   readonly lastSentAt: number
-  /** The time and the counter at the peer's last answer. */
+  /** The time and the counter at the peer's last response. */
   readonly answered: { readonly at: number; readonly sentBytes: number }
-  /** Since when a packet that calls for an answer has had none. */
+  /** Since when a packet that calls for a response has had none. */
   readonly waitingSince: number | undefined
 }
 
@@ -35,7 +35,7 @@ const INITIATION_BYTES = 148
 export class HandshakeTracker {
   private samples = new Map<string, PeerSample>()
 
-  /** Returns the fields for each key. Peers that are not listed are forgotten. */
+  /** Returns the fields for each key. Peers that are not listed are removed. */
   update(counters: ReadonlyMap<string, PeerCounters>, at: number): Map<string, Row> {
     this.samples = new Map([...counters].map(([key, now]) => [key, advance(this.samples.get(key), now, at)]))
     return new Map([...this.samples].map(([key, sample]) => [key, toFields(sample, at)]))
@@ -54,7 +54,7 @@ function advance(previous: PeerSample | undefined, now: PeerCounters, at: number
     return { ...fresh, handshakeAt }
   const lastSentAt = now.sentBytes > previous.sentBytes ? at : previous.lastSentAt
   if (at - lastSentAt > HOLD_MS) return { ...fresh, handshakeAt, lastSentAt }
-  // Keepalives get no answer, and they end with the session.
+  // Keepalives get no response, and they end with the session.
   const sessionMs = Math.max(0, Math.min(at, handshakeAt + SESSION_MS) - previous.answered.at)
   const keepalives = 2 + (now.keepalive > 0 ? sessionMs / 1000 / now.keepalive : 0)
   const isWaiting =
@@ -64,7 +64,8 @@ function advance(previous: PeerSample | undefined, now: PeerCounters, at: number
 }
 
 function toFields({ handshake, handshakeAt, lastSentAt, waitingSince }: PeerSample, at: number): Row {
-  // The sender must still be trying: a late answer to a last packet is not counted once the session is over.
+  // The sender must still be trying: a late response to a last packet is not counted once the session is
+  // over.
   const isDown = waitingSince !== undefined && lastSentAt - waitingSince >= ANSWER_MS
   const state = isDown ? 'down' : handshake > 0 && at - handshakeAt < HOLD_MS ? 'up' : 'idle'
   return { state, lastHandshake: state === 'up' ? null : handshake || null }

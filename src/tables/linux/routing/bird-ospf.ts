@@ -32,7 +32,7 @@ export function parseBirdOspf(output: string | undefined): Row[] {
 }
 
 function parseProtocol({ name, routerId }: BirdResponse, protocol: string, text: string): Row[] {
-  // Every release tells OSPFv3 by the end of this name.
+  // Every release marks OSPFv3 by the end of this name.
   const daemon = `${name}/${protocol}/${/^Interface \S+ \(IID /m.test(text) ? 'ospf6d' : 'ospfd'}`
   const neighbors = [...text.matchAll(NEIGHBOR_PATTERN)].map(
     ([, id, state, port, address]): OspfNeighbor => ({

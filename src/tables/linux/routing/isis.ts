@@ -67,7 +67,7 @@ function parseNeighbors(output: string | undefined): Neighbor[] {
         }
       }),
   )
-  // FRR lists an adjacency that went down for a moment longer.
+  // FRR still lists an adjacency for a short time after it went down.
   return neighbors.filter(({ state }) => state !== 'Down')
 }
 

@@ -51,7 +51,7 @@ class Trial {
     this.history.push(action)
     this.fabric = new FakeFabric(faults)
     const dead = NODES.filter((node) => this.fabric.has('dead', node))
-    // The kernel reports a link at once, and routing follows.
+    // The kernel reports a link immediately, and routing follows.
     this.pipeline.report(this.fabric.toNetwork(), dead, (table) =>
       table === 'link' ? 0 : this.random.between(0, 2000),
     )

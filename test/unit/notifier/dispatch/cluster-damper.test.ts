@@ -47,7 +47,7 @@ test('passes every event if damping is off', () => {
   expect(listSent(OVERLOAD, false)).toHaveLength(2 * OVERLOAD.length)
 })
 
-test('sends a repeat that lasts, and its recovery at once', () => {
+test('sends a repeat that lasts, and its recovery immediately', () => {
   expect(
     listSent([
       ['writes', 'CRITICAL', 0, 20],
@@ -56,7 +56,7 @@ test('sends a repeat that lasts, and its recovery at once', () => {
   ).toEqual(['0 CRITICAL writes', '160 CRITICAL writes', '900 INFO writes'])
 })
 
-test('sends the failure of a second server and a full disk at once', () => {
+test('sends the failure of a second server and a full disk immediately', () => {
   const sent = listSent([
     ['server a', 'ERROR', 0, 40],
     ['server b', 'ERROR', 10, 40],

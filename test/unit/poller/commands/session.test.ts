@@ -65,7 +65,7 @@ describe('CommandSession', () => {
     expect(sent).toEqual(['show new', 'show old', 'show old'])
   })
 
-  it('finds that form while both scopes ask for it', async () => {
+  it('finds that form while both scopes request it', async () => {
     const { read } = openFakeDevice({ 'show links': '[]', 'show old': 'x' })
     expect(await Promise.all([read('state'), read('tables')])).toMatchObject([
       { rows: [{ config: 'x' }] },
@@ -110,7 +110,7 @@ describe('CommandSession', () => {
   it.each([
     ['never worked', false, 15],
     ['used to work', true, 1],
-  ])('asks again for a command that %s', async (_, hasWorked, minutes) => {
+  ])('retries a command that %s', async (_, hasWorked, minutes) => {
     vi.useFakeTimers({ toFake: ['performance'] })
     let isSupported = hasWorked
     const commands = {

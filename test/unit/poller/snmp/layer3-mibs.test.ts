@@ -234,7 +234,7 @@ describe('OSPF', () => {
     ])
   })
 
-  it("does not believe FRR's network type", async () => {
+  it("does not trust FRR's network type", async () => {
     const device = await pollDevice(ROUTER, port(9, 'lo', { type: 24 }), OSPF)
     expect(device.pick('ospf', 'type').flat()).toEqual([null, null])
   })

@@ -68,7 +68,7 @@ describe('polls', () => {
     expect((await device.poll('state')).tables).toEqual(first.tables)
   })
 
-  it('asks a state poll for nothing that rarely changes', async () => {
+  it('leaves what rarely changes out of a state poll', async () => {
     const device = new PolledDevice(SWITCH)
     await device.poll('state')
     device.reader.requested.length = 0
@@ -146,7 +146,7 @@ describe('empty and not provided', () => {
     expect((await pollDevice(Object.fromEntries(device.reader.objects))).rows(name)).toEqual([])
   })
 
-  it('sees at once that a routing daemon is back', async () => {
+  it('sees immediately that a routing daemon is back', async () => {
     const device = await pollDevice(SWITCH)
     device.reader.delete(`${M}.15`)
     expect((await device.pollAll()).readings.bgp).toEqual({ state: 'not-provided' })
@@ -188,7 +188,7 @@ describe('faults', () => {
     [`${M}.17`, 'vlans'],
     [LAG, 'members'],
     [`${LAG}.21`, 'lacp'],
-  ])('tells which fields of the links a fault in %s has left empty', async (prefix, field) => {
+  ])('reports which fields of the links a fault in %s has left empty', async (prefix, field) => {
     const device = new PolledDevice(SWITCH)
     device.reader.faults.set(prefix, new Error('malformed'))
     await device.poll('state')
@@ -233,7 +233,7 @@ describe('faults', () => {
     await expect(poll).rejects.toThrow(DeviceUnreachableError)
   })
 
-  it('makes every table unreadable if the first answer is malformed', async () => {
+  it('makes every table unreadable if the first response is malformed', async () => {
     const device = new PolledDevice(SWITCH)
     device.reader.faults.set(`${M}.1`, new Error('undecodable'))
     await device.poll('state')

@@ -4,7 +4,7 @@ import { CommandSession } from '../../../../src/poller/commands/session.ts'
 import { nxosVendor } from '../../../../src/poller/vendors/nxos/nxos.ts'
 import { BGP_STATE_SHUT_DOWN } from '../../../../src/tables/routing/bgp.ts'
 
-/** An object is the answer to the command's JSON form. */
+/** An object is the response to the command's JSON form. */
 async function poll(outputs: Record<string, object | string>) {
   const commands = Object.entries({ 'show version': { nxos_ver_str: '10.2(1)' }, ...outputs }).map(
     ([text, output]) =>
@@ -170,7 +170,7 @@ Vlan5 is up, line protocol is up
       { address: '10.0.0.1/32', interface: 'Ethernet1/1', vrf: 'blue' },
       { address: '2001:db8::1/64' },
     ])
-    // The IPv6 routes were not told.
+    // The IPv6 routes were not reported.
     expect(get('route')).toMatchObject({ leftOut: 1 })
   })
 
@@ -331,7 +331,7 @@ Port Description: xe-0/0/1\nSystem Name: null\nTotal entries displayed: 1`
     ["      ^\n% Invalid command at '^' marker.\n", 'not-provided'],
     ["Syntax error while parsing 'show lldp'\n\nCmd exec error.\n", 'not-provided'],
     ['Note: process currently not running\n', 'not-provided'],
-  ])('takes the answer %j as %s', async (text, state) => {
+  ])('takes the response %j as %s', async (text, state) => {
     expect((await poll({ 'show lldp neighbors | json': text })).get('lldp').state).toBe(state)
   })
 })

@@ -55,7 +55,7 @@ describe('the state of a WireGuard peer', () => {
     expect(listChanges(() => [undefined, 0, 0])).toEqual(['0 idle'])
   })
 
-  it('is down from 20 s without an answer, until there is one or the attempts have long ended', () => {
+  it('is down from 20 s without a response, until there is one or the attempts have long ended', () => {
     const outage = (s: number): Counters => (s < 100 ? [0, 0, s * 100] : [rekey(s - 100) + 100, s, s * 100])
     expect(listChanges(outage)).toEqual(['0 up', '25 down', '100 up'])
     expect(listChanges((s) => [0, 0, Math.min(s, 90) * 100])).toEqual(['0 up', '25 down', '395 idle'])

@@ -53,7 +53,7 @@ describe('one-way LLDP', () => {
     expect(await listFindings(deafen(createLink()), 'interfaces')).toContain(`? ${reason}`)
   })
 
-  it("is not judged if the name of the peer's port is mistyped", async () => {
+  it("is not evaluated if the name of the peer's port is mistyped", async () => {
     const network = deafen(createLink()).change('b', 'p1', { interface: 1 })
     Object.assign(network.rows('lldp')[0]!.row, { peerInterface: '1' })
     expect((await listFindings(network, 'interfaces')).join()).not.toContain('one-way')

@@ -84,7 +84,7 @@ describe('a table that a device does not provide', () => {
 })
 
 describe('a field that a device leaves null', () => {
-  it('is judged at neither end of a link', async () => {
+  it('is evaluated at neither end of a link', async () => {
     const network = poll(leafSpine(), 'spine01').change('spine01', 'swp1', { mtu: null })
     expect(await countJudged(network, 'mtu', 'Link MTU', 'leaf01')).toBe(2)
     expect(await countJudged(network, 'mtu', 'Link MTU', 'spine01')).toBe(1)
@@ -227,7 +227,7 @@ describe('a table with an entry that the poller skips', () => {
   })
 })
 
-describe('a bond whose members a device does not tell', () => {
+describe('a bond whose members a device does not report', () => {
   it('is not compared by way of a port that may be one of them', async () => {
     const network = poll(leafSpine(), 'spine01')
     network.link('leaf01', 'bond1', { type: 'bond', members: ['swp51'], vlans: ['10'], pvid: 10 })
@@ -273,7 +273,7 @@ describe('the monitor', () => {
     }
   }
 
-  it('judges a pending mismatch again without any change', async () => {
+  it('evaluates a pending mismatch again without any change', async () => {
     const network = poll(leafSpine(), 'spine01').change('leaf01', 'swp51', { mtu: 1500 })
     const pollAt = startMonitor(touch(network, 'link', 'leaf01', 65), mtuCheck, 'Link MTU')
     expect((await pollAt(0))?.conditions).toEqual([])

@@ -61,7 +61,7 @@ it('a negotiated hold time fails only between agents', async () => {
   addSession('spine', '10.0.0.99', '10.0.0.4', 90)
   addSession('leaf4', '10.0.0.4', '10.0.0.99', 90)
   addSession('leaf4', '10.0.0.4', '10.1.40.4', 9)
-  // SNMP does not tell the router ID.
+  // SNMP does not report the router ID.
   addSession('leaf4', '10.0.0.4', '10.0.0.98', 90)
   editRows(network, 'bgp-details', 'leaf4', { peerName: '10.0.0.98' }, { peerAddress: '10.9.4.1' })
   expect(await listFindings(network, 'bgp')).toEqual(['leaf4: Hold time mismatch (180, 9)'])
@@ -84,7 +84,7 @@ it("a device's VNI that is not in service is down", async () => {
   expect(await listFindings(network, 'evpn')).toContain('leaf3: VNI is down')
 })
 
-it('a flood list is judged only if it is known', async () => {
+it('a flood list is evaluated only if it is known', async () => {
   const withList = (replicationList: string[] | null) =>
     listFindings(editRows(createVendorFabric(), 'vxlan', 'leaf3', { vni: 10 }, { replicationList }), 'vxlan')
   expect(await withList([])).toEqual(['leaf3: replication list is missing VTEP 10.0.0.12'])

@@ -277,7 +277,7 @@ test('runs every test again if a poll is repeated, because its results were lost
   expect((await rig.run(0)).ran).toEqual(ran)
 })
 
-test('a failed session keeps its key and its peer when FRR forgets the name of the peer', async () => {
+test('a failed session keeps its key and its peer when FRR drops the name of the peer', async () => {
   const [rig, condition] = await failSession()
   expect(condition).toMatchObject({
     source: 'check',

@@ -51,7 +51,7 @@ test('lets no other test delay an incremental one by more than its own run', () 
   expect(Math.max(findLongestGap(starts.local!), findLongestGap(starts.paths!))).toBeLessThan(2300)
 })
 
-test('follows the paths at once through an outage, and slows down in a storm that does not end', () => {
+test('follows the paths immediately through an outage, and slows down in a storm that does not end', () => {
   const costs = { paths: 1500 }
   const starts = simulate(costs)
   expect(starts.paths!.slice(0, 8)).toEqual([0, 1, 2, 3, 4, 5, 6, 7].map((n) => 2500 * n))

@@ -418,7 +418,7 @@ describe('the monitor', () => {
   const isExpected = (network: FakeNetwork, key: string) =>
     Baseline.of(network.baseline).expectations.has(key)
 
-  it('expects what has worked for two minutes without a break, and never forgets a loss', async () => {
+  it('expects what has worked for two minutes without a break, and never lets a loss expire', async () => {
     const network = importPrefix(createNetwork(), '198.51.100.0/24')
     const wait = startMonitor(network)
     await wait(120)
@@ -438,7 +438,7 @@ describe('the monitor', () => {
     expect(await listFailures(network)).toEqual([expect.stringMatching(/^leaf02: 198.51.100.0\/24 is no/)])
   })
 
-  it('forgets a host whose interface is gone, but not one that is silent', async () => {
+  it('removes a host whose interface is gone, but not one that is silent', async () => {
     const network = await createNetwork().learn()
     for (const table of ['address', 'link'])
       network.silent('server01').drop(table, ({ hostname }) => hostname === 'server02')
@@ -447,7 +447,7 @@ describe('the monitor', () => {
     expect(hosts.map((name) => isExpected(network, `host ${name}`))).toEqual([true, false])
   })
 
-  it('forgets nothing about a node that is missing for a minute, or when told to learn', async () => {
+  it('removes nothing about a node that is missing for a minute, or when instructed to learn', async () => {
     const network = await createNetwork().learn()
     const { baseline } = network
     decommission(network, 'leaf02').drop('address', ({ hostname }) => hostname === 'server01')

@@ -165,7 +165,7 @@ describe('never', () => {
   })
 })
 
-it.each(['reach', 'never'])('%s does not take a wider subnet on the way for the target', async (kind) => {
+it.each(['reach', 'never'])('%s does not take a wider subnet on the path for the target', async (kind) => {
   const network = withdraw(leafSpine(), '10.1.2.0/24', 'leaf01')
   network.link('server01', 'docker0', { type: 'eth' })
   network.address('server01', 'docker0', '10.1.0.1/16')

@@ -16,7 +16,7 @@ import { healthy, NOW, SECOND, show } from '../../../support/query/fake-reader.t
 const toAddresses = (peers: readonly number[]) => peers.map((n) => `10.0.0.${n}`)
 const PORT = { interface: 'swp1', type: 'Broadcast', passive: false }
 
-/** Builds the row of a router that hears these routers on swp1. */
+/** Builds the row of a router that sees these routers on swp1. */
 const ROW_BUILDERS = {
   isis: (peers: readonly number[], passive = false): Row => ({
     ...{ ...PORT, daemon: 'isisd', level: 'L2', passive, state: peers.length > 0 ? 'Up' : 'No neighbor' },
@@ -41,7 +41,7 @@ const ROW_BUILDERS = {
 }
 type Protocol = keyof typeof ROW_BUILDERS
 
-/** r1 hears r2, which has an agent, and r3, which has none. */
+/** r1 sees r2, which has an agent, and r3, which has none. */
 function createLan(protocol: Protocol): FakeNetwork {
   const network = new FakeNetwork()
   for (const n of [1, 2])
@@ -98,7 +98,7 @@ describe.for([
   })
 })
 
-it('the monitor learns an adjacency, keeps it through faults, and forgets it when it is deconfigured', async () => {
+it('the monitor learns an adjacency, keeps it through faults, and removes it when it is deconfigured', async () => {
   const network = createLan('isis')
   let [now, sequence] = [0, 0]
   const clock = { now: () => now, cost: () => 0 }

@@ -43,11 +43,11 @@ async function evaluate(
 describe('the Probes test', () => {
   const withSilentHost = [...[1, 2, 4].map((n) => agent(`h${n}`)), agent('h3', { seen: NOW - HOUR })]
 
-  it('judges nothing while probes are off, even if an agent is silent', async () => {
+  it('evaluates nothing while probes are off, even if an agent is silent', async () => {
     expect(await evaluate([], undefined, withSilentHost)).toEqual({ checked: 0, findings: [] })
   })
 
-  it('does not judge a pair that never answered', async () => {
+  it('does not evaluate a pair that never answered', async () => {
     expect(await evaluate([toProbe(1, 2, 'ok'), toProbe(1, 3, 'unknown')])).toEqual({
       checked: 1,
       findings: [],

@@ -166,7 +166,7 @@ describe('hosts', () => {
     ])
   })
 
-  it('fail with a gateway that is down, or that nobody has', async () => {
+  it('fail with a gateway that is down, or that no node has', async () => {
     const down = leafSpine().change('leaf01', 'swp1', { state: 'down' })
     expect((await check(down)).failed).toEqual([expect.stringMatching(/^leaf01 \d: leaf01 swp1 is down/)])
     const network = overlay()
