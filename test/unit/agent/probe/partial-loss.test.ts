@@ -3,7 +3,7 @@ import { Random } from '../../../../lab/faults/random.ts'
 import { PairMonitor } from '../../../../src/agent/probe/pair-monitor.ts'
 import { type AgentOptions, type FakePath, SimulatedAgent, SimulatedClock } from './simulated-agent.ts'
 
-/** The figures in docs/guides/probes.md are printed with `NETQ_LOSS_TRIALS=100`. */
+/** The figures in src/agent/probe/README.md are printed with `NETQ_LOSS_TRIALS=100`. */
 const TRIALS = Number(process.env.NETQ_LOSS_TRIALS ?? 10)
 const [MINUTE, HOUR] = [60_000, 3_600_000]
 /** The agents have learned their paths by then. */
