@@ -110,6 +110,9 @@ export const progressSteps = defineCatalog({
     { master: safeNameSchema, replicas: nameListSchema },
     (f) => `HA mode is on: ${f.master} is the master, ${joinAnd(f.replicas)} are its replicas.`,
   ),
+  'replication-unencrypted': fixedMessage(
+    'Replication between the servers is not encrypted, because ports 6379 and 26379 accept clear text. To require TLS, run: netq config ts harden',
+  ),
   'cluster-incomplete': unfinished('The cluster is not fully formed yet'),
 
   // add server: reconfiguring a cluster.

@@ -76,6 +76,7 @@ function startCommand(change: ServerListChange, isConnected = true) {
   return command
 }
 const advance = (ms: number) => vi.advanceTimersByTimeAsync(ms)
+const UNENCRYPTED = expect.stringMatching(/^Replication .* is not encrypted.*: netq config ts harden$/)
 
 describe('forming a cluster', () => {
   const formation: ServerListChange = { kind: 'formation', order: ORDER, self: A }
@@ -131,6 +132,17 @@ describe('forming a cluster', () => {
     reports = healthy(A)(A)
     await advance(1000)
     expect(command.lines.at(-1)).toContain('HA mode is on')
+  })
+
+  test('says that replication is not encrypted, unless clear text is refused', async () => {
+    reports = healthy(A)(A)
+    const allowed = startCommand(formation)
+    await advance(0)
+    expect(allowed.lines).toEqual([UNENCRYPTED, expect.stringContaining('HA mode is on')])
+    reports = reports.map((report) => ({ ...report, redis: { ...report.redis!, onlyTls: true } }))
+    const refused = startCommand(formation)
+    await advance(0)
+    expect(refused.lines).toEqual([expect.stringContaining('HA mode is on')])
   })
 
   test('fails if a server has a different list or an untrusted certificate', async () => {
@@ -219,6 +231,19 @@ describe('changing the server list', () => {
     outcome = 'made'
     return { command, desired: { order, clusterId: 'cluster', generation: 2, formed: true } }
   }
+
+  test.each([
+    ['a replacement', [A, B, D], true],
+    ['a new order', [A, C, B], false],
+  ])('mentions unencrypted replication only if a server joins: %s', async (_, order, isMentioned) => {
+    const { command, desired } = await runUntilCommitted(...order)
+    const json = JSON.stringify(healthy(A)(A))
+    const converged: ServerReport[] = JSON.parse(order.includes(D) ? json.replaceAll(C, D) : json)
+    reports = converged.map((report) => ({ ...report, desired }))
+    await advance(1000)
+    expect(command.exit).toBe(EXIT_STATUS.success)
+    expect(command.lines.some((line) => UNENCRYPTED.asymmetricMatch(line))).toBe(isMentioned)
+  })
 
   test('does not finish because of one late report from a lagging server', async () => {
     const { command, desired } = await runUntilCommitted(B, A, C)
