@@ -78,7 +78,14 @@ async function measureBackup(
 ): Promise<HistoryBackup> {
   const startMs = performance.now()
   const readSpareBytes = async (): Promise<number> => Number.MAX_SAFE_INTEGER
-  const made = (await backUpHistory({ source, root, log, expireBeforeMs: 0, readSpareBytes }))!
+  const made = (await backUpHistory({
+    source,
+    root,
+    log,
+    recipients: [],
+    expireBeforeMs: 0,
+    readSpareBytes,
+  }))!
   report.add(name, 's', (performance.now() - startMs) / 1000)
   const existing = new Set(previous?.manifest.files.map(({ sha256 }) => sha256))
   report.add(

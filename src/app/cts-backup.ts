@@ -3,6 +3,7 @@ import { appendFileSync, mkdirSync, statSync } from 'node:fs'
 import { type BackupSettings, readNetqConfig } from '../config/netq-yml.ts'
 import { readServiceSecrets } from '../config/secrets.ts'
 import { backUpHistory } from '../history/backup/create.ts'
+import { encryptEarlierChains } from '../history/backup/encrypt-earlier.ts'
 import { EXIT_STATUS } from '../model/messages/exit-status.ts'
 import { createLog, errorMessage, isStderrJournal, type Logger } from '../platform/log.ts'
 import type { InstallPaths } from '../platform/paths.ts'
@@ -46,12 +47,27 @@ async function runBackups(paths: InstallPaths, log: Logger, ifDue: boolean): Pro
   const secrets = readServiceSecrets(paths)
   if (!secrets) throw new Error('this host is not a telemetry server: cts-auth has never run on it')
   let status: number = EXIT_STATUS.success
-  const afterBackup = (): Promise<void> =>
-    runHistoryBackup(paths, settings, log).catch((error: unknown) => {
+  const afterBackup = (recipients: readonly string[]): Promise<void> =>
+    runHistoryBackup(paths, settings, log, recipients).catch((error: unknown) => {
       log.error(`history backup failed: ${errorMessage(error)}`)
       status = EXIT_STATUS.negative
     })
-  const result = await createBackup({ paths, secrets, settings, log, ifDue, afterBackup })
+  const encryptEarlierHistory = (recipients: readonly string[]): Promise<void> =>
+    encryptEarlierChains({
+      root: paths.historyBackups,
+      log,
+      recipients,
+      readSpareBytes: () => readSpareHistoryBytes(paths),
+    })
+  const result = await createBackup({
+    paths,
+    secrets,
+    settings,
+    log,
+    ifDue,
+    encryptEarlierHistory,
+    afterBackup,
+  })
   if (typeof result !== 'string' || ifDue) return status
   log.info(`backup skipped: ${result}`)
   return EXIT_STATUS.negative
@@ -61,19 +77,23 @@ async function runHistoryBackup(
   paths: InstallPaths,
   { maxAgeMs }: BackupSettings,
   log: Logger,
+  recipients: readonly string[],
 ): Promise<void> {
   await backUpHistory({
     source: paths.history,
     root: paths.historyBackups,
     log,
+    recipients,
     // Keep the history of a replaced database for as long as a store backup from that time may exist.
     expireBeforeMs: Math.min(Date.now() - maxAgeMs, listBackups(paths).at(-1)?.time ?? 0),
-    readSpareBytes: async () =>
-      (await readSpareDiskBytes(paths.historyBackups)) -
-      STORE_RESERVE_FACTOR * (listBackups(paths)[0]?.bytes ?? 0) -
-      HISTORY_RESERVE_FRACTION * statSync(paths.history).size,
+    readSpareBytes: () => readSpareHistoryBytes(paths),
   })
 }
+
+const readSpareHistoryBytes = async (paths: InstallPaths): Promise<number> =>
+  (await readSpareDiskBytes(paths.historyBackups)) -
+  STORE_RESERVE_FACTOR * (listBackups(paths)[0]?.bytes ?? 0) -
+  HISTORY_RESERVE_FRACTION * (statSync(paths.history, { throwIfNoEntry: false })?.size ?? 0)
 
 /** Under systemd, rsyslog saves standard error. A manual run has to write the log file itself. */
 function appendToLogFile({ ctsLogs, backupLog }: InstallPaths, line: string): void {

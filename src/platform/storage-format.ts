@@ -5,7 +5,7 @@
 export const FORMAT_VERSIONS = {
   store: 1,
   history: 2,
-  'history-backup': 1,
+  'history-backup': 2,
   statistics: 1,
   spool: 1,
   'cluster-state': 1,

@@ -13,9 +13,12 @@ import { requireSupportedVersion } from '../platform/storage-format.ts'
 const MAX_MANIFEST_BYTES = 4 * 2 ** 20
 const CHAIN_NAME = /^([0-9a-f]{16})_([0-9a-f]{16})_(\d+)$/
 const MANIFEST_NAME = /^\d{6}\.json$/
+/** A file with history in clear text, complete or not. */
+const PLAIN_FILE_NAME = /^\d{6}\.(base|delta|tail)(?!\.age)/
 
 const backupFileSchema = z.object({
-  name: z.string().regex(/^\d{6}\.(base|delta|tail)$/),
+  name: z.string().regex(/^\d{6}\.(base|delta|tail)(\.age)?$/),
+  /** Of the file as stored, so that an encrypted copy can be checked without the key. */
   bytes: z.int().nonnegative(),
   sha256: z.string().regex(/^[0-9a-f]{64}$/),
 })
@@ -32,6 +35,8 @@ const manifestSchema = z.object({
   position: z.object({ seq: z.int(), nonce: z.int() }),
   /** The files to apply, in order: the base, the deltas, and at most one tail. */
   files: z.array(backupFileSchema).min(1),
+  /** The public keys to which all the files are encrypted. Absent if they are not encrypted. */
+  recipients: z.array(z.string()).min(1).optional(),
 })
 
 export type HistoryBackupFile = z.infer<typeof backupFileSchema>
@@ -70,6 +75,13 @@ export const listBackupManifests = ({ directory }: HistoryBackupChain): string[]
     .filter((name) => MANIFEST_NAME.test(name))
     .sort()
     .reverse()
+
+export const listPlainFiles = ({ directory }: HistoryBackupChain): string[] =>
+  listDirectory(directory).filter((name) => PLAIN_FILE_NAME.test(name))
+
+/** Lists the chains that have any file in clear text, whatever their manifests say. */
+export const listUnencryptedChains = (root: string): HistoryBackupChain[] =>
+  listBackupChains(root).filter((chain) => listPlainFiles(chain).length > 0)
 
 /** Throws if the manifest is invalid, or NewerFormatError if a later release wrote it. */
 function readManifest({ directory }: HistoryBackupChain, name: string): HistoryManifest {

@@ -14,7 +14,7 @@ function readIdentityOnce(path: string, isConfirmed: boolean): string {
 /** Commands for encrypted backups. */
 export const backupEncryptionCommands: AdminCommandSpecs = {
   'config ts add backup-recipient <name> key <public-key>': {
-    summary: 'Encrypt the store backups of all servers to this age public key',
+    summary: 'Encrypt the backups of all servers to this age public key',
     values: {
       name: 'a descriptive name: 1 to 64 letters, digits, dots, dashes or underscores',
       'public-key': 'an age public key (age1...), as printed by age-keygen',

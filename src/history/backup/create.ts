@@ -1,6 +1,7 @@
-import { chmodSync, existsSync, mkdirSync, rmSync, statSync } from 'node:fs'
+import { existsSync, mkdirSync, rmSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { commitTempFile, listDirectory, replaceFile, syncDirectory } from '../../platform/files.ts'
+import { ENCRYPTED_SUFFIX } from '../../platform/age.ts'
+import { listDirectory, syncDirectory } from '../../platform/files.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
 import { FORMAT_VERSIONS, NewerFormatError } from '../../platform/storage-format.ts'
 import {
@@ -8,7 +9,6 @@ import {
   type HistoryBackup,
   type HistoryBackupChain,
   type HistoryBackupFile,
-  hashFile,
   isHistoryImportPending,
   listBackupChains,
   listBackupManifests,
@@ -18,6 +18,7 @@ import {
 import { formatSiUnits } from '../../text/format/units.ts'
 import { readUsedBytes } from '../maintenance/size-retention.ts'
 import { HistoryDb } from '../storage/history-db.ts'
+import { commitManifest, DraftFile, formatNextRun, removeChain } from './chain-files.ts'
 import {
   type BackupCoverage,
   verifyDatabase,
@@ -41,6 +42,8 @@ export interface HistoryBackupOptions {
   /** The directory that holds the chains. */
   readonly root: string
   readonly log: Logger
+  /** The public keys to encrypt to. Without any, the backup is not encrypted. */
+  readonly recipients: readonly string[]
   /** A backup of another history database is deleted if it was last updated before this time. */
   readonly expireBeforeMs: number
   /** Returns how many bytes may still be written below `root`. */
@@ -77,7 +80,9 @@ export async function backUpHistory(options: HistoryBackupOptions): Promise<Hist
     const localChains = listBackupChains(root).filter(isOfThisDatabase)
     const previous = localChains[0] && readUsableBackup(localChains[0], log)
     const increment =
-      previous && !isChainFull(previous) ? await extendChain(options, source, previous) : undefined
+      previous && !isChainFull(previous) && hasRecipients(previous, options.recipients)
+        ? await extendChain(options, source, previous)
+        : undefined
     const backup = increment ?? (await startChain(options, source, localChains))
     removeSupersededFiles(backup)
     for (const chain of listBackupChains(root)) {
@@ -131,9 +136,17 @@ const toDeltaLimitBytes = ([base]: readonly HistoryBackupFile[]): number =>
   Math.max(MIN_DELTA_LIMIT_BYTES, MAX_DELTA_FRACTION * (base?.bytes ?? 0))
 
 function isChainFull({ startedMs, manifest: { files } }: HistoryBackup): boolean {
-  const deltas = files.filter(({ name }) => name.endsWith('.delta'))
+  const deltas = files.filter(({ name }) => name.includes('.delta'))
   return sumFileSizes(deltas) > toDeltaLimitBytes(files) || Date.now() - startedMs > MAX_CHAIN_AGE_MS
 }
+
+/** A restore needs every file of a chain, so one private key must open them all. */
+const hasRecipients = ({ manifest }: HistoryBackup, recipients: readonly string[]): boolean =>
+  new Set(manifest.recipients).symmetricDifference(new Set(recipients)).size === 0
+
+/** While a file is encrypted, its clear text takes the same space again. */
+const toPeakBytes = ({ recipients }: HistoryBackupOptions, bytes: number): number =>
+  recipients.length > 0 ? 2 * bytes : bytes
 
 /** Returns undefined if too much has changed, or if the journal does not continue `previous`. */
 async function extendChain(
@@ -144,23 +157,15 @@ async function extendChain(
   const { position, files } = previous.manifest
   const { deltaBytes, tailBytes } = estimateIncrement(source.db, position.seq)
   if (deltaBytes > Math.min(MAX_DELTA_BYTES, toDeltaLimitBytes(files))) return undefined
-  await requireSpace(options, deltaBytes + tailBytes)
-  const run = formatRun(Number.parseInt(listBackupManifests(previous)[0] ?? '', 10) + 1)
-  const delta = join(previous.directory, `${run}.delta.new`)
-  const tail = join(previous.directory, `${run}.tail.new`)
-  const removePartialFiles = (): void => {
-    for (const path of [delta, tail]) rmSync(path, { force: true })
-  }
-  removePartialFiles()
-  try {
-    const coverage = writeIncrementalBackup(options.source, position, { delta, tail })
-    if (!coverage) return undefined
-    const added = coverage.position.seq === position.seq ? ['tail'] : ['delta', 'tail']
-    const retained = files.filter(({ name }) => !name.endsWith('.tail'))
-    return await commitRun(previous, run, coverage, retained, added)
-  } finally {
-    removePartialFiles()
-  }
+  await requireSpace(options, toPeakBytes(options, deltaBytes + tailBytes))
+  const run = formatNextRun(previous)
+  using delta = new DraftFile(join(previous.directory, `${run}.delta`), options.recipients)
+  using tail = new DraftFile(join(previous.directory, `${run}.tail`), options.recipients)
+  const coverage = writeIncrementalBackup(options.source, position, { delta, tail })
+  if (!coverage) return undefined
+  const added = coverage.position.seq === position.seq ? [tail] : [delta, tail]
+  const retained = files.filter(({ name }) => !name.includes('.tail'))
+  return await commitRun(options, previous, coverage, retained, added)
 }
 
 async function startChain(
@@ -171,8 +176,9 @@ async function startChain(
   const reclaimableBytes = localChains
     .flatMap(({ directory }) => listDirectory(directory).map((name) => statSync(join(directory, name)).size))
     .reduce((sum, size) => sum + size, 0)
-  await requireSpace(options, bytes - reclaimableBytes)
-  if ((await options.readSpareBytes()) < bytes) {
+  const peakBytes = toPeakBytes(options, bytes)
+  await requireSpace(options, peakBytes - reclaimableBytes)
+  if ((await options.readSpareBytes()) < peakBytes) {
     // Otherwise a disk with space for one copy would retain an ever older one.
     verifyDatabase(options.source)
     options.log.warning('not enough space for two history backups; deleting the previous backup first')
@@ -185,46 +191,34 @@ async function startChain(
   mkdirSync(chain.directory, { mode: 0o750 })
   try {
     syncDirectory(options.root)
-    const run = formatRun(0)
-    const coverage = writeFullBackup(options.source, join(chain.directory, `${run}.base.new`))
-    return await commitRun(chain, run, coverage, [], ['base'])
+    using base = new DraftFile(join(chain.directory, `${formatNextRun(chain)}.base`), options.recipients)
+    return await commitRun(options, chain, writeFullBackup(options.source, base), [], [base])
   } catch (error) {
     removeChain(chain)
     throw error
   }
 }
 
-/** Publishes the files `<run>.<kind>.new`, then the manifest that makes them part of the backup. */
+/** Publishes the drafts, then the manifest that makes them part of the backup. */
 async function commitRun(
+  { recipients }: HistoryBackupOptions,
   chain: HistoryBackupChain,
-  run: string,
   coverage: BackupCoverage,
   retained: readonly HistoryBackupFile[],
-  addedKinds: readonly string[],
+  drafts: readonly DraftFile[],
 ): Promise<HistoryBackup> {
   const files = [...retained]
-  for (const kind of addedKinds) {
-    const name = `${run}.${kind}`
-    const path = join(chain.directory, name)
-    chmodSync(`${path}.new`, 0o640)
-    commitTempFile(`${path}.new`, path)
-    files.push({ name, bytes: statSync(path).size, sha256: await hashFile(path) })
-  }
-  const manifest = {
-    formatVersion: FORMAT_VERSIONS['history-backup'],
-    historyVersion: FORMAT_VERSIONS.history,
-    createdMs: Date.now(),
-    ...coverage,
-    files,
-  }
-  replaceFile(join(chain.directory, `${run}.json`), `${JSON.stringify(manifest)}\n`, 0o640)
-  return { ...chain, manifest }
+  for (const draft of drafts) files.push(await draft.publish())
+  const content = { historyVersion: FORMAT_VERSIONS.history, createdMs: Date.now(), ...coverage, files }
+  return commitManifest(chain, content, recipients)
 }
 
 function removeSupersededFiles(chain: HistoryBackupChain): void {
-  for (const name of listBackupManifests(chain).slice(RETAINED_MANIFESTS))
-    for (const file of [name.replace('.json', '.tail'), name])
+  for (const name of listBackupManifests(chain).slice(RETAINED_MANIFESTS)) {
+    const tail = name.replace('.json', '.tail')
+    for (const file of [tail, tail + ENCRYPTED_SUFFIX, name])
       rmSync(join(chain.directory, file), { force: true })
+  }
 }
 
 async function requireSpace({ root, readSpareBytes }: HistoryBackupOptions, bytes: number): Promise<void> {
@@ -235,8 +229,3 @@ async function requireSpace({ root, readSpareBytes }: HistoryBackupOptions, byte
       'available. The previous history backup is unchanged; free up disk space, or mount a larger disk',
   )
 }
-
-const formatRun = (run: number): string => String(run).padStart(6, '0')
-
-const removeChain = ({ directory }: HistoryBackupChain): void =>
-  rmSync(directory, { recursive: true, force: true })

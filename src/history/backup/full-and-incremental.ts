@@ -7,25 +7,57 @@ import { DatabaseSync } from 'node:sqlite'
 import { pathToFileURL } from 'node:url'
 import type { HistoryManifest } from '../../store/history-backup-layout.ts'
 import { JOURNALED_TABLES } from '../storage/backup-change-journal.ts'
+import type { DraftFile } from './chain-files.ts'
 
 type Position = HistoryManifest['position']
 
 /** The point in the life of the source database that a set of backup files represents. */
 export type BackupCoverage = Pick<HistoryManifest, 'position' | 'beginMs' | 'untilMs'>
 
-/** The caller syncs and renames each file, so SQLite needs neither a journal nor fsync for it. */
-const formatNoJournalPragmas = (schema: string): string =>
-  `pragma ${schema}.journal_mode = off; pragma ${schema}.synchronous = off`
+/**
+ * The caller syncs and renames each file, so SQLite needs neither a journal nor fsync for it. SQLite also
+ * refuses to write a file that has lost its name, unless the journal is off.
+ */
+function prepareDraft(db: DatabaseSync, schema: string, draft: DraftFile): void {
+  db.exec(`pragma ${schema}.journal_mode = off; pragma ${schema}.synchronous = off`)
+  draft.markOpened()
+}
 
-/** Copies the whole database in one read transaction, while netq-history keeps writing. */
-export function writeFullBackup(source: string, path: string): BackupCoverage {
-  using db = new DatabaseSync(source, { readOnly: true, timeout: 5000 })
-  db.prepare('vacuum into ?').run(path)
-  using base = new DatabaseSync(path)
-  const coverage = readCoverage(base, 'main')
+function openDraft(draft: DraftFile): DatabaseSync {
+  // In defensive mode, SQLite ignores `journal_mode = off`.
+  return new DatabaseSync(draft.path, { timeout: 5000, defensive: false })
+}
+
+function attachSource(db: DatabaseSync, source: string): void {
+  db.prepare('attach ? as source').run(`${pathToFileURL(source)}?mode=ro`)
+}
+
+/**
+ * Copies the whole database in one read transaction, while netq-history keeps writing. `vacuum into` would do
+ * the same, but only to a file that keeps its name.
+ */
+export function writeFullBackup(source: string, base: DraftFile): BackupCoverage {
+  using db = openDraft(base)
+  prepareDraft(db, 'main', base)
+  attachSource(db, source)
+  for (const pragma of ['page_size', 'auto_vacuum', 'user_version'])
+    db.exec(`pragma main.${pragma} = ${Number(db.prepare(`pragma source.${pragma}`).get()?.[pragma])}`)
+  db.exec('begin')
+  const createAll = (type: string): void => {
+    const query = 'select sql from source.sqlite_schema where type = ? and sql is not null'
+    for (const { sql } of db.prepare(query).all(type)) db.exec(String(sql))
+  }
+  // With the indexes in place and no triggers, SQLite copies the records without decoding or sorting them.
+  createAll('table')
+  createAll('index')
+  for (const table of listTables(db, 'source'))
+    if (table !== 'journal') db.exec(`insert into main.${table} select * from source.${table}`)
+  createAll('trigger')
   // A base that an operator puts in place of history.db must not pass for the database it was copied from.
-  base.exec(`${formatNoJournalPragmas('main')}; delete from journal; delete from mark where name = 'id'`)
-  requireIntact(base, path)
+  db.exec("delete from main.mark where name = 'id'")
+  const coverage = readCoverage(db, 'source')
+  db.exec('commit; detach source')
+  requireIntact(db, base.path)
   return coverage
 }
 
@@ -36,12 +68,14 @@ export function writeFullBackup(source: string, path: string): BackupCoverage {
 export function writeIncrementalBackup(
   source: string,
   since: Position,
-  paths: { readonly delta: string; readonly tail: string },
+  { delta, tail }: { readonly delta: DraftFile; readonly tail: DraftFile },
 ): BackupCoverage | undefined {
-  using db = new DatabaseSync(paths.delta, { timeout: 5000 })
-  db.prepare('attach ? as source').run(`${pathToFileURL(source)}?mode=ro`)
-  db.prepare('attach ? as tail').run(paths.tail)
-  db.exec(`${formatNoJournalPragmas('main')}; ${formatNoJournalPragmas('tail')}; begin`)
+  using db = openDraft(delta)
+  attachSource(db, source)
+  db.prepare('attach ? as tail').run(tail.path)
+  prepareDraft(db, 'main', delta)
+  prepareDraft(db, 'tail', tail)
+  db.exec('begin')
   if (!db.prepare('select 1 from source.journal where seq = ? and nonce = ?').get(since.seq, since.nonce))
     return undefined
   const changed = 'select distinct piece, host, ms from source.journal where seq > ?'
@@ -54,7 +88,7 @@ export function writeIncrementalBackup(
   }
   const coverage = readCoverage(db, 'source')
   db.exec('commit; detach source')
-  requireIntact(db, paths.delta)
+  requireIntact(db, delta.path)
   return coverage
 }
 

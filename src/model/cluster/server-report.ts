@@ -184,6 +184,8 @@ export const backupStatusSchema = z.object({
   onMaster: optionalField(z.boolean()),
   /** The number of store backups and safety copies that are not encrypted. Absent before protocol 6. */
   unencrypted: optionalField(z.number()),
+  /** The number of history backups that are not encrypted. Absent if the release encrypts none. */
+  unencryptedHistory: optionalField(z.number()),
 })
 
 /** A console session that has ended, with its original expiry in epoch milliseconds. */

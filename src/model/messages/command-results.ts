@@ -191,7 +191,7 @@ export const commandResults = defineCatalog({
   'backup-recipient-added': defineMessage(
     named,
     (f) =>
-      `Added backup recipient ${f.name}. From its next backup on, each server encrypts its store backups, including earlier unencrypted ones. History backups are not encrypted. Keep the private key off the servers, and do not lose it: a restore needs it.`,
+      `Added backup recipient ${f.name}. From its next backup on, each server encrypts its store and history backups, including earlier unencrypted ones. Keep the private key off the servers, and do not lose it: a restore needs it.`,
   ),
   'backup-recipient-deleted': defineMessage(
     named,

@@ -47,12 +47,16 @@ export const securityFindings = defineCatalog({
     (f) => `API tokens without an expiry: ${f.names.join(', ')}. A leaked token works until it is deleted.`,
   ),
   'backups-not-encrypted': fixedMessage(
-    'Backups are not encrypted. Any copy reveals the telemetry and the secrets of the notification channels.',
+    'Backups are not encrypted. Any copy reveals the telemetry, the device configurations and the secrets of the notification channels.',
   ),
   'unencrypted-backups-remain': defineMessage(
     servers,
     (f) =>
       `Unencrypted backups remain on ${f.servers.join(', ')}, with the secrets of the notification channels.`,
+  ),
+  'unencrypted-history-remains': defineMessage(
+    servers,
+    (f) => `Unencrypted history backups remain on ${f.servers.join(', ')}, with the device configurations.`,
   ),
   'generated-certificate': defineMessage(
     servers,
@@ -128,6 +132,7 @@ const REMEDIES: Readonly<
   ],
   'backups-not-encrypted': ['weak', 'netq config ts add backup-recipient <name> key <public-key>'],
   'unencrypted-backups-remain': ['weak', 'on each of them: netq config ts backup'],
+  'unencrypted-history-remains': ['weak', 'on each of them, with netq 0.3.0 or later: netq config ts backup'],
   'generated-certificate': ['weak', 'on each of them: netq config ts add certificate <file> key <key-file>'],
   'certificate-expiry': ['weak', 'on that server: netq config ts add certificate <file> key <key-file>'],
   'cluster-key-exposed': ['weak', 'netq config ts rotate key'],

@@ -12,7 +12,7 @@ import {
   SETTING_NAME_PATTERN,
 } from './named-setting.ts'
 
-/** A public key to which the servers encrypt their store backups. Without any, backups are not encrypted. */
+/** A public key to which the servers encrypt their backups. Without any, backups are not encrypted. */
 interface BackupRecipient extends NamedSettingRecord {
   readonly recipient: string
 }

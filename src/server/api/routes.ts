@@ -27,7 +27,7 @@ import {
 import { peerRequestSchemas } from '../../model/protocol/peer.ts'
 import type { Logger } from '../../platform/log.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
-import { findNewestHistoryBackup } from '../../store/history-backup-layout.ts'
+import { findNewestHistoryBackup, listUnencryptedChains } from '../../store/history-backup-layout.ts'
 import { toSafeJson } from '../../text/format/json.ts'
 import { isListedBackup, listBackups, listPreRestoreCopies } from '../backup/files.ts'
 import { formatBackupListing, toBackupListingJson } from '../backup/listing.ts'
@@ -153,7 +153,13 @@ export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
     const restored = (await deps.controller.report()).redis?.restored
     const { paths } = deps
     const history = findNewestHistoryBackup(paths.historyBackups)
-    const view = { backups: listBackups(paths), safetyCopies: listPreRestoreCopies(paths), history, restored }
+    const view = {
+      backups: listBackups(paths),
+      safetyCopies: listPreRestoreCopies(paths),
+      history,
+      unencryptedHistory: listUnencryptedChains(paths.historyBackups).map(({ directory }) => directory),
+      restored,
+    }
     return request.body?.json
       ? toBackupListingJson(view)
       : reply.type('text/plain').send(formatBackupListing(view, Date.now()))

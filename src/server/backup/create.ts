@@ -3,6 +3,7 @@ import { dirname, join } from 'node:path'
 import type { Redis } from 'ioredis'
 import type { BackupSettings } from '../../config/netq-yml.ts'
 import type { ServiceSecrets } from '../../config/secrets.ts'
+import { ENCRYPTED_SUFFIX } from '../../platform/age.ts'
 import { commitTempFile, syncDirectory } from '../../platform/files.ts'
 import { lockDirectory } from '../../platform/lock.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
@@ -11,13 +12,7 @@ import { connectAsReader } from '../../store/client/local-connection.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import { formatSiUnits } from '../../text/format/units.ts'
 import { encryptEarlierBackups, readBackupRecipients } from './encryption.ts'
-import {
-  type BackupFile,
-  type BackupServerRole,
-  ENCRYPTED_SUFFIX,
-  formatBackupName,
-  listBackups,
-} from './files.ts'
+import { type BackupFile, type BackupServerRole, formatBackupName, listBackups } from './files.ts'
 import { freeBackupSpace, selectExpiredBackups } from './retention.ts'
 import { writeVerifiedCopy } from './verified-copy.ts'
 
@@ -33,8 +28,10 @@ export interface BackupOptions {
   readonly log: Logger
   /** Skip the backup unless the configured interval has passed. */
   readonly ifDue: boolean
+  /** Runs under the lock, also on a server that makes no backups in its current role. */
+  encryptEarlierHistory(recipients: readonly string[]): Promise<void>
   /** Runs after a successful backup, under the same lock. */
-  afterBackup(): Promise<void>
+  afterBackup(recipients: readonly string[]): Promise<void>
 }
 
 /**
@@ -59,17 +56,15 @@ export async function createBackup(options: BackupOptions): Promise<BackupFile |
     store = await connectAsReader({ paths, commandMs: COMMAND_TIMEOUT_MS }, options.secrets.reader)
     for (const directory of [paths.backup, paths.olderBackups])
       for (const name of readdirSync(directory)) if (isPartialBackup(name)) rmSync(join(directory, name))
-    await encryptEarlierBackups(
-      listBackups(paths),
-      await readBackupRecipients(store, options.secrets.prefix),
-      log,
-    )
+    const recipients = await readBackupRecipients(store, options.secrets.prefix)
+    await encryptEarlierBackups(listBackups(paths), recipients, log)
+    await options.encryptEarlierHistory(recipients)
     const role: BackupServerRole =
       ((await store.call('ROLE')) as string[])[0] === 'master' ? 'master' : 'replica'
     if (settings.on === 'master' && role !== 'master')
       return 'this server is a replica, and backups are configured to run on the master only'
     const backup = await writeBackup(options, store, role)
-    await options.afterBackup()
+    await options.afterBackup(await readBackupRecipients(store, options.secrets.prefix))
     return backup
   } finally {
     store?.disconnect()

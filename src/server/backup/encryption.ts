@@ -1,11 +1,11 @@
 /** Encrypts and decrypts store backups in the age format. No message quotes a key or a file's content. */
-import { createReadStream, createWriteStream, lstatSync, readSync, rmSync } from 'node:fs'
+import { createReadStream, lstatSync, readSync, rmSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { Readable } from 'node:stream'
-import { pipeline } from 'node:stream/promises'
 import type { Redis } from 'ioredis'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { backupRecipientSetting } from '../../model/settings/backup-recipient.ts'
+import { createDecrypter, decryptStream, ENCRYPTED_SUFFIX, encryptToFile } from '../../platform/age.ts'
 import { commitTempFile, openUntrustedFile, syncDirectory, useAndClose } from '../../platform/files.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
@@ -13,13 +13,10 @@ import { buildStoreKeys } from '../../store/client/keys.ts'
 import { readNamedRecords } from '../../store/settings/read.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import { isAgeRecipient } from '../../text/parse/age-keys.ts'
-import { type BackupFile, ENCRYPTED_SUFFIX, listPreRestoreCopies } from './files.ts'
+import { type BackupFile, listPreRestoreCopies } from './files.ts'
 
 const AGE_MAGIC = 'age-encryption.org/'
 const SAFETY_COPY_POLL_INTERVAL_MS = 60_000
-
-/** Loaded on demand, because setting up its curves would slow down every start of cts-auth. */
-const loadAge = () => import('age-encryption')
 
 /** Returns the public keys to encrypt to. Rejects if they cannot be read, so that no plaintext is written. */
 export async function readBackupRecipients(redis: Redis, prefix: string): Promise<string[]> {
@@ -39,15 +36,7 @@ export async function encryptFile(
   target: string,
   recipients: readonly string[],
 ): Promise<void> {
-  const encrypter = new (await loadAge()).Encrypter()
-  for (const recipient of recipients) encrypter.addRecipient(recipient)
-  const input = openStream(source)
-  try {
-    const encrypted = await encrypter.encrypt(toWebStream(input))
-    await pipeline(encrypted, createWriteStream(target, { flags: 'wx', mode: 0o640 }))
-  } finally {
-    input.destroy()
-  }
+  await encryptToFile(openStream(source), target, recipients)
 }
 
 /** Replaces each unencrypted backup with an encrypted one. A file that fails is logged and left as it is. */
@@ -101,9 +90,8 @@ export async function parseIdentityFile(text: string): Promise<string[]> {
   const identities = text.match(/^\s*AGE-SECRET-KEY-\S*/gm)?.map((line) => line.trim()) ?? []
   if (identities.length === 0)
     throw toError('it contains no private key. Give the file that age-keygen wrote, not the public key')
-  const decrypter = new (await loadAge()).Decrypter()
   try {
-    for (const identity of identities) decrypter.addIdentity(identity)
+    await createDecrypter(identities)
   } catch {
     // The library's message quotes the key.
     throw toError('a private key in it is incomplete or mistyped')
@@ -116,31 +104,16 @@ export async function openBackup(path: string, identities: readonly string[]): P
   const start = Buffer.alloc(AGE_MAGIC.length)
   useAndClose(openUntrustedFile(path), (fd) => readSync(fd, start))
   if (start.toString('latin1') !== AGE_MAGIC) return openStream(path)
-  if (identities.length === 0)
-    throw new Error(
-      `${path} is encrypted. To restore it, give its private key in a shell on the server: netq config ts restore <file> identity <identity-file>`,
-    )
-  return Readable.from(decryptFile(path, identities))
+  requireIdentities(path, identities)
+  return Readable.from(decryptStream(() => openStream(path), path, identities))
 }
 
-async function* decryptFile(path: string, identities: readonly string[]): AsyncGenerator<Uint8Array> {
-  const decrypter = new (await loadAge()).Decrypter()
-  for (const identity of identities) decrypter.addIdentity(identity)
-  const input = openStream(path)
-  try {
-    yield* await decrypter.decrypt(toWebStream(input))
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).syscall) throw error
-    // The library has no error codes.
-    if (errorMessage(error).startsWith('no identity matched'))
-      throw new Error(`${path} is encrypted to another key. Use the identity file of one of its recipients`)
-    throw new Error(`${path} is truncated or corrupt: it cannot be decrypted`)
-  } finally {
-    input.destroy()
-  }
+/** @param subject names what is encrypted */
+export function requireIdentities(subject: string, identities: readonly string[]): void {
+  if (identities.length > 0) return
+  throw new Error(
+    `${subject} is encrypted. To restore it, give its private key in a shell on the server: netq config ts restore <file> identity <identity-file>`,
+  )
 }
 
 const openStream = (path: string): Readable => createReadStream(path, { fd: openUntrustedFile(path) })
-
-/** Reads one 64 KiB chunk at a time, which bounds both memory and the pauses of cts-auth's event loop. */
-const toWebStream = (input: Readable): ReadableStream<Uint8Array> => ReadableStream.from(input)

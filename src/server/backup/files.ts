@@ -17,8 +17,6 @@ export interface BackupFile {
   readonly isEncrypted: boolean
 }
 
-/** Appended to the name of an encrypted backup. */
-export const ENCRYPTED_SUFFIX = '.age'
 const NAME_PATTERN = /^appendonly\.aof_(master|replica)_(\d{4}-\d\d-\d\d)_(\d\d)(\d\d)(\d\d)\.gz(\.age)?$/
 
 /** Follows NetQ's naming, with the time in UTC: `appendonly.aof_master_2017-06-06_054601.gz`. */

@@ -3,7 +3,9 @@ import { createHash } from 'node:crypto'
 import { createReadStream, mkdirSync, rmSync } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
+import { Readable } from 'node:stream'
 import { readServiceAccount } from '../../platform/accounts.ts'
+import { decryptStream, WrongKeyError } from '../../platform/age.ts'
 import { openUntrustedFile, syncDirectory } from '../../platform/files.ts'
 import { errorMessage } from '../../platform/log.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
@@ -13,6 +15,7 @@ import {
   formatStagedBackupName,
   type HistoryBackup,
   type HistoryBackupChain,
+  type HistoryBackupFile,
   listBackupChains,
   listBackupManifests,
   listStagedBackupFiles,
@@ -20,6 +23,8 @@ import {
   sumFileSizes,
 } from '../../store/history-backup-layout.ts'
 import { formatSiUnits } from '../../text/format/units.ts'
+import { isAgeRecipient } from '../../text/parse/age-keys.ts'
+import { requireIdentities } from './encryption.ts'
 import { readSpareDiskBytes } from './retention.ts'
 
 /** Disk space for an import, relative to the backup: the staged copy and the imported rows. */
@@ -78,14 +83,24 @@ function readNewestComplete(chain: HistoryBackupChain, problems: string[]): Hist
   return undefined
 }
 
+/** Rejects unless the private keys open every encrypted backup. It reads only the start of each. */
+export async function requireHistoryKeys(
+  backups: readonly HistoryBackup[],
+  identities: readonly string[],
+): Promise<void> {
+  for (const backup of backups.filter(({ manifest }) => manifest.recipients))
+    for await (const _ of readBackupFile(backup, backup.manifest.files[0]!, identities)) break
+}
+
 /**
- * Copies the backups into the history directory and verifies their checksums. netq-history imports them once
- * the restore with this id is done (history/backup/import.ts).
+ * Copies the backups into the history directory, and verifies and decrypts them. netq-history imports them
+ * once the restore with this id is done (history/backup/import.ts).
  */
 export async function stageHistoryRestore(
   paths: InstallPaths,
   backups: readonly HistoryBackup[],
   restoreId: string,
+  identities: readonly string[] = [],
 ): Promise<void> {
   if (backups.length === 0) return
   const directory = dirname(paths.history)
@@ -101,7 +116,7 @@ export async function stageHistoryRestore(
   for (const [index, backup] of backups.entries()) {
     for (const [part, file] of backup.manifest.files.entries()) {
       const target = join(directory, formatStagedBackupName(`${restoreId}_${index}`, part))
-      await copyVerified(paths, join(backup.directory, file.name), file.sha256, target)
+      await writeStagedFile(paths, readBackupFile(backup, file, identities), target)
     }
   }
   syncDirectory(directory)
@@ -113,21 +128,44 @@ export function unstageHistoryRestore(paths: InstallPaths, restoreId: string): v
     if (staged.restoreId === restoreId) rmSync(staged.path, { force: true })
 }
 
-async function copyVerified(
+/** Yields the clear text of one file. Rejects at its end at the latest if it is damaged. */
+async function* readBackupFile(
+  { directory, manifest }: HistoryBackup,
+  { name, sha256 }: HistoryBackupFile,
+  identities: readonly string[],
+): AsyncGenerator<Uint8Array> {
+  const path = join(directory, name)
+  const hash = createHash('sha256')
+  async function* readStored(highWaterMark?: number): AsyncGenerator<Uint8Array> {
+    for await (const chunk of createReadStream(path, { fd: openUntrustedFile(path, true), highWaterMark })) {
+      hash.update(chunk)
+      yield chunk
+    }
+  }
+  if (manifest.recipients) {
+    requireIdentities(`The history backup ${directory}`, identities)
+    try {
+      yield* decryptStream(() => Readable.from(readStored()), path, identities)
+    } catch (error) {
+      if (!(error instanceof WrongKeyError)) throw toUnusableError(errorMessage(error))
+      throw new Error(
+        `The history backup ${directory} is encrypted to another key. Add the private key for ` +
+          `${manifest.recipients.filter(isAgeRecipient).join(' or ')} to the identity file, or move that ` +
+          'directory elsewhere to restore without it',
+      )
+    }
+  } else yield* readStored(2 ** 20)
+  if (hash.digest('hex') !== sha256) throw toUnusableError(`${path} does not match its checksum`)
+}
+
+async function writeStagedFile(
   paths: InstallPaths,
-  path: string,
-  sha256: string,
+  content: AsyncIterable<Uint8Array>,
   targetPath: string,
 ): Promise<void> {
   // Exclusive creation follows no link planted by the service user, who owns the directory.
   await using target = await open(targetPath, 'wx', 0o640)
-  const hash = createHash('sha256')
-  const source = createReadStream(path, { fd: openUntrustedFile(path, true), highWaterMark: 2 ** 20 })
-  for await (const chunk of source) {
-    hash.update(chunk)
-    await target.appendFile(chunk)
-  }
-  if (hash.digest('hex') !== sha256) throw toUnusableError(`${path} does not match its checksum`)
+  for await (const chunk of content) await target.appendFile(chunk)
   const account = readServiceAccount(paths)
   if (account) await target.chown(account.uid, account.gid)
   await target.sync()

@@ -11,15 +11,15 @@ export interface BackupListing {
   readonly backups: readonly BackupFile[]
   readonly safetyCopies: readonly BackupFile[]
   readonly history: HistoryBackup | undefined
+  /** The directories of the history backups that have a file in clear text. */
+  readonly unencryptedHistory: readonly string[]
   /** The last restored backup, with the time of the restore in Unix milliseconds. */
   readonly restored: { readonly name: string; readonly time: number } | undefined
 }
 
 /** Formats the output of `netq config ts show backups`. */
-export function formatBackupListing(
-  { backups, safetyCopies, history, restored }: BackupListing,
-  now: number,
-): string {
+export function formatBackupListing(listing: BackupListing, now: number): string {
+  const { backups, safetyCopies, history, restored } = listing
   const toRow = (kind: string) => (file: BackupFile) => [
     file.path,
     `${formatAge(now - file.time)} ago`,
@@ -31,14 +31,17 @@ export function formatBackupListing(
   const table = formatTable(['File', 'Made', 'On The', 'Size', 'Why'], rows)
   const emptyText = 'There are no backups on this server. To create one, run: netq config ts backup\n'
   const restoredText = restored ? `\nRestored ${formatAge(now - restored.time)} ago: ${restored.name}\n` : ''
-  const details = formatEncryption([...backups, ...safetyCopies]) + formatHistoryBackup(history, now)
+  const details = formatEncryption(listing) + formatHistoryBackup(history, now)
   return (rows.length > 0 ? table + details : emptyText) + restoredText
 }
 
-function formatEncryption(files: readonly BackupFile[]): string {
+function formatEncryption({ backups, safetyCopies, history, unencryptedHistory }: BackupListing): string {
+  const files = [...backups, ...safetyCopies]
   const count = files.filter(({ isEncrypted }) => isEncrypted).length
-  if (count === 0) return ''
-  return `\nEncrypted: ${count} of ${pluralize(files.length, 'file')}. History backups are not encrypted.\n`
+  if (count === 0 && !history?.manifest.recipients) return ''
+  const summary = `\nEncrypted: ${count} of ${pluralize(files.length, 'file')}`
+  if (unencryptedHistory.length === 0) return `${summary}${history ? ', and the history' : ''}.\n`
+  return `${summary}. Not encrypted: the history in ${unencryptedHistory.join(', ')}\n`
 }
 
 function formatHistoryBackup(history: HistoryBackup | undefined, now: number): string {
@@ -49,7 +52,8 @@ function formatHistoryBackup(history: HistoryBackup | undefined, now: number): s
 }
 
 /** Times are Unix seconds. */
-export function toBackupListingJson({ backups, safetyCopies, history, restored }: BackupListing): object {
+export function toBackupListingJson(listing: BackupListing): object {
+  const { backups, safetyCopies, history, unencryptedHistory, restored } = listing
   const toRow = (kind: string) => (file: BackupFile) => ({
     file: file.path,
     made: file.time / 1000,
@@ -67,6 +71,7 @@ export function toBackupListingJson({ backups, safetyCopies, history, restored }
           from: history.manifest.beginMs / 1000,
           until: history.manifest.untilMs / 1000,
           bytes: sumFileSizes(history.manifest.files),
+          encrypted: !unencryptedHistory.includes(history.directory),
         }
       : null,
     restored: restored ? { name: restored.name, time: restored.time / 1000 } : null,

@@ -8,7 +8,7 @@ import { BUNDLE_DIR } from '../../platform/daemon/supervisor.ts'
 import { hasSystemd } from '../../platform/daemon/systemd.ts'
 import { replaceFile } from '../../platform/files.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
-import { findNewestHistoryBackup } from '../../store/history-backup-layout.ts'
+import { findNewestHistoryBackup, listUnencryptedChains } from '../../store/history-backup-layout.ts'
 import { listBackups, listPreRestoreCopies } from './files.ts'
 
 /** The file whose presence makes the next cts-backup run create a backup even if none is due. */
@@ -75,6 +75,7 @@ export class BackupMonitor {
       since: this.since,
       unencrypted: [...backups, ...listPreRestoreCopies(this.paths)].filter((file) => !file.isEncrypted)
         .length,
+      unencryptedHistory: listUnencryptedChains(this.paths.historyBackups).length,
       ...(newest ? { last: newest.time } : {}),
       ...(existsSync(this.paths.history)
         ? { history: historyMs === undefined ? {} : { last: historyMs } }

@@ -1,5 +1,5 @@
 import { X509Certificate } from 'node:crypto'
-import { cpSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { cpSync, existsSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { readLog } from '../../../lab/verify/read-log.ts'
@@ -30,6 +30,8 @@ import { FORMAT_VERSIONS, type StorageFormat } from '../../../src/platform/stora
 import { readUpstreamServers } from '../../../src/query/relay/relay.ts'
 import { AuditSpool } from '../../../src/server/audit/spool.ts'
 import { SessionFile } from '../../../src/server/auth/session-file.ts'
+import { parseIdentityFile } from '../../../src/server/backup/encryption.ts'
+import { stageHistoryRestore } from '../../../src/server/backup/history-restore-staging.ts'
 import { readBackupSummary } from '../../../src/server/backup/store-summary.ts'
 import { TempRedis } from '../../../src/server/backup/temp-redis.ts'
 import { ClusterState } from '../../../src/server/peers/cluster-state.ts'
@@ -37,7 +39,7 @@ import { loadOrCreateTlsIdentity } from '../../../src/server/pki/identity.ts'
 import { ensureHttpsCertificate } from '../../../src/server/pki/service-certificates.ts'
 import { ensureInfluxPassword } from '../../../src/stats/influx/credentials.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
-import { findNewestHistoryBackup, hashFile } from '../../../src/store/history-backup-layout.ts'
+import { findNewestHistoryBackup, listStagedBackupFiles } from '../../../src/store/history-backup-layout.ts'
 import {
   createLog,
   createRoot,
@@ -124,9 +126,10 @@ const checks: Record<Exclude<StorageFormat, 'statistics'>, (paths: InstallPaths)
     expectScenarioHistory(paths.history)
   },
   async 'history-backup'(paths) {
-    const { directory, manifest } = findNewestHistoryBackup(paths.historyBackups)!
-    const [base, ...increments] = manifest.files.map(({ name }) => join(directory, name))
-    for (const { name, sha256 } of manifest.files) expect(await hashFile(join(directory, name))).toBe(sha256)
+    const keyPath = join(paths.olderBackups, 'test-key.txt')
+    const identities = existsSync(keyPath) ? await parseIdentityFile(readText(keyPath)) : []
+    await stageHistoryRestore(paths, [findNewestHistoryBackup(paths.historyBackups)!], 'id', identities)
+    const [base, ...increments] = listStagedBackupFiles(dirname(paths.history)).map(({ path }) => path)
     expect(increments).toHaveLength(2)
     for (const increment of increments) applyIncrementalBackup(base, increment)
     await migrateHistory(base, createLog(), { ready: async () => {}, alive: () => {} })

@@ -218,6 +218,7 @@ function createMasterReport(now: number): ServerReport {
       history: { last: now },
       onMaster: true,
       unencrypted: 1,
+      unencryptedHistory: 1,
     },
     loggedOut: [{ id: 's', until: now, reason: 'locked' }],
     sessionMonitor: 'm',

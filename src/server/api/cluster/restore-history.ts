@@ -12,6 +12,7 @@ import type { InstallPaths } from '../../../platform/paths.ts'
 import { type HistoryBackup, isHistoryImportPending } from '../../../store/history-backup-layout.ts'
 import {
   findHistoryBackups,
+  requireHistoryKeys,
   stageHistoryRestore,
   unstageHistoryRestore,
 } from '../../backup/history-restore-staging.ts'
@@ -33,14 +34,15 @@ export class HistoryRestore {
     this.emit = emit
   }
 
-  /** Finds the history that belongs to a store backup, and reports the result. */
-  async plan(backupPath: string, keyPrefix: string): Promise<void> {
+  /** Finds the history that belongs to a store backup, and reports the result. Rejects without its key. */
+  async plan(backupPath: string, keyPrefix: string, identities: readonly string[]): Promise<void> {
     const { backups, problems } = findHistoryBackups(this.paths, backupPath, keyPrefix)
     for (const problem of problems) this.emit(progressSteps.create('history-skipped', { problem }))
     if (backups.length === 0)
       this.emit(progressSteps.create('history-not-found', { path: this.paths.historyBackups }))
     const local = await this.fetchHistoryStats()
     this.backups = backups.filter((backup) => !isBackupInLocalHistory(local, backup))
+    await requireHistoryKeys(this.backups, identities)
     if (backups.length > 0 && this.backups.length === 0) this.emit(progressSteps.create('history-present'))
     for (const { directory, manifest } of this.backups) {
       const [from, until] = [manifest.beginMs / 1000, manifest.untilMs / 1000]
@@ -48,8 +50,8 @@ export class HistoryRestore {
     }
   }
 
-  stage(): Promise<void> {
-    return stageHistoryRestore(this.paths, this.backups, this.restoreId)
+  stage(identities: readonly string[]): Promise<void> {
+    return stageHistoryRestore(this.paths, this.backups, this.restoreId, identities)
   }
 
   discard(): void {

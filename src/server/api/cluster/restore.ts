@@ -79,9 +79,9 @@ export async function restoreBackup(
     const contents = await readBackupSummary(backup, path)
     for (const step of buildPlan(deps, contents, master)) emit(step)
     for (const step of await compareSecuritySettings(deps, backup, contents)) emit(step)
-    await history.plan(path, contents.prefix)
+    await history.plan(path, contents.prefix, identities)
     if (!request.yes) return EXIT_NEEDS_CONFIRMATION
-    await history.stage()
+    await history.stage(identities)
     await stageAndPropose(deps, { backup, contents, master, id, name }, emit, isClientConnected)
   } catch (error) {
     history.discard()

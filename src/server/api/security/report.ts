@@ -77,8 +77,17 @@ async function findStoredWeaknesses(
   if (recipients.length === 0) findings.push(create('backups-not-encrypted'))
   else if (withPlainCopies.length > 0)
     findings.push(create('unencrypted-backups-remain', { servers: withPlainCopies }))
+  const withPlainHistory = poll.reports.filter(hasUnencryptedHistory).map(({ ip }) => ip)
+  if (recipients.length > 0 && withPlainHistory.length > 0)
+    findings.push(create('unencrypted-history-remains', { servers: withPlainHistory }))
   return [...findings, ...findAuditWeaknesses(await readAuditForwarding(deps))]
 }
+
+/** A release that does not report the count encrypts no history backup. */
+const hasUnencryptedHistory = ({ backups }: ServerReport): boolean =>
+  backups?.unencryptedHistory === undefined
+    ? backups?.history?.last !== undefined
+    : backups.unencryptedHistory > 0
 
 function findAuditWeaknesses(forwarding: Awaited<ReturnType<typeof readAuditForwarding>>): SecurityFinding[] {
   if (!forwarding) return [create('audit-not-forwarded')]

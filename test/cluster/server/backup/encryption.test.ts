@@ -1,6 +1,6 @@
 import { exec, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, test } from 'vitest'
@@ -26,6 +26,7 @@ beforeAll(async () => {
   key = generateAgeKey(join(cluster.folder, 'key.txt'))
   otherKey = generateAgeKey(join(cluster.folder, 'other.txt'))
   await cluster.form()
+  await cluster.startHistory()
 })
 afterAll(() => cluster.end())
 
@@ -33,8 +34,9 @@ const ts = (...words: string[]) => cluster.netq('ts02', 'config', 'ts', ...words
 /** Lists the files in the backup directories that are not in the age format. */
 const listPlaintextFiles = () =>
   [replica.paths.backup, replica.paths.olderBackups]
-    .flatMap((directory) => readdirSync(directory).map((name) => join(directory, name)))
-    .filter((path) => path !== join(replica.paths.backup, 'lock'))
+    .flatMap((directory) => readdirSync(directory, { recursive: true, withFileTypes: true }))
+    .filter((entry) => entry.isFile() && !/^(lock|\d{6}\.json)$/.test(entry.name))
+    .map((entry) => join(entry.parentPath, entry.name))
     .filter((path) => !readFileSync(path, 'latin1').startsWith('age-encryption.org/v1\n'))
 
 test('a private or mistyped key is refused as a recipient', async () => {
@@ -56,21 +58,26 @@ test('a private or mistyped key is refused as a recipient', async () => {
 })
 
 test('with a recipient, new and earlier backups are encrypted, and are listed without the private key', async () => {
-  expect(await ts('backup')).toMatchObject({ status: 0 })
+  await until('the history is backed up', async () =>
+    (await ts('backup')).out.includes('Backed up the history'),
+  )
+  for (const { path } of listBackups(replica.paths).slice(1)) rmSync(path)
   plaintext = readFileSync(listBackups(replica.paths)[0]!.path)
   expect(await ts('add', 'backup-recipient', 'vault', 'key', key.recipient)).toMatchObject({ status: 0 })
   await until('the replica has it', async () =>
     (await ts('show', 'backup-recipient')).out.includes(key.recipient),
   )
+  expect((await ts('show', 'security')).out).toContain(`history backups remain on ${replica.address},`)
   expect((await ts('backup')).out).toMatch(/Created backup \S+\.gz\.age /)
   expect(listPlaintextFiles()).toEqual([])
   expect(readdirSync(replica.paths.backupTempDir)).toEqual([])
   const [newest, earlier] = listBackups(replica.paths)
   expect(decryptWithAge(earlier!.path, key).equals(plaintext)).toBe(true)
   expect(spawnSync('gzip', ['--test'], { input: decryptWithAge(newest!.path, key) }).status).toBe(0)
-  expect((await ts('show', 'backups')).out).toContain('Encrypted: 2 of 2 files.')
+  expect((await ts('show', 'backups')).out).toContain('Encrypted: 2 of 2 files, and the history.')
+  expect((await ts('show', 'security')).out).not.toContain('history backups remain')
   const { report } = JSON.parse((await ts('show', 'server', replica.address, 'json')).out)
-  expect(report.backups).toMatchObject({ last: newest!.time, unencrypted: 0 })
+  expect(report.backups).toMatchObject({ last: newest!.time, unencrypted: 0, unencryptedHistory: 0 })
 })
 
 test('a backup that is killed leaves no plaintext among the backups', async () => {
@@ -121,6 +128,28 @@ test("a backup that Debian's age encrypted restores, and does not turn encryptio
   const { stdout } = await promisify(exec)(line, { env: { ...process.env, NETQ_ROOT: replica.paths.root } })
   expect(stdout).toContain('Restored from-age on ')
   expect((await ts('show', 'backup-recipient')).out).toContain(key.recipient)
+})
+
+test('a server without the history needs the key for it, also with an unencrypted store backup', async () => {
+  const path = join(replica.paths.backup, 'plain.gz')
+  writeFileSync(path, plaintext)
+  await cluster.waitForAgreement(['ts01', 'ts02', 'ts03'])
+  const restore = (...words: string[]) => cluster.netq('ts03', 'config', 'ts', 'restore', path, ...words)
+  for (const [words, message] of [
+    [[], /The history backup \S+ is encrypted\. .* Nothing was changed/],
+    [
+      ['identity', otherKey.path, 'yes'],
+      /The history backup \S+ is encrypted to another key\. .* Nothing was changed/,
+    ],
+  ] as const) {
+    const { status, out, err } = await restore(...words)
+    expect([status === 0, out + err]).toEqual([false, expect.stringMatching(message)])
+  }
+  expect(await restore('identity', key.path, 'yes')).toMatchObject({
+    status: 0,
+    out: expect.stringMatching(/^History from \S+ to \S+ is in /m),
+  })
+  rmSync(path)
 })
 
 test('no backup is written while the recipients cannot be read', async () => {

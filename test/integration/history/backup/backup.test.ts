@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process'
 import {
   cpSync,
   mkdirSync,
@@ -11,9 +12,11 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
+import { DatabaseSync } from 'node:sqlite'
 import fc from 'fast-check'
-import { afterEach, describe, expect, test } from 'vitest'
+import { afterAll, afterEach, describe, expect, test } from 'vitest'
 import { backUpHistory } from '../../../../src/history/backup/create.ts'
+import { encryptEarlierChains } from '../../../../src/history/backup/encrypt-earlier.ts'
 import { HistoryImporter } from '../../../../src/history/backup/import.ts'
 import { compactHostLog } from '../../../../src/history/ingest/compactor.ts'
 import { pruneBefore } from '../../../../src/history/maintenance/time-retention.ts'
@@ -24,10 +27,16 @@ import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { isBackupInLocalHistory } from '../../../../src/server/api/cluster/restore-history.ts'
 import {
   findHistoryBackups,
+  requireHistoryKeys,
   stageHistoryRestore,
 } from '../../../../src/server/backup/history-restore-staging.ts'
 import { buildStoreKeys, computeStoreIdDigest } from '../../../../src/store/client/keys.ts'
-import { listBackupChains, sumFileSizes } from '../../../../src/store/history-backup-layout.ts'
+import {
+  listBackupChains,
+  listUnencryptedChains,
+  sumFileSizes,
+} from '../../../../src/store/history-backup-layout.ts'
+import { decryptWithAge, generateAgeKey } from '../../../support/age.ts'
 import { corruptChunk, readRowsAt } from '../../../support/history/backfill.ts'
 
 const PREFIX = `nq:${'ab'.repeat(12)}:`
@@ -43,6 +52,8 @@ afterEach(() => {
 class Server {
   paths = resolvePaths(mkdtempSync(join(tmpdir(), 'hb-')))
   logged = []
+  recipients = []
+  identities = []
   log = Object.fromEntries(
     ['debug', 'info', 'warning', 'error'].map((level) => [
       level,
@@ -97,14 +108,30 @@ class Server {
       source,
       root,
       log: this.log,
+      recipients: this.recipients,
       expireBeforeMs,
+      readSpareBytes: async () => spareBytes,
+    })
+  }
+
+  encryptTo(...keys) {
+    this.recipients = keys.map(({ recipient }) => recipient)
+    this.identities = keys.slice(-1).map(({ privateKey }) => privateKey)
+  }
+
+  encryptEarlier(spareBytes = Number.MAX_SAFE_INTEGER) {
+    const { paths, log, recipients } = this
+    return encryptEarlierChains({
+      root: paths.historyBackups,
+      log,
+      recipients,
       readSpareBytes: async () => spareBytes,
     })
   }
 
   stage(from) {
     const { backups } = findHistoryBackups(this.paths, join(from.paths.backup, 'a.gz'), PREFIX)
-    return stageHistoryRestore(this.paths, backups, RESTORE_ID)
+    return stageHistoryRestore(this.paths, backups, RESTORE_ID, from.identities)
   }
 
   /** Runs the importer until it is idle, or for a number of steps, as if netq-history then crashed. */
@@ -147,8 +174,9 @@ function expectSameHistory(restored, lost, from = START, until = lost.now) {
 }
 
 /** A server with a base and two increments. */
-async function createChain() {
+async function createChain(...keys) {
   const server = new Server()
+  server.encryptTo(...keys)
   let backup = await server.backUp()
   for (const value of [1, 2]) {
     server.change('leaf01', 'swp1', value)
@@ -206,6 +234,18 @@ describe('a history backup', () => {
     expect(base).toEqual(manifest.files[0])
     expect(statSync(join(directory, base.name))).toMatchObject({ mtimeMs, mode: 0o100640 })
     expect(sumFileSizes(added)).toBeLessThan(base.bytes / 20)
+  })
+
+  test('has the schema and the settings of the database in its base', async () => {
+    const { server, directory } = await createChain()
+    const [source, base] = [server.paths.history, join(directory, '000000.base')].map((path) => {
+      using db = new DatabaseSync(path, { readOnly: true })
+      return [
+        db.prepare('select sql from sqlite_schema order by name').all(),
+        db.prepare('select * from pragma_page_size, pragma_auto_vacuum, pragma_user_version').get(),
+      ]
+    })
+    expect(base).toEqual(source)
   })
 
   test('does not grow while nothing changes', async () => {
@@ -345,7 +385,7 @@ describe('a restore of the history', () => {
       /does not match its checksum/,
     ],
     ['a truncated base', '000000.base', (bytes) => bytes.subarray(0, 100), /has 100 bytes instead of/],
-    ['a newer format', '000002.json', () => '{"formatVersion":2}', /has format version 2/],
+    ['a newer format', '000002.json', () => '{"formatVersion":3}', /has format version 3/],
   ])('refuses %s', async (_, name, change, message) => {
     const { server, directory } = await createChain()
     writeFileSync(join(directory, name), change(readFileSync(join(directory, name))))
@@ -384,5 +424,133 @@ describe('a restore of the history', () => {
     await server.import()
     expect(readRowsAt(server.file, START + 2000)).toEqual(before)
     expect(server.listStaged()).toEqual([])
+  })
+})
+
+describe('an encrypted history backup', () => {
+  const keyDirectory = mkdtempSync(join(tmpdir(), 'hk-'))
+  const [alice, bob] = ['alice', 'bob'].map((name) => generateAgeKey(join(keyDirectory, name)))
+  afterAll(() => rmSync(keyDirectory, { recursive: true }))
+
+  /** Lists the files below the backup directory that are neither manifests nor in the age format. */
+  const listClearText = ({ paths }) =>
+    readdirSync(paths.historyBackups, { recursive: true, withFileTypes: true })
+      .filter((entry) => entry.isFile() && !entry.name.endsWith('.json'))
+      .map((entry) => join(entry.parentPath, entry.name))
+      .filter((path) => !readFileSync(path, 'latin1').startsWith('age-encryption.org/v1\n'))
+
+  test("is incremental, restores, and opens with Debian's age and each key", async () => {
+    const { server, directory } = await createChain(alice, bob)
+    for (let i = 0; i < 4; i++) await server.backUp()
+    expect(readdirSync(directory).filter((name) => !name.endsWith('.json'))).toEqual(
+      ['0.base', '1.delta', '2.delta', '4.tail', '5.tail', '6.tail'].map((name) => `00000${name}.age`),
+    )
+    expect(listClearText(server)).toEqual([])
+    for (const key of [alice, bob])
+      expect(decryptWithAge(join(directory, '000000.base.age'), key).toString('latin1', 0, 15)).toBe(
+        'SQLite format 3',
+      )
+    expectSameHistory(await restore(server), server)
+  })
+
+  test.each([
+    ['full', () => undefined],
+    ['incremental', (server) => server.backUp()],
+  ])('leaves no clear text if a run that is %s is killed', async (_, prepare) => {
+    const server = new Server()
+    server.encryptTo(alice)
+    await prepare(server)
+    server.change('leaf01', 'swp1', 1)
+    // The process kills itself when SQLite has written the whole copy.
+    const script = `
+      import { DatabaseSync } from 'node:sqlite'
+      import { backUpHistory } from '${join(import.meta.dirname, '../../../../src/history/backup/create.ts')}'
+      const { exec } = DatabaseSync.prototype
+      DatabaseSync.prototype.exec = function (sql) {
+        exec.call(this, sql)
+        if (sql.startsWith('commit')) process.kill(process.pid, 'SIGKILL')
+      }
+      const [source, root, ...recipients] = process.argv.slice(1)
+      await backUpHistory({ source, root, recipients, log: console, readSpareBytes: async () => 2 ** 30 })`
+    const { history, historyBackups } = server.paths
+    const args = ['--input-type=module', '--eval', script, history, historyBackups, alice.recipient]
+    const { signal, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' })
+    expect(signal, stderr).toBe('SIGKILL')
+    expect(listClearText(server)).toEqual([])
+    await server.backUp()
+    expectSameHistory(await restore(server), server)
+  })
+
+  test('is refused without its key, or with another one, before anything is staged', async () => {
+    const { server } = await createChain(alice)
+    const { backups } = findHistoryBackups(server.paths, join(server.paths.backup, 'a.gz'), PREFIX)
+    await expect(requireHistoryKeys(backups, [])).rejects.toThrow(/^The history backup \S+ is encrypted\. To/)
+    await expect(requireHistoryKeys(backups, [bob.privateKey])).rejects.toThrow(
+      `is encrypted to another key. Add the private key for ${alice.recipient} to the identity file`,
+    )
+    await requireHistoryKeys(backups, [bob.privateKey, alice.privateKey])
+  })
+
+  test('is refused with a flipped bit', async () => {
+    const { server, directory } = await createChain(alice)
+    const path = join(directory, '000001.delta.age')
+    const bytes = readFileSync(path)
+    writeFileSync(path, bytes.with(-1, bytes.at(-1) ^ 1))
+    await expect(restore(server)).rejects.toThrow(/is unusable: \S+ is truncated or corrupt/)
+  })
+
+  test('starts over when the recipients change, and has version 1 again without any', async () => {
+    const { server } = await createChain(alice)
+    server.encryptTo(alice, bob)
+    expect((await server.backUp()).manifest).toMatchObject({
+      formatVersion: 2,
+      files: [{ name: '000000.base.age' }],
+    })
+    expectSameHistory(await restore(server), server)
+    server.encryptTo()
+    expect((await server.backUp()).manifest).toMatchObject({
+      formatVersion: 1,
+      files: [{ name: '000000.base' }],
+    })
+    expect(listBackupChains(server.paths.historyBackups)).toHaveLength(1)
+  })
+
+  test('replaces an earlier one in place, after interrupted attempts too, and keeps its expiry', async () => {
+    const { server, directory } = await createChain()
+    const base = readFileSync(join(directory, '000000.base'))
+    for (const name of ['000003.tail.new', '000000.base.age', '000001.delta.age.new'])
+      writeFileSync(join(directory, name), 'torn')
+    mkdirSync(`${directory}0`)
+    writeFileSync(join(`${directory}0`, '000000.base.new'), 'torn')
+    utimesSync(directory, 1000, 1000)
+    server.encryptTo(alice)
+    await server.encryptEarlier()
+    expect(listClearText(server)).toEqual([])
+    expect(statSync(directory).mtimeMs).toBe(1_000_000)
+    // As if it had been killed between its manifest and the removal of the clear text.
+    writeFileSync(join(directory, '000000.base'), base)
+    expect(listUnencryptedChains(server.paths.historyBackups)).toHaveLength(1)
+    await server.encryptEarlier()
+    expect(listClearText(server)).toEqual([])
+    expect(decryptWithAge(join(directory, '000000.base.age'), alice).equals(base)).toBe(true)
+    expectSameHistory(await restore(server), server)
+    server.change('leaf01', 'swp1', 3)
+    expect((await server.backUp()).directory).toBe(directory)
+    expectSameHistory(await restore(server), server)
+  })
+
+  test.each([
+    ['is corrupt', (path) => writeFileSync(path, readFileSync(path).fill(0)), undefined, 'its checksum'],
+    ['does not fit twice', () => {}, 0, 'of free disk space'],
+  ])('is not made from an earlier one that %s', async (_, damage, spareBytes, reason) => {
+    const { server, directory } = await createChain()
+    damage(join(directory, '000002.delta'))
+    const before = readdirSync(directory)
+    server.encryptTo(alice)
+    await server.encryptEarlier(spareBytes)
+    expect(readdirSync(directory)).toEqual(before)
+    expect(server.logged.at(-1)).toMatch(new RegExp(`^warning: .* it remains unencrypted: .*${reason}$`))
+    await server.backUp()
+    expect(listClearText(server)).toEqual([])
   })
 })

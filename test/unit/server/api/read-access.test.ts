@@ -12,6 +12,7 @@ function createMixedClusterApi(
   readAccess: string | null,
   local: Partial<ServerReport> = {},
   auditState = {},
+  recipients: readonly object[] = [],
 ) {
   const reports = [
     member(B, { redis: following(A), protocol: PROTOCOL_VERSIONS.accessControl }),
@@ -20,7 +21,8 @@ function createMixedClusterApi(
   const fields: Record<string, string | null> = { id: 'c', 'read-access': readAccess }
   const store = {
     hget: async (_key: string, field: string) => fields[field] ?? null,
-    hvals: async () => [],
+    hvals: async (key: string) =>
+      key.endsWith('recipients') ? recipients.map((r) => JSON.stringify(r)) : [],
     xrange: async () => [],
     hgetall: async () => auditState,
     smembers: async () => [],
@@ -101,6 +103,22 @@ it('the security report covers backups, certificates and the cluster key', async
     ),
   )
 })
+
+it.each([
+  ['has some', { history: { last: 1 }, unencryptedHistory: 1 }, true],
+  ['has none', { history: { last: 1 }, unencryptedHistory: 0 }, false],
+  ['cannot encrypt them', { history: { last: 1 } }, true],
+])(
+  'the security report covers unencrypted history backups on a server that %s',
+  async (_, status, isWeak) => {
+    const recipient = 'age1xsvr93nvusnthtahz9jk3gr36gcygvx72n7exdjw5ce0gxfae5ksgaxhw3'
+    const backups = { every: 1, since: 0, unencrypted: 0, ...status }
+    const api = createMixedClusterApi('enrolled', { backups }, {}, [
+      { name: 'a', recipient, created: 1, by: 'root' },
+    ])
+    expect((await api('/v1/security/show')).includes(`history backups remain on ${A},`)).toBe(isWeak)
+  },
+)
 
 it.each([
   [{}, ['audit-not-forwarded']],
