@@ -74,10 +74,8 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
       '/^appendonly\\.aof_(master|replica)_(\\d{4}-\\d\\d-\\d\\d)_(\\d\\d)(\\d\\d)(\\d\\d)\\.gz(\\.age)?$/',
     ],
   },
-  'src/server/backup/encryption.ts': {
-    why: 'the age format and library',
-    literals: ['BEGIN AGE ENCRYPTED FILE', 'no identity matched'],
-  },
+  'src/server/backup/encryption.ts': { why: 'the age format', literals: ['BEGIN AGE ENCRYPTED FILE'] },
+  'src/platform/age.ts': { why: 'the age library', literals: ['no identity matched'] },
   'src/server/pki/certificate-validation.ts': { why: 'PEM and X.509', literals: ['*'] },
   'src/server/pki/installed-certificate.ts': { why: 'PEM', literals: ['-----BEGIN CERTIFICATE-----'] },
   'src/server/backup/temp-redis.ts': {
@@ -103,7 +101,10 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
     literals: ["/Can't handle RDB format version|(Foreign|Future) RDB version/", '/Wrong signature/'],
   },
   'src/server/redis/config.ts': { why: 'a line of a file', literals: ['/^# settings [0-9a-f]+$/m'] },
-  'src/store/history-backup-layout.ts': { why: 'file names', literals: ['/^\\d{6}\\.(base|delta|tail)$/'] },
+  'src/store/history-backup-layout.ts': {
+    why: 'file names',
+    literals: ['/^\\d{6}\\.(base|delta|tail)(\\.age)?$/', '/^\\d{6}\\.(base|delta|tail)(?!\\.age)/'],
+  },
   'src/store/client/stream.ts': { why: 'Redis', literals: ['/no such key/'] },
   'src/store/client/admin-connection.ts': {
     why: "Redis' configuration",
