@@ -75,6 +75,12 @@ const neededForOneTimeCodes = [
 ]
 
 /**
+ * Optional: the identity provider for the tests of single sign-on, which start their own instance.
+ * @type {typeof influx}
+ */
+const glewlwyd = ['glewlwyd', 'glewlwyd']
+
+/**
  * Optional: tests of audit forwarding. The TLS driver's package depends on rsyslog.
  * @type {typeof influx}
  */
@@ -267,6 +273,7 @@ export async function ensureSystem({
   await ensureExtra(ansible, 'The tests that use Ansible will fail.')
   await ensureExtra(junitParser, 'JUnit output cannot be tested.')
   await ensureExtra(chromium, 'The console cannot be tested.')
+  await ensureExtra(glewlwyd, 'Single sign-on cannot be tested.')
   for (const one of neededForFilters) await ensureExtra(one, 'Packet filters cannot be tested.')
   for (const one of neededForOneTimeCodes) await ensureExtra(one, 'One-time codes cannot be tested.')
   for (const one of neededForMonitoring) await ensureExtra(one, `The tests that use ${one[0]} will fail.`)
@@ -337,9 +344,11 @@ fi
 export DEBIAN_FRONTEND=noninteractive
 apt() { apt-get -q -o DPkg::Lock::Timeout=300 -o Acquire::Retries=1 -o Acquire::http::Timeout=20 -o Acquire::https::Timeout=20 "$@"; }
 [ "$0" = fresh ] || apt update
+# By default, glewlwyd's package sets up a database server, and fails without one.
+case " $* " in *" glewlwyd "*) echo 'glewlwyd glewlwyd/config_type select No configuration' | debconf-set-selections ;; esac
 apt install --yes --no-install-recommends "$@" || exit
 for package; do
-  case $package in redis-* | influxdb | frr | lldpd | snmpd | prometheus*) systemctl disable "$package" 2>&1 || true ;; esac
+  case $package in redis-* | influxdb | frr | lldpd | snmpd | prometheus* | glewlwyd) systemctl disable "$package" 2>&1 || true ;; esac
   case $package in openssh-server) systemctl disable ssh.service ssh.socket 2>&1 || true ;; esac
   case $package in docker.io) systemctl disable docker.service docker.socket containerd 2>&1 || true ;; esac
 done

@@ -1,6 +1,6 @@
 import { type FunctionComponent, render } from 'preact'
 import { useEffect, useErrorBoundary, useState } from 'preact/hooks'
-import type { ConsoleSession } from '../src/model/protocol/console-api.ts'
+import { type ConsoleSession, SSO_CALLBACK_PATH } from '../src/model/protocol/console-api.ts'
 import { formatAge } from '../src/text/format/duration.ts'
 import { LoadingIndicator, OfflineBanner, WarningBanner } from './components/common.tsx'
 import { Header } from './components/header.tsx'
@@ -14,6 +14,7 @@ import {
 } from './lib/api.ts'
 import { useQueryCatalog } from './lib/query-catalog.ts'
 import { navigate, useLocation } from './lib/router.ts'
+import { finishSso } from './lib/sso.ts'
 import { AlertsPage } from './pages/alerts/alerts.tsx'
 import { LiveAlertsProvider } from './pages/alerts/use-alerts.tsx'
 import { ClusterPage } from './pages/cluster/cluster.tsx'
@@ -89,7 +90,12 @@ function Console() {
         setErrorMessage(error.message)
         setTimeout(load, SESSION_CHECK_INTERVAL_MS)
       })
-    load()
+    if (location.pathname !== SSO_CALLBACK_PATH) return void load()
+    // After a failure, an earlier session may still be valid, as when the user goes back in the history.
+    finishSso().then(setSession, (error: FetchError) => {
+      setEndReason(error.message)
+      load()
+    })
   }, [])
   if (session === null) return <LoginPage notice={endReason} onLogin={setSession} />
   if (session) return <Shell session={session} />

@@ -58,18 +58,18 @@ export const QUERY_SECTIONS: readonly Section[] = [
     pattern: /^(show alerts|(accept|ack|unack) alert)/,
     intro: `\`show alerts\` lists the open alerts. \`severity\` is a minimum, a hostname matches any host or peer
       of an alert, and \`between\` lists the alerts that were open during a time range. The other commands run
-      on a telemetry server, as root or a member of the netq group.`,
+      on a telemetry server, as an [operator](../operations/sso.md#roles).`,
   },
   {
     title: 'Maintenance',
     pattern: /^(show silences|(un)?silence )/,
-    intro: `\`silence\` and \`unsilence\` run on a telemetry server, as root or a member of the netq group. See the
+    intro: `\`silence\` and \`unsilence\` run on a telemetry server, as an operator. See the
       [maintenance guide](../guides/maintenance.md).`,
   },
   {
     title: 'Planned changes',
     pattern: /^change /,
-    intro: `\`begin\`, \`end\` and \`delete\` run on a telemetry server, as root or a member of the netq group. See
+    intro: `\`begin\`, \`end\` and \`delete\` run on a telemetry server, as an operator. See
       [Gating a change](../guides/change-gate.md).`,
   },
   {
@@ -118,7 +118,7 @@ const SECTIONS: readonly Section[] = [
     title: 'Baseline',
     pattern: /^config ts (accept loss|learn baseline)/,
     intro: `The baseline is what has worked, and so is expected by \`netq check reachability\`. These commands run
-      on any telemetry server, as root or a member of the netq group, and the master carries them out.`,
+      on any telemetry server, and the master carries them out. An operator may accept a loss.`,
   },
   {
     title: 'Cluster',
@@ -132,6 +132,11 @@ const SECTIONS: readonly Section[] = [
     pattern: /^config ts (\w+ )?(backups?|backup-recipient|restore|limits?|retention) /,
     intro: `See [backup and restore](../operations/backup-restore.md), [limits](../operations/limits.md) and
       [retention](../operations/retention.md).`,
+  },
+  {
+    title: 'Single sign-on',
+    pattern: /^config ts \w+ sso /,
+    intro: 'These commands configure [single sign-on](../operations/sso.md) for the console.',
   },
   {
     title: 'Audit forwarding',

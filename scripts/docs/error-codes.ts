@@ -74,6 +74,7 @@ const LISTENER_CODES: Readonly<Record<string, readonly [listener: string, meanin
   'no-session': ['Console', 'The user is not logged in, or the session has ended.'],
   'login-prompt': ['Console', 'The login needs an answer to another prompt, such as a one-time code.'],
   wrong: ['Console', 'The login failed.'],
+  'sso-failed': ['Console', 'A login through the identity provider failed.'],
   'other-page': ['Console', 'The request came from another origin.'],
   'no-page': ['Console', 'The path is unknown.'],
   'no-command': ['Console', 'The request to run a command was rejected.'],

@@ -53,6 +53,7 @@ export class ClusterDaemon extends Daemon<ClusterDaemonDeps> {
     startLoop(deps, 'agent counter', () => limits.agentCounter.poll())
     startLoop(deps, 'token use', () => tokenUse.poll())
     startLoop(deps, 'console session check', (signal) => consoleSessions.monitor.poll(signal))
+    startLoop(deps, 'single sign-on setting', () => consoleSessions.ssoSetting.poll())
     startBackupLoops(deps, control, backups)
     startLoop(deps, 'custom check sync', () => customChecks.poll())
     startAgentLoops(deps, control)

@@ -10,7 +10,8 @@ import type {
   PamLoginStep,
   PamRequest,
 } from '../model/protocol/pam-helper.ts'
-import { isAdministrator, isLocalAccount } from '../platform/accounts.ts'
+import type { UserRole } from '../model/protocol/roles.ts'
+import { isAdministrator, isLocalAccount, isOperator } from '../platform/accounts.ts'
 import { listUnixGroups, lookUpPasswordLock, lookUpUnixAccount } from '../platform/native/nss.ts'
 import {
   describePamFailure,
@@ -37,7 +38,7 @@ export async function handlePamRequest(paths: InstallPaths): Promise<void> {
   const request = readMessage() as PamRequest | undefined
   if (request === undefined) throw new Error('there is no request on standard input')
   if ('login' in request) writeMessage(await logIn(request.login, paths))
-  else if ('account' in request) writeMessage({ administers: await hasAdminRights(request.account, paths) })
+  else if ('account' in request) writeMessage({ role: await lookUpRole(request.account, paths) })
   else await recheckAccounts(request.recheck, paths)
 }
 
@@ -80,14 +81,15 @@ async function logIn(login: PamLogin, paths: InstallPaths): Promise<PamLoginStep
     isLocal: isLocalAccount(user),
     isPasswordLocked,
   }
-  return { administers: await hasAdminRights(user, paths), baseline, messages }
+  return { role: await lookUpRole(user, paths), baseline, messages }
 }
 
-async function hasAdminRights(user: string, paths: InstallPaths): Promise<boolean> {
+async function lookUpRole(user: string, paths: InstallPaths): Promise<UserRole> {
   const account = await lookUpUnixAccount(user)
-  return (
-    typeof account !== 'string' && isAdministrator(account.uid, await listUnixGroups(user, account), paths)
-  )
+  if (typeof account === 'string') return 'reader'
+  const groups = await listUnixGroups(user, account)
+  if (isAdministrator(account.uid, groups, paths)) return 'administrator'
+  return isOperator(groups, paths) ? 'operator' : 'reader'
 }
 
 /** Local accounts come first, so that a directory that hangs cannot hide their locks. */

@@ -9,11 +9,20 @@ import {
   type ConsoleSession,
   type LoginDialog,
   SESSION_END_MESSAGES,
+  type SsoSession,
 } from '../model/protocol/console-api.ts'
-import type { LoginAnswerRequest, LoginRequest, SessionLookupResponse } from '../model/protocol/login.ts'
+import {
+  type ConsoleAccount,
+  type LoginAnswerRequest,
+  type LoginRequest,
+  type SessionLookupResponse,
+  SSO_LOGIN_TIMEOUT_MS,
+  SSO_METHODS_PATH,
+} from '../model/protocol/login.ts'
 import { errorMessage, type Logger } from '../platform/log.ts'
 import { readBodyText } from '../platform/net/body.ts'
 import type { InstallPaths } from '../platform/paths.ts'
+import { parseJsonObject } from '../platform/versioned-files.ts'
 import { toSafeJson } from '../text/format/json.ts'
 import { ensurePeriod } from '../text/format/plurals-and-periods.ts'
 import { normalizeIp } from '../text/net/ip.ts'
@@ -21,15 +30,21 @@ import { VERSION } from '../version.ts'
 import { proxyToNetqd } from './api-proxy.ts'
 import { callCtsAuth } from './auth-client.ts'
 import { ConsoleCommandRunner, type ConsoleRequestKind } from './command-runner.ts'
-import type { ConsoleAccount, ConsoleSessionCache } from './sessions.ts'
+import type { ConsoleSessionCache } from './sessions.ts'
 import type { StaticFiles } from './static-files.ts'
 import { abortWhenSessionEnds } from './stream-guard.ts'
 
 /** Rate limit on login attempts and answers to prompts, per client address. */
 const LOGIN_RATE = { burst: 10, perSecond: 0.1 }
 const MAX_LOGIN_BYTES = 4096
+/** Separate, so that single sign-on cannot use up the password logins. A login has two steps. */
+const SSO_RATE = { burst: 60, perSecond: 1 }
+/** Some providers have codes of several kilobytes. */
+const MAX_SSO_BYTES = 16_384
 /** The `__Host-` prefix restricts the cookie to this server, and HttpOnly hides it from scripts. */
 const SESSION_COOKIE = '__Host-netq'
+/** Binds a login at the identity provider to the browser that started it. */
+const SSO_COOKIE = '__Host-netq-sso'
 const COOKIE_ATTRIBUTES = 'Path=/; Secure; HttpOnly; SameSite=Strict'
 
 /**
@@ -50,7 +65,7 @@ export interface ConsoleHandlerDeps {
   /** This server's announced address, if it is configured. */
   readonly address?: string | undefined
   readonly paths: InstallPaths
-  readonly sessions: Pick<ConsoleSessionCache, 'logIn' | 'fetchAccount' | 'logOut'>
+  readonly sessions: Pick<ConsoleSessionCache, 'logIn' | 'startSso' | 'finishSso' | 'fetchAccount' | 'logOut'>
   readonly staticFiles: StaticFiles
   readonly log: Logger
 }
@@ -84,6 +99,7 @@ class ConsoleHandler {
   private readonly deps: ConsoleHandlerDeps
   private readonly statusCache = new Map<string, { fetchedAt: number; result: Promise<object> }>()
   private readonly loginRate = new ClientRateLimit(LOGIN_RATE.burst, LOGIN_RATE.perSecond)
+  private readonly ssoRate = new ClientRateLimit(SSO_RATE.burst, SSO_RATE.perSecond)
   private readonly commands = new ConsoleCommandRunner()
 
   constructor(deps: ConsoleHandlerDeps) {
@@ -107,6 +123,7 @@ class ConsoleHandler {
       response.writeHead(file.status, file.headers).end(file.body)
       return
     }
+    if (path === '/console/login') return sendJson(response, await this.fetchStatus(SSO_METHODS_PATH))
     const login = await this.requireSession(request, response)
     if (!login) return
     const { session, account } = login
@@ -135,6 +152,8 @@ class ConsoleHandler {
   private readonly mutatingRoutes: Readonly<Record<string, RouteHandler>> = {
     'POST /console/session': (request, response) => this.logIn(request, response),
     'DELETE /console/session': (request, response) => this.logOut(request, response),
+    'POST /console/sso/start': (request, response) => this.startSso(request, response),
+    'POST /console/sso/finish': (request, response) => this.finishSso(request, response),
     'POST /console/command': (...args) => this.runCommand('command', ...args),
     'POST /console/action': (...args) => this.runCommand('action', ...args),
   }
@@ -156,7 +175,7 @@ class ConsoleHandler {
 
   /** Sends an error and returns undefined without a valid session. Otherwise ties the response to it. */
   private async requireSession(request: IncomingMessage, response: ServerResponse) {
-    const session = getSessionCookie(request) ?? ''
+    const session = getCookie(request, SESSION_COOKIE) ?? ''
     const address = getClientAddress(request)
     const lookUp = () => this.deps.sessions.fetchAccount(session, address)
     const account: SessionLookupResponse = session === '' ? {} : await lookUp()
@@ -183,12 +202,7 @@ class ConsoleHandler {
   private async logIn(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { sessions, log } = this.deps
     const address = getClientAddress(request)
-    if (!this.loginRate.tryTake(address, performance.now())) {
-      const retryAfterS = String(1 / LOGIN_RATE.perSecond)
-      response.setHeader('retry-after', retryAfterS)
-      const message = `Too many login attempts from this address. Try again in ${retryAfterS} s.`
-      return sendError(response, 429, 'too-many', message)
-    }
+    if (!this.loginRate.tryTake(address, performance.now())) return sendRateLimited(response, LOGIN_RATE)
     const result = await sessions.logIn(parseLogin(await readBodyText(request, MAX_LOGIN_BYTES)), address)
     const dialog: LoginDialog | undefined = result.messages && { messages: result.messages }
     if (!result.ok) {
@@ -205,8 +219,41 @@ class ConsoleHandler {
     sendJson(response, { ...toSessionInfo(result, request, this.deps.address), ...dialog })
   }
 
+  private async startSso(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const address = getClientAddress(request)
+    if (!this.ssoRate.tryTake(address, performance.now())) return sendRateLimited(response, SSO_RATE)
+    const { origin, returnTo } = await readSsoBody(request)
+    const result = await this.deps.sessions.startSso({ origin, returnTo }, address)
+    if (!result.ok) return this.refuseSso(response, address, result.why)
+    const maxAge = `Max-Age=${SSO_LOGIN_TIMEOUT_MS / 1000}`
+    response.setHeader('set-cookie', `${SSO_COOKIE}=${result.pending}; ${maxAge}; ${COOKIE_ATTRIBUTES}`)
+    sendJson(response, { url: result.url })
+  }
+
+  private async finishSso(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const address = getClientAddress(request)
+    if (!this.ssoRate.tryTake(address, performance.now())) return sendRateLimited(response, SSO_RATE)
+    const { query } = await readSsoBody(request)
+    const pending = getCookie(request, SSO_COOKIE)
+    const result = await this.deps.sessions.finishSso({ pending, query }, address)
+    // The cookie stays after a failure: it may belong to a later login in another tab.
+    if (!result.ok) return this.refuseSso(response, address, result.why)
+    this.deps.log.info(`${result.user} logged in from ${address}`)
+    response.setHeader('set-cookie', [
+      `${SESSION_COOKIE}=${result.session}; ${COOKIE_ATTRIBUTES}`,
+      `${SSO_COOKIE}=; Max-Age=0; ${COOKIE_ATTRIBUTES}`,
+    ])
+    const session = toSessionInfo(result, request, this.deps.address)
+    sendJson(response, { ...session, returnTo: result.returnTo } satisfies SsoSession)
+  }
+
+  private refuseSso(response: ServerResponse, address: string, why: string): void {
+    this.deps.log.warning(`single sign-on failed from ${address}: ${why}`)
+    sendError(response, 403, 'sso-failed', `Single sign-on failed: ${ensurePeriod(why)}`)
+  }
+
   private async logOut(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const session = getSessionCookie(request)
+    const session = getCookie(request, SESSION_COOKIE)
     // Clear the cookie even if ending the session fails.
     response.setHeader('set-cookie', `${SESSION_COOKIE}=; Max-Age=0; ${COOKIE_ATTRIBUTES}`)
     if (session !== undefined) await this.deps.sessions.logOut(session, getClientAddress(request))
@@ -215,11 +262,17 @@ class ConsoleHandler {
 }
 
 function toSessionInfo(
-  { user, administers }: ConsoleAccount,
+  { user, administers, role = administers ? 'administrator' : 'reader' }: ConsoleAccount,
   { socket }: IncomingMessage,
   address: string | undefined,
 ): ConsoleSession {
-  return { user, administers, version: VERSION, server: address ?? normalizeIp(socket.localAddress ?? '') }
+  return {
+    user,
+    administers,
+    role,
+    version: VERSION,
+    server: address ?? normalizeIp(socket.localAddress ?? ''),
+  }
 }
 
 const getClientAddress = ({ socket }: IncomingMessage): string => getRemoteAddress(socket)
@@ -229,9 +282,9 @@ function isSameOrigin({ headers }: IncomingMessage): boolean {
   return headers['sec-fetch-site'] === 'same-origin' || headers.origin === `https://${headers.host}`
 }
 
-function getSessionCookie({ headers }: IncomingMessage): string | undefined {
+function getCookie({ headers }: IncomingMessage, cookie: string): string | undefined {
   const pairs = (headers.cookie ?? '').split('; ').map((pair) => pair.split('='))
-  return pairs.find(([name]) => name === SESSION_COOKIE)?.[1] || undefined
+  return pairs.find(([name]) => name === cookie)?.[1] || undefined
 }
 
 /** Returns empty credentials if the body is invalid; cts-auth then rejects the login. */
@@ -244,6 +297,20 @@ function parseLogin(text = ''): LoginRequest | LoginAnswerRequest {
     // Discard the parser's error message, which could quote the password.
   }
   return { user: '', password: '' }
+}
+
+const readSsoBody = async (request: IncomingMessage) =>
+  parseJsonObject((await readBodyText(request, MAX_SSO_BYTES)) ?? '') ?? {}
+
+function sendRateLimited(response: ServerResponse, { perSecond }: typeof LOGIN_RATE): void {
+  const retryAfterS = String(1 / perSecond)
+  response.setHeader('retry-after', retryAfterS)
+  sendError(
+    response,
+    429,
+    'too-many',
+    `Too many login attempts from this address. Try again in ${retryAfterS} s.`,
+  )
 }
 
 function sendJson(response: ServerResponse, value: object): void {

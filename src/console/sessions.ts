@@ -1,16 +1,22 @@
 import { ClientRateLimit } from '../http/client-rate-limit.ts'
 import { OverloadedError } from '../http/request-queue.ts'
 import { TokenBucket } from '../http/token-bucket.ts'
-import type {
-  LoginAnswerRequest,
-  LoginRequest,
-  LoginResponse,
-  SessionLookupResponse,
+import type { SsoStartRequest } from '../model/protocol/console-api.ts'
+import {
+  type ConsoleAccount,
+  type LoginAnswerRequest,
+  type LoginRequest,
+  type LoginResponse,
+  type SessionLookupResponse,
+  SSO_FINISH_PATH,
+  SSO_START_PATH,
+  type SsoFinishResponse,
+  type SsoStartResponse,
 } from '../model/protocol/login.ts'
 import type { InstallPaths } from '../platform/paths.ts'
 import { callCtsAuth } from './auth-client.ts'
 
-/** PAM and directory services can be slow to verify a password. */
+/** PAM, directory services and identity providers can be slow. */
 const LOGIN_TIMEOUT_MS = 25_000
 /** A cached session is trusted this long before cts-auth is asked again. */
 const CACHE_TTL_MS = 5000
@@ -23,9 +29,6 @@ const MAX_CACHED_SESSIONS = 1000
  */
 const LOOKUP_RATE = { burst: 100, perSecond: 20 }
 const ADDRESS_RATE = { burst: 20, perSecond: 4 }
-
-/** The user of a session, and whether that user is an administrator. */
-export type ConsoleAccount = Extract<SessionLookupResponse, { user: string }>
 
 /** Caches the sessions issued by cts-auth. The console itself lacks the privileges to verify credentials. */
 export class ConsoleSessionCache {
@@ -44,6 +47,19 @@ export class ConsoleSessionCache {
       address,
       timeoutMs: LOGIN_TIMEOUT_MS,
     })
+    if (result.ok) this.remember(result.session, result)
+    return result
+  }
+
+  /** Starts a login at the identity provider. cts-auth validates the fields. */
+  startSso(body: Record<keyof SsoStartRequest, unknown>, address: string): Promise<SsoStartResponse> {
+    return callCtsAuth(this.paths, SSO_START_PATH, body, { address, timeoutMs: LOGIN_TIMEOUT_MS })
+  }
+
+  /** Finishes it, on this server or another one. */
+  async finishSso(body: Record<'pending' | 'query', unknown>, address: string): Promise<SsoFinishResponse> {
+    const options = { address, timeoutMs: LOGIN_TIMEOUT_MS }
+    const result = await callCtsAuth<SsoFinishResponse>(this.paths, SSO_FINISH_PATH, body, options)
     if (result.ok) this.remember(result.session, result)
     return result
   }
@@ -73,9 +89,12 @@ export class ConsoleSessionCache {
     return account
   }
 
-  private remember(session: string, { user, administers }: ConsoleAccount): void {
+  private remember(session: string, { user, administers, role }: ConsoleAccount): void {
     if (this.cache.size >= MAX_CACHED_SESSIONS) this.cache.clear()
-    this.cache.set(session, { account: { user, administers }, expiresAt: performance.now() + CACHE_TTL_MS })
+    this.cache.set(session, {
+      account: { user, administers, role },
+      expiresAt: performance.now() + CACHE_TTL_MS,
+    })
   }
 
   /** Ends a session: immediately on this server, and within a few seconds on the others. */

@@ -6,6 +6,8 @@ import type { InstallPaths } from './paths.ts'
 
 /** Members of this group have the same administrative rights as root. The packages create it. */
 const ADMIN_GROUP = 'netq'
+/** Members of this group have the operator role. The server's package creates it. */
+export const OPERATOR_GROUP = 'netq-operator'
 /** Unprivileged user and group of the server daemons that do not need root. The packages create them. */
 export const SERVICE_USER = 'netqd'
 /** The user of Redis and Sentinel. Their group is that of the services, which read the store through it. */
@@ -13,9 +15,15 @@ const REDIS_USER = 'netq-redis'
 
 /** Returns true for root and for members of the admin group. */
 export function isAdministrator(uid: number, groups: readonly number[], paths: InstallPaths): boolean {
-  if (uid === 0) return true
-  const [adminGid] = readAccountIds(ADMIN_GROUP, paths.groups) ?? []
-  return adminGid !== undefined && groups.includes(adminGid)
+  return uid === 0 || includesGroup(groups, ADMIN_GROUP, paths)
+}
+
+export const isOperator = (groups: readonly number[], paths: InstallPaths): boolean =>
+  includesGroup(groups, OPERATOR_GROUP, paths)
+
+function includesGroup(groups: readonly number[], name: string, paths: InstallPaths): boolean {
+  const [gid] = readAccountIds(name, paths.groups) ?? []
+  return gid !== undefined && groups.includes(gid)
 }
 
 /** Returns undefined if the group does not exist or this process is not root. */

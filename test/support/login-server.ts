@@ -3,21 +3,30 @@ import { fastify } from 'fastify'
 import { onTestFinished } from 'vitest'
 import type { AuditEvent } from '../../src/model/events/audit.ts'
 import { CLIENT_ADDRESS_HEADER } from '../../src/model/protocol/login.ts'
+import type { UserRole } from '../../src/model/protocol/roles.ts'
+import type { SsoSetting } from '../../src/model/settings/sso.ts'
 import type { InstallPaths } from '../../src/platform/paths.ts'
 import { CallerResolver } from '../../src/server/auth/caller-resolver.ts'
 import { registerLoginRoutes } from '../../src/server/auth/login.ts'
 import { SessionMonitor } from '../../src/server/auth/session-monitor.ts'
 import { SessionManager } from '../../src/server/auth/sessions.ts'
+import { registerSsoLoginRoutes } from '../../src/server/auth/sso/login.ts'
 
 const BROWSER_ADDRESS = '192.0.2.7'
 
 /** The login routes of one cts-auth, until the test ends. The test drives rechecks and reports. */
-export function startLoginServer(paths: InstallPaths) {
+export function startLoginServer(
+  paths: InstallPaths,
+  fetchSetting = async (): Promise<SsoSetting | undefined> => undefined,
+) {
   const events: AuditEvent[] = []
   const warnings: string[] = []
   const audit = { record: (event: AuditEvent) => void events.push(event) }
   const log = { debug() {}, info() {}, warning: (text: string) => void warnings.push(text), error() {} }
-  const sessions = new SessionManager(() => 'key')
+  const sessions = new SessionManager(
+    () => 'key',
+    async () => (await fetchSetting())?.revision,
+  )
   const monitor = new SessionMonitor({ paths, sessions, audit, log })
   const callers = new CallerResolver({
     paths,
@@ -30,6 +39,11 @@ export function startLoginServer(paths: InstallPaths) {
   const loginEvents: AuditEvent[] = []
   const loginAudit = { record: (event: AuditEvent) => void loginEvents.push(event) }
   registerLoginRoutes(server, { paths, sessions, monitor, resolveAddress, audit: loginAudit })
+  registerSsoLoginRoutes(server, {
+    ...{ sessions, resolveAddress, fetchSetting, audit: loginAudit },
+    getClusterKey: () => 'key',
+    listServers: () => ['192.0.2.1'],
+  })
   onTestFinished(() => server.close())
   const post = async (url: string, body: object, address = BROWSER_ADDRESS) =>
     (await server.inject({ method: 'POST', url, body, headers: { [CLIENT_ADDRESS_HEADER]: address } })).json()
@@ -41,16 +55,18 @@ export function startLoginServer(paths: InstallPaths) {
     events,
     loginEvents,
     warnings,
+    post,
     logIn: (user: string, password: string, address?: string) =>
       post('/v1/log-in', { user, password }, address),
     answer: ({ prompt }: { prompt: { conversation: string } }, answer: string, address?: string) =>
       post('/v1/log-in', { conversation: prompt.conversation, answer }, address),
     lookUp: (session: string) => post('/v1/log-in/session', { session }),
     logOut: (session: string) => post('/v1/log-in/end', { session }),
-    authorizeChange: (session: string) =>
-      callers.requireConsoleAdmin(
+    authorizeChange: (session: string, role: UserRole = 'administrator') =>
+      callers.requireConsoleRole(
         { headers: { authorization: `Bearer ${session}` } } as IncomingMessage,
         'a change',
+        role,
       ),
     buildReport: () => ({ ...monitor.exchangeReports([]), clock: ++clock }),
   }

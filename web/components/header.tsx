@@ -22,7 +22,7 @@ interface HeaderProps {
 }
 
 export function Header({ pages, activePage }: HeaderProps) {
-  const { user, server } = useSession()
+  const { user, role, server } = useSession()
   const logOut = () =>
     fetchConsoleJson('/console/session', { method: 'DELETE' }).finally(() => location.assign('/'))
   return (
@@ -35,6 +35,11 @@ export function Header({ pages, activePage }: HeaderProps) {
         <AlertCounter pageTitle={activePage.title} />
         <SearchButton />
         <TimePicker />
+        {role !== 'administrator' && (
+          <span class="header-role muted" title={`${user} has the role ${role}`}>
+            {role}
+          </span>
+        )}
         <button type="button" class="plain header-logout" onClick={logOut} title={`${user} on ${server}`}>
           Log out
         </button>

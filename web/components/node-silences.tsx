@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks'
 import { formatRule } from '../../src/model/events/notifications.ts'
 import type { SilenceJson } from '../../src/model/events/silence.ts'
-import { useSession } from '../lib/api.ts'
+import { useMayOperate } from '../lib/api.ts'
 import { useLocation } from '../lib/router.ts'
 import { formatAbsoluteTime } from '../lib/time-text.ts'
 import { coversWholeNode, useSilences } from '../lib/use-silences.ts'
@@ -39,21 +39,21 @@ const createEndAction = ({ name, rule }: SilenceJson): AdminAction => ({
   toWords: () => ['unsilence', name],
 })
 
-/** Lists the silences of a node, and lets an administrator add or end one. */
+/** Lists the silences of a node, and lets an operator add or end one. */
 export function NodeSilences({ hostname }: { readonly hostname: string }) {
-  const { administers } = useSession()
+  const mayOperate = useMayOperate()
   const { around } = useLocation()
   const [action, setAction] = useState<AdminAction>()
   const silences = useSilences().filter(
     ({ hostnames, rule }) => hostnames.includes(hostname) || rule.hostname === hostname,
   )
-  if (around !== undefined || (!administers && silences.length === 0)) return null
+  if (around !== undefined || (!mayOperate && silences.length === 0)) return null
   return (
     <section class="silences" aria-label="Silences">
       {silences.map((silence) => (
         <div key={silence.name} class={`silence silence-${silence.state}`}>
           <SilenceText silence={silence} />
-          {administers && (
+          {mayOperate && (
             <button type="button" onClick={() => setAction(createEndAction(silence))}>
               End silence
             </button>
@@ -61,7 +61,7 @@ export function NodeSilences({ hostname }: { readonly hostname: string }) {
         </div>
       ))}
       {action && <AdminActionForm key={action.title} action={action} onClose={() => setAction(undefined)} />}
-      {administers && !action && (
+      {mayOperate && !action && (
         <button type="button" onClick={() => setAction(createSilenceAction(hostname))}>
           Silence {hostname}
         </button>

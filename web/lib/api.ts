@@ -1,17 +1,21 @@
 import { createContext } from 'preact'
 import { useContext, useEffect, useState } from 'preact/hooks'
 import type { ConsoleSession } from '../../src/model/protocol/console-api.ts'
+import { hasRole } from '../../src/model/protocol/roles.ts'
 import { getElapsedMs } from './elapsed-time.ts'
 import { queueIfHistorical } from './history-queue.ts'
 import { useLocation } from './router.ts'
 import { syncServerClock } from './server-clock.ts'
 
-const NO_SESSION: ConsoleSession = { user: '', administers: false, server: '', version: '' }
+const NO_SESSION: ConsoleSession = { user: '', administers: false, role: 'reader', server: '', version: '' }
 
 /** The logged-in user. Pages use it to hide actions; the server enforces the permissions. */
 export const SessionContext = createContext(NO_SESSION)
 
 export const useSession = () => useContext(SessionContext)
+
+/** Returns true if the user may acknowledge, accept and silence. */
+export const useMayOperate = () => hasRole(useSession().role, 'operator')
 
 /** Long enough for history queries. */
 const DEFAULT_TIMEOUT_MS = 60_000

@@ -1,7 +1,12 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
-import type { ConsoleSession, LoginDialog } from '../../src/model/protocol/console-api.ts'
+import type {
+  ConsoleLoginMethods,
+  ConsoleSession,
+  LoginDialog,
+} from '../../src/model/protocol/console-api.ts'
 import { WarningBanner } from '../components/common.tsx'
 import { type FetchError, fetchConsoleJson } from '../lib/api.ts'
+import { startSso } from '../lib/sso.ts'
 
 interface LoginState extends LoginDialog {
   readonly error?: string
@@ -10,12 +15,12 @@ interface LoginState extends LoginDialog {
 }
 
 interface LoginPageProps {
-  /** Why the previous session ended. */
+  /** Why the previous session ended, or single sign-on failed. */
   readonly notice: string | undefined
   readonly onLogin: (session: ConsoleSession) => void
 }
 
-/** Logs in with a system account of the server, and passes on PAM's further prompts and its messages. */
+/** Logs in by single sign-on, or with an account of the server, passing on PAM's prompts and messages. */
 export function LoginPage({ notice, onLogin }: LoginPageProps) {
   const [state, setState] = useState<LoginState>()
   const [userName, setUserName] = useState('')
@@ -25,6 +30,15 @@ export function LoginPage({ notice, onLogin }: LoginPageProps) {
   useEffect(() => {
     if (state) form.current?.querySelector<HTMLInputElement>('[name=answer], [name=password]')?.select()
   }, [state])
+  const hasSso = useSsoAvailability()
+  const [isLeaving, setLeaving] = useState(false)
+  const leaveForProvider = async () => {
+    setLeaving(true)
+    await startSso().catch(({ message }: FetchError) => setState({ error: message }))
+    setLeaving(false)
+  }
+  const offersSso = hasSso && !prompt && !session
+  const greeting = offersSso ? 'Log in to' : 'Log in with your account on'
   const submit = async (event: SubmitEvent) => {
     event.preventDefault()
     if (session) return onLogin(session)
@@ -56,9 +70,17 @@ export function LoginPage({ notice, onLogin }: LoginPageProps) {
         <img src="/icon.svg" alt="" width="40" height="40" />
         <h1>netq</h1>
         <p class="muted">
-          {prompt || session ? `${userName} on` : 'Log in with your account on'} {location.hostname}
+          {prompt || session ? `${userName} on` : greeting} {location.hostname}
         </p>
         <WarningBanner messages={state === undefined && notice !== undefined ? [notice] : listTexts(false)} />
+        {offersSso && (
+          <>
+            <button type="button" class="primary" disabled={isLeaving} onClick={leaveForProvider}>
+              Use single sign-on
+            </button>
+            <p class="muted login-divider">Or use an account of this server:</p>
+          </>
+        )}
         {prompt && (
           <label key={prompt.conversation}>
             {prompt.text || 'Response'}
@@ -91,7 +113,7 @@ export function LoginPage({ notice, onLogin }: LoginPageProps) {
             </label>
           </>
         )}
-        <button type="submit" class="primary" disabled={busy}>
+        <button type="submit" class={offersSso ? undefined : 'primary'} disabled={busy}>
           {busy ? 'Logging in' : prompt || session ? 'Continue' : 'Log in'}
         </button>
         {prompt && (
@@ -103,4 +125,25 @@ export function LoginPage({ notice, onLogin }: LoginPageProps) {
       </form>
     </main>
   )
+}
+
+const METHODS_RETRY_MS = 3000
+
+/** Keeps asking a server that cannot tell yet. The password form does not wait for it. */
+function useSsoAvailability(): boolean {
+  const [hasSso, setHasSso] = useState(false)
+  useEffect(() => {
+    const load = () =>
+      fetchConsoleJson<ConsoleLoginMethods>('/console/login').then(
+        ({ sso }) => {
+          clearInterval(timer)
+          setHasSso(sso)
+        },
+        () => {},
+      )
+    const timer = setInterval(load, METHODS_RETRY_MS)
+    load()
+    return () => clearInterval(timer)
+  }, [])
+  return hasSso
 }

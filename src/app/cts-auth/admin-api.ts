@@ -4,7 +4,7 @@ import { selectCheckFiles } from '../../config/yaml-files.ts'
 import { limitConnectionsPerUser, logThrottledClients } from '../../http/connection-limiter.ts'
 import { readAdminGroupId } from '../../platform/accounts.ts'
 import { takeActivationSockets } from '../../platform/daemon/sd-notify.ts'
-import { loadPeerCredentialsReader } from '../../platform/native/ffi.ts'
+import { loadPeerAccountReader, loadPeerCredentialsReader } from '../../platform/native/ffi.ts'
 import { listenOnGroupSocket, listenOnPublicSocket } from '../../platform/net/unix-listen.ts'
 import { readCheckCoverage } from '../../query/checks/custom/coverage.ts'
 import { CustomCheckLoader } from '../../query/checks/custom/loader.ts'
@@ -26,6 +26,7 @@ import { registerLabelRoutes } from '../../server/api/settings/labels.ts'
 import { registerLimitRoutes } from '../../server/api/settings/limits.ts'
 import { registerNamedSettingRoutes } from '../../server/api/settings/named-settings.ts'
 import { registerScalarSettingRoutes } from '../../server/api/settings/scalar-settings.ts'
+import { registerSsoSettingRoutes } from '../../server/api/settings/sso.ts'
 import { registerThresholdRoutes } from '../../server/api/settings/thresholds.ts'
 import { TokenUseTracker } from '../../server/api/settings/token-use.ts'
 import { fetchClusterView } from '../../server/api/status/cluster-view.ts'
@@ -33,6 +34,7 @@ import type { AuditRecorder } from '../../server/audit/recorder.ts'
 import { requireAdminForWrites } from '../../server/auth/authorize.ts'
 import { CallerResolver } from '../../server/auth/caller-resolver.ts'
 import { registerLoginRoutes } from '../../server/auth/login.ts'
+import { registerSsoLoginRoutes } from '../../server/auth/sso/login.ts'
 import type { BackupMonitor } from '../../server/backup/trigger-and-monitor.ts'
 import { checkClusterHealth } from '../../server/health/cluster-check.ts'
 import { listLocalAddresses } from '../../server/peers/local-address.ts'
@@ -70,19 +72,36 @@ export async function serveAdminApi(
   subsystems: AdminApiSubsystems,
 ): Promise<SettingsWorkers> {
   const { paths, log } = deps
-  const { audit, httpsCertificates, limits, notifier } = subsystems
-  const { sessions, monitor } = subsystems.consoleSessions
+  const { control, audit, httpsCertificates, limits, notifier } = subsystems
+  const { sessions, monitor, ssoSetting } = subsystems.consoleSessions
   const api = createClusterApi(deps, subsystems)
-  const callers = new CallerResolver({ paths, sessions, log, peerOf: await loadPeerCredentialsReader() })
+  const [peerOf, accountOf] = await Promise.all([loadPeerCredentialsReader(), loadPeerAccountReader()])
+  const callers = new CallerResolver({
+    paths,
+    sessions,
+    log,
+    peerOf,
+    groupsOf: (socket) => accountOf(socket)?.groups,
+  })
   notifier.registerRoutes(api, callers.resolvePerson.bind(callers))
   const resolveAddress = callers.resolveClientAddress.bind(callers)
   registerLoginRoutes(api, { paths, sessions, monitor, resolveAddress, audit })
+  registerSsoLoginRoutes(api, {
+    sessions,
+    audit,
+    resolveAddress,
+    fetchSetting: () => ssoSetting.fetch(),
+    getClusterKey: () => control.controller.secrets.key,
+    listServers: () => listServers(control),
+  })
   const workers = registerSettingsRoutes(api, deps, subsystems, callers)
   registerCertificateRoutes(api, { paths, httpsCertificates })
   limits.throttled.registerRoute(api)
   await openSockets(api, callers, audit, deps)
   return workers
 }
+
+const listServers = ({ state, self }: ControlLoop) => (state.desired?.formed ? state.desired.order : [self])
 
 function createClusterApi(
   deps: ClusterDaemonDeps,
@@ -148,6 +167,7 @@ function registerSettingsRoutes(
   })
   registerBaselineRoutes(api, { ...settingsDeps, paths, log })
   registerAuditSyslogRoutes(api, settingsDeps)
+  registerSsoSettingRoutes(api, { ...settingsDeps, listServers: () => listServers(control) })
   return { tokenUse, customChecks }
 }
 

@@ -24,6 +24,7 @@ import { notifierCommands } from './notifier.ts'
 import { toQueryRequest } from './query-request.ts'
 import { toScalarSettingCommands } from './scalar-settings.ts'
 import { silenceCommands } from './silences.ts'
+import { ssoCommands } from './sso.ts'
 import { thresholdCommands } from './thresholds.ts'
 
 /** Builds the list of all commands, in help order. */
@@ -70,6 +71,7 @@ const buildDaemonCommands = (tables: readonly Table[]) => [
     alertCommands,
     baselineCommands,
     auditCommands,
+    ssoCommands,
   ].flatMap(toAdminCommands),
   ...changeGateCommands,
 ]

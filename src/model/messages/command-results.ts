@@ -348,6 +348,13 @@ export const commandResults = defineCatalog({
       `The audit log will be forwarded to ${f.server}. To check that it arrives: netq config ts show audit-syslog`,
   ),
   'audit-syslog-deleted': fixedMessage('The audit log is no longer forwarded.'),
+  'sso-set': defineMessage(
+    { issuer: safeTextSchema, redirectUris: textListSchema },
+    (f) =>
+      `The console now offers single sign-on through ${f.issuer}. At the provider, register the redirect URIs that browsers use: ${f.redirectUris.join(' ')}`,
+  ),
+  'sso-deleted': fixedMessage('Single sign-on is off.'),
+  'sso-sessions-ended': fixedMessage('All single sign-on sessions have ended.'),
   'console-url-set': defineMessage(server, (f) => `Notifications now link to the console at ${f.server}.`),
   'console-url-deleted': fixedMessage('Notifications now link to the console of the server that sends them.'),
   'syslog-set': defineMessage(server, (f) => `Syslog notifications are now also sent to ${f.server}.`),

@@ -77,6 +77,10 @@ const badRequest = {
     { problem: safeTextSchema },
     (f) => `Invalid syslog server: ${f.problem}. Nothing was changed.`,
   ),
+  'bad-sso': defineMessage(
+    { problem: safeTextSchema },
+    (f) => `Cannot set up single sign-on: ${f.problem}. Nothing was changed.`,
+  ),
   'bad-credential': defineInvalidSetting('credential', `A credential name ${NAME_RULE}`),
   'bad-device': defineMessage(
     { problems: textListSchema },
@@ -314,9 +318,10 @@ const forbidden = {
     'Only administrators may read the audit log. Run the command on a telemetry server as root or a member of the netq group, or request /api/v1/audit with an API token that has the scope audit.',
   ),
   'not-an-administrator': defineMessage(
-    { command: safeTextSchema },
+    // `group` is another group that suffices.
+    { command: safeTextSchema, group: safeNameSchema.optional() },
     (f) =>
-      `${f.command} requires root or membership in the netq group; run it again with sudo. Nothing was changed.`,
+      `${f.command} requires root or membership in the netq${f.group ? ` or ${f.group}` : ''} group; run it again with sudo. Nothing was changed.`,
   ),
   'token-cannot-accept': fixedMessage(
     'This needs a valid API token with the scope accept. Nothing was changed.',
@@ -332,6 +337,11 @@ const forbidden = {
   ),
   // Web console.
   'not-logged-in': fixedMessage('Your session has ended. Log in again. Nothing was changed.'),
+  'role-required': defineMessage(
+    { user: safeTextSchema, role: safeNameSchema, command: safeTextSchema, required: safeNameSchema },
+    (f) =>
+      `${f.user} has the role ${f.role}, and ${f.command} requires the role ${f.required}. Nothing was changed.`,
+  ),
   'may-only-look': defineMessage(
     { user: safeTextSchema, command: safeTextSchema },
     (f) =>
@@ -360,6 +370,7 @@ const notFound = {
       `No current loss has the ID ${f.id}. Nothing was changed. To list the losses: netq check reachability`,
   ),
   'no-audit-syslog': fixedMessage('The audit log is not forwarded. Nothing was changed.'),
+  'no-sso': fixedMessage('Single sign-on is not set up. Nothing was changed.'),
   'no-question': defineMessage(
     { method: safeNameSchema, path: safeTextSchema },
     (f) => `Route ${f.method}:${f.path} not found`,

@@ -1,7 +1,9 @@
 /**
- * The web console's own API, in addition to the REST API. The browser bundle imports this file, so it must
- * have no imports. Times are in epoch seconds, and null means unknown.
+ * The web console's own API, in addition to the REST API. The browser bundle imports this file, so it may
+ * import only types. Times are in epoch seconds, and null means unknown.
  */
+
+import type { UserRole } from './roles.ts'
 
 /** The console serves HTTPS. The plain port, which NetQ uses, only redirects to it. */
 export const CONSOLE_PORT = 9443
@@ -13,11 +15,32 @@ export const EPOCH_SECONDS_DESCRIPTION = 'seconds since the epoch'
 /** Response of GET /console/session. */
 export interface ConsoleSession {
   readonly user: string
-  /** True if the user may make changes through this server. */
+  /** True if the role is `administrator`. */
   readonly administers: boolean
+  /** What the user may do through this server. */
+  readonly role: UserRole
   readonly server: string
   readonly version: string
 }
+
+/** Response of GET /console/login, which needs no session: the ways to log in besides a password. */
+export interface ConsoleLoginMethods {
+  readonly sso: boolean
+}
+
+/** Request of POST /console/sso/start. The response is the `url` of the provider's login page. */
+export interface SsoStartRequest {
+  /** The console's origin, as the browser sees it. */
+  readonly origin: string
+  /** The page to show after the login. */
+  readonly returnTo: string
+}
+
+/** The page to which the provider sends the browser. It posts its `query` to /console/sso/finish. */
+export const SSO_CALLBACK_PATH = '/sso/callback'
+
+/** Response of POST /console/sso/finish. */
+export type SsoSession = ConsoleSession & Pick<SsoStartRequest, 'returnTo'>
 
 /** A question of PAM after the password. */
 export interface LoginPrompt {
@@ -49,6 +72,7 @@ export const SESSION_END_MESSAGES = {
   locked: 'Your session has ended because your account was locked, removed or denied access.',
   unverified: 'Your session has ended because the server could not check your account for too long.',
   unwatched: 'The server that verified your login can no longer confirm it. Log in again.',
+  reconfigured: 'Your session has ended because the single sign-on setting was changed. Log in again.',
   displaced: 'Your session has ended because too many sessions were open. Log in again.',
 } as const
 export type SessionEndReason = keyof typeof SESSION_END_MESSAGES

@@ -1,6 +1,7 @@
 /* The login messages from the console to cts-auth. */
 
 import type { LoginMessage, PendingLoginPrompt, SessionEndReason } from './console-api.ts'
+import type { UserRole } from './roles.ts'
 
 /** The browser's IP address, on each request that the console makes to cts-auth for a user. */
 export const CLIENT_ADDRESS_HEADER = 'netq-client-address'
@@ -17,15 +18,23 @@ export interface LoginAnswerRequest {
   readonly answer: string
 }
 
+/** The user of a session, and their rights on this server. */
+export interface ConsoleAccount {
+  readonly user: string
+  /** True if the role is `administrator`. */
+  readonly administers: boolean
+  /** Absent while cts-auth of an earlier release still runs. */
+  readonly role?: UserRole | undefined
+}
+
+interface AcceptedLogin extends ConsoleAccount {
+  readonly ok: true
+  /** The token that the browser sends with every request. */
+  readonly session: string
+}
+
 export type LoginResponse = { readonly messages?: readonly LoginMessage[] } & (
-  | {
-      readonly ok: true
-      readonly user: string
-      /** True if the user may make changes, as root and the group `netq` may. */
-      readonly administers: boolean
-      /** The token that the browser sends with every request. */
-      readonly session: string
-    }
+  | AcceptedLogin
   | {
       readonly ok: false
       readonly why: string
@@ -45,8 +54,24 @@ export type SessionLookupResponse =
       /** Absent if the session is invalid or was logged out. */
       readonly ended?: SessionEndReason
     }
-  | {
-      readonly user: string
-      /** True if an administrator logged in on this very server. */
-      readonly administers: boolean
-    }
+  | ConsoleAccount
+
+/** The routes of cts-auth behind /console/login, /console/sso/start and /console/sso/finish. */
+export const SSO_METHODS_PATH = '/v1/log-in/methods'
+export const SSO_START_PATH = '/v1/log-in/sso/start'
+export const SSO_FINISH_PATH = '/v1/log-in/sso/finish'
+
+/** The time for a user to log in at the provider. */
+export const SSO_LOGIN_TIMEOUT_MS = 600_000
+
+interface RefusedLogin {
+  readonly ok: false
+  readonly why: string
+}
+
+/** `pending` is the sealed state of the login, which the browser keeps in a cookie. */
+export type SsoStartResponse =
+  | { readonly ok: true; readonly url: string; readonly pending: string }
+  | RefusedLogin
+
+export type SsoFinishResponse = (AcceptedLogin & { readonly returnTo: string }) | RefusedLogin

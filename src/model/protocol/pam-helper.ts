@@ -1,6 +1,7 @@
 /* The messages between cts-auth and netq-pam: one JSON value per line, on standard input and output. */
 
 import type { LoginMessage, LoginPrompt } from './console-api.ts'
+import type { UserRole } from './roles.ts'
 
 /** The first line that netq-pam reads. Each later line is a string: the answer to a prompt. */
 export type PamRequest =
@@ -28,13 +29,12 @@ export interface AccountBaseline {
 export type PamLoginStep = { readonly messages: readonly LoginMessage[] } & (
   | { readonly prompt: LoginPrompt; readonly isKnownAccount: boolean }
   | { readonly why: string; readonly isKnownAccount?: boolean }
-  | { readonly administers: boolean; readonly baseline: AccountBaseline }
+  | { readonly role: UserRole; readonly baseline: AccountBaseline }
 )
 
 /** The response to `account`. */
 export interface AccountLookupResponse {
-  /** True if the account is root or in the group `netq`. */
-  readonly administers: boolean
+  readonly role: UserRole
 }
 
 export interface AccountCheck {

@@ -39,10 +39,12 @@ export const PROTOCOL_VERSIONS = {
   devices: 12,
   /** Release 0.3.0. Devices that are read by eAPI or SSH, their logins and their fingerprints. */
   commandDrivers: 13,
+  /** Release 0.3.0. Agents log in to the store. Single sign-on, the operator role, and sites. */
+  logins: 14,
 } as const
 
 /** The protocol version of this build. */
-export const PROTOCOL_VERSION: number = PROTOCOL_VERSIONS.commandDrivers
+export const PROTOCOL_VERSION: number = PROTOCOL_VERSIONS.logins
 
 /**
  * Returns the protocol version of a server, a store or an agent.

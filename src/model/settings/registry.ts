@@ -7,6 +7,7 @@ import { suppressionSetting } from './check-suppression.ts'
 import type { NamedSettingDefinition, NamedSettingRecord, SettingStorage } from './named-setting.ts'
 import { snapshotSetting } from './named-snapshot.ts'
 import { validationSetting } from './scheduled-validation.ts'
+import { ssoSetting } from './sso.ts'
 
 export const NAMED_SETTINGS: readonly NamedSettingDefinition[] = [
   apiTokenSetting,
@@ -17,7 +18,12 @@ export const NAMED_SETTINGS: readonly NamedSettingDefinition[] = [
 ]
 
 /** Includes the settings that have routes of their own. */
-export const STORED_SETTINGS: readonly SettingStorage[] = [...NAMED_SETTINGS, thresholdSetting, changeSetting]
+export const STORED_SETTINGS: readonly SettingStorage[] = [
+  ...NAMED_SETTINGS,
+  thresholdSetting,
+  changeSetting,
+  ssoSetting,
+]
 
 /** The largest record is a change with its report. */
 const MAX_RECORD_CHARS = 250_000

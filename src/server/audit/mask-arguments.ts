@@ -13,10 +13,14 @@ const PUBLIC_KEYS: ReadonlySet<string> = new Set([
   ...['eventId', 'tcaId', 'threshold', 'thresholdType', 'recovery', 'suppressSeconds'],
   ...['channels', 'dropChannels', 'labels', 'keys', 'for', 'interface', 'credential', 'group'],
   ...['nodes', 'silence', 'expect', 'ignore', 'settle', 'timeout', 'since', 'driver'],
+  ...['clientId', 'auth', 'administrators', 'operators', 'readers', 'groupsClaim', 'nameClaim', 'lifetimeMs'],
 ])
 
 /** Secrets that were pasted in the wrong place: tokens, keys, HTTP URLs and any URL with credentials. */
 const SECRET_PATTERN = /(?:netq|enrol)_[\w-]{20}|AGE-SECRET-KEY-|-----BEGIN |https?:\/\/|:\/\/[^/]*@/i
+
+/** An issuer decides who can log in, so its URL is recorded, unless it has credentials or a query. */
+const ISSUER_PATTERN = /^https?:\/\/[\w.:/[\]~-]+$/
 
 /** Flattens the body of an admin request to names and values, with everything hidden that may be a secret. */
 export function maskArguments(body: unknown): AuditArguments {
@@ -38,6 +42,7 @@ function listArguments(container: unknown, prefix: string, depth: number): Argum
 
 function maskValue(key: string, value: unknown): Argument[1] {
   if (typeof value === 'boolean') return value
+  if (key === 'issuer' && typeof value === 'string' && ISSUER_PATTERN.test(value)) return value
   if (!PUBLIC_KEYS.has(key)) return HIDDEN
   if (typeof value === 'number') return value
   const items: unknown[] = Array.isArray(value) ? value : [value]

@@ -4,10 +4,12 @@ import { TOKEN_CHANGE_GATE_PATH } from '../../model/change-gate/requests.ts'
 import type { AuditActor } from '../../model/events/audit.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { TOKEN_ACKNOWLEDGMENT_PATH } from '../../model/protocol/alert-acknowledgment.ts'
+import { SSO_FINISH_PATH, SSO_METHODS_PATH, SSO_START_PATH } from '../../model/protocol/login.ts'
 import { TOKEN_SILENCE_PATH } from '../../model/protocol/silences.ts'
 import { NAMED_SETTINGS } from '../../model/settings/registry.ts'
 import { decodeScalarValue, nameSetCommand } from '../../model/settings/scalar-setting.ts'
 import { SCALAR_SETTINGS } from '../../model/settings/scalar-settings.ts'
+import { OPERATOR_GROUP } from '../../platform/accounts.ts'
 import type { Logger } from '../../platform/log.ts'
 import type { PeerCredentials } from '../../platform/native/ffi.ts'
 import { maskArguments } from '../audit/mask-arguments.ts'
@@ -15,7 +17,7 @@ import type { AuditRecorder, CommandOutcome } from '../audit/recorder.ts'
 import { observeResponse } from '../audit/response-outcome.ts'
 import type { CallerResolver } from './caller-resolver.ts'
 
-/** Routes open to every local user. Any route that is not listed requires an administrator. */
+/** Routes open to every local user. Any route that no list names requires an administrator. */
 const READ_ONLY_ROUTES: Readonly<Record<string, (body: unknown) => boolean>> = {
   '/v1/audit-syslog/show': () => true,
   '/v1/backups/show': () => true,
@@ -37,12 +39,20 @@ const READ_ONLY_ROUTES: Readonly<Record<string, (body: unknown) => boolean>> = {
   '/v1/security/show': () => true,
   '/v1/servers/config': () => true,
   '/v1/servers/show': () => true,
+  '/v1/sso/show': () => true,
   '/v1/view': () => true,
   ...Object.fromEntries(SCALAR_SETTINGS.map(({ wire }) => [wire.showPath, () => true])),
   ...Object.fromEntries(
     NAMED_SETTINGS.map(({ key, readAccess }) => [`/v1/${key}/show`, () => readAccess === 'everyone']),
   ),
 }
+
+/** Routes open to operators too. None of them changes netq's configuration. */
+export const OPERATOR_ROUTES: readonly string[] = [
+  ...['/v1/alerts/ack', '/v1/alerts/unack', '/v1/alerts/accept', '/v1/baseline/accept'],
+  ...['/v1/silences/add', '/v1/silences/delete', '/v1/moments/add', '/v1/moments/delete'],
+  ...['/v1/change/begin', '/v1/change/end', '/v1/change/delete'],
+]
 
 /**
  * Routes for netq's own services, not for users: the notifier flushes the store and records deliveries, the
@@ -52,6 +62,7 @@ const READ_ONLY_ROUTES: Readonly<Record<string, (body: unknown) => boolean>> = {
 export const INTERNAL_SERVICE_ROUTES: readonly string[] = [
   ...['/v1/notifier/record', '/v1/log-in', '/v1/log-in/session', '/v1/log-in/end'],
   ...['/v1/past/ask', '/v1/stats/ask', '/v1/crowded', '/v1/notifier/flush', '/v1/tokens/used'],
+  ...[SSO_METHODS_PATH, SSO_START_PATH, SSO_FINISH_PATH],
   TOKEN_ACKNOWLEDGMENT_PATH,
   TOKEN_SILENCE_PATH,
   TOKEN_CHANGE_GATE_PATH,
@@ -101,6 +112,9 @@ export const AUDIT_LOG_NAME_BY_ROUTE: Readonly<Record<string, string>> = {
   '/v1/log-in': 'console login',
   '/v1/log-in/end': 'console logout',
   '/v1/log-in/session': 'console session lookup',
+  [SSO_METHODS_PATH]: 'console login methods',
+  [SSO_START_PATH]: 'console login',
+  [SSO_FINISH_PATH]: 'console login',
   '/v1/notifier/edit': 'netq config ts add|del notifier',
   '/v1/notifier/flush': 'notifier flush request',
   '/v1/notifier/service': 'netq config ts start|stop|restart notifier',
@@ -114,6 +128,8 @@ export const AUDIT_LOG_NAME_BY_ROUTE: Readonly<Record<string, string>> = {
   '/v1/silences/add': 'netq silence',
   '/v1/silences/delete': 'netq unsilence',
   [TOKEN_SILENCE_PATH]: 'silence by API token',
+  '/v1/sso/set': 'netq config ts set sso',
+  '/v1/sso/delete': 'netq config ts del sso',
   '/v1/thresholds/add': 'netq add tca',
   '/v1/thresholds/delete': 'netq del tca',
   '/v1/step-down': 'netq config ts step-down',
@@ -138,7 +154,8 @@ const COMMAND_BY_ROUTE_AND_VERB: Readonly<Record<string, (verb: string) => strin
 
 /**
  * Restricts changes to clients of the admin socket, whose file mode the kernel enforces, and to console
- * requests with an administrator's session. Every change and every denial is recorded in the audit log.
+ * requests with an administrator's session. Operators, known by their session or by the groups of their
+ * process, may use OPERATOR_ROUTES. Every change and every denial is recorded in the audit log.
  * @param adminServer serves the same routes as `api.server`, on the admin socket
  */
 export function requireAdminForWrites(
@@ -166,14 +183,25 @@ export function requireAdminForWrites(
     const actor = isConsole
       ? callers.identifyConsoleActor(request.raw)
       : callers.identifyLocalActor(credentials)
-    const event = describeRequest(request, actor, command)
+    const subject = isConsole ? callers.findSsoSubject(request.raw) : undefined
+    const event = describeRequest(request, actor, command, subject)
+    const isForOperators = OPERATOR_ROUTES.includes(path)
     try {
       if (isConsole) {
-        log.info(`${command}, by ${await callers.requireConsoleAdmin(request.raw, command)} in the console`)
-      } else if (isAdmin) log.info(`${command}, by ${describePeer(credentials)}`)
+        const role = isForOperators ? 'operator' : 'administrator'
+        log.info(
+          `${command}, by ${await callers.requireConsoleRole(request.raw, command, role)} in the console`,
+        )
+      } else if (isAdmin || (isForOperators && callers.isLocalOperator(request.raw.socket)))
+        log.info(`${command}, by ${describePeer(credentials)}`)
       else {
         log.warning(`denied ${command} to ${describePeer(credentials)}: not in the netq group`)
-        throw new ApiError(apiErrors.create('not-an-administrator', { command }))
+        throw new ApiError(
+          apiErrors.create('not-an-administrator', {
+            command,
+            ...(isForOperators && { group: OPERATOR_GROUP }),
+          }),
+        )
       }
     } catch (error) {
       audit.record({
@@ -195,13 +223,16 @@ function describeRequest(
   { body, routeOptions: { url } }: FastifyRequest,
   actor: AuditActor,
   command: string,
+  subject: string | undefined,
 ) {
   if (url === undefined) return { ...actor, action: 'unknown command' }
   const setting = SCALAR_SETTINGS.find(({ wire }) => wire.setPath === url)
   const action = setting
     ? nameSetCommand(setting, decodeScalarValue(setting.values, setting.wire.toRequest, body))
     : (COMMAND_BY_ROUTE_AND_VERB[url]?.(String((body as { do?: unknown } | null)?.do)) ?? command)
-  return { ...actor, action, arguments: maskArguments(body) }
+  // First, so that it is never cut off, and last, so that the request cannot replace it.
+  const person = subject === undefined ? {} : { subject }
+  return { ...actor, action, arguments: { ...person, ...maskArguments(body), ...person } }
 }
 
 function mayChangeState({ body, is404 }: FastifyRequest, path: string): boolean {

@@ -3,13 +3,14 @@ import { isIP, type Socket } from 'node:net'
 import type { AuditActor } from '../../model/events/audit.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { CLIENT_ADDRESS_HEADER } from '../../model/protocol/login.ts'
-import { readServiceAccount, readUserName } from '../../platform/accounts.ts'
+import { hasRole, isSsoUser, type UserRole } from '../../model/protocol/roles.ts'
+import { isOperator, readServiceAccount, readUserName } from '../../platform/accounts.ts'
 import type { Logger } from '../../platform/log.ts'
 import type { PeerCredentials } from '../../platform/native/ffi.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import { normalizeIp } from '../../text/net/ip.ts'
 import { identifyLocalActor } from '../audit/local-actor.ts'
-import { isLocalAdministrator } from './pam-helper.ts'
+import { fetchAccountRole } from './pam-helper.ts'
 import type { SessionManager } from './sessions.ts'
 
 /** Commands that rotate the cluster key, which ends the console sessions. */
@@ -21,6 +22,8 @@ export interface CallerResolverDeps {
   readonly log: Logger
   /** Returns the credentials of the process at the other end of a Unix socket. */
   peerOf(socket: Socket): PeerCredentials | undefined
+  /** Returns that process's group IDs, as the kernel recorded them when it connected. */
+  groupsOf?(socket: Socket): readonly number[] | undefined
 }
 
 /** Identifies the callers of cts-auth: local users, and users logged in to the console. */
@@ -57,8 +60,7 @@ export class CallerResolver {
 
   /** Identifies the user of the session that accompanies a request, whatever rights it has. */
   identifyConsoleActor(request: IncomingMessage): AuditActor {
-    const [, session = ''] = (request.headers.authorization ?? '').split('Bearer ')
-    const user = this.deps.sessions.findUser(session, Date.now()) ?? '(no session)'
+    const user = this.deps.sessions.findUser(readSession(request), Date.now()) ?? '(no session)'
     return { user, source: 'console', address: this.resolveClientAddress(request) }
   }
 
@@ -73,22 +75,38 @@ export class CallerResolver {
     return this.consoleUsers.get(request) ?? this.identifyLocalActor(this.peerOf(request.socket)).user
   }
 
+  /** Returns true if the process at the other end of an open Unix socket is in the operators' group. */
+  isLocalOperator(socket: Socket): boolean {
+    return isOperator(this.deps.groupsOf?.(socket) ?? [], this.deps.paths)
+  }
+
+  /** Returns the provider's ID of the person, if a single sign-on session accompanies the request. */
+  findSsoSubject(request: IncomingMessage): string | undefined {
+    return this.deps.sessions.verify(readSession(request))?.sso?.subject
+  }
+
   /**
-   * Returns the administrator whose console session accompanies the request. Throws unless the user logged in
-   * on this server with admin rights and still has them.
+   * Returns the user whose console session accompanies the request. Throws unless they have the role.
    * @param command the request's name in the audit log
    */
-  async requireConsoleAdmin(request: IncomingMessage, command: string): Promise<string> {
-    const { paths, sessions, log } = this.deps
-    const [, session = ''] = (request.headers.authorization ?? '').split('Bearer ')
+  async requireConsoleRole(request: IncomingMessage, command: string, required: UserRole): Promise<string> {
+    const { sessions, log } = this.deps
+    const session = readSession(request)
     const user = sessions.findUser(session, Date.now())
-    if (user === undefined) {
+    const role = user === undefined ? undefined : await this.fetchRole(session, user)
+    if (user === undefined || role === undefined) {
       log.warning(`denied ${command} to the console: no valid session`)
       throw new ApiError(apiErrors.create('not-logged-in'))
     }
-    if (!sessions.isAdmin(session) || !(await isLocalAdministrator(user, paths))) {
-      log.warning(`denied ${command} to console user ${user}: read-only access`)
-      throw new ApiError(apiErrors.create('may-only-look', { user, command }))
+    if (!hasRole(role, required)) {
+      log.warning(
+        `denied ${command} to console user ${user}: ${role === 'reader' ? 'read-only' : role} access`,
+      )
+      throw new ApiError(
+        role === 'reader' && !isSsoUser(user)
+          ? apiErrors.create('may-only-look', { user, command })
+          : apiErrors.create('role-required', { user, role, command, required }),
+      )
     }
     // The key may have changed during the lookup.
     if (KEY_ROTATING_COMMANDS.includes(command) && sessions.verify(session))
@@ -96,4 +114,17 @@ export class CallerResolver {
     this.consoleUsers.set(request, user)
     return user
   }
+
+  /** A PAM login has the lower of its role at login on this server, and the account's role now. */
+  private async fetchRole(session: string, user: string): Promise<UserRole | undefined> {
+    const { paths, sessions } = this.deps
+    const sso = sessions.verify(session)?.sso
+    if (sso) return (await sessions.isGrantCurrent(sso)) ? sso.role : undefined
+    const granted = sessions.getGrantedRole(session)
+    if (granted === 'reader') return granted
+    const current = await fetchAccountRole(user, paths)
+    return hasRole(current, granted) ? granted : current
+  }
 }
+
+const readSession = ({ headers }: IncomingMessage) => (headers.authorization ?? '').split('Bearer ')[1] ?? ''

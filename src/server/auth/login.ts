@@ -8,6 +8,7 @@ import {
   type SessionRequest,
 } from '../../model/protocol/login.ts'
 import type { PamLoginStep } from '../../model/protocol/pam-helper.ts'
+import { isSsoUser } from '../../model/protocol/roles.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import type { AuditRecorder } from '../audit/recorder.ts'
 import { PamProcess } from './pam-helper.ts'
@@ -61,15 +62,17 @@ export function registerLoginRoutes(server: FastifyInstance, deps: LoginRoutesDe
       return { ok: false, why: 'the login needs an answer to another prompt', prompt, ...messages }
     }
     const session = monitor.open(user, address, step.baseline)
-    if (step.administers) sessions.grantAdmin(session)
+    const { role } = step
+    const administers = role === 'administrator'
+    sessions.grantRole(session, role)
     audit.record({
       ...event,
       user,
       address,
-      arguments: { administrator: step.administers },
+      arguments: { administrator: administers, role },
       result: 'succeeded',
     })
-    return { ok: true, user, administers: step.administers, session, ...messages }
+    return { ok: true, user, administers, role, session, ...messages }
   }
 
   server.post<{ Body: Partial<LoginRequest & LoginAnswerRequest> }>(
@@ -88,6 +91,8 @@ export function registerLoginRoutes(server: FastifyInstance, deps: LoginRoutesDe
       }
       if (typeof user !== 'string' || typeof password !== 'string' || user === '' || password === '')
         return { ok: false, why: 'the user name or password is missing' }
+      // PAM modules such as RADIUS accept names that no Unix account could have.
+      if (isSsoUser(user)) return { ok: false, why: 'this user logs in with single sign-on' }
       if (activeLogins >= MAX_CONCURRENT_LOGINS)
         return { ok: false, why: 'too many concurrent logins: try again in a few seconds' }
       return advance({ user, address, helper: new PamProcess({ login: { user, password, address } }, paths) })

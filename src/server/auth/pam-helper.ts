@@ -9,6 +9,7 @@ import type {
   AccountStatus,
   PamRequest,
 } from '../../model/protocol/pam-helper.ts'
+import type { UserRole } from '../../model/protocol/roles.ts'
 import { BUNDLE_DIR } from '../../platform/daemon/supervisor.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 
@@ -67,9 +68,9 @@ export class PamProcess {
   }
 }
 
-/** Returns true if the account is currently root or in the `netq` group. */
-export async function isLocalAdministrator(account: string, paths: InstallPaths): Promise<boolean> {
-  return (await new PamProcess({ account }, paths).receive<AccountLookupResponse>()).administers
+/** Returns the role that the account's groups currently give it. */
+export async function fetchAccountRole(account: string, paths: InstallPaths): Promise<UserRole> {
+  return (await new PamProcess({ account }, paths).receive<AccountLookupResponse>()).role
 }
 
 /** Returns the status of each account; `unknown` for those that were not checked in time. Never rejects. */

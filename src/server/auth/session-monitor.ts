@@ -2,6 +2,7 @@ import type { ServerReport } from '../../model/cluster/server-report.ts'
 import type { SessionEndReason } from '../../model/protocol/console-api.ts'
 import type { SessionLookupResponse } from '../../model/protocol/login.ts'
 import type { AccountBaseline, AccountCheck, AccountStatus } from '../../model/protocol/pam-helper.ts'
+import type { UserRole } from '../../model/protocol/roles.ts'
 import type { Logger } from '../../platform/log.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import { escapeUnprintable } from '../../text/format/json.ts'
@@ -90,9 +91,15 @@ export class SessionMonitor {
       const ended = sessions.findEndReason(claim, Date.now())
       return ended === undefined ? {} : { ended }
     }
+    const toAccount = (role: UserRole) => ({ user, role, administers: role === 'administrator' })
+    // A single sign-on user has no account here, even if one has the same name.
+    if (claim.sso)
+      return (await sessions.isGrantCurrent(claim.sso))
+        ? toAccount(claim.sso.role)
+        : { ended: 'reconfigured' }
     const isWatched = this.watched.has(claim.id) || this.isPeerWatching(claim.monitorId)
     if (!isWatched && !(await this.isActiveLocally({ user, address }))) return { ended: 'unwatched' }
-    return { user, administers: sessions.isAdmin(token) }
+    return toAccount(sessions.getGrantedRole(token))
   }
 
   /** Rechecks the accounts of all watched sessions. Returns the delay until the next round. */

@@ -1,45 +1,71 @@
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
 import { MAX_REVOKED_SESSIONS, type RevokedSession } from '../../model/cluster/server-report.ts'
 import { SESSION_END_MESSAGES, type SessionEndReason } from '../../model/protocol/console-api.ts'
+import type { UserRole } from '../../model/protocol/roles.ts'
 
 /** Long enough for a night shift. */
 const SESSION_TTL_MS = 12 * 3_600_000
-/** Number of admin sessions remembered. Each required a valid password. */
-const MAX_ADMIN_SESSIONS = 1000
+/** Number of sessions whose role is remembered. Each required a valid password. */
+const MAX_GRANTED_ROLES = 1000
 
 /** Time for a server's replacement to reach its key rotation. */
 const ROTATION_WINDOW_MS = 3_600_000
 /** Longer than the interval at which the peers fetch reports. */
 const LOGOUT_PAGE_MS = 2000
 
+/** What a login at the identity provider has established. */
+interface SsoGrant {
+  readonly role: UserRole
+  readonly subject: string
+  /** The revision of the setting at the login. */
+  readonly revision: string
+}
+
 /** The tokens of earlier releases have no monitor ID, and those releases ignore it. */
-type Claim = readonly [user: string, until: number, id: string, monitorId?: string | undefined]
+type Claim = readonly [
+  user: string,
+  until: number,
+  id: string,
+  monitorId?: string | undefined,
+  sso?: SsoGrant,
+]
 
 interface SessionClaims extends RevokedSession {
   readonly user: string
   readonly monitorId: string | undefined
+  readonly sso: SsoGrant | undefined
 }
+
+const generateId = () => randomBytes(9).toString('base64url')
 
 /**
  * Console sessions. A session token carries its user and expiry and is signed with the cluster key, so every
  * server accepts it, even with a server down or the store read-only.
  *
- * Admin rights are not in the token, because anyone with the cluster key could forge one. The cts-auth that
- * checked the password remembers them until it exits.
+ * The role of a PAM login is not in the token, because an account and its groups belong to one server. The
+ * cts-auth that checked the password remembers the role until it exits. The role of a single sign-on is in
+ * the token, and counts on every server while the setting is unchanged. A token can only be forged with the
+ * cluster key, so without that setting a forged one can only read.
  *
  * Logouts are gossiped in the servers' reports, so a server that was down learns of them when it returns.
  */
 export class SessionManager {
   private readonly key: () => string
-  private readonly adminSessions = new Set<string>()
+  private readonly fetchSsoRevision: () => Promise<string | undefined>
+  /** By token, for the PAM logins on this server that may make changes. */
+  private readonly grantedRoles = new Map<string, UserRole>()
   /** By token: the key when the session asked for a rotation, and the one that followed. */
   private readonly rotating = new Map<string, { key: string; deadline: number; nextKey?: string }>()
   /** By session ID. */
   private readonly loggedOut = new Map<string, RevokedSession>()
 
-  /** @param key returns the current cluster key */
-  constructor(key: () => string) {
+  /**
+   * @param key returns the current cluster key
+   * @param fetchSsoRevision resolves to undefined if single sign-on is off
+   */
+  constructor(key: () => string, fetchSsoRevision = async (): Promise<string | undefined> => undefined) {
     this.key = key
+    this.fetchSsoRevision = fetchSsoRevision
   }
 
   /**
@@ -47,17 +73,31 @@ export class SessionManager {
    * @param monitorId identifies the SessionMonitor that rechecks the account
    */
   create(user: string, now: number, monitorId?: string): string {
-    const claim: Claim = [user, now + SESSION_TTL_MS, randomBytes(9).toString('base64url'), monitorId]
+    return this.encode([user, now + SESSION_TTL_MS, generateId(), monitorId])
+  }
+
+  /** @param until Unix time in milliseconds */
+  createForSso(user: string, until: number, grant: SsoGrant): string {
+    return this.encode([user, until, generateId(), undefined, grant])
+  }
+
+  /** Returns false if the setting was changed or deleted after the login. Rejects if it cannot be read. */
+  async isGrantCurrent({ revision }: SsoGrant): Promise<boolean> {
+    const current = await this.fetchSsoRevision()
+    return current !== undefined && current === revision
+  }
+
+  private encode(claim: Claim): string {
     const text = Buffer.from(JSON.stringify(claim)).toString('base64url')
     return `${text}.${this.sign(text)}`
   }
 
-  /** Allows this session to make changes on this server. */
-  grantAdmin(session: string): void {
-    const [oldest] = this.adminSessions
-    if (this.adminSessions.size >= MAX_ADMIN_SESSIONS && oldest !== undefined)
-      this.adminSessions.delete(oldest)
-    this.adminSessions.add(session)
+  /** Gives the session of a PAM login a role on this server. */
+  grantRole(session: string, role: UserRole): void {
+    if (role === 'reader') return
+    const [oldest] = this.grantedRoles.keys()
+    if (this.grantedRoles.size >= MAX_GRANTED_ROLES && oldest !== undefined) this.grantedRoles.delete(oldest)
+    this.grantedRoles.set(session, role)
   }
 
   /**
@@ -65,7 +105,8 @@ export class SessionManager {
    * the rotation sees the result. The exact token is remembered, so the old key cannot forge another.
    */
   keepThroughRotation(session: string): void {
-    for (const token of this.rotating.keys()) if (!this.isAdmin(token)) this.rotating.delete(token)
+    for (const token of this.rotating.keys())
+      if (this.findUser(token, Date.now()) === undefined) this.rotating.delete(token)
     this.rotating.set(session, { key: this.key(), deadline: performance.now() + ROTATION_WINDOW_MS })
   }
 
@@ -78,13 +119,13 @@ export class SessionManager {
   }
 
   /** Does not validate the session; call `findUser` too. */
-  isAdmin(session: string): boolean {
-    return this.adminSessions.has(session)
+  getGrantedRole(session: string): UserRole {
+    return this.grantedRoles.get(session) ?? 'reader'
   }
 
   /** Logs the session out. */
   end(session: string, now: number): void {
-    this.adminSessions.delete(session)
+    this.grantedRoles.delete(session)
     const claim = this.verify(session)
     if (claim) this.addLogouts([{ id: claim.id, until: claim.until }], now)
   }
@@ -139,8 +180,8 @@ export class SessionManager {
     const isSigned =
       extra.length === 0 && actual.length === expected.length && timingSafeEqual(actual, expected)
     if (!isSigned && !this.isKeptThroughRotation(session)) return undefined
-    const [user, until, id, monitorId] = JSON.parse(Buffer.from(text, 'base64url').toString()) as Claim
-    return { user, until, id, monitorId: monitorId ?? undefined }
+    const [user, until, id, monitorId, sso] = JSON.parse(Buffer.from(text, 'base64url').toString()) as Claim
+    return { user, until, id, monitorId: monitorId ?? undefined, sso }
   }
 
   /** The spaces keep this input distinct from those that derive the other secrets from the same key. */

@@ -84,6 +84,7 @@
 | CONTROL limits           | HASH   | <limit>               | an operator's override (model/settings/limits.ts)
 | CONTROL tokens           | HASH   | <SHA-256 of a token>  | an API token's metadata, as JSON
 | CONTROL recipients       | HASH   | <name>                | a recipient of encrypted backups, as JSON
+| CONTROL sso              | HASH   | oidc                  | the single sign-on setting with its secret, as JSON
 | CONTROL planned-changes  | HASH   | <name>                | a planned change and its report, as JSON
 | CONTROL moments          | HASH   | <name>                | a named snapshot, as JSON
 | CONTROL suppressions     | HASH   | <name>                | a suppression of check failures, as JSON

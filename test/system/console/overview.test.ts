@@ -147,7 +147,7 @@ it('folds related conditions, asks before accepting, and lists past alerts on th
 it('finds a resolved alert in the history, links to its time, and offers a read-only user no button', async () => {
   const { page } = await openOverview()
   await page.route('**/console/session', (route) =>
-    route.fulfill({ json: { user: 'bob', administers: false } }),
+    route.fulfill({ json: { user: 'bob', administers: false, role: 'reader' } }),
   )
   await page.goto('/alerts/1')
   expect(await page.getByRole('link', { name: 'Check interfaces' }).getAttribute('href')).toMatch(
@@ -156,6 +156,16 @@ it('finds a resolved alert in the history, links to its time, and offers a read-
   await page.getByRole('link', { name: 'All alerts' }).click()
   await page.getByRole('link', { name: 'Fault 60' }).waitFor()
   expect(await page.getByRole('button', { name: 'Acknowledge' }).count()).toBe(0)
+})
+
+it('offers an operator the buttons of an alert', async () => {
+  const { page } = await openOverview()
+  await page.route('**/console/session', (route) =>
+    route.fulfill({ json: { user: 'bob', administers: false, role: 'operator' } }),
+  )
+  await page.goto('/alerts/60')
+  for (const name of ['Acknowledge', 'Accept and close', /^Silence /])
+    await expect(page.getByRole('button', { name }).waitFor()).resolves.toBeUndefined()
 })
 
 it('stops showing a healthy network when the server stops responding', async () => {

@@ -23,6 +23,8 @@ import { needsUsers, type ProcessResult, runAs, type User } from '../../support/
 const nobody: User = { uid: 61_234 }
 const ADMINISTRATORS = 61_235
 const member: User = { uid: 61_236, groups: [61_237, ADMINISTRATORS] }
+const OPERATORS = 61_238
+const operator: User = { uid: 61_239, groups: [OPERATORS] }
 
 let directory: string
 let program: string
@@ -37,7 +39,10 @@ beforeAll(async () => {
   copyFileSync(join(import.meta.dirname, '../../../dist/netq.cjs'), program)
   paths = resolvePaths(join(directory, 'root'))
   mkdirSync(dirname(paths.groups), { recursive: true })
-  writeFileSync(paths.groups, `root:x:0:\nnetq-other:x:61234:\nnetq:x:${ADMINISTRATORS}:alice\n`)
+  writeFileSync(
+    paths.groups,
+    `root:x:0:\nnetq-other:x:61234:\nnetq:x:${ADMINISTRATORS}:alice\nnetq-operator:x:${OPERATORS}:\n`,
+  )
   ctsAuth = new RunningProgram('cts-auth', { NETQ_ROOT: paths.root, NETQ_ADDRESS: address })
   await until('cts-auth answers', async () => {
     await callDaemon(paths.ctsAuthSocket, '/v1/servers/show', { json: true })
@@ -82,10 +87,11 @@ describe('on a telemetry server, a user outside the netq group', () => {
     [['config', 'ts', 'stop', 'notifier'], 'start|stop|restart notifier'],
   ])('may not change anything: %j', async (argv, command) => {
     needsUsers(nobody, program, process.execPath)
+    const groups = command === 'add snapshot' ? 'netq or netq-operator' : 'netq'
     expect(await netq(nobody, ...argv)).toEqual({
       status: 1,
       out: '',
-      err: `netq config ts ${command} requires root or membership in the netq group; run it again with sudo. Nothing was changed.\n`,
+      err: `netq config ts ${command} requires root or membership in the ${groups} group; run it again with sudo. Nothing was changed.\n`,
     })
     const line = `WARNING: denied netq config ts ${command} to uid ${nobody.uid} (pid `
     await until('it is logged', () => ctsAuth.log.includes(line))
@@ -157,5 +163,17 @@ describe('on a node, a non-root user', () => {
       out: '',
       err: `netq: this command requires root. Nothing was changed. Run: sudo netq ${command}\n`,
     })
+  })
+})
+
+it('a member of netq-operator can silence and take snapshots, but not change a setting', async () => {
+  needsUsers(operator, program, process.execPath)
+  const snapshot = ['config', 'ts', 'add', 'snapshot', 'before-work']
+  expect((await netq(nobody, ...snapshot)).err).toContain('membership in the netq or netq-operator group')
+  await until('the operator has added it', async () => (await netq(operator, ...snapshot)).status === 0)
+  expect(await netq(operator, 'silence', 'leaf*', 'for', '1h')).toMatchObject({ status: 0 })
+  expect(await netq(operator, 'config', 'ts', 'add', 'api-token', 'mine')).toMatchObject({
+    status: 1,
+    err: expect.stringContaining('requires root or membership in the netq group'),
   })
 })

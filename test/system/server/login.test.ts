@@ -163,7 +163,7 @@ it('an LDAP account logs in, and administers while it is in the LDAP group netq'
   expect(await server.logIn('nobody-at-all', PASSWORD)).toEqual(REJECTED)
   expect(await server.logIn('bob', PASSWORD)).toMatchObject({ ok: true, administers: false })
   const { session, ...login } = await server.logIn('alice', PASSWORD)
-  expect(login).toEqual({ ok: true, user: 'alice', administers: true })
+  expect(login).toEqual({ ok: true, user: 'alice', administers: true, role: 'administrator' })
   expect(await server.authorizeChange(session)).toBe('alice')
   await system.run(modify(`cn=netq,ou=groups,${BASE}`, 'delete: memberUid'))
   await expect(server.authorizeChange(session)).rejects.toThrow(/read-only/)
@@ -194,7 +194,7 @@ it('pam_oath asks for a one-time code after the right password, and accepts it o
   expect(await logIn('abcdef')).toEqual(REJECTED)
   const { session } = await logIn(code)
   await server.monitor.poll()
-  expect(await server.lookUp(session)).toEqual({ user: 'alice', administers: true })
+  expect(await server.lookUp(session)).toEqual({ user: 'alice', administers: true, role: 'administrator' })
   expect(await logIn(code)).toEqual(REJECTED)
 })
 

@@ -83,6 +83,7 @@ it('no console command reads a file on the server', () => {
     expect.stringMatching(/^config ts add notifier email .* \[ca <file>\] \[json\]$/),
     expect.stringMatching(/^config ts add notifier alertmanager .* \[ca <file>\] \[json\]$/),
     'config ts set audit-syslog <ip> [port <1-65535>] [protocol (udp|tcp|tls)] [ca <file>] [server-name <name>] [json]',
+    expect.stringMatching(/^config ts set sso /),
   ])
 })
 

@@ -34,10 +34,12 @@ const PORTS = {
 }
 
 const CONSOLE_ROUTES = [
-  ...['session', 'completion', 'cluster', 'changes'].map((name) => `GET /console/${name}`),
+  ...['session', 'login', 'completion', 'cluster', 'changes'].map((name) => `GET /console/${name}`),
   ...[
     'POST /console/session',
     'DELETE /console/session',
+    'POST /console/sso/start',
+    'POST /console/sso/finish',
     'POST /console/command',
     'POST /console/action',
     'GET /api/v1/agents',

@@ -23,7 +23,9 @@ import { registerIntentRoutes } from '../../../src/server/api/settings/intent.ts
 import { registerLimitRoutes } from '../../../src/server/api/settings/limits.ts'
 import { registerNamedSettingRoutes } from '../../../src/server/api/settings/named-settings.ts'
 import { registerScalarSettingRoutes } from '../../../src/server/api/settings/scalar-settings.ts'
+import { registerSsoSettingRoutes } from '../../../src/server/api/settings/sso.ts'
 import { registerLoginRoutes } from '../../../src/server/auth/login.ts'
+import { registerSsoLoginRoutes } from '../../../src/server/auth/sso/login.ts'
 import { formatBackupName } from '../../../src/server/backup/files.ts'
 import { checkClusterHealth } from '../../../src/server/health/cluster-check.ts'
 import { ThrottledClients } from '../../../src/server/ratelimit/throttled-clients.ts'
@@ -90,6 +92,7 @@ export function createSampleApi(paths: InstallPaths): FastifyInstance {
     services: { running: async () => ({ pid: 7 }) },
     settingsSync: { errors: MISTAKES, warnings: MISTAKES },
     agents: async () => undefined,
+    listServers: () => ORDER,
     view: async () => ({ servers: [{ role: 'master', notifierSilentSeconds: DURATION_SECONDS }] }),
     check: () => checkClusterHealth(healthSnapshot(master)),
   } as never
@@ -105,6 +108,8 @@ export function createSampleApi(paths: InstallPaths): FastifyInstance {
     registerScalarSettingRoutes,
     registerAcknowledgmentRoutes,
     registerAuditSyslogRoutes,
+    registerSsoSettingRoutes,
+    registerSsoLoginRoutes,
   ])
     addRoutes(api, parts)
   const readCoverage = async () => [{ name: 'mtu', hosts: 1, rows: 0, complete: true, problems: MISTAKES }]
@@ -249,6 +254,11 @@ function createSampleStore(now: number): object {
     [keys.roles]: { [A]: `master ${now}` },
     [keys.namedSetting({ key: 'tokens' })]: named('dashboard'),
     [keys.namedSetting({ key: 'recipients' })]: named('vault', { recipient: 'age1' }),
+    [keys.namedSetting({ key: 'sso' })]: named('oidc', {
+      ...{ issuer: 'https://login.example.net', clientId: 'netq', scopes: ['openid'], urls: [] },
+      ...{ groupsClaim: 'groups', nameClaim: 'email', lifetimeMs: SAMPLE_DURATION_MS },
+      ...{ administrators: ['a'], operators: ['b'], readers: ['c'] },
+    }),
     [keys.enrolmentTokens]: named('rack7'),
     [keys.namedSetting({ key: 'moments' })]: named('before', { time: now }),
     [keys.namedSetting({ key: 'suppressions' })]: {

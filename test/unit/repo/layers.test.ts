@@ -21,7 +21,7 @@ const VALIDATION_LAYERS = ['engine', 'reachability', 'redundancy', 'checks', 'mo
 const allowedImports: Record<string, readonly string[]> = {
   'src/server/api': [
     ...['server/control', 'server/peers', 'server/pki', 'server/redis', 'server/backup', 'server/ratelimit'],
-    ...['server/audit', 'http', 'store', 'model', 'config', 'platform', 'text'],
+    ...['server/audit', 'server/auth', 'http', 'store', 'model', 'config', 'platform', 'text'],
   ],
   'src/server/control': [
     ...['server/peers', 'server/pki', 'server/redis', 'server/backup', 'server/ratelimit'],

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
 import { type AdminAction, AdminActionForm } from '../../components/action-form.tsx'
-import { useSession } from '../../lib/api.ts'
+import { useMayOperate } from '../../lib/api.ts'
 import { useLocation } from '../../lib/router.ts'
 import { type ApiAlert, isFiring } from './alert-data.ts'
 import { useLiveAlerts } from './use-alerts.tsx'
@@ -15,11 +15,11 @@ const buildAcceptAction = (id: string): AdminAction => ({
 
 /** Closes a firing alert after a confirmation, which stays open to show what was accepted. */
 export function AcceptButton({ alert }: { readonly alert: ApiAlert }) {
-  const { administers } = useSession()
+  const mayOperate = useMayOperate()
   const { around } = useLocation()
   const { refresh } = useLiveAlerts()
   const [isConfirming, setConfirming] = useState(false)
-  if (!administers || around !== undefined) return null
+  if (!mayOperate || around !== undefined) return null
   if (isConfirming)
     return (
       <AdminActionForm

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import { useSession } from '../../lib/api.ts'
+import { useMayOperate } from '../../lib/api.ts'
 import { runAdminAction } from '../../lib/command-client.ts'
 import { useLocation } from '../../lib/router.ts'
 import { type ApiAlert, isFiring } from './alert-data.ts'
@@ -25,14 +25,14 @@ interface AcknowledgeFormProps {
 
 /** Acknowledges a firing alert. It is hidden from read-only users, and at an earlier time. */
 export function AcknowledgeForm({ alert, isDetailed = false }: AcknowledgeFormProps) {
-  const { administers } = useSession()
+  const mayOperate = useMayOperate()
   const { around } = useLocation()
   const { refresh } = useLiveAlerts()
   const [comment, setComment] = useState('')
   const [isBusy, setBusy] = useState(false)
   const [error, setError] = useState<string>()
   const isUndo = alert.state === 'acknowledged'
-  if (!administers || around !== undefined) return null
+  if (!mayOperate || around !== undefined) return null
   const isOffered = isFiring(alert) && (isDetailed || !isUndo)
   const submit = async (event: SubmitEvent) => {
     event.preventDefault()

@@ -1,4 +1,9 @@
-import type { ConsoleClusterStatus, ConsoleServerStatus } from '../../../src/model/protocol/console-api.ts'
+import type {
+  ConsoleClusterStatus,
+  ConsoleServerStatus,
+  ConsoleSession,
+} from '../../../src/model/protocol/console-api.ts'
+import { isSsoUser } from '../../../src/model/protocol/roles.ts'
 import type { AdminAction } from '../../components/action-form.tsx'
 import { WarningBanner } from '../../components/common.tsx'
 import { createSilenceAction } from '../../components/node-silences.tsx'
@@ -170,23 +175,29 @@ interface ClusterActionsProps {
   readonly onSelect: (action: AdminAction) => void
 }
 
-/** Lists the cluster-wide actions, or explains that the user is read-only. */
+const OPERATOR_GROUPS: readonly ActionGroup[] = [{ title: 'Notifications', actions: [createSilenceAction()] }]
+
+function explainRole({ user, role }: ConsoleSession): string {
+  if (role === 'operator')
+    return `${user} is an operator, and can acknowledge, accept, silence and run changes. Only administrators can change the cluster.`
+  return isSsoUser(user)
+    ? `${user} has read-only access. Your groups at the identity provider determine your role.`
+    : `${user} has read-only access. To make changes, log in on this server as a member of its netq group.`
+}
+
+/** Lists the cluster-wide actions of the user's role, and explains why there are no others. */
 export function ClusterActions({ cluster: { formed, servers }, onSelect }: ClusterActionsProps) {
-  const { user, administers } = useSession()
-  const groups = formed
+  const session = useSession()
+  const { administers, role } = session
+  const adminGroups = formed
     ? [buildClusterGroup(servers.map(({ server }) => server)), ...COMMON_GROUPS]
     : COMMON_GROUPS
+  const groups = administers ? adminGroups : role === 'operator' ? OPERATOR_GROUPS : []
   return (
     <section>
       <h2>Actions</h2>
-      {!administers && (
-        <WarningBanner
-          messages={[
-            `${user} has read-only access. To make changes, log in on this server as a member of its netq group.`,
-          ]}
-        />
-      )}
-      {administers && (
+      {!administers && <WarningBanner messages={[explainRole(session)]} />}
+      {groups.length > 0 && (
         <div class="actions">
           {groups.map(({ title, actions }) => (
             <div key={title}>

@@ -45,7 +45,13 @@ describe('a login', () => {
       if (group !== undefined) writeFileSync(paths.groups, `netq:x:${group}:\n`)
       expect(await logIn({ user, password: PASSWORD })).toEqual({
         status: 200,
-        answer: { ok: true, user, administers, session: expect.any(String) },
+        answer: {
+          ok: true,
+          user,
+          administers,
+          role: administers ? 'administrator' : 'reader',
+          session: expect.any(String),
+        },
       })
     },
   )
@@ -105,11 +111,11 @@ describe('a session', () => {
 
   it('has admin rights only on the server that checked the password, until logout', () => {
     const session = sessions.create('alice', 0)
-    sessions.grantAdmin(session)
-    expect(sessions.isAdmin(session)).toBe(true)
-    expect(new SessionManager(() => 'the key').isAdmin(session)).toBe(false)
+    sessions.grantRole(session, 'administrator')
+    expect(sessions.getGrantedRole(session)).toBe('administrator')
+    expect(new SessionManager(() => 'the key').getGrantedRole(session)).toBe('reader')
     sessions.end(session, 0)
-    expect(sessions.isAdmin(session)).toBe(false)
+    expect(sessions.getGrantedRole(session)).toBe('reader')
   })
 
   it('is invalid after logout on every server that learns of it, even indirectly', () => {
@@ -155,10 +161,10 @@ it('a user who was removed from the admin group after login loses admin rights',
     log: createLog('cts-auth', 'error'),
     peerOf: () => undefined,
   })
-  const authorize = () => callers.requireConsoleAdmin(call, 'netq config ts step-down')
+  const authorize = () => callers.requireConsoleRole(call, 'netq config ts step-down', 'administrator')
   writeFileSync(paths.groups, `netq:x:${NOGROUP}:\n`)
   await expect(authorize()).rejects.toThrow(/^nobody has read-only access/)
-  sessions.grantAdmin(session)
+  sessions.grantRole(session, 'administrator')
   expect(await authorize()).toBe('nobody')
   expect(callers.resolveUser(call)).toBe('nobody')
   writeFileSync(paths.groups, 'netq:x:1:\n')
@@ -199,7 +205,7 @@ it('audits logins, logouts and failures, but not a password that was typed as th
       ...from,
       user: 'root',
       action: 'console login',
-      arguments: { administrator: true },
+      arguments: { administrator: true, role: 'administrator' },
       result: 'succeeded',
     },
     { ...from, user: 'root', action: 'console logout', result: 'succeeded' },
@@ -215,9 +221,9 @@ it('only the session that causes a key rotation outlives it, and only that one r
   const callers = new CallerResolver({ paths, sessions, log, peerOf: () => undefined })
   const runAsAdmin = async (command: string) => {
     const session = sessions.create('root', Date.now())
-    sessions.grantAdmin(session)
+    sessions.grantRole(session, 'administrator')
     const request = { headers: { authorization: `Bearer ${session}` } } as IncomingMessage
-    await callers.requireConsoleAdmin(request, AUDIT_LOG_NAME_BY_ROUTE[command])
+    await callers.requireConsoleRole(request, AUDIT_LOG_NAME_BY_ROUTE[command], 'administrator')
     return session
   }
   const tokens = await Promise.all(['/v1/servers', '/v1/key/rotate', '/v1/step-down'].map(runAsAdmin))
@@ -229,4 +235,20 @@ it('only the session that causes a key rotation outlives it, and only that one r
   expect(findUsers()).toEqual([undefined, 'root', undefined, undefined])
   key = 'third'
   expect(findUsers()).toEqual([undefined, undefined, undefined, undefined])
+})
+
+it('a member of netq-operator is an operator while in the group, and never more', async () => {
+  const { logIn, authorizeChange } = startLoginServer(paths)
+  writeFileSync(paths.groups, `netq-operator:x:${NOGROUP}:\n`)
+  const { session, ...login } = await logIn('nobody', PASSWORD)
+  expect(login).toEqual({ ok: true, user: 'nobody', administers: false, role: 'operator' })
+  expect(await authorizeChange(session, 'operator')).toBe('nobody')
+  writeFileSync(paths.groups, `netq:x:${NOGROUP}:\n`)
+  await expect(authorizeChange(session)).rejects.toThrow(/^nobody has the role operator/)
+  writeFileSync(paths.groups, '')
+  await expect(authorizeChange(session, 'operator')).rejects.toThrow(/^nobody has read-only access/)
+})
+
+it('a password login cannot take the name of a single sign-on user', async () => {
+  expect(await startLoginServer(paths).logIn('sso:alice', PASSWORD)).toMatchObject({ ok: false })
 })

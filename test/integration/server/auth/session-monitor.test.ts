@@ -36,7 +36,7 @@ it('the server that verified the password revokes the session everywhere, for go
   await issuer.monitor.poll()
   vi.advanceTimersByTime(60_000)
   peer.monitor.exchangeReports([issuer.buildReport()])
-  expect(await peer.lookUp(session)).toEqual({ user: PAM_ONLY_USER, administers: false })
+  expect(await peer.lookUp(session)).toEqual({ user: PAM_ONLY_USER, administers: false, role: 'reader' })
 
   setAccountRule(first, 'pam_deny.so')
   await issuer.monitor.poll()

@@ -1,0 +1,133 @@
+import type { IncomingMessage } from 'node:http'
+import type { FastifyInstance } from 'fastify'
+import { z } from 'zod'
+import { type ConsoleLoginMethods, SSO_CALLBACK_PATH } from '../../../model/protocol/console-api.ts'
+import {
+  SSO_FINISH_PATH,
+  SSO_METHODS_PATH,
+  SSO_START_PATH,
+  type SsoFinishResponse,
+  type SsoStartResponse,
+} from '../../../model/protocol/login.ts'
+import type { SsoSetting } from '../../../model/settings/sso.ts'
+import type { AuditRecorder } from '../../audit/recorder.ts'
+import type { SessionManager } from '../sessions.ts'
+import { identifyUser } from './identity.ts'
+import { createPendingLogin, deriveSealKey, sealLogin, unsealLogin } from './pending-login.ts'
+import { buildLoginUrl, fetchClaims } from './provider.ts'
+import { listRedirectUris } from './redirect-uris.ts'
+import { SsoRefusal } from './refusal.ts'
+
+/** Logins that wait for the provider's API, per server. Those that wait for their user cost nothing. */
+const MAX_CONCURRENT_LOGINS = 16
+/** Beyond this many, and on the other servers, a replay fails because the provider redeems a code once. */
+const MAX_USED_STATES = 10_000
+
+const startSchema = z.object({
+  origin: z.string().catch(''),
+  /** A path on the console's own origin, short enough for the cookie. */
+  returnTo: z
+    .string()
+    .regex(/^\/(?!\/)[!#-[\]-~]{0,1500}$/)
+    .catch('/'),
+})
+const finishSchema = z.object({ pending: z.string().catch(''), query: z.string().catch('') })
+
+export interface SsoLoginDeps {
+  readonly sessions: SessionManager
+  readonly audit: Pick<AuditRecorder, 'record'>
+  fetchSetting(): Promise<SsoSetting | undefined>
+  getClusterKey(): string
+  listServers(): readonly string[]
+  resolveAddress(request: IncomingMessage): string | undefined
+}
+
+/** Adds the routes through which the console logs users in at the identity provider. */
+export function registerSsoLoginRoutes(server: FastifyInstance, deps: SsoLoginDeps): void {
+  const logins = new SsoLoginHandler(deps)
+  server.post(
+    SSO_METHODS_PATH,
+    async (): Promise<ConsoleLoginMethods> => ({ sso: (await deps.fetchSetting()) !== undefined }),
+  )
+  server.post(SSO_START_PATH, ({ body, raw }) => logins.start(body, deps.resolveAddress(raw)))
+  server.post(SSO_FINISH_PATH, ({ body, raw }) => logins.finish(body, deps.resolveAddress(raw)))
+}
+
+const LOGIN_EVENT = { source: 'console', action: 'console login' } as const
+
+class SsoLoginHandler {
+  private readonly deps: SsoLoginDeps
+  /** Oldest first. */
+  private readonly usedStates = new Set<string>()
+  private activeLogins = 0
+
+  constructor(deps: SsoLoginDeps) {
+    this.deps = deps
+  }
+
+  start(body: unknown, address: string | undefined): Promise<SsoStartResponse> {
+    return this.runStep(address, async (setting, key) => {
+      const { origin, returnTo } = startSchema.parse(Object(body))
+      const allowed = listRedirectUris(setting, this.deps.listServers())
+      const redirectUri = allowed.find((uri) => uri === origin + SSO_CALLBACK_PATH)
+      if (redirectUri === undefined) {
+        const why = `single sign-on is not set up for this address. Open ${new URL(allowed[0]!).origin}, or have this address added to the setting's url`
+        throw new SsoRefusal('sso-invalid', why)
+      }
+      const login = createPendingLogin(redirectUri, returnTo, Date.now())
+      return { ok: true, url: await buildLoginUrl(setting, login), pending: sealLogin(login, key) }
+    })
+  }
+
+  finish(body: unknown, address: string | undefined): Promise<SsoFinishResponse> {
+    return this.runStep(address, async (setting, key) => {
+      const { pending, query } = finishSchema.parse(Object(body))
+      const login = unsealLogin(pending, key, Date.now())
+      if (!login || new URLSearchParams(query).get('state') !== login.state || !this.useState(login.state)) {
+        const why = 'this login has expired, was already used, or did not start in this browser. Start again'
+        throw new SsoRefusal('sso-invalid', why)
+      }
+      const { user, subject, role } = identifyUser(await fetchClaims(setting, login, query), setting)
+      const { issuer, revision, lifetimeMs } = setting
+      const session = this.deps.sessions.createForSso(user, Date.now() + lifetimeMs, {
+        role,
+        subject,
+        revision,
+      })
+      const administers = role === 'administrator'
+      const details = { administrator: administers, role, issuer, subject }
+      this.deps.audit.record({ ...LOGIN_EVENT, user, address, arguments: details, result: 'succeeded' })
+      return { ok: true, user, role, administers, session, returnTo: login.returnTo }
+    })
+  }
+
+  /** Applies the limit on concurrent logins, and turns a refusal into a response and an audit entry. */
+  private async runStep<const T>(
+    address: string | undefined,
+    step: (setting: SsoSetting, sealKey: Buffer) => Promise<T>,
+  ): Promise<T | { ok: false; why: string }> {
+    const setting = await this.deps.fetchSetting()
+    if (!setting) return { ok: false, why: 'single sign-on is not set up' }
+    if (this.activeLogins >= MAX_CONCURRENT_LOGINS)
+      return { ok: false, why: 'too many concurrent logins: try again in a few seconds' }
+    this.activeLogins += 1
+    try {
+      return await step(setting, deriveSealKey(this.deps.getClusterKey(), setting.revision))
+    } catch (error) {
+      if (!(error instanceof SsoRefusal)) throw error
+      const { person = { user: '(unknown)' }, code, message } = error
+      this.deps.audit.record({ ...LOGIN_EVENT, ...person, address, result: 'denied', code })
+      return { ok: false, why: message }
+    } finally {
+      this.activeLogins -= 1
+    }
+  }
+
+  /** Returns false if the state was used before. */
+  private useState(state: string): boolean {
+    if (this.usedStates.has(state)) return false
+    const [oldest] = this.usedStates.add(state)
+    if (this.usedStates.size > MAX_USED_STATES) this.usedStates.delete(oldest!)
+    return true
+  }
+}

@@ -1,0 +1,21 @@
+import type { ConsoleSession, SsoSession, SsoStartRequest } from '../../src/model/protocol/console-api.ts'
+import { fetchConsoleJson } from './api.ts'
+
+const post = <T>(path: string, body: object) =>
+  fetchConsoleJson<T>(path, { method: 'POST', body: JSON.stringify(body) })
+
+/** Leaves for the identity provider's login page. Throws FetchError. */
+export async function startSso(): Promise<void> {
+  const request: SsoStartRequest = { origin: location.origin, returnTo: location.pathname + location.search }
+  location.assign((await post<{ url: string }>('/console/sso/start', request)).url)
+}
+
+/** Passes the provider's response on, and selects the page where the login began. Throws FetchError. */
+export async function finishSso(): Promise<ConsoleSession> {
+  const query = location.search
+  // The code must not stay in the browser's history.
+  history.replaceState(null, '', '/')
+  const { returnTo, ...session } = await post<SsoSession>('/console/sso/finish', { query })
+  history.replaceState(null, '', returnTo)
+  return session
+}
