@@ -74,6 +74,7 @@ export const SLOW_TESTS_BY_SOURCE = {
   'src/server/control/': CONTROL,
   'src/server/control/decide/': [...CONTROL, 'system/server/engine-upgrade'],
   'src/server/health/': ['cluster/server/health/'],
+  'src/server/logins/': ['cluster/server/store-access'],
   'src/server/peers/': [...FORMATION, 'cluster/server/certificate-trust', 'system/server/nat'],
   'src/server/pki/': ['cluster/server/tls', 'cluster/server/installed-certificate'],
   'src/server/probes/': ['system/agent/prober', 'system/lab/outages'],

@@ -11,6 +11,7 @@ import { startHttpsCertificates } from './cts-auth/certificates.ts'
 import { type ControlLoop, createControlLoop, startControlLoop } from './cts-auth/control-loop.ts'
 import { createHealthSources, serveHealth } from './cts-auth/health.ts'
 import { type ClusterDaemonDeps, loadLocalServer } from './cts-auth/local-server.ts'
+import { startLoginLoops } from './cts-auth/logins.ts'
 import { createNotifierSettings } from './cts-auth/notifier.ts'
 import { servePeers } from './cts-auth/peer-server.ts'
 import { createRateLimits, startPolicing } from './cts-auth/rate-limits.ts'
@@ -57,6 +58,7 @@ export class ClusterDaemon extends Daemon<ClusterDaemonDeps> {
     startBackupLoops(deps, control, backups)
     startLoop(deps, 'custom check sync', () => customChecks.poll())
     startAgentLoops(deps, control)
+    startLoginLoops(deps, control, audit)
     startPolicing(deps, limits)
     await startControlLoop(deps, control)
     await deps.systemd.ready()

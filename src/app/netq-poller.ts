@@ -18,13 +18,10 @@ export class PollerDaemon extends Daemon {
   async start(): Promise<void> {
     const { deps } = this
     const { paths, address, log, systemd, shutdownHooks } = deps
-    const local = createReaderConnection({
-      paths,
-      secrets: () => requireServiceSecrets(paths),
-      commandMs: 5000,
-    })
+    const secrets = () => requireServiceSecrets(paths)
+    const local = createReaderConnection({ paths, secrets, commandMs: 5000 })
     shutdownHooks.add('Redis connection', () => local.close())
-    const link = new MasterLink(paths, getBoundAddress(deps))
+    const link = new MasterLink(paths, getBoundAddress(deps), secrets)
     const traps = new TrapRouter(deps, log, (name) => poller.trigger(name))
     shutdownHooks.add('trap port', () => traps.close())
     const drivers = new DeviceDrivers()

@@ -15,6 +15,7 @@ import { Standby } from '../platform/daemon/standby.ts'
 import { loadPeerAccountReader, loadPeerCredentialsReader } from '../platform/native/ffi.ts'
 import { toVrfDevice } from '../platform/native/vrf.ts'
 import { callDaemon } from '../platform/net/rpc-client.ts'
+import { LoginForwarder } from '../query/access/login-forwarder.ts'
 import { ReadAuthorizer } from '../query/access/read-authorizer.ts'
 import { MetricsEndpoint } from '../query/metrics/endpoint.ts'
 import { readNodeCredentials } from '../query/relay/node-credentials.ts'
@@ -130,7 +131,8 @@ export class QueryDaemon extends Daemon<QueryDaemonDeps> {
       metrics,
       ctsAuthSocket: paths.ctsAuthSocket,
     })
-    const httpsServer = createQueryHttpsServer({ paths, address, bindAddress, log }, rpc, rest)
+    const logins = new LoginForwarder(this.dispatcher.readStore, paths.ctsAuthSocket, log)
+    const httpsServer = createQueryHttpsServer({ paths, address, bindAddress, log }, logins.serve(rpc), rest)
     shutdownHooks.add('HTTPS server', () => httpsServer.close())
     startLoop(this.deps, 'HTTPS server', () => httpsServer.reloadCertificate())
     startLoop(this.deps, 'key index', async () => {

@@ -55,6 +55,10 @@ export function deriveSecrets(firstKey: string, keyring?: Keyring): ClusterSecre
   }
 }
 
+/** Derives from a service secret, so that it rotates with the key and needs no place in their file. */
+export const derivePollerPassword = ({ notifier }: ServiceSecrets): string =>
+  createHmac('sha256', notifier).update('poller').digest('hex').slice(0, 40)
+
 /** Reads this server's secrets, generating them on the first start. Throws if the file is corrupt. */
 export function ensureSecrets(paths: InstallPaths, warn: Warn = () => {}): ClusterSecrets {
   const secrets = readSecrets(paths)

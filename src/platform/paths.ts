@@ -91,6 +91,8 @@ export function resolvePaths(root: string) {
     agentState: under('var/lib/netq/agent/agent.json'),
     /** The secret that proves ownership of the hostname, and the enrollment token for a new host. */
     agentSecret: under('var/lib/netq/agent/secret'),
+    /** Exists from `netq config change agent secret` until the servers have accepted it. */
+    agentNextSecret: under('var/lib/netq/agent/next-secret'),
     agentToken: under('var/lib/netq/agent/token'),
     /** What this node's netqd presents with a query: the agent's identity, or an API token. */
     nodeIdentity: under('var/lib/netq/node-identity'),

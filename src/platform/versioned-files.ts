@@ -26,6 +26,7 @@ export const VERSIONED_FILES_BY_DAEMON = {
   'netq-agent': {
     agentState: 'agent-state',
     agentSecret: 'agent-credential',
+    agentNextSecret: 'agent-credential',
     agentToken: 'agent-credential',
     agentCommands: 'agent-commands',
     agentProbes: 'agent-probes',

@@ -1,10 +1,13 @@
 import type { Redis } from 'ioredis'
+import { derivePollerPassword, type ServiceSecrets } from '../config/secrets.ts'
+import { storeAccessSetting } from '../model/settings/scalar-settings.ts'
 import type { InstallPaths } from '../platform/paths.ts'
 import { connectRedis } from '../store/client/connection.ts'
-import { REDIS_PORT } from '../store/client/constants.ts'
+import { POLLER_USER, REDIS_PORT } from '../store/client/constants.ts'
 import type { StoreHandle } from '../store/client/local-connection.ts'
 import { parseCertificatePins } from '../store/ingest/cluster-info.ts'
 import { createAgentDialer, REDIS_COMMAND_TIMEOUT_MS } from '../store/ingest/dial.ts'
+import { readScalarSetting } from '../store/settings/scalar.ts'
 
 /** A connection to the master, with what a poller needs in order to write through it. */
 export interface MasterHandle {
@@ -20,10 +23,17 @@ export interface MasterHandle {
 export class MasterLink {
   private readonly paths: Pick<InstallPaths, 'redisSocket'>
   private readonly localAddress: string | undefined
+  private readonly secrets: () => ServiceSecrets
+  private readonly loggedIn = new WeakSet<Redis>()
   private handle: MasterHandle | undefined
   private remote: string | undefined
 
-  constructor(paths: Pick<InstallPaths, 'redisSocket'>, localAddress: string | undefined) {
+  constructor(
+    paths: Pick<InstallPaths, 'redisSocket'>,
+    localAddress: string | undefined,
+    secrets: () => ServiceSecrets,
+  ) {
+    this.secrets = secrets
     this.paths = paths
     this.localAddress = localAddress
   }
@@ -38,7 +48,12 @@ export class MasterLink {
     const redis = this.current?.redis ?? (await (remote ? this.dial(store, remote) : this.dialSocket()))
     this.remote = remote
     this.handle = { ip: remote ?? self, redis, key }
-    return this.handle
+    const handle = this.handle
+    if (!this.loggedIn.has(redis) && (await readScalarSetting(store, storeAccessSetting)) === 'enrolled') {
+      await redis.auth(POLLER_USER, derivePollerPassword(this.secrets()))
+      this.loggedIn.add(redis)
+    }
+    return handle
   }
 
   /**

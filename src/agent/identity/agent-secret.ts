@@ -1,24 +1,26 @@
-import { createHash, randomBytes } from 'node:crypto'
-import { readFileIfExists, replaceFile } from '../../platform/files.ts'
+import { createHash } from 'node:crypto'
+import { rmSync } from 'node:fs'
+import { readAgentSecret, writeAgentSecret, writeNewAgentSecret } from '../../config/agent-secret-file.ts'
+import { readFileIfExists } from '../../platform/files.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import type { AgentCredentials } from '../../store/ingest/session.ts'
 import { formatAgentFingerprint } from '../../text/net/fingerprint.ts'
 
-const SECRET_PATTERN = /^[\w-]{43}$/
-const OWNER_ONLY_MODE = 0o600
+type SecretPaths = Pick<InstallPaths, 'agentSecret' | 'agentNextSecret' | 'agentToken'>
 
 /**
  * Proves that an agent owns its hostname: 256 random bits in a file that only root can read. The agent sends
  * the secret with each hello, and the store keeps its SHA-1.
  */
 export class AgentSecret {
-  private readonly paths: Pick<InstallPaths, 'agentSecret' | 'agentToken'>
+  private readonly paths: SecretPaths
   private readonly log: Logger
   private secret: string | undefined
+  private nextSecret: string | undefined
   private isDiscarded = false
 
-  constructor(paths: Pick<InstallPaths, 'agentSecret' | 'agentToken'>, log: Logger) {
+  constructor(paths: SecretPaths, log: Logger) {
     this.paths = paths
     this.log = log
   }
@@ -31,9 +33,11 @@ export class AgentSecret {
   /** Omits a secret that cannot be persisted, because the agent would lose its hostname on restart. */
   credentials(): AgentCredentials {
     try {
-      if (!this.isDiscarded) this.secret ??= this.load()
+      if (!this.isDiscarded) this.secret ??= this.load(this.paths.agentSecret)
       this.secret ??= this.generate()
-      return { secret: this.secret, token: readFileIfExists(this.paths.agentToken)?.trim() }
+      this.nextSecret = this.load(this.paths.agentNextSecret)
+      const token = readFileIfExists(this.paths.agentToken)?.trim()
+      return { secret: this.secret, token, nextSecret: this.nextSecret }
     } catch (error) {
       this.log.debug(`cannot read or store the agent secret: ${errorMessage(error)}`)
       return {}
@@ -42,20 +46,31 @@ export class AgentSecret {
 
   /** Identifies the agent to operators, on the node and on the servers. Undefined without a secret. */
   get fingerprint(): string | undefined {
-    const { secret } = this
+    const secret = this.nextSecret ?? this.secret
     return secret && formatAgentFingerprint(createHash('sha1').update(secret).digest('hex'))
   }
 
-  private generate(): string {
-    const secret = randomBytes(32).toString('base64url')
-    replaceFile(this.paths.agentSecret, `${secret}\n`, OWNER_ONLY_MODE)
-    return secret
+  /** Completes a rotation. After a failure the agent presents both secrets again, which does no harm. */
+  replace(nextSecret: string): void {
+    try {
+      writeAgentSecret(this.paths.agentSecret, nextSecret)
+      this.secret = nextSecret
+      rmSync(this.paths.agentNextSecret, { force: true })
+      this.log.info(`rotated the agent secret; the fingerprint is now ${this.fingerprint}`)
+    } catch (error) {
+      this.log.warning(`cannot store the rotated agent secret: ${errorMessage(error)}`)
+    }
   }
 
-  private load(): string | undefined {
-    const text = readFileIfExists(this.paths.agentSecret)?.trim()
-    if (text === undefined || SECRET_PATTERN.test(text)) return text
-    this.log.warning(`${this.paths.agentSecret} is corrupt; generating a new agent secret`)
+  private generate(): string {
+    if (this.isDiscarded) rmSync(this.paths.agentNextSecret, { force: true })
+    return writeNewAgentSecret(this.paths.agentSecret)
+  }
+
+  private load(path: string): string | undefined {
+    const secret = readAgentSecret(path)
+    if (secret !== null) return secret
+    if (path === this.paths.agentSecret) this.log.warning(`${path} is corrupt; generating a new agent secret`)
     return undefined
   }
 }

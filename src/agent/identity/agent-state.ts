@@ -6,7 +6,8 @@ import { errorMessage, type Logger } from '../../platform/log.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import { parseJsonObject } from '../../platform/versioned-files.ts'
 import type { ClusterInfo } from '../../store/ingest/cluster-info.ts'
-import type { AgentCredentials } from '../../store/ingest/session.ts'
+import type { DialedConnection } from '../../store/ingest/dial.ts'
+import { type AgentCredentials, logIn } from '../../store/ingest/session.ts'
 import { isDefaultHostname } from '../../text/net/hostname.ts'
 import { AgentSecret } from './agent-secret.ts'
 import { deriveAgentId, readInstanceId, readMachineId } from './machine-id.ts'
@@ -22,6 +23,8 @@ const stateSchema = z.looseObject({
   cluster: z.string(),
   /** ID of the machine on which `id` was created; '' matches any machine. */
   machine: z.string().default(''),
+  /** True once the servers have granted a login, which takes a secret even under a default hostname. */
+  hasLogin: z.boolean().optional(),
   /** The hostname that the servers last accepted, those tried since, and whose names they are. */
   names: z.object({ of: z.string(), hosts: z.array(z.string()) }).optional(),
 })
@@ -72,6 +75,7 @@ export class PersistentAgentState {
       ...(previous.configured.join() === servers.join() ? {} : noCluster),
       id: previous.id === '' || isClone ? deriveAgentId(paths.root, machineId) : previous.id,
       machine: machineId || previous.machine,
+      ...(isClone ? { hasLogin: false } : {}),
     }
     // A clone saves its state only after replacing the secret, or it would later use the original's secret.
     if (!isClone || this.secret.credentials().secret !== undefined) this.save()
@@ -109,10 +113,28 @@ export class PersistentAgentState {
    */
   credentials(): AgentCredentials {
     const { host, paths } = this.options
-    const credentials =
-      isDefaultHostname(host) && !existsSync(paths.agentToken) ? {} : this.secret.credentials()
+    const isAnonymous = isDefaultHostname(host) && !existsSync(paths.agentToken) && !this.stored.hasLogin
+    const credentials = isAnonymous ? {} : this.secret.credentials()
     this.nodeIdentity.publish(credentials.secret)
     return credentials
+  }
+
+  logIn(connection: DialedConnection): void {
+    logIn(connection, this.options.host, this.credentials())
+  }
+
+  /** Called when the servers grant a login, for which they have accepted the hostname. */
+  recordLogin(): void {
+    this.stored = { ...this.stored, hasLogin: true }
+    this.save()
+    this.forgetFormerNames()
+  }
+
+  /** Called when the servers accept a hello with these credentials, and so with their next secret. */
+  completeRotation({ nextSecret }: AgentCredentials): void {
+    if (nextSecret === undefined) return
+    this.secret.replace(nextSecret)
+    this.credentials()
   }
 
   /** Adopts the server list and certificates that a store reports. Throws for a foreign cluster. */

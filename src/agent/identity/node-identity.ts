@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto'
 import { recordFileNamePolicy } from '../../config/yaml-files.ts'
+import { deriveAgentLogin } from '../../model/protocol/agent-login.ts'
 import { deriveReadCredential, formatNodeIdentity } from '../../model/protocol/read-access.ts'
 import { replaceFileForServiceGroup } from '../../platform/accounts.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
@@ -27,10 +28,11 @@ export class NodeIdentityPublisher {
     const { paths, host, log } = this.options
     const hostname = normalizeHostname(host)
     const digest = secret && createHash('sha1').update(secret).digest('hex')
-    const text = formatNodeIdentity({
+    const identity = formatNodeIdentity({
       hostname,
       ...(digest ? { credential: deriveReadCredential(digest, hostname) } : {}),
     })
+    const text = secret ? `${identity}\n${deriveAgentLogin(secret).readKey}` : identity
     if (text === this.published) return
     try {
       // The identity file would otherwise make a node from release 0.1.0 look as if it had run 0.2.0.

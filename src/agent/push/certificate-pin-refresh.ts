@@ -10,7 +10,7 @@ import type { PersistentAgentState } from '../identity/agent-state.ts'
  */
 export async function refreshCertificatePins(
   servers: readonly string[],
-  state: Pick<PersistentAgentState, 'certificates' | 'requireOwnCluster'>,
+  state: Pick<PersistentAgentState, 'certificates' | 'requireOwnCluster' | 'logIn'>,
   dial: RedisDialer,
   port: number,
 ): Promise<boolean> {
@@ -22,6 +22,7 @@ export async function refreshCertificatePins(
         if (!certificates.isPinned(host)) return undefined
         const connection = await dial({ host, port })
         try {
+          state.logIn(connection)
           const clusterInfo = await fetchClusterInfo(connection)
           state.requireOwnCluster(clusterInfo)
           return clusterInfo

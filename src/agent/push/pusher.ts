@@ -16,6 +16,7 @@ import {
   BatchRejectedError,
   HostnameConflictError,
   IngestSession,
+  LoginRequiredError,
   RenamePendingError,
   RequestRefusedError,
   RestoreInProgressError,
@@ -28,6 +29,7 @@ import type { BatchOutbox } from '../spool/batch-outbox.ts'
 import { ThrottledLog } from '../throttled-log.ts'
 import { AckTracker } from './ack-tracker.ts'
 import { BacklogPacer } from './backlog-pacer.ts'
+import { requestLogin } from './login-request.ts'
 import { MAX_RETRY_DELAY_MS, MasterSearch, withJitter } from './master-search.ts'
 import { RefusalBackoff } from './refusal-backoff.ts'
 import { StallWatch } from './stall-watch.ts'
@@ -41,7 +43,9 @@ const TRIM_INTERVAL_MS = 1000
 /** Longest pause before retrying a master that throttles this agent. */
 const MAX_THROTTLE_MS = 10_000
 const HOSTNAME_CONFLICT_RETRY_MS = 10_000
-const RENAME_RETRY_MS = 250
+const HELLO_RETRY_MS = 250
+/** A server creates the user for a login within this time of storing it, or of starting its Redis. */
+const LOGIN_SYNC_MS = 3000
 /** The other servers are probed while connected, so that the status shows a recovery within seconds. */
 const PROBE_INTERVAL_MS = 10_000
 
@@ -90,6 +94,8 @@ export class Pusher {
   private readonly abortController = new AbortController()
   private running: Promise<void> = Promise.resolve()
   private highestSentSeq = 0
+  /** True after an accepted hello. The agent then waits before it asks for a login, as all others would. */
+  private hadLogin = false
   /** True until the store has deleted the statistics of an earlier run that had them enabled. */
   private mayHaveOldSamples: boolean
   /** Time of the next attempt while the master throttles this agent. */
@@ -223,19 +229,54 @@ export class Pusher {
 
   private async sayHello(session: IngestSession): Promise<ClusterInfo> {
     const { state } = this.deps
+    let [startedAt, hasAsked] = [performance.now(), false]
     for (;;) {
       try {
-        const hello = session.hello(Date.now(), state.credentials(), state.formerNames)
-        return await this.stallWatch.waitForReply(hello, session.ip)
+        const credentials = state.credentials()
+        const hello = session.hello(Date.now(), credentials, state.formerNames)
+        const info = await this.stallWatch.waitForReply(hello, session.ip)
+        if (session.acceptsLogins) state.completeRotation(credentials)
+        this.hadLogin = true
+        return info
       } catch (error) {
-        if (!(error instanceof RenamePendingError)) throw error
-        await this.sleep(RENAME_RETRY_MS)
+        if (error instanceof LoginRequiredError) {
+          const hasWaited = performance.now() - startedAt >= LOGIN_SYNC_MS
+          if (!hasAsked && (hasWaited || !this.hadLogin)) {
+            hasAsked = await this.askForLogin(session)
+            startedAt = performance.now()
+          } else if (hasWaited) throw new RequestRefusedError(`the master refuses this agent's login`)
+        } else if (!(error instanceof RenamePendingError)) throw error
+        await this.sleep(HELLO_RETRY_MS)
         if (this.isStopped) throw error
       }
     }
   }
 
-  /** Sends heartbeats and batches. Returns when stopped, or to reconnect with TLS; throws on failure. */
+  /** Returns false if the request has to be repeated, because the host is being renamed. */
+  private async askForLogin(session: IngestSession): Promise<boolean> {
+    const { state } = this.deps
+    this.hadLogin = false
+    const credentials = state.secret.credentials()
+    if (credentials.secret === undefined)
+      throw new RequestRefusedError('the servers require a login, and this agent cannot store its secret')
+    try {
+      await requestLogin({
+        servers: [...new Set([session.ip, ...state.servers])],
+        pins: state.certificates,
+        route: this.dialOptions,
+        hello: session.listHelloArguments(Date.now(), credentials, state.formerNames),
+        signal: this.abortController.signal,
+      })
+    } catch (error) {
+      if (!(error instanceof RenamePendingError)) throw error
+      await this.sleep(HELLO_RETRY_MS)
+      return false
+    }
+    state.recordLogin()
+    return true
+  }
+
+  /** Sends heartbeats and batches. Returns when stopped, or to say hello again; throws on failure. */
   private async runSession(session: IngestSession, master: MasterConnection): Promise<void> {
     const { outbox, state, listener, heartbeat, probes } = this.deps
     const { port, heartbeatMs } = this.options
@@ -249,7 +290,9 @@ export class Pusher {
     const pacer = new BacklogPacer()
     let nextPush = 0
     let isHeartbeatRefused = false
-    while (!this.isStopped && !canUpgradeToTls) {
+    // A master that is upgraded under this session learns the agent's login only from another hello.
+    const { acceptsLogins } = session
+    while (!this.isStopped && !canUpgradeToTls && session.acceptsLogins === acceptsLogins) {
       if (master.redis.status !== 'ready') throw new Error('the connection was closed')
       const now = performance.now()
       // The heartbeat goes first, because the store corrects batch times by the last reported clock.

@@ -12,6 +12,7 @@ import { registerChangeGateRoutes } from '../../server/api/change-gate/routes.ts
 import { writeSetting } from '../../server/api/core/forward-to-master.ts'
 import { registerDeviceRoutes } from '../../server/api/devices/routes.ts'
 import { createAdminApi } from '../../server/api/routes.ts'
+import { registerAgentLoginRoutes } from '../../server/api/security/agent-logins.ts'
 import { registerAcknowledgmentRoutes } from '../../server/api/settings/alert-acknowledgment.ts'
 import { registerAuditSyslogRoutes } from '../../server/api/settings/audit-syslog.ts'
 import { registerBaselineRoutes } from '../../server/api/settings/baseline.ts'
@@ -154,6 +155,7 @@ function registerSettingsRoutes(
   registerCheckInputRoutes(api, settingsDeps, customChecks)
   registerIntentRoutes(api, settingsDeps)
   registerEnrollmentRoutes(api, settingsDeps)
+  registerAgentLoginRoutes(api, settingsDeps)
   registerLimitRoutes(api, settingsDeps)
   registerScalarSettingRoutes(api, settingsDeps)
   const resolvePerson = callers.resolvePerson.bind(callers)

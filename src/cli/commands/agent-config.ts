@@ -2,6 +2,8 @@
 
 import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
+import { readAgentSecret, writeNewAgentSecret } from '../../config/agent-secret-file.ts'
 import { type NetqConfig, readNetqConfig, VRF_NAME_PATTERN } from '../../config/netq-yml.ts'
 import {
   type AgentServers,
@@ -314,6 +316,36 @@ export const deleteNodeApiToken: CommandHandler = (_args, context) => {
     return succeed(context.io, 'This node has no API token. Nothing was changed.')
   rmSync(paths.nodeApiToken)
   return succeed(context.io, "Removed the API token. Queries from this node present the agent's identity.")
+}
+
+/** Time for the agent to find the master, and to be granted a login. */
+const ROTATION_TIMEOUT_MS = 20_000
+
+export const rotateAgentSecret: CommandHandler = async (_args, context) => {
+  const { io } = context
+  const paths = getNodePaths(context)
+  requireRoot(paths, 'config change agent secret')
+  if (!readAgentSecret(paths.agentSecret))
+    throw new UserError(
+      'this agent has no secret yet. Nothing was changed. To check it: netq config show server',
+    )
+  // The servers may already have the secret of an unfinished rotation.
+  if (!readAgentSecret(paths.agentNextSecret)) writeNewAgentSecret(paths.agentNextSecret)
+  const status = await launchAgent(paths, io, 'Restarting', () =>
+    createSupervisor(paths).restart('netq-agent'),
+  )
+  if (status !== EXIT_STATUS.success) return status
+  for (
+    const deadline = performance.now() + ROTATION_TIMEOUT_MS;
+    performance.now() < deadline;
+    await delay(100)
+  )
+    if (!existsSync(paths.agentNextSecret))
+      return succeed(io, 'Rotated the agent secret. The servers no longer accept the old one.')
+  await io.out(
+    'The servers have not accepted the new secret yet, so the old one may still be valid. The agent completes the rotation when it reaches a master with netq 0.3.0. To check it: netq config show server\n',
+  )
+  return EXIT_STATUS.indeterminate
 }
 
 export const controlAgentService: CommandHandler = async (args, context) => {

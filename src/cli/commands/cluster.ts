@@ -74,7 +74,7 @@ export const clusterCommands: AdminCommandSpecs = {
     path: '/v1/security/show',
   },
   'config ts harden [dry-run] [yes]': {
-    summary: 'Close enrollment, anonymous reads and clear text. First lists who would be locked out',
+    summary: 'Close enrollment, anonymous reads and writes, and clear text. First lists who is locked out',
     examples: ['netq config ts harden dry-run'],
     path: '/v1/harden',
     body: (args) => ({ dryRun: args['dry-run'] }),
@@ -103,6 +103,13 @@ export const clusterCommands: AdminCommandSpecs = {
     examples: ['netq config ts accept agent leaf07', "netq config ts accept agent 'leaf*' yes"],
     path: '/v1/enrolment/accept',
     body: (args) => ({ hostname: args.host, fingerprint: args['agent-fingerprint'] }),
+  },
+  'config ts revoke agent <host>': {
+    summary: "Lock out a host's agent, even while it reports, until you accept an agent for the name",
+    values: { host: { description: 'hostname', completeFrom: 'hosts' } },
+    examples: ['netq config ts revoke agent leaf07'],
+    path: '/v1/enrolment/revoke',
+    body: (args) => ({ hostname: args.host }),
   },
   [`config ts set limit (${LIMIT_CHOICES}) (<${LIMIT_RANGE}>|default) [${TABLE_CHOICES}]`]: {
     aliases: { 'past-days': 'history-days', 'past-gigabytes': 'history-gigabytes' },

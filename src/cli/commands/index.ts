@@ -174,6 +174,11 @@ const nodeCommands: readonly CliCommand[] = [
     ...runOnNode('deleteNodeApiToken'),
   },
   {
+    usage: 'config change agent secret',
+    summary: "Rotate the agent's secret, and with it the node's login and read key. Restarts the agent",
+    ...runOnNode('rotateAgentSecret'),
+  },
+  {
     usage: 'config (start|stop|status|restart) agent',
     summary: 'Start, stop or restart the local agent, or show its status',
     ...runOnNode('controlAgentService'),

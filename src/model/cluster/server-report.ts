@@ -133,6 +133,8 @@ const redisReport = z.object({
   onlyTls: optionalField(z.boolean()),
   /** The clear-text setting recorded in the data. Absent means allowed. */
   clearText: optionalField(lenientEnum('refused')),
+  /** The store-access setting recorded in the data. Absent means open. */
+  storeAccess: optionalField(lenientEnum('enrolled')),
   /** The certificate pins published to the agents (netq_vouch). */
   certificates: optionalField(z.string().max(2000)),
   /** The backup being staged. `fenced`: agent writes are paused. `at`: last activity, in epoch ms. */

@@ -52,6 +52,11 @@ export const commandResults = defineCatalog({
     (f) =>
       `Created enrollment token ${f.name}. It will not be shown again. To use it on a new node: netq config add server <servers> token <token>`,
   ),
+  'agent-revoked': defineMessage(
+    { hostnames: textListSchema },
+    (f) =>
+      `Revoked the agent of ${f.hostnames.join(', ')}. The data is kept. If the node has an enrollment token, delete that too, or it can enroll under another name. To admit an agent again: netq config ts accept agent <hostname>`,
+  ),
   'enrolment-token-deleted': defineMessage(
     named,
     (f) => `Deleted enrollment token ${f.name}. Hosts that enrolled with it are not affected.`,

@@ -456,6 +456,11 @@ const notFound = {
     'The intent exceeds the limit of one million characters. Nothing was changed. Replace long lists with labels or prefixes.',
   ),
   'no-enrolment-token': unknownSetting('enrollment token', 'tokens', 'enrollment'),
+  'no-agent-to-revoke': defineMessage(
+    { hostname: safeTextSchema },
+    (f) =>
+      `No agent has the hostname ${f.hostname}. Nothing was changed. To list the hosts: netq show agents`,
+  ),
   'no-log-level': fixedMessage('No log level is set. Nothing was changed'),
   'no-console-url': fixedMessage('No console URL is set. Nothing was changed'),
   'no-syslog-server': fixedMessage('No syslog server is set. Nothing was changed'),
@@ -481,6 +486,16 @@ const conflicts = {
     { servers: textListSchema },
     (f) =>
       `Cannot require TLS until all servers are healthy and support TLS: ${f.servers.join(' and ')} ${f.servers.length === 1 ? 'is' : 'are'} not ready. Check netq config ts show server, and upgrade any older servers. Nothing was changed.`,
+  ),
+  'store-access-unverified': defineMessage(
+    { servers: nameListSchema },
+    (f) =>
+      `Cannot restrict store access while ${f.servers.join(' and ')} cannot be reached, because a server of an older release would ignore the setting. Nothing was changed. To check the servers: netq config ts show server`,
+  ),
+  'agents-without-login': defineMessage(
+    { hosts: textListSchema, more: numberFactSchema },
+    (f) =>
+      `These hosts cannot log in, and would stop reporting: ${f.hosts.join(', ')}${f.more > 0 ? ` and ${f.more} more` : ''}. Nothing was changed. Upgrade each to netq 0.3.0 and give it a unique hostname, or run: netq config ts revoke agent <hostname>`,
   ),
   'read-access-unverified': defineMessage(
     { servers: nameListSchema },

@@ -561,6 +561,19 @@ export const progressSteps = defineCatalog({
     { server: safeNameSchema, problem: safeTextSchema },
     (f) => `Unknown: ${f.server} cannot list its clear-text clients: ${ensurePeriod(f.problem)}`,
   ),
+  'hosts-without-login': defineMessage(
+    hosts,
+    (f) =>
+      `Left out: set store-access enrolled, because the ${inflect(f, 'agent', 'agents')} of ${formatHosts(f)} cannot log in. Upgrade each to netq 0.3.0 and give it a unique hostname, or decommission it.`,
+  ),
+  'servers-without-logins': defineMessage(
+    { servers: nameListSchema },
+    (f) =>
+      `Left out: set store-access enrolled, until ${f.servers.join(' and ')} can be reached and run netq 0.3.0.`,
+  ),
+  'store-access-still-open': fixedMessage(
+    'Store access is STILL OPEN: anyone with the key prefix can read and change telemetry. When that step is possible, run again: netq config ts harden',
+  ),
   'no-lockouts-found': fixedMessage('No agent or reader was found that would be locked out.'),
   'harden-dry-run': fixedMessage('Dry run: nothing was changed. To apply the plan: netq config ts harden'),
   'harden-applied': defineMessage(

@@ -25,6 +25,14 @@ export const securityFindings = defineCatalog({
     (f) =>
       `Enrollment is open. Any host can enroll${f.canRead ? ', report false data, and read all telemetry as an enrolled node' : ' and report false data'}.`,
   ),
+  'open-store-access': fixedMessage(
+    'Store access is open. Anyone with the key prefix, which is in every unencrypted backup and on every former server, can read and change telemetry.',
+  ),
+  'store-access-ignored': defineMessage(
+    servers,
+    (f) =>
+      `Store access is not enforced on ${f.servers.join(', ')}, whose release lets anyone with the key prefix in.`,
+  ),
   'clear-text-permitted': fixedMessage(
     'Clear text is allowed. An eavesdropper between the servers can read the store and capture the replication passwords.',
   ),
@@ -116,6 +124,8 @@ const REMEDIES: Readonly<
 > = {
   'open-read-access': ['weak', 'netq config ts set read-access enrolled'],
   'open-enrollment': ['weak', 'netq config ts set enrollment token'],
+  'open-store-access': ['weak', 'netq config ts set store-access enrolled'],
+  'store-access-ignored': ['weak', 'upgrade netq-agent and netq-ts on them'],
   'clear-text-permitted': ['weak', 'netq config ts set clear-text refused'],
   'clear-text-unconfirmed': ['unknown', 'netq config ts show clear-text'],
   'hosts-without-secret': [
@@ -152,6 +162,7 @@ const REMEDIES: Readonly<
 const FIXED_BY_HARDEN: readonly SecurityFinding['code'][] = [
   'open-read-access',
   'open-enrollment',
+  'open-store-access',
   'clear-text-permitted',
 ]
 
@@ -169,7 +180,7 @@ export function formatSecurityReport(findings: readonly SecurityFinding[]): stri
   })
   if (findings.some(({ code }) => FIXED_BY_HARDEN.includes(code)))
     paragraphs.push(
-      'To restrict enrollment, read access and clear text in one step, start with: netq config ts harden dry-run\n',
+      'To restrict enrollment, read access, store access and clear text in one step, start with: netq config ts harden dry-run\n',
     )
   return paragraphs.join('\n')
 }

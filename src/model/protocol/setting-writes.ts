@@ -8,6 +8,7 @@ import { namedRecordSchema } from '../settings/named-setting.ts'
 import { namedSettingEditSchema } from '../settings/registry.ts'
 import type { ScalarSetting } from '../settings/scalar-setting.ts'
 import { SCALAR_SETTINGS, type ScalarSettingName } from '../settings/scalar-settings.ts'
+import { loginEditResultSchema, loginEditSchema } from './agent-login.ts'
 import { acknowledgmentEditSchema, acknowledgmentOutcomeSchema } from './alert-acknowledgment.ts'
 import { auditEditSchema, MAX_AUDIT_BODY_BYTES } from './audit.ts'
 import { deviceEditResultSchema, deviceEditSchema } from './device-edits.ts'
@@ -68,6 +69,7 @@ const writes = {
     // `changed` lists the hosts whose pending agent was replaced or has gone away in the meantime.
     response: z.object({ outcome, changed: z.array(hostname).max(MAX_HOSTS_PER_REQUEST) }),
   },
+  logins: { path: '/v1/logins', request: loginEditSchema, response: loginEditResultSchema },
   labels: {
     path: '/v1/labels',
     // Replaces all labels, if `previous` is still their revision. Otherwise the outcome is TAKEN.

@@ -2,6 +2,7 @@ import { PROTOCOL_VERSIONS } from '../protocol/version.ts'
 import { ENROLLMENT_MODES } from './enrollment.ts'
 import { READ_ACCESS_MODES } from './read-access.ts'
 import { defineScalarSetting, type ScalarSetting } from './scalar-setting.ts'
+import { STORE_ACCESS_MODES } from './store-access.ts'
 
 export const clearTextSetting = defineScalarSetting({
   name: 'clear-text',
@@ -40,6 +41,20 @@ export const readAccessSetting = defineScalarSetting({
     { code: 'read-access-set', facts: { mode } },
     ...(mode === 'token' ? [{ code: 'nodes-need-token', facts: {} } as const] : []),
   ],
+})
+
+export const storeAccessSetting = defineScalarSetting({
+  name: 'store-access',
+  values: STORE_ACCESS_MODES,
+  default: 'open',
+  fallback: 'enrolled',
+  commands: {
+    set: 'Set who may write to Redis: any client that knows the key prefix, or only agents that log in',
+    show: 'Show whether agents must log in to Redis, and which of them cannot',
+    example: 'enrolled',
+  },
+  guide: 'operations/access.md',
+  requiredProtocol: PROTOCOL_VERSIONS.logins,
 })
 
 const probesSetting = defineScalarSetting({
@@ -124,6 +139,7 @@ export const alertSeveritySetting = defineScalarSetting({
 const settings = [
   clearTextSetting,
   readAccessSetting,
+  storeAccessSetting,
   probesSetting,
   enrollmentSetting,
   alertNotificationsSetting,

@@ -1,8 +1,9 @@
-import { timingSafeEqual } from 'node:crypto'
+import { hash, timingSafeEqual } from 'node:crypto'
 import { deriveReadCredential, type NodeIdentity } from '../../model/protocol/read-access.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { type HostIdentity, readHostIdentities } from '../../store/read/host-identities.ts'
 import { runPipelined } from '../../store/read/table-scan.ts'
+import { readLogin, readStoreAccess } from '../../store/settings/logins.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { isLinkLocal, normalizeIp } from '../../text/net/ip.ts'
 
@@ -20,6 +21,7 @@ export type StoreRead = <T>(operation: (handle: StoreHandle) => Promise<T>) => P
 export interface QueryClient {
   readonly address: string
   readonly node: NodeIdentity | undefined
+  readonly readKey?: string
 }
 
 /** Decides whether a client is an enrolled node. Every match is confirmed in the store, so none is stale. */
@@ -35,7 +37,12 @@ export class NodeRecognizer {
   }
 
   /** Rejects while the store is unavailable. */
-  async isEnrolled({ address, node }: QueryClient): Promise<boolean> {
+  async isEnrolled({ address, node, readKey = '' }: QueryClient): Promise<boolean> {
+    // Any copy of the store yields the credentials and addresses that count otherwise.
+    if ((await this.read(readStoreAccess)) === 'enrolled') {
+      const login = node && (await this.read((store) => readLogin(store, node.hostname)))
+      return login !== undefined && login.readKeyHash === hash('sha256', readKey)
+    }
     if (node) return (await this.hasValidCredential(node)) || this.hasAddress([node.hostname], address)
     if (await this.hasAddress(this.index.get(address) ?? [], address)) return true
     await this.rebuildIndexIfDue()

@@ -2,7 +2,7 @@ import type { IncomingMessage } from 'node:http'
 import { getRemoteAddress } from '../../http/connection-limiter.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import type { QueryRequest } from '../../model/protocol/local-api.ts'
-import { NODE_IDENTITY_HEADER, parseNodeIdentity } from '../../model/protocol/read-access.ts'
+import { NODE_IDENTITY_HEADER, NODE_KEY_HEADER, parseNodeIdentity } from '../../model/protocol/read-access.ts'
 import type { ReadAccessMode } from '../../model/settings/read-access.ts'
 import { readReadAccess } from '../../store/settings/scalar.ts'
 import type { TokenAuthenticator } from '../service/token-authenticator.ts'
@@ -37,7 +37,8 @@ export class ReadAuthorizer {
     if (headers.authorization !== undefined)
       return this.tokens.authorize(incoming, await this.tokens.authenticate(incoming), request)
     const address = getRemoteAddress(socket)
-    const client = { address, node: parseNodeIdentity(String(headers[NODE_IDENTITY_HEADER] ?? '')) }
+    const node = parseNodeIdentity(String(headers[NODE_IDENTITY_HEADER] ?? ''))
+    const client = { address, node, readKey: String(headers[NODE_KEY_HEADER] ?? '') }
     switch (await this.fetchMode()) {
       case undefined:
         throw new ApiError(apiErrors.create('read-access-unknown'))

@@ -3,6 +3,7 @@ import { readNodeApiToken } from '../../config/node-api-token.ts'
 import {
   formatNodeIdentity,
   NODE_IDENTITY_HEADER,
+  NODE_KEY_HEADER,
   parseNodeIdentity,
 } from '../../model/protocol/read-access.ts'
 import { readFileIfExists } from '../../platform/files.ts'
@@ -43,10 +44,13 @@ function readAgentIdentity({ nodeIdentity: path }: CredentialPaths): NodeCredent
   try {
     const text = readFileIfExists(path)
     if (text === undefined) return anonymous
-    const identity = parseNodeIdentity(text.trim())
-    if (!identity) throw new Error('it is corrupt')
+    const [first = '', readKey] = text.trim().split('\n')
+    const identity = parseNodeIdentity(first)
+    if (!identity || (readKey !== undefined && !/^[\da-f]{64}$/.test(readKey)))
+      throw new Error('it is corrupt')
     const isEnrolling = Math.abs(Date.now() - statSync(path).mtimeMs) < ENROLLING_MS
-    return { headers: { [NODE_IDENTITY_HEADER]: formatNodeIdentity(identity) }, isEnrolling }
+    const key = readKey === undefined ? {} : { [NODE_KEY_HEADER]: readKey }
+    return { headers: { [NODE_IDENTITY_HEADER]: formatNodeIdentity(identity), ...key }, isEnrolling }
   } catch (error) {
     const advice = `This node cannot use ${path} (${errorMessage(error)}). To recreate it, run: sudo netq config restart agent`
     return { ...anonymous, advice }

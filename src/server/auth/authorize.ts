@@ -3,6 +3,7 @@ import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { TOKEN_CHANGE_GATE_PATH } from '../../model/change-gate/requests.ts'
 import type { AuditActor } from '../../model/events/audit.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
+import { AGENT_LOGIN_PATH } from '../../model/protocol/agent-login.ts'
 import { TOKEN_ACKNOWLEDGMENT_PATH } from '../../model/protocol/alert-acknowledgment.ts'
 import { SSO_FINISH_PATH, SSO_METHODS_PATH, SSO_START_PATH } from '../../model/protocol/login.ts'
 import { TOKEN_SILENCE_PATH } from '../../model/protocol/silences.ts'
@@ -57,12 +58,13 @@ export const OPERATOR_ROUTES: readonly string[] = [
 /**
  * Routes for netq's own services, not for users: the notifier flushes the store and records deliveries, the
  * console authenticates users, netq-history and netq-stats-pushd backfill from peers (up to 100 MB through
- * cts-auth), listeners report throttled clients, and netqd passes on the writes of the REST API.
+ * cts-auth), listeners report throttled clients, and netqd passes on logins and the REST API's writes.
  */
 export const INTERNAL_SERVICE_ROUTES: readonly string[] = [
   ...['/v1/notifier/record', '/v1/log-in', '/v1/log-in/session', '/v1/log-in/end'],
   ...['/v1/past/ask', '/v1/stats/ask', '/v1/crowded', '/v1/notifier/flush', '/v1/tokens/used'],
   ...[SSO_METHODS_PATH, SSO_START_PATH, SSO_FINISH_PATH],
+  AGENT_LOGIN_PATH,
   TOKEN_ACKNOWLEDGMENT_PATH,
   TOKEN_SILENCE_PATH,
   TOKEN_CHANGE_GATE_PATH,
@@ -89,6 +91,8 @@ export const AUDIT_LOG_NAME_BY_ROUTE: Readonly<Record<string, string>> = {
   '/v1/devices/record': 'netq record device',
   '/v1/decommission': 'netq decommission',
   '/v1/enrolment/accept': 'netq config ts accept agent',
+  '/v1/enrolment/revoke': 'netq config ts revoke agent',
+  [AGENT_LOGIN_PATH]: 'agent login request',
   '/v1/harden': 'netq config ts harden',
   '/v1/enrolment/tokens/add': 'netq config ts add enrollment-token',
   '/v1/enrolment/tokens/delete': 'netq config ts del enrollment-token',

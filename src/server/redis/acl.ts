@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto'
-import { type ClusterSecrets, deriveSecrets } from '../../config/secrets.ts'
+import { type ClusterSecrets, derivePollerPassword, deriveSecrets } from '../../config/secrets.ts'
+import type { StoreAccessMode } from '../../model/settings/store-access.ts'
 import {
   ADMIN_USER,
   LEGACY_ADMIN_USER,
@@ -8,6 +9,7 @@ import {
   REPLICA_USER,
   SENTINEL_USER,
 } from '../../store/client/constants.ts'
+import { buildStoreKeys } from '../../store/client/keys.ts'
 
 /*
  * All ACL users of Redis and Sentinel, as ACL SETUSER arguments with hashed passwords.
@@ -25,12 +27,14 @@ const alternates = new WeakMap<ClusterSecrets, ClusterSecrets>()
 /** Returns the hashes of the passwords that a user accepts: two during a key rotation, otherwise one. */
 export function listPasswordHashes(
   secrets: ClusterSecrets,
-  name: 'reader' | 'notifier' | 'replica' | 'sentinel',
+  name: 'reader' | 'notifier' | 'replica' | 'sentinel' | 'poller',
 ): string[] {
   const { alternateKey } = secrets
   if (alternateKey && !alternates.has(secrets)) alternates.set(secrets, deriveSecrets(alternateKey))
   const accepted = alternateKey ? [secrets, alternates.get(secrets)!] : [secrets]
-  return accepted.map((passwords) => hashPassword(passwords[name]))
+  return accepted.map((passwords) =>
+    hashPassword(name === 'poller' ? derivePollerPassword(passwords) : passwords[name]),
+  )
 }
 
 export function buildRedisAcl(secrets: ClusterSecrets, admin: string): string[] {
@@ -74,15 +78,44 @@ export function buildRedisAcl(secrets: ClusterSecrets, admin: string): string[] 
 /** The control keys that the ingest functions read, in this release and in the libraries of older masters. */
 const INGEST_CONTROL_KEYS = ['cluster', 'enrolment', 'enrolment-tokens', 'probes']
 
+/** Enough to find the master, and to be told by netq_hello that a login is required. */
+const CONNECTION_RIGHTS = 'resetchannels -@all +ping +wait +role +client|setname +fcall +time'
+const ROW_COMMANDS = '+hget +hmget +hset +hdel +hkeys +hlen +scard +sadd +srem +smembers +sismember +del'
+const APPEND_COMMANDS = '+incr +incrby +xadd'
+
 /**
- * Permissions of unauthenticated clients once Redis has loaded its data. They can write only through the Lua
- * functions, which run with the caller's permissions (see store/lua/prelude.lua). A former member still
- * knows the prefix, so the control keys are limited to looking up fields in those that ingest needs.
+ * The rights to write for any host. The control keys are limited to looking up the fields that ingest needs.
  */
-export function buildDefaultUserAcl({ prefix }: ClusterSecrets): string[] {
-  const rights = `reset on nopass resetchannels -@all +ping +wait +role +client|setname +fcall +time +hget +hmget +hset +hdel +hkeys +hlen +incr +incrby +scard +sadd +srem +smembers +sismember +del +xadd %RW~${prefix}d:*`
+function listIngestRights(prefix: string): string[] {
   const controlKeys = INGEST_CONTROL_KEYS.map((key) => `%R~${prefix}c:${key}`).join(' ')
+  const rights = `${CONNECTION_RIGHTS} ${ROW_COMMANDS} ${APPEND_COMMANDS} %RW~${prefix}d:*`
   return [...rights.split(' '), `(+hget +hmget ${controlKeys})`]
+}
+
+/**
+ * Permissions of unauthenticated clients once Redis has loaded its data. While store access is open, only the
+ * secret prefix confines them to the Lua functions, which run with the caller's permissions (see
+ * store/lua/prelude.lua). Otherwise they have no right to any key.
+ */
+export function buildDefaultUserAcl({ prefix }: ClusterSecrets, access: StoreAccessMode = 'open'): string[] {
+  return [
+    'reset',
+    'on',
+    'nopass',
+    ...(access === 'open' ? listIngestRights(prefix) : CONNECTION_RIGHTS.split(' ')),
+  ]
+}
+
+/** An agent's user can change the keys that end in its hostname, and append to the shared streams. */
+export function buildAgentAcl(prefix: string, hostname: string, passwordHash: string): string[] {
+  const { cluster, probes, owners, log, stats, applied } = buildStoreKeys(prefix)
+  const keys = `~${prefix}d:*:${hostname} %R~${cluster} %R~${probes} %R~${owners}`
+  const rights = `reset on #${passwordHash} ${CONNECTION_RIGHTS} ${ROW_COMMANDS} ${keys}`
+  return [...rights.split(' '), `(${APPEND_COMMANDS} ~${log} ~${stats} ~${applied})`]
+}
+
+export function buildPollerAcl(prefix: string, passwordHashes: readonly string[]): string[] {
+  return ['reset', 'on', ...passwordHashes.map((hash) => `#${hash}`), ...listIngestRights(prefix)]
 }
 
 /** The login that a master of protocol 1 needs for a switchover; enabled only while one is a member. */

@@ -120,10 +120,10 @@ async function disconnectRemoteClients(admin: Redis): Promise<void> {
   await admin.call('CLIENT', 'KILL', 'ID', last.id)
 }
 
-async function readUser(
+export async function readUser(
   admin: Redis,
   user: string,
-): Promise<{ passwords?: string[]; keys?: string; commands?: string }> {
+): Promise<{ flags?: string[]; passwords?: string[]; keys?: string; commands?: string }> {
   const reply = ((await admin.call('ACL', 'GETUSER', user)) ?? []) as unknown[]
   return Object.fromEntries(reply.flatMap((name, i) => (i % 2 === 0 ? [[name, reply[i + 1]]] : [])))
 }

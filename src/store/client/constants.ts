@@ -15,3 +15,5 @@ export const READER_USER = 'netq-reader'
 export const REPLICA_USER = 'netq-replica'
 export const SENTINEL_USER = 'netq-sentinel'
 export const NOTIFIER_USER = 'netq-notifier'
+/** Exists only while store access is `enrolled`, like the agents' users. */
+export const POLLER_USER = 'netq-poller'

@@ -32,6 +32,7 @@ export function buildStoreKeys(prefix: string) {
     state: (table: string, host: string) => `${prefix}d:s:${table}:${host}`,
     renames: `${prefix}d:renames`,
     owners: `${prefix}d:owners`,
+    logins: `${prefix}d:logins`,
     asking: `${prefix}d:asking`,
     log: `${prefix}d:log`,
     stats: `${prefix}d:stats`,
@@ -63,6 +64,7 @@ export function buildStoreKeys(prefix: string) {
     totals: `${prefix}d:totals`,
     enrolment: `${prefix}c:enrolment`,
     enrolmentTokens: `${prefix}c:enrolment-tokens`,
+    serverAgents: `${prefix}c:server-agents`,
     /** During a restore, the backup's keys are staged under this prefix. */
     staged: `${prefix}r:`,
   }

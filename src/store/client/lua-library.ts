@@ -16,6 +16,8 @@ import devices from '../lua/devices.lua'
 import enrollment from '../lua/enrollment.lua'
 import labels from '../lua/labels.lua'
 import limits from '../lua/limits.lua'
+import loginRequests from '../lua/login-requests.lua'
+import logins from '../lua/logins.lua'
 import migrateHostnames from '../lua/migrate-hostnames.lua'
 import notifier from '../lua/notifier.lua'
 import pollers from '../lua/pollers.lua'
@@ -33,10 +35,10 @@ const toBlock = (source: string) => `do\n${source}\nend`
 
 /** Concatenated into one Lua chunk, so each module sees the locals of those before it. */
 const LUA_MODULES = [
-  ...[prelude, admission, limits, agents, samples, batchParse, tableState],
+  ...[prelude, logins, admission, limits, agents, samples, batchParse, tableState],
   ...[toBlock(batch), toBlock(cluster), migrateHostnames, audit, toBlock(restore), notifier],
   toBlock([baseline, labels, decommission, rename].join('\n')),
-  ...[alerts, settings, devices, enrollment, probes, pollers].map(toBlock),
+  ...[alerts, settings, devices, enrollment, loginRequests, probes, pollers].map(toBlock),
 ]
 
 /** Builds the source of the Redis function library for a cluster's key prefix. */

@@ -3,6 +3,7 @@ import type { Redis } from 'ioredis'
 import type { DeviceAssignment } from '../../model/devices/poll-status.ts'
 import { parseQuotaReason, quotaReasons } from '../../model/messages/quota-reasons.ts'
 import { explainWriteRejection } from '../../model/messages/write-errors.ts'
+import { AGENT_USER_PREFIX, deriveAgentLogin } from '../../model/protocol/agent-login.ts'
 import { type Batch, MAX_BATCH_PAYLOAD_BYTES } from '../../model/protocol/batch.ts'
 import { PROBES_OFF } from '../../model/protocol/probe-assignment.ts'
 import { type LuaFunctionReply, parseStoreProtocolVersion } from '../../model/protocol/redis-replies.ts'
@@ -10,6 +11,7 @@ import type { SampleDocument } from '../../model/protocol/samples.ts'
 import { PROTOCOL_VERSIONS } from '../../model/protocol/version.ts'
 import type { AgentReportedInfo } from '../../model/queries/store-reader.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
+import { normalizeHostname } from '../../text/net/hostname.ts'
 import { MAX_REPLICA_LAG_S } from '../client/replication.ts'
 import {
   type ClusterInfo,
@@ -17,6 +19,7 @@ import {
   parseClusterInfoWithPins,
   validateLuaFunctionReply,
 } from './cluster-info.ts'
+import type { DialedConnection } from './dial.ts'
 
 /** The store permanently rejected a batch. No part of it was applied. */
 export class BatchRejectedError extends Error {
@@ -47,6 +50,9 @@ export class RetryLaterError extends Error {
 /** The servers are moving the host to the agent's new name. Say hello again shortly. */
 export class RenamePendingError extends Error {}
 
+/** The master admits only agents that are logged in, and this one has no login for its hello. */
+export class LoginRequiredError extends RequestRefusedError {}
+
 /** Another agent owns this hostname. */
 export class HostnameConflictError extends Error {}
 
@@ -58,6 +64,8 @@ export interface AgentCredentials {
   readonly secret?: string | undefined
   /** The enrollment token, if the servers require one for new hosts. */
   readonly token?: string | undefined
+  /** The secret that is to replace `secret`. */
+  readonly nextSecret?: string | undefined
 }
 
 interface HeartbeatReply extends ClusterInfo {
@@ -104,17 +112,32 @@ export class IngestSession {
    * hello is itself a write, so the WAIT that follows it covers all earlier writes. As the first command on a
    * connection, WAIT returned 2 immediately despite an unreplicated write (measured).
    */
-  async hello(
+  hello(
     now: number,
-    { secret, token }: AgentCredentials = {},
+    credentials: AgentCredentials = {},
     formerNames: readonly string[] = [],
   ): Promise<ClusterInfo> {
+    logIn({ redis: this.redis, secure: this.secure }, this.host, credentials)
+    return this.open(['netq_hello', ...this.listHelloArguments(now, credentials, formerNames)])
+  }
+
+  listHelloArguments(
+    now: number,
+    { secret, token = '', nextSecret }: AgentCredentials,
+    formerNames: readonly string[],
+  ): string[] {
+    const anonymous = [this.host, this.agent, this.id, String(now)]
+    if (secret === undefined) return anonymous
     // Redis functions cannot see the client's address, so the agent reports its own.
-    const credentialArgs =
-      secret === undefined ? [] : [secret, this.redis.stream?.localAddress ?? '', token ?? '']
-    const hello = ['netq_hello', this.host, this.agent, this.id, String(now), ...credentialArgs]
-    if (secret !== undefined && formerNames.length > 0) hello.push(formerNames.join(' '))
-    return this.open(hello)
+    const address = this.redis.stream?.localAddress ?? ''
+    const { verifiers } = deriveAgentLogin(nextSecret ?? secret)
+    const rotation = nextSecret === undefined ? [] : [nextSecret]
+    return [...anonymous, secret, address, token, formerNames.join(' '), verifiers, ...rotation]
+  }
+
+  /** False while the master runs a release that ignores the login and the next secret in a hello. */
+  get acceptsLogins(): boolean {
+    return this.protocol >= PROTOCOL_VERSIONS.logins
   }
 
   /** Like `hello`, for the poller to which the master has assigned this device. */
@@ -248,6 +271,21 @@ export class IngestSession {
   }
 }
 
+/**
+ * Sends an agent's login ahead of its next command, so that it costs no round trip. Its failure is ignored:
+ * servers with open store access have no such user, and the connection then stays anonymous.
+ */
+export function logIn(
+  { redis, secure }: DialedConnection,
+  host: string,
+  credentials: AgentCredentials,
+): void {
+  const secret = credentials.nextSecret ?? credentials.secret
+  if (!secure || secret === undefined) return
+  const user = AGENT_USER_PREFIX + normalizeHostname(host)
+  redis.call('AUTH', user, deriveAgentLogin(secret).password).catch(() => {})
+}
+
 /** The store's JSON check rejects DEL and unpaired surrogates, which a program's error text may contain. */
 function encodeAgentInfo(info: AgentReportedInfo & { readonly source: string | undefined }): string {
   return JSON.stringify(info, (_, value: unknown) =>
@@ -264,13 +302,15 @@ function parseFunctionReply(reply: unknown, batch?: Batch): LuaFunctionReply {
   return validateLuaFunctionReply(reply)
 }
 
-function toFunctionError(reply: Error, batch?: Batch): Error {
+/** Converts an error reply of a Lua function to the matching error class. */
+export function toFunctionError(reply: Error, batch?: Batch): Error {
   const { message } = reply
   if (batch && /\bREFUSED /.test(message))
     return new BatchRejectedError(batch.seq, message.replace(/^.*REFUSED /, ''))
   if (/NAMEINUSE|FOREIGN/.test(message))
     return new HostnameConflictError(message.replace(/^.*(NAMEINUSE|FOREIGN) /, ''))
   if (/^NOTADMITTED /.test(message)) return new ApprovalRequiredError(message.replace('NOTADMITTED ', ''))
+  if (/^NOLOGIN /.test(message)) return new LoginRequiredError(message.replace('NOLOGIN ', ''))
   if (/^RENAMING /.test(message)) return new RenamePendingError(message.replace('RENAMING ', ''))
   if (/^RESTORING /.test(message)) return new RestoreInProgressError(message.replace('RESTORING ', ''))
   const [, code, limit, waitMs] = /^LIMITED (\w+) (\d+) (\d+)/.exec(message) ?? []

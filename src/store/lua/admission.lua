@@ -23,13 +23,17 @@ end
 
 -- Validates the identity in a hello. Returns it, or nil and the problem. Redis functions have no SHA-256, but
 -- a SHA-1 preimage of a random 256-bit secret is equally infeasible.
-local function parse_identity(id, secret, address, token)
-  if secret and (#secret < 32 or #secret > 128 or not match(secret, '^[%w_%-]+$')) then
-    return nil, 'invalid agent secret'
+local function parse_identity(id, secret, address, token, verifiers, next_secret)
+  for _, text in pairs({ secret, next_secret }) do
+    if #text < 32 or #text > 128 or not match(text, '^[%w_%-]+$') then return nil, 'invalid agent secret' end
   end
-  local digest = secret and redis.sha1hex(secret)
+  if verifiers and (#verifiers ~= 129 or not match(verifiers, '^[0-9a-f]+ [0-9a-f]+$')) then
+    return nil, 'invalid login'
+  end
+  local digest = secret and redis.sha1hex(next_secret or secret)
   if not address or #address > 45 or not match(address, '^[%x%.:]+$') then address = '-' end
-  return { id = id, digest = digest or '-', address = address, token = token }
+  return { id = id, digest = digest or '-', address = address, token = token, verifiers = verifiers,
+    replaces = next_secret and redis.sha1hex(secret) }
 end
 
 -- Reads a host's pending entry: the first and latest attempt, the agent ID and the digest.
@@ -99,13 +103,18 @@ end
 
 -- Returns the reason why an agent may not use a hostname, or nil if it may.
 local function check_ownership(host, identity, previous, owner, now)
-  if owner then
-    if sub(identity.digest, 1, #owner) == owner then return nil end
+  local is_owner = owner and sub(identity.digest, 1, #owner) == owner
+  -- An owner that is shorter than a digest is an operator's approval in advance.
+  if owner == REVOKED_OWNER or identity.is_revoked and not (is_owner and #owner < 40) then
+    return 'access was revoked for ' .. host
+  elseif owner then
+    if is_owner then return nil end
     return host .. ' belongs to another agent'
   elseif not previous.id then
     return check_enrollment(host, identity.token)
   elseif previous.id == identity.id then
-    return nil
+    -- Every copy of the store has the ID, so it does not earn a login.
+    return identity.wants_login and check_enrollment(host, identity.token) or nil
   elseif identity.digest ~= '-' then
     return host .. ' belongs to another agent'
   elseif previous.seen and now - previous.seen < silence_threshold(previous.heartbeat) then
@@ -134,6 +143,8 @@ local function admit(host, identity, previous, now)
     return redis.error_reply(code .. reason .. hint)
   end
   if identity.digest ~= '-' and owner ~= identity.digest then call('HSET', OWNERS, host, identity.digest) end
+  set_login(host, identity.verifiers and identity.digest .. ' ' .. identity.verifiers)
+  if identity.is_revoked then call('HDEL', REVOKED, host) end
   local entry = read_pending(host)
   if entry and entry.id == identity.id and entry.digest == identity.digest then remove_pending(host) end
 end

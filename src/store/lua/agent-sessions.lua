@@ -56,45 +56,72 @@ end
 
 -- Makes `session` the only one that may write for a host. `shift` is the host's previous clock correction.
 local function open_session(host, id, session, now, agent_time, shift, cluster)
-  call('SADD', DATA .. 'hosts', host)
   call('HSET', agent_key(host), 'id', id, 'session', session, 'seen', int(now), 'skew', int(now - agent_time),
     'shift', int(clock_correction(shift, now - agent_time)), 'connected', int(now), 'heard', cluster[7] or '')
 end
 
--- netq_hello host id session agent-time [secret [address [token [former-names]]]]
--- Makes agent `id` the writer for its hostname, if permitted (admission.lua), and `session` its only valid
--- session. Writes still in flight on earlier connections are rejected from now on, so the returned sequence
--- number is final. `address` is self-reported by the agent.
--- Returns {OK, last applied sequence number, servers, cluster ID, ...}.
--- Errors: NAMEINUSE (NOTADMITTED if the agent has a secret) if it may not use the name; LIMITED code limit ms
--- if a new host must retry later; RENAMING while the host of one of its former names is being renamed.
-local function hello(_, args)
+-- Admits an agent that is not logged in, or returns the error reply.
+local function claim_host(host, identity, previous, former_names, cluster, now)
+  identity.is_revoked = identity.wants_login and call('HGET', REVOKED, host) == identity.digest
+  if identity.replaces and call('HGET', OWNERS, host) == identity.replaces
+    and not (identity.wants_login and call('HGET', REVOKED, host) == identity.replaces) then
+    call('HSET', OWNERS, host, identity.digest)
+  end
+  if former_names and not check_ownership(host, identity, previous, call('HGET', OWNERS, host), now)
+    and request_rename(host, identity, former_names, now) then
+    return redis.error_reply('RENAMING the host is being renamed')
+  end
+  local error_reply = not previous.id and check_new_host_limits(cluster, now) or admit(host, identity, previous, now)
+  if error_reply then return error_reply end
+  if not previous.id then count_new_host(cluster, now) end
+  call('SADD', DATA .. 'hosts', host)
+end
+
+-- Agents that can log in act on the code. Earlier ones show the text.
+local function no_login_error()
+  return redis.error_reply('NOLOGIN agents must log in to these servers, which needs netq 0.3.0 and TLS')
+end
+
+-- Runs a hello. `wants_login`: cts-auth calls it for the agent (login-requests.lua).
+local function greet(args, wants_login)
   local host, id, session, agent_time = canonical_host(args[1]), args[2], args[3], parse_uint(args[4])
   if not host then return refused_error('invalid hostname') end
   if not is_id(id) then return refused_error('invalid agent ID') end
   if not is_id(session) then return refused_error('invalid session ID') end
   if not agent_time then return refused_error('invalid agent time: expected milliseconds') end
-  local identity, problem = parse_identity(id, args[5], args[6], args[7])
+  local identity, problem = parse_identity(id, args[5], args[6], args[7], args[9], args[10])
   if not identity then return refused_error(problem) end
+  identity.wants_login = wants_login
+  local key, former_names = agent_key(host), args[8] ~= '' and args[8]
+  if not redis.acl_check_cmd('HSET', key, '', '') then return no_login_error() end
   local cluster = read_cluster()
   local fence_error = check_fence(cluster)
   if fence_error then return fence_error end
-  local key = agent_key(host)
   local now = now_ms()
   local fields = call('HMGET', key, 'id', 'mark', 'seen', 'shift', 'heartbeat')
-  local previous = { id = fields[1], seen = fields[3], heartbeat = fields[5] }
-  if args[8] and not check_ownership(host, identity, previous, call('HGET', OWNERS, host), now)
-    and request_rename(host, identity, args[8], now) then
-    return redis.error_reply('RENAMING the host is being renamed')
+  if redis.acl_check_cmd('HSET', OWNERS, '', '') then
+    local previous = { id = fields[1], seen = fields[3], heartbeat = fields[5] }
+    local error_reply = claim_host(host, identity, previous, former_names, cluster, now)
+    if error_reply then return error_reply end
+  elseif former_names or not fields[1] or call('HGET', OWNERS, host) ~= identity.digest then
+    return no_login_error()
   end
-  local limit_error = not fields[1] and check_new_host_limits(cluster, now)
-  if limit_error then return limit_error end
-  local admission_error = admit(host, identity, previous, now)
-  if admission_error then return admission_error end
-  if not fields[1] then count_new_host(cluster, now) end
   open_session(host, id, session, now, agent_time, fields[4], cluster)
   if identity.address ~= '-' then call('HSET', key, 'source', identity.address .. ' ' .. int(now)) end
   return build_full_reply(tonumber(fields[2] or 0), cluster)
+end
+
+-- netq_hello host id session agent-time [secret [address [token [former-names [verifiers [next-secret]]]]]]
+-- Makes agent `id` the writer for its hostname, if permitted (admission.lua), and `session` its only valid
+-- session. Writes still in flight on earlier connections are rejected from now on, so the returned sequence
+-- number is final. `address` is self-reported by the agent. `verifiers` become its login (logins.lua), and
+-- `next-secret` replaces its secret.
+-- Returns {OK, last applied sequence number, servers, cluster ID, ...}.
+-- Errors: NAMEINUSE (NOTADMITTED if the agent has a secret) if it may not use the name; LIMITED code limit ms
+-- if a new host must retry later; RENAMING while the host of one of its former names is being renamed;
+-- NOLOGIN if the connection's user may not do what the hello needs, so that the agent has to ask for a login.
+local function hello(_, args)
+  return greet(args, false)
 end
 
 local function foreign_error(host)

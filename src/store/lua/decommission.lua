@@ -5,8 +5,8 @@
 -- history and gets an "X" line, which tells log consumers about the removal. The hostname becomes free.
 -- Returns OK, HEARD (its agent has not been silent long enough) or UNKNOWN (no such host).
 -- netq_purge host [table]...
--- Like netq_decommission, but also removes a host whose agent is alive.
-local function remove_host(args, force)
+-- Like netq_decommission, but also removes a host whose agent is alive. That agent may return.
+local function remove_host(args, force, revokes)
   local host = args[1]
   local key = agent_key(host)
   local fields = call('HMGET', key, 'seen', 'heartbeat', 'mark')
@@ -20,6 +20,7 @@ local function remove_host(args, force)
   end
   call('UNLINK', key, DATA .. 'reading:' .. host, samples_key(host))
   call('SREM', DATA .. 'hosts', host)
+  revoke_login(host, revokes and call('HGET', OWNERS, host))
   call('HDEL', OWNERS, host)
   remove_pending(host)
   reset_usage(host)
@@ -27,5 +28,5 @@ local function remove_host(args, force)
   return 'OK'
 end
 
-register_for_servers('netq_decommission', function(_, args) return remove_host(args) end, 'allow-oom')
+register_for_servers('netq_decommission', function(_, args) return remove_host(args, false, true) end, 'allow-oom')
 register_for_servers('netq_purge', function(_, args) return remove_host(args, true) end, 'allow-oom')

@@ -17,6 +17,8 @@ local function accept(_, args)
     call('SADD', DATA .. 'hosts', host)
     digest = entry.digest
   end
+  if call('HGET', REVOKED, host) == digest then call('HDEL', REVOKED, host) end
+  set_login(host, nil)
   if digest == '-' then call('HDEL', OWNERS, host) else call('HSET', OWNERS, host, digest) end
   call('HDEL', key, 'session')
   remove_pending(host)

@@ -80,6 +80,7 @@ local function poller_hello(_, args)
   local error_reply = check_fence(cluster) or not fields[1] and check_new_host_limits(cluster, now, true)
   if error_reply then return error_reply end
   if not fields[1] then count_new_host(cluster, now, true) end
+  call('SADD', DATA .. 'hosts', host)
   open_session(host, args[5], args[6], now, time, fields[3], cluster)
   return build_full_reply(tonumber(fields[2] or 0), cluster)
 end

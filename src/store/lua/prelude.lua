@@ -6,7 +6,8 @@
 -- Every key starts with a secret prefix. Redis checks a function's commands against the *caller's* ACL
 -- (measured on 7.0.15), so the network's `default` user needs HSET, XADD and so on. It has them for DATA*
 -- only, and can neither list keys nor read this source, so it can use them only through these functions.
--- It has read-only access to CONTROL*, which is how register_for_servers tells it from a server.
+-- Once logins are required it has none, and each agent's user has them for the keys of its own host. Neither
+-- can write CONTROL*, which is how register_for_servers tells them from a server.
 --
 -- Functions take no KEYS (this is not a Redis Cluster). Times are in milliseconds, by the master's clock.
 
@@ -27,6 +28,8 @@
 |                          |        | former renamed        | its previous hostname, and when that changed
 | DATA renames             | HASH   | <host>                | requested: "<new name> <since> <last try> <SHA-1>"
 | DATA owners              | HASH   | <host>                | SHA-1 of its agent's secret, or an approved prefix
+| DATA logins              | HASH   | <host>                | "<owner> <password's SHA-256> <read key's SHA-256>"
+|                          |        |                       | the empty field has the time of the last change
 | DATA asking              | HASH   | <host>                | pending: "<since> <last try> <id> <SHA-1> <address>"
 |                          |        |                       | - stands for a missing SHA-1 or address
 | DATA asking-n            | HASH   | n swept               | the number of pending agents, and the last sweep
@@ -99,6 +102,8 @@
 | CONTROL poller-key       | HASH   | key servers           | the pollers' key, and the server list it was made for
 | CONTROL probes           | HASH   | <host>                | its assignment (model/protocol/probe-assignment.ts)
 | CONTROL enrolment        | HASH   | choice                | the enrollment mode: open (default), token or approve
+| CONTROL revoked          | HASH   | <host>                | the owner that was revoked or decommissioned
+| CONTROL server-agents    | HASH   | <fingerprint>         | "<ip> <its agent's SHA-1> <its token's SHA-1>"
 | CONTROL enrolment-tokens | HASH   | <SHA-1 of a token>    | an enrollment token's metadata, as JSON
 ]]
 local DATA = '@PREFIX@d:'

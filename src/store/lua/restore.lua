@@ -59,7 +59,8 @@ end
 -- Replaces the agents' data and the servers' observations with the staged keys. Existing membership, failover
 -- history, settings and notifier cursors are kept; the backup's are used only where none exist. The same goes
 -- for the statistics, which the InfluxDBs have already consumed. Access control is never restored: tokens,
--- the enrollment mode, and the owners of currently known hosts. Counters and log IDs never move backward.
+-- logins, the enrollment mode, and the owners of currently known hosts. Counters and log IDs never move
+-- backward.
 local function swap(id, name)
   local log = last_id(DATA .. 'log')
   local applied = tonumber(call('GET', DATA .. 'applied') or 0)
@@ -68,14 +69,14 @@ local function swap(id, name)
   prepare_devices()
   reset_usage()
   for _, key in ipairs(call('KEYS', DATA .. '*')) do
-    if key ~= DATA .. 'stats' then call('UNLINK', key) end
+    if key ~= DATA .. 'stats' and key ~= LOGINS then call('UNLINK', key) end
   end
   keep_alerts()
   call('UNLINK', CONTROL .. 'observed')
   -- A backup without a baseline keeps the current one: learning anew would accept every loss.
   if call('EXISTS', STAGED .. 'c:baseline') == 1 then call('UNLINK', CONTROL .. 'baseline') end
   -- Restoring a token that has since been deleted would grant access again. Pending agents will retry.
-  for _, name in ipairs({ 'c:tokens', 'c:enrolment', 'c:enrolment-tokens', 'd:asking', 'd:asking-n' }) do
+  for _, name in ipairs({ 'c:tokens', 'c:enrolment', 'c:enrolment-tokens', 'd:asking', 'd:asking-n', 'd:logins' }) do
     call('UNLINK', STAGED .. name)
   end
   -- Existing backups would be encrypted to keys that this cluster's operator may not hold.

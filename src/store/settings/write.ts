@@ -21,6 +21,7 @@ import {
   type ScalarSettingName,
 } from '../../model/settings/scalar-settings.ts'
 import { waitForReplicaAck } from '../client/replication.ts'
+import { writeLoginEdit } from './logins.ts'
 
 type FunctionCaller = (name: string, ...args: (string | number)[]) => Promise<SettingEditOutcome>
 
@@ -91,6 +92,7 @@ const writers: Writers<Exclude<SettingKind, ScalarSettingName> | 'enrollment'> =
       return { outcome: await call('netq_token', 'enrolment-tokens', edit.do, ...args), changed }
     },
   },
+  logins: { noun: () => 'store-access', write: writeLoginEdit },
   labels: {
     noun: () => 'labels',
     showPrefix: 'netq show',
@@ -160,6 +162,9 @@ export function explainMissingFunction(error: Error): never {
   )
 }
 
+/** Anyone can cause a refused login, so it is not worth a replica's or a disk's time. */
+export const isRefusal = (result: object): boolean => 'refusal' in result
+
 /** Applies an edit on the master and, with HA on, waits for a replica. Rejects if none acknowledges it. */
 export async function applySettingEdit<K extends SettingKind>(
   redis: Redis,
@@ -171,7 +176,7 @@ export async function applySettingEdit<K extends SettingKind>(
   const call: FunctionCaller = (name, ...args) =>
     redis.call('FCALL', name, 0, ...args).catch(explainMissingFunction) as Promise<SettingEditOutcome>
   const result = await write(call, edit)
-  if (await waitForReplicaAck(redis, clusterSize)) return result
+  if (isRefusal(result) || (await waitForReplicaAck(redis, clusterSize))) return result
   const setting = kind === 'named' ? findSetting(edit as NamedSettingEdit) : undefined
   const showCommand = setting?.showCommand ?? `${showPrefix} ${noun(edit)}`
   throw new Error(

@@ -3,18 +3,16 @@ import { randomUUID } from 'node:crypto'
 import { existsSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import { createLabAgent } from '../../../lab/cluster/synthetic-agent.ts'
 import { readSecrets } from '../../../src/config/secrets.ts'
-import type { AgentStatusFile } from '../../../src/model/protocol/local-api.ts'
 import { readFileIfExists, replaceFile } from '../../../src/platform/files.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { IngestSession } from '../../../src/store/ingest/session.ts'
-import { findTable } from '../../../src/tables/index.ts'
 import { callAsAdmin } from '../../support/admin.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { connect } from '../../support/connection.ts'
+import { startOneLinkNode } from '../../support/one-link-node.ts'
 import { until } from '../../support/until.ts'
 
 let cluster: TestCluster
@@ -25,48 +23,9 @@ beforeAll(async () => {
 afterAll(() => cluster.end())
 
 const ts = (on: string, ...words: string[]) => cluster.netq(on, 'config', 'ts', ...words)
-const link = findTable('link')!
 
-/** Starts a real agent with one interface and its own state directory. */
-function startNode(host: string, directory: string, ifname: string) {
-  const root = join(cluster.folder, 'nodes', directory)
-  const row = { ...Object.fromEntries(link.fields.map((field) => [field, null])), interface: ifname }
-  let seen = 0
-  const agent = createLabAgent({
-    host,
-    root,
-    servers: cluster.addresses.slice(0, 3),
-    heartbeatMs: 1000,
-    createSource: ({ onRows }) => {
-      const readAll = () => onRows(link, [row])
-      return { start: readAll, readAll, stop: async () => {} }
-    },
-    observer: { acknowledged: (seq) => (seen = seq) },
-  })
-  let running = true
-  const stop = async () => {
-    if (running) await agent.stop()
-    running = false
-  }
-  onTestFinished(stop)
-  agent.start()
-  const paths = resolvePaths(root)
-  const status = () => {
-    const text = readFileIfExists(paths.agentStatus)
-    return text === undefined ? undefined : (JSON.parse(text) as AgentStatusFile)
-  }
-  return {
-    paths,
-    stop,
-    status,
-    acknowledged: () => seen,
-    is: (state: AgentStatusFile['state']) =>
-      until(`${directory} is ${state}`, () => {
-        if (status()?.state === state) return true
-        throw new Error(status()?.sentence)
-      }),
-  }
-}
+const startNode = (host: string, directory: string, ifname: string) =>
+  startOneLinkNode(cluster, host, join(cluster.folder, 'nodes', directory), ifname)
 
 async function masterServer() {
   const { master } = await cluster.waitForAgreement(['ts01', 'ts02', 'ts03'])

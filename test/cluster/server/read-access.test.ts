@@ -103,7 +103,7 @@ test.each(['switch', 'leaf01'])('the node %s can query right after its agent sta
   expect(await onNode('show agents')).toMatchObject({ status: 0, out: expect.stringContaining(hostname) })
   // A default hostname has no secret, and so no credential.
   expect(readFileSync(node.nodeIdentity, 'utf8')).toMatch(
-    hostname === 'switch' ? /^switch\n$/ : /^leaf01 \w{64}\n$/,
+    hostname === 'switch' ? /^switch\n$/ : /^leaf01 \w{64}\n\w{64}\n$/,
   )
   expect(statSync(node.nodeIdentity).mode & 0o027).toBe(0)
   expect(await readStatus(0)).toBe(401)
@@ -195,6 +195,7 @@ test('harden first lists who would be locked out, and then locks out only those'
   }
   const plan = await readPlan('harden dry-run', 0)
   expect(plan.match(/^Plan: .*/gm)).toHaveLength(3)
+  expect(plan).toContain('Left out: set store-access enrolled, because the agent of switch cannot log in.')
   expect(plan.match(/^Locked out: .*/gm)).toEqual([
     expect.stringContaining(`${stranger} is not recognized as an enrolled node, and sent 2 queries`),
   ])
@@ -210,10 +211,23 @@ test('harden first lists who would be locked out, and then locks out only those'
     '  set read-access enrolled',
     '  set clear-text refused',
   ])
+  await expect.poll(() => ts('revoke agent switch')).toMatchObject({ status: 0 })
+  await expect.poll(() => readPlan('harden yes', 0)).toContain('  set store-access enrolled\n')
   await expect
     .poll(listFindings)
     .toSatisfy((codes: string[]) => !/open-|clear-text|unknown/.test(codes.join()))
   expect(await readStatus(0)).toBe(401)
   expect(await onNode('show agents')).toMatchObject({ status: 0 })
   expect(await readPlan('harden', 0)).toContain('already restricted. Nothing was changed.')
+})
+
+test('a node keeps its access when it rotates its secret', async () => {
+  const secret = readFileSync(node.agentSecret, 'utf8')
+  expect(await onNode('config change agent secret')).toMatchObject({
+    status: 0,
+    out: expect.stringContaining('Rotated the agent secret.'),
+  })
+  expect(readFileSync(node.agentSecret, 'utf8')).not.toBe(secret)
+  expect(statSync(node.agentSecret).mode & 0o777).toBe(0o600)
+  await expect.poll(() => onNode('show agents')).toMatchObject({ status: 0 })
 })

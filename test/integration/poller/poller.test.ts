@@ -3,6 +3,7 @@ import { testDevice } from '../../../src/poller/device-test.ts'
 import { DeviceUnreachableError } from '../../../src/poller/driver.ts'
 import { MasterLink } from '../../../src/poller/master-link.ts'
 import { Poller } from '../../../src/poller/poller.ts'
+import { AclSynchronizer } from '../../../src/server/logins/acl-synchronizer.ts'
 import { DeviceAssigner } from '../../../src/server/pollers/assigner.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import type { StoreHandle } from '../../../src/store/client/local-connection.ts'
@@ -43,7 +44,7 @@ afterEach(async () => {
 })
 
 function createPoller(server: string) {
-  const link = new MasterLink(store.paths, undefined)
+  const link = new MasterLink(store.paths, undefined, () => store.secrets)
   const local = { get: async () => handle }
   const poller = new Poller({
     local,
@@ -89,6 +90,14 @@ test('a device becomes a node with rows, counters and the tables that it does no
   const [[, sample]] = await store.admin.xrange(handle.keys.stats, '-', '+')
   expect(sample.at(-1)).toBe('Ethernet1/1\t{"rx_bytes":9223372036854775808}')
   expect(JSON.stringify(await store.admin.hgetall(handle.keys.agent('sw1')))).not.toContain('secret')
+})
+
+test('a poller logs in when the store requires it', async () => {
+  await store.admin.hset(handle.keys.cluster, 'id', '', 'store-access', 'enrolled')
+  await new AclSynchronizer({ openAdmin: async () => store.admin, secrets: () => store.secrets }).poll()
+  await expect((await store.as()).scard(handle.keys.hosts)).rejects.toThrow(/^NOPERM/)
+  await handTo(createPoller(A), A)
+  expect(await readLog()).toEqual(FIRST_ROWS)
 })
 
 test('a move logs each change once, and the former poller can write no more', async () => {

@@ -33,6 +33,7 @@ const allowedImports: Record<string, readonly string[]> = {
   'src/server/redis': ['store', 'model', 'config', 'platform', 'text'],
   'src/server/probes': ['store', 'model', 'tables', 'text'],
   'src/server/pollers': ['store', 'model', 'platform', 'text'],
+  'src/server/logins': ['server/redis', 'store', 'model', 'config', 'platform'],
   'src/server/hosts': ['network/reachability', 'store', 'model'],
   'src/server/audit': ['notifier', 'store', 'model', 'config', 'platform', 'text'],
   'src/server/auth': ['server/audit', 'model', 'platform', 'text'],

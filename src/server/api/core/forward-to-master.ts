@@ -9,7 +9,7 @@ import { SCALAR_SETTINGS, type ScalarSettingName } from '../../../model/settings
 import { buildStoreKeys } from '../../../store/client/keys.ts'
 import type { StoreHandle } from '../../../store/client/local-connection.ts'
 import { buildReplicaWarnings } from '../../../store/read/replica-staleness.ts'
-import { applySettingEdit } from '../../../store/settings/write.ts'
+import { applySettingEdit, isRefusal } from '../../../store/settings/write.ts'
 import type { AdminCommandDeps } from './deps.ts'
 
 // Cluster-wide settings live in the store. Writes are forwarded to the master; reads use the local replica.
@@ -65,7 +65,7 @@ export async function writeSettingLocally<K extends SettingKind>(
 ): Promise<SettingWriteResult<K>> {
   const redis = await deps.local.redisWithLongTimeout()
   const result = await applySettingEdit(redis, await fetchClusterSize(deps), kind, edit)
-  await deps.flusher.commit()
+  if (!isRefusal(result)) await deps.flusher.commit()
   if (SCALAR_SETTINGS.some(({ name, wakesControlLoop }) => name === kind && wakesControlLoop))
     deps.controller.wakeUp()
   return result

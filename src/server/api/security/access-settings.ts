@@ -1,6 +1,11 @@
 import type { EnrollmentMode } from '../../../model/settings/enrollment.ts'
 import type { ReadAccessMode } from '../../../model/settings/read-access.ts'
-import { clearTextSetting, enrollmentSetting } from '../../../model/settings/scalar-settings.ts'
+import {
+  clearTextSetting,
+  enrollmentSetting,
+  storeAccessSetting,
+} from '../../../model/settings/scalar-settings.ts'
+import type { StoreAccessMode } from '../../../model/settings/store-access.ts'
 import type { StoreHandle } from '../../../store/client/local-connection.ts'
 import { readReadAccess, readScalarSetting } from '../../../store/settings/scalar.ts'
 
@@ -8,16 +13,18 @@ import { readReadAccess, readScalarSetting } from '../../../store/settings/scala
 export interface AccessSettings {
   readonly enrollment: EnrollmentMode
   readonly readAccess: ReadAccessMode
+  readonly storeAccess: StoreAccessMode
   readonly clearText: 'allowed' | 'refused'
 }
 
 /** Reads from the local replica. Rejects if it is down or has no data. */
 export async function readAccessSettings(store: StoreHandle): Promise<AccessSettings> {
-  const [enrollment, readAccess, clearText] = await Promise.all([
+  const [enrollment, readAccess, storeAccess, clearText] = await Promise.all([
     readScalarSetting(store, enrollmentSetting),
     readReadAccess(store),
+    readScalarSetting(store, storeAccessSetting),
     readScalarSetting(store, clearTextSetting),
   ])
   if (readAccess === undefined) throw new Error("this server's Redis has no data yet")
-  return { enrollment, readAccess, clearText }
+  return { enrollment, readAccess, storeAccess, clearText }
 }

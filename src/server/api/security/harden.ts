@@ -1,6 +1,6 @@
 import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
 import { EXIT_STATUS } from '../../../model/messages/exit-status.ts'
-import { type EmitProgress, progressSteps } from '../../../model/messages/progress.ts'
+import { type EmitProgress, type ProgressStep, progressSteps } from '../../../model/messages/progress.ts'
 import { EXIT_NEEDS_CONFIRMATION, type HardenRequest } from '../../../model/protocol/local-api.ts'
 import type { ScalarSetting } from '../../../model/settings/scalar-setting.ts'
 import {
@@ -8,16 +8,20 @@ import {
   enrollmentSetting,
   readAccessSetting,
   type ScalarSettingName,
+  storeAccessSetting,
 } from '../../../model/settings/scalar-settings.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
+import type { StoreHandle } from '../../../store/client/local-connection.ts'
 import { readHostIdentities } from '../../../store/read/host-identities.ts'
-import { findWritableServer, pollCluster } from '../core/cluster-poll.ts'
+import { type ClusterPollResult, findWritableServer, pollCluster } from '../core/cluster-poll.ts'
 import type { AdminCommandDeps } from '../core/deps.ts'
 import { type MasterForwardDeps, openLocalStore, writeScalarSetting } from '../core/forward-to-master.ts'
 import { emitFinalSteps } from '../core/progress.ts'
 import { requireTlsReady } from '../settings/clear-text-setting.ts'
+import { truncateHostList } from '../settings/decommission.ts'
 import { requireReadAccessSupport } from '../settings/read-access.ts'
+import { listHostsWithoutLogin, listServersWithoutLogins } from '../settings/store-access.ts'
 import { fetchClusterView } from '../status/cluster-view.ts'
 import { type AccessSettings, readAccessSettings } from './access-settings.ts'
 import { findClearTextLockouts, findReaderLockouts } from './lockouts.ts'
@@ -37,6 +41,7 @@ interface HardeningChange {
 const CHANGES: readonly HardeningChange[] = [
   { key: 'enrollment', setting: enrollmentSetting, from: 'open', to: 'token' },
   { key: 'readAccess', setting: readAccessSetting, from: 'open', to: 'enrolled' },
+  { key: 'storeAccess', setting: storeAccessSetting, from: 'open', to: 'enrolled' },
   { key: 'clearText', setting: clearTextSetting, from: 'allowed', to: 'refused' },
 ]
 
@@ -54,7 +59,10 @@ export async function hardenCluster(
   if (redis?.role !== 'master' && !redis?.linkUp) throw new ApiError(apiErrors.create('settings-outdated'))
   const store = await openLocalStore(deps)
   const settings = await readAccessSettings(store)
-  const changes = CHANGES.filter(({ key, from }) => settings[key] === from)
+  const obstacles = settings.storeAccess === 'open' ? await findLoginObstacles(store, poll) : []
+  const changes = CHANGES.filter(
+    ({ key, from }) => settings[key] === from && (key !== 'storeAccess' || obstacles.length === 0),
+  )
   for (const { setting, from, to } of changes)
     emit(progressSteps.create('harden-plan', { setting: setting.name, from, to }))
   if (settings.enrollment === 'open') emit(progressSteps.create('enrollment-lockout'))
@@ -70,19 +78,37 @@ export async function hardenCluster(
   if (lockouts.length > 0 && found.length === 0) emit(progressSteps.create('no-lockouts-found'))
   for (const step of lockouts.flatMap((part) => part.unknown)) emit(step)
   requireReadAccessSupport(poll)
-  if (changes.length === 0)
-    return emitFinalSteps(emit, EXIT_STATUS.success, progressSteps.create('already-hardened'))
+  for (const step of obstacles) emit(step)
+  const finish = (code: 'hardened' | 'already-hardened') =>
+    emitFinalSteps(
+      emit,
+      EXIT_STATUS.success,
+      progressSteps.create(code),
+      ...(obstacles.length > 0 ? [progressSteps.create('store-access-still-open')] : []),
+    )
+  if (changes.length === 0) return finish('already-hardened')
   if (settings.clearText === 'allowed') await requireTlsReady(deps)
   if (dryRun === true)
     return emitFinalSteps(emit, EXIT_STATUS.success, progressSteps.create('harden-dry-run'))
-  return yes === true ? applyChanges(deps, changes, emit) : EXIT_NEEDS_CONFIRMATION
+  if (yes !== true) return EXIT_NEEDS_CONFIRMATION
+  if (await applyChanges(deps, changes, emit)) return finish('hardened')
+  return emitFinalSteps(emit, EXIT_STATUS.indeterminate, progressSteps.create('harden-incomplete'))
 }
 
+/** Agents of release 0.2.0 keep reporting after `harden`, so store access stays open while there are any. */
+async function findLoginObstacles(store: StoreHandle, poll: ClusterPollResult): Promise<ProgressStep[]> {
+  const servers = listServersWithoutLogins(poll)
+  if (servers.length > 0) return [progressSteps.create('servers-without-logins', { servers })]
+  const hosts = await listHostsWithoutLogin(store)
+  return hosts.length > 0 ? [progressSteps.create('hosts-without-login', truncateHostList(hosts))] : []
+}
+
+/** Returns false if a change failed. */
 async function applyChanges(
   deps: MasterForwardDeps,
   changes: readonly HardeningChange[],
   emit: EmitProgress,
-): Promise<number> {
+): Promise<boolean> {
   for (const { setting, to } of changes) {
     try {
       await writeScalarSetting(deps, setting, to)
@@ -90,9 +116,9 @@ async function applyChanges(
       // An ApiError says that nothing was changed, which is not true of the earlier steps.
       const problem = error instanceof ApiError ? 'the cluster has no master' : errorMessage(error)
       emit(progressSteps.create('failed', { problem: `Cannot set ${setting.name} ${to}: ${problem}` }))
-      return emitFinalSteps(emit, EXIT_STATUS.indeterminate, progressSteps.create('harden-incomplete'))
+      return false
     }
     emit(progressSteps.create('harden-applied', { setting: setting.name, to }))
   }
-  return emitFinalSteps(emit, EXIT_STATUS.success, progressSteps.create('hardened'))
+  return true
 }

@@ -8,6 +8,7 @@ import {
   toSecurityFindingJson,
 } from '../../../model/messages/security-findings.ts'
 import type { JsonFlagRequest } from '../../../model/protocol/local-api.ts'
+import { PROTOCOL_VERSIONS } from '../../../model/protocol/version.ts'
 import { apiTokenSetting } from '../../../model/settings/api-token.ts'
 import { backupRecipientSetting } from '../../../model/settings/backup-recipient.ts'
 import { errorMessage } from '../../../platform/log.ts'
@@ -18,6 +19,7 @@ import { toPrintable } from '../../../text/format/table.ts'
 import { evaluateClusterKey } from '../../control/decide/key-rotation.ts'
 import { type ClusterPollResult, pollCluster } from '../core/cluster-poll.ts'
 import { type LocalStoreDeps, openLocalStore, replyFromLocalStore } from '../core/forward-to-master.ts'
+import { listOlderServers } from '../core/require-protocol.ts'
 import { readAuditForwarding } from '../settings/audit-syslog.ts'
 import { getClearTextMode } from '../settings/clear-text-setting.ts'
 import { truncateHostList } from '../settings/decommission.ts'
@@ -46,7 +48,7 @@ async function findStoredWeaknesses(
   poll: ClusterPollResult,
 ): Promise<SecurityFinding[]> {
   const store = await openLocalStore(deps)
-  const [{ enrollment, readAccess, clearText }, hosts, tokens, recipients] = await Promise.all([
+  const [{ enrollment, readAccess, storeAccess, clearText }, hosts, tokens, recipients] = await Promise.all([
     readAccessSettings(store),
     readHostIdentities(store),
     readNamedRecords(store, apiTokenSetting),
@@ -58,6 +60,9 @@ async function findStoredWeaknesses(
     findings.push(create('settings-unreadable', { problem: "this server's copy has no link to a master" }))
   if (readAccess === 'open') findings.push(create('open-read-access'))
   if (enrollment === 'open') findings.push(create('open-enrollment', { canRead: readAccess !== 'token' }))
+  const withoutLogins = listOlderServers(poll.reports, PROTOCOL_VERSIONS.logins)
+  if (storeAccess === 'open') findings.push(create('open-store-access'))
+  else if (withoutLogins.length > 0) findings.push(create('store-access-ignored', { servers: withoutLogins }))
   const servers = poll.reports.filter((report) => getClearTextMode(report) !== 'refused').map(({ ip }) => ip)
   if (clearText === 'allowed') findings.push(create('clear-text-permitted'))
   else if (servers.length > 0) findings.push(create('clear-text-unconfirmed', { servers }))
@@ -69,7 +74,7 @@ async function findStoredWeaknesses(
     if (names.length > 0) findings.push(create(code, truncateHostList(names.sort(naturalCompare))))
   }
   addHosts('hosts-without-secret', ({ hasSecret }) => !hasSecret)
-  if (readAccess === 'enrolled')
+  if (readAccess === 'enrolled' && storeAccess === 'open')
     addHosts('hosts-known-by-address', ({ isKnownByAddress }) => isKnownByAddress)
   const names = tokens.filter(({ until }) => until === undefined).map(({ name }) => name)
   if (names.length > 0) findings.push(create('tokens-without-expiry', { names: names.sort(naturalCompare) }))

@@ -14,6 +14,7 @@ import {
   type PendingAgent,
 } from '../../../model/settings/enrollment.ts'
 import { SETTING_NAME_PATTERN } from '../../../model/settings/named-setting.ts'
+import { REVOKED_OWNER } from '../../../model/settings/store-access.ts'
 import { readStoredLabels } from '../../../store/read/labels.ts'
 import { parsePendingAgents } from '../../../store/read/reader.ts'
 import { readEnrollmentSettings } from '../../../store/settings/read.ts'
@@ -178,7 +179,7 @@ export async function readEnrollmentStatus(deps: LocalStoreDeps, now: number): P
   const known = new Set(agents)
   const pending = parsePendingAgents(pendingHash).filter(({ asked }) => now - asked < PENDING_AGENT_TTL_MS)
   const expected = Object.entries(owners)
-    .filter(([, digest]) => digest !== POLLED_OWNER)
+    .filter(([, digest]) => digest !== POLLED_OWNER && digest !== REVOKED_OWNER)
     .filter(([hostname, digest]) => digest.length < SHA1_HEX_LENGTH || !known.has(hostname))
     .map(([hostname, digest]) => ({ hostname, digest }))
   return {

@@ -18,6 +18,7 @@ import { requireProtocol } from '../core/require-protocol.ts'
 import { fetchClearTextView, requireTlsReady } from './clear-text-setting.ts'
 import { fetchEnrollmentView } from './enrollment.ts'
 import { fetchReadAccessView, requireReadAccessSupport } from './read-access.ts'
+import { fetchStoreAccessView, requireLoginsReady } from './store-access.ts'
 
 interface SettingHooks {
   /** Throws ApiError if the cluster is not ready for the value. */
@@ -37,6 +38,10 @@ const HOOKS: Partial<Record<ScalarSettingName, SettingHooks>> = {
     requireReady: async (deps, value) =>
       value !== 'open' && requireReadAccessSupport(await pollCluster(deps)),
     fetchView: fetchReadAccessView,
+  },
+  'store-access': {
+    requireReady: async (deps, value) => value !== 'open' && requireLoginsReady(deps),
+    fetchView: fetchStoreAccessView,
   },
   enrollment: { fetchView: fetchEnrollmentView },
 }

@@ -77,6 +77,13 @@ export class ActionExecutor {
     return this.redisLauncher.isAofCorrupt
   }
 
+  /** A member without data may be about to copy a store that requires logins. AclSynchronizer follows up. */
+  private enableClients({ mine: { redis, desired } }: ControlDecisionInput): Promise<void> {
+    const isClosed = redis?.storeAccess === 'enrolled' || (desired?.formed && redis?.clusterId === '')
+    const acl = buildDefaultUserAcl(this.secrets, isClosed ? 'enrolled' : 'open')
+    return this.call('ACL', 'SETUSER', 'default', ...acl)
+  }
+
   /** Rejects if the action fails. */
   async execute(action: ControlAction, view: ControlDecisionInput): Promise<void> {
     const { paths, files, local, services, state } = this.deps
@@ -103,7 +110,7 @@ export class ActionExecutor {
         return this.redisLauncher.archiveCorruptData()
       case 'enable-clients':
         this.redisLauncher.resetLoadState()
-        return this.call('ACL', 'SETUSER', 'default', ...buildDefaultUserAcl(this.secrets))
+        return this.enableClients(view)
       case 'set-legacy-login':
         return action.enabled
           ? this.call('ACL', 'SETUSER', ...buildLegacyAdminAcl(this.secrets))

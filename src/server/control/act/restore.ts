@@ -1,5 +1,6 @@
 import type { PreRestoreArchiveStatus } from '../../../model/cluster/server-report.ts'
 import { errorMessage } from '../../../platform/log.ts'
+import { listLoggedInClients } from '../../redis/excess-clients.ts'
 import type { ActionContext } from './deps.ts'
 
 /** Executes the restore steps that server/control/decide/restore.ts decides. */
@@ -33,8 +34,11 @@ export class RestoreExecutor {
    */
   async runStep(step: 'fence' | 'drop' | 'swap', ...args: string[]): Promise<void> {
     const redis = await this.deps.local.redisWithLongTimeout()
+    // The fence keeps an agent that logs in after this from opening a session.
+    const loggedIn = step === 'swap' ? await listLoggedInClients(redis) : []
     const transaction = redis.multi().call('FCALL', 'netq_restore', 0, step, ...args)
     if (step === 'swap') transaction.call('CLIENT', 'KILL', 'USER', 'default')
+    for (const id of loggedIn) transaction.call('CLIENT', 'KILL', 'ID', id)
     for (const [error] of (await transaction.exec()) ?? []) if (error) throw error
   }
 }

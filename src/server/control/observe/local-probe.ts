@@ -53,7 +53,7 @@ async function probeService<T>(
 
 const CLUSTER_FIELDS = [
   ...['format', 'marker-epoch', 'marker-n', 'marker-time', 'id', 'generation'],
-  ...['servers', 'alone', 'certificates', 'clear-text'],
+  ...['servers', 'alone', 'certificates', 'clear-text', 'store-access'],
 ]
 const RESTORE_FIELDS = ['staged', 'staged-at', 'ready', 'fence', 'restored']
 
@@ -129,6 +129,7 @@ async function readRedisReport(redis: Redis, prefix: string): Promise<RedisRepor
     ...(settings.get('port') === '0' ? { onlyTls: true } : {}),
     ...(certificates ? { certificates } : {}),
     ...(clearText === 'refused' ? { clearText } : {}),
+    ...(stored[CLUSTER_FIELDS.indexOf('store-access')] === 'enrolled' ? { storeAccess: 'enrolled' } : {}),
     ...parseRestoreFields(stored.slice(CLUSTER_FIELDS.length)),
   }
 }

@@ -218,6 +218,7 @@ describe('completion', () => {
         'reset-cluster',
         'restart',
         'restore',
+        'revoke',
         'rotate',
         'set',
         'show',

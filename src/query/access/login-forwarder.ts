@@ -1,0 +1,54 @@
+import type { IncomingMessage, RequestListener } from 'node:http'
+import { getClientId } from '../../http/connection-limiter.ts'
+import { abortResponse, HttpError, type HttpReply, sendReply, toErrorReply } from '../../http/reply.ts'
+import { TokenBucket } from '../../http/token-bucket.ts'
+import { AGENT_LOGIN_PATH, loginRequestSchema, MAX_LOGIN_BYTES } from '../../model/protocol/agent-login.ts'
+import type { Logger } from '../../platform/log.ts'
+import { readBodyText } from '../../platform/net/body.ts'
+import { callDaemon } from '../../platform/net/rpc-client.ts'
+import { parseJsonObject } from '../../platform/versioned-files.ts'
+import { readStoreAccess } from '../../store/settings/logins.ts'
+import type { StoreRead } from './node-recognizer.ts'
+
+/** The requests need no credentials and reach cts-auth, which must stay free to run the cluster. */
+const REQUESTS_PER_CLIENT = { burst: 20, perSecond: 2 }
+const REQUESTS_IN_TOTAL = { burst: 50, perSecond: 25 }
+
+/** Passes the login requests of agents on to cts-auth, which alone can grant them. */
+export class LoginForwarder {
+  private readonly read: StoreRead
+  private readonly ctsAuthSocket: string
+  private readonly log: Logger
+  private readonly perClient = new TokenBucket(REQUESTS_PER_CLIENT.burst, REQUESTS_PER_CLIENT.perSecond)
+  private readonly total = new TokenBucket(REQUESTS_IN_TOTAL.burst, REQUESTS_IN_TOTAL.perSecond)
+
+  constructor(read: StoreRead, ctsAuthSocket: string, log: Logger) {
+    this.read = read
+    this.ctsAuthSocket = ctsAuthSocket
+    this.log = log
+  }
+
+  /** Returns a listener that serves login requests, and passes all others to `next`. */
+  serve(next: RequestListener): RequestListener {
+    return (incoming, response) => {
+      if (incoming.url !== AGENT_LOGIN_PATH || incoming.method !== 'POST') return next(incoming, response)
+      this.forward(incoming)
+        .catch((error: unknown) => toErrorReply(error, this.log))
+        .then((reply) => sendReply(response, reply))
+        .catch((error: unknown) => abortResponse(response, error, this.log))
+    }
+  }
+
+  private async forward(incoming: IncomingMessage): Promise<HttpReply> {
+    const text = await readBodyText(incoming, MAX_LOGIN_BYTES)
+    const request = loginRequestSchema.safeParse(parseJsonObject(text)).data
+    if (!request) throw new HttpError(400, 'malformed', 'The login request is malformed.')
+    const now = performance.now()
+    if (!this.perClient.tryTake(getClientId(incoming.socket), now) || !this.total.tryTake('', now))
+      throw new HttpError(503, 'busy', 'Too many agents are asking for a login.', { 'retry-after': '1' })
+    if ((await this.read(readStoreAccess)) !== 'enrolled')
+      throw new HttpError(503, 'unavailable', 'This server does not require logins.')
+    const result = await callDaemon(this.ctsAuthSocket, AGENT_LOGIN_PATH, request)
+    return { status: 200, type: 'application/json', body: JSON.stringify(result) }
+  }
+}

@@ -1,0 +1,56 @@
+import type { FastifyInstance } from 'fastify'
+import { commandResults } from '../../../model/messages/command-results.ts'
+import { validateRequest } from '../../../model/messages/error-http.ts'
+import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
+import {
+  AGENT_LOGIN_PATH,
+  type LoginEdit,
+  type LoginEditResult,
+  loginRequestSchema,
+} from '../../../model/protocol/agent-login.ts'
+import type { JsonFlagRequest } from '../../../model/protocol/local-api.ts'
+import { PROTOCOL_VERSIONS } from '../../../model/protocol/version.ts'
+import { normalizeHostname } from '../../../text/net/hostname.ts'
+import {
+  type MasterForwardDeps,
+  replyWithCommandResults,
+  writeSetting,
+  writeSettingOnMaster,
+} from '../core/forward-to-master.ts'
+import { requireProtocol } from '../core/require-protocol.ts'
+
+/** Asks the local Redis for the master instead of polling the cluster, because anyone can cause this call. */
+export async function editLogins(
+  deps: Omit<MasterForwardDeps, 'view'>,
+  edit: LoginEdit,
+): Promise<LoginEditResult> {
+  const [role, master, , link] = await (await deps.local.redis()).role()
+  if (role !== 'master' && link !== 'connected') throw new ApiError(apiErrors.create('nobody-to-keep-it'))
+  return writeSettingOnMaster(deps, role === 'master' ? deps.self : String(master), 'logins', edit)
+}
+
+/** Registers the agents' login requests, which netqd passes on, and `netq config ts revoke agent`. */
+export function registerAgentLoginRoutes(server: FastifyInstance, deps: MasterForwardDeps): void {
+  server.post(AGENT_LOGIN_PATH, ({ body }) =>
+    editLogins(deps, { do: 'grant', ...validateRequest(loginRequestSchema, body, 'invalid login request') }),
+  )
+  server.post<{ Body: JsonFlagRequest & { hostname?: unknown } }>(
+    '/v1/enrolment/revoke',
+    async ({ body }, reply) => {
+      const { hostname } = body ?? {}
+      if (typeof hostname !== 'string' || hostname === '' || hostname.length > 253)
+        throw new ApiError(apiErrors.create('host-missing'))
+      await requireProtocol(deps, PROTOCOL_VERSIONS.logins)
+      const { revoked = [] } = await writeSetting(deps, 'logins', {
+        do: 'revoke',
+        host: normalizeHostname(hostname),
+      })
+      if (revoked.length === 0) throw new ApiError(apiErrors.create('no-agent-to-revoke', { hostname }))
+      return replyWithCommandResults(
+        reply,
+        body,
+        commandResults.create('agent-revoked', { hostnames: revoked }),
+      )
+    },
+  )
+}

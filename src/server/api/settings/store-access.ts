@@ -1,0 +1,57 @@
+import { POLLED_OWNER } from '../../../model/devices/poll-status.ts'
+import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
+import { PROTOCOL_VERSIONS } from '../../../model/protocol/version.ts'
+import { REVOKED_OWNER } from '../../../model/settings/store-access.ts'
+import type { StoreHandle } from '../../../store/client/local-connection.ts'
+import { readLogins, readStoreAccess } from '../../../store/settings/logins.ts'
+import { naturalCompare } from '../../../text/format/natural-sort.ts'
+import { type ClusterPollResult, pollCluster } from '../core/cluster-poll.ts'
+import { type LocalStoreDeps, openLocalStore, type SettingView } from '../core/forward-to-master.ts'
+import { listOlderServers } from '../core/require-protocol.ts'
+import { truncateHostList } from './decommission.ts'
+import { listUnreachableMembers } from './read-access.ts'
+
+/** Lists the hosts whose agent has stored no login: it is of an older release, or has no secret. */
+export async function listHostsWithoutLogin(store: StoreHandle): Promise<string[]> {
+  const { redis, keys } = store
+  const [hosts, owners, logins] = await Promise.all([
+    redis.smembers(keys.hosts),
+    redis.hgetall(keys.owners),
+    readLogins(store),
+  ])
+  const needsLogin = (host: string) => owners[host] !== POLLED_OWNER && owners[host] !== REVOKED_OWNER
+  return hosts.filter((host) => needsLogin(host) && !logins.has(host)).sort(naturalCompare)
+}
+
+/** Lists the servers that are not known to enforce the setting. */
+export const listServersWithoutLogins = (poll: ClusterPollResult): string[] => [
+  ...listOlderServers(poll.reports, PROTOCOL_VERSIONS.logins),
+  ...listUnreachableMembers(poll),
+]
+
+/** Throws ApiError if requiring logins would cut off an agent, or a server might not enforce it. */
+export async function requireLoginsReady(deps: LocalStoreDeps): Promise<void> {
+  const servers = listServersWithoutLogins(await pollCluster(deps))
+  if (servers.length > 0) throw new ApiError(apiErrors.create('store-access-unverified', { servers }))
+  const store = await openLocalStore(deps)
+  if ((await readStoreAccess(store)) === 'enrolled') return
+  const hosts = await listHostsWithoutLogin(store)
+  if (hosts.length > 0) throw new ApiError(apiErrors.create('agents-without-login', truncateHostList(hosts)))
+}
+
+const DESCRIPTIONS = {
+  open: 'Store access is open: any client that knows the key prefix can read and change telemetry in Redis.',
+  enrolled: 'Store access is enrolled: only agents that log in can write to Redis, each for its own host.',
+  unknown: "Store access is unknown: this server's Redis has no data yet.",
+}
+
+/** Builds the output of `netq config ts show store-access`. */
+export async function fetchStoreAccessView(deps: LocalStoreDeps): Promise<SettingView> {
+  const store = await openLocalStore(deps)
+  const [mode, hosts] = await Promise.all([readStoreAccess(store), listHostsWithoutLogin(store)])
+  const list = hosts.length > 0 ? `Hosts without a login: ${hosts.join(', ')}\n` : ''
+  return {
+    json: () => ({ storeAccess: mode ?? null, hostsWithoutLogin: hosts }),
+    text: () => `${DESCRIPTIONS[mode ?? 'unknown']}\n${list}`,
+  }
+}

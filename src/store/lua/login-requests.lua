@@ -1,0 +1,60 @@
+-- Grants and revokes logins. Called by cts-auth on the master.
+
+local SERVER_AGENTS = CONTROL .. 'server-agents'
+
+-- netq_login <the arguments of netq_hello>
+-- Says hello for an agent that cannot log in yet, which stores its login. Returns what netq_hello does.
+local function grant_login(_, args)
+  if not requires_login() then return refused_error('the servers do not require logins') end
+  return greet(args, true)
+end
+
+local function revoke_host(host, owner)
+  revoke_login(host, owner)
+  call('HSET', OWNERS, host, REVOKED_OWNER)
+  call('HDEL', agent_key(host), 'session')
+end
+
+-- Revokes every host that the secret with this digest owns, and returns their names.
+local function revoke_secret(digest)
+  local owners, hosts = call('HGETALL', OWNERS), {}
+  for i = 1, #owners, 2 do
+    if owners[i + 1] == digest then hosts[#hosts + 1] = owners[i] end
+  end
+  for _, host in ipairs(hosts) do revoke_host(host, digest) end
+  return hosts
+end
+
+-- netq_revoke host
+-- Locks a host's agent out until an operator accepts one for the name. The rows stay. Returns the revoked
+-- hosts, which include the agent's other names; none if the host has no agent.
+local function revoke(_, args)
+  local host = args[1]
+  if not is_agent_name(host) then return {} end
+  local owner = call('HGET', OWNERS, host)
+  if owner and #owner == 40 then return revoke_secret(owner) end
+  revoke_host(host, owner)
+  return { host }
+end
+
+-- netq_server_agent fingerprint record
+-- Records which agent secret and enrollment token are on the disk of the server with this certificate.
+local function record_server_agent(_, args)
+  call('HSET', SERVER_AGENTS, args[1], args[2])
+  return {}
+end
+
+-- netq_revoke_server fingerprint
+-- Revokes what was on the disk of a former member, and returns the revoked hosts.
+local function revoke_server(_, args)
+  local digest, token = match(call('HGET', SERVER_AGENTS, args[1]) or '', '^%S+ (%x+) (%S+)$')
+  call('HDEL', SERVER_AGENTS, args[1])
+  if not digest then return {} end
+  call('HDEL', CONTROL .. 'enrolment-tokens', token)
+  return revoke_secret(digest)
+end
+
+register_for_servers('netq_login', grant_login, 'allow-oom')
+register_for_servers('netq_revoke', revoke, 'allow-oom')
+register_for_servers('netq_server_agent', record_server_agent, 'allow-oom')
+register_for_servers('netq_revoke_server', revoke_server, 'allow-oom')

@@ -1,0 +1,75 @@
+import type { LoginEdit, LoginEditResult } from '../../model/protocol/agent-login.ts'
+import { storeAccessSetting } from '../../model/settings/scalar-settings.ts'
+import type { StoreAccessMode } from '../../model/settings/store-access.ts'
+import type { StoreHandle } from '../client/local-connection.ts'
+import { readScalarSetting } from './scalar.ts'
+
+/** The SHA-256 of an agent's Redis password, and of its node's read key. */
+export interface StoredLogin {
+  readonly passwordHash: string
+  readonly readKeyHash: string
+}
+
+/** The errors with which netq_hello refuses an agent. Any other means that the master cannot decide. */
+const REFUSAL_PATTERN = /^(REFUSED|NAMEINUSE|NOTADMITTED|RENAMING|RESTORING|LIMITED) /
+/** A hostname becomes part of an ACL rule, so it is checked again. */
+const HOSTNAME_PATTERN = /^[a-z\d][a-z\d._-]{0,252}$/
+
+/** Returns undefined unless the record is valid and belongs to the host's current owner. */
+function parseLogin(record: string | null, owner: string | null | undefined): StoredLogin | undefined {
+  const [, digest, passwordHash, readKeyHash] = /^(\S+) ([\da-f]{64}) ([\da-f]{64})$/.exec(record ?? '') ?? []
+  return passwordHash && readKeyHash && digest === owner ? { passwordHash, readKeyHash } : undefined
+}
+
+export async function readLogin(
+  { redis, keys }: StoreHandle,
+  host: string,
+): Promise<StoredLogin | undefined> {
+  return parseLogin(...(await Promise.all([redis.hget(keys.logins, host), redis.hget(keys.owners, host)])))
+}
+
+export async function readLogins({ redis, keys }: StoreHandle): Promise<Map<string, StoredLogin>> {
+  const [records, owners] = await Promise.all([redis.hgetall(keys.logins), redis.hgetall(keys.owners)])
+  return new Map(
+    Object.entries(records).flatMap(([host, record]) => {
+      const login = HOSTNAME_PATTERN.test(host) && parseLogin(record, owners[host])
+      return login ? [[host, login] as const] : []
+    }),
+  )
+}
+
+/** Changes whenever a login does. */
+export const readLoginRevision = ({ redis, keys }: StoreHandle): Promise<string | null> =>
+  redis.hget(keys.logins, '')
+
+/** Resolves to undefined if no master has initialized the store, as on a replica before its first sync. */
+export async function readStoreAccess(store: StoreHandle): Promise<StoreAccessMode | undefined> {
+  const [clusterId, mode] = await Promise.all([
+    store.redis.hget(store.keys.cluster, 'id'),
+    readScalarSetting(store, storeAccessSetting),
+  ])
+  return clusterId === null ? undefined : mode
+}
+
+export const formatServerAgent = (agent: { server: string; secret: string; token: string }): string =>
+  `${agent.server} ${agent.secret} ${agent.token}`
+
+export async function writeLoginEdit(
+  call: (name: string, ...args: string[]) => Promise<unknown>,
+  edit: LoginEdit,
+): Promise<LoginEditResult> {
+  switch (edit.do) {
+    case 'grant':
+      return call('netq_login', ...edit.hello).then(
+        () => ({}),
+        (error: Error) =>
+          REFUSAL_PATTERN.test(error.message) ? { refusal: error.message } : Promise.reject(error),
+      )
+    case 'revoke':
+      return { revoked: (await call('netq_revoke', edit.host)) as string[] }
+    case 'record-server':
+      return call('netq_server_agent', edit.fingerprint, formatServerAgent(edit)).then(() => ({}))
+    case 'revoke-server':
+      return { revoked: (await call('netq_revoke_server', edit.fingerprint)) as string[] }
+  }
+}
