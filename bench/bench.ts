@@ -18,6 +18,7 @@ import { largeAnalysis } from './large-analysis.ts'
 import { largeFabric } from './large-fabric.ts'
 import { largeQueries } from './large-queries.ts'
 import { latency } from './latency.ts'
+import { logins } from './logins.ts'
 import { outages } from './outages.ts'
 import { probes } from './probes.ts'
 import { prometheus } from './prometheus.ts'
@@ -42,6 +43,7 @@ const benches: Record<string, Bench> = {
   scale,
   'large-queries': largeQueries,
   reconnect,
+  logins,
   'large-fabric': largeFabric,
   agent,
   relay,
