@@ -75,8 +75,9 @@ local function swap(id, name)
   call('UNLINK', CONTROL .. 'observed')
   -- A backup without a baseline keeps the current one: learning anew would accept every loss.
   if call('EXISTS', STAGED .. 'c:baseline') == 1 then call('UNLINK', CONTROL .. 'baseline') end
-  -- Restoring a token that has since been deleted would grant access again. Pending agents will retry.
-  for _, name in ipairs({ 'c:tokens', 'c:enrolment', 'c:enrolment-tokens', 'd:asking', 'd:asking-n', 'd:logins' }) do
+  -- Restoring a token or a provider that has since been deleted would grant access again. Pending agents
+  -- retry.
+  for _, name in ipairs({ 'c:tokens', 'c:sso', 'c:enrolment', 'c:enrolment-tokens', 'd:asking', 'd:asking-n', 'd:logins' }) do
     call('UNLINK', STAGED .. name)
   end
   -- Existing backups would be encrypted to keys that this cluster's operator may not hold.

@@ -130,6 +130,23 @@ test('the agent ID in a copy of the store earns no login for a host without a se
   })
 })
 
+test('a restore keeps the current logins, and brings back neither a decommissioned agent nor a provider', async () => {
+  const [owner, login] = await Promise.all([admin.hget(keys.owners, 'log'), admin.hget(keys.logins, 'log')])
+  await admin.hset(keys.agent('log'), 'seen', 1)
+  expect(await call('netq_decommission', 'log')).toBe('OK')
+  await call('netq_restore', 'begin', 'r1')
+  await admin.hset(`${keys.staged}d:owners`, 'log', owner!)
+  await admin.hset(`${keys.staged}d:logins`, 'log', login!)
+  await admin.hset(`${keys.staged}d:agent:leaf10`, 'id', 'a')
+  await admin.hset(`${keys.staged}c:sso`, 'oidc', '{}')
+  for (const step of ['ready', 'swap']) await call('netq_restore', step, 'r1', 'backup')
+  expect(await admin.hmget(keys.logins, 'leaf1', 'log')).toEqual([expect.any(String), null])
+  expect(await admin.exists(`${store.secrets.prefix}c:sso`)).toBe(0)
+  expect(await askForLogin('log', 'a', toSecret('log'))).toEqual({
+    refusal: expect.stringContaining('access was revoked'),
+  })
+})
+
 test('a revoked login ends its connection, and stays revoked after Redis restarts from its file', async () => {
   const { redis } = await sayHello('leaf10')
   expect(await writeLoginEdit(call, { do: 'revoke', host: 'leaf10' })).toEqual({ revoked: ['leaf10'] })
