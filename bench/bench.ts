@@ -26,6 +26,7 @@ import { reconnect } from './reconnect.ts'
 import { relay } from './relay.ts'
 import { type Bench, type BenchOptions, BenchReport } from './report.ts'
 import { scale } from './scale.ts'
+import { sites } from './sites.ts'
 import { runFakeSwitch, snmp } from './snmp.ts'
 import { runThresholdSource, thresholds } from './thresholds.ts'
 import { tls } from './tls.ts'
@@ -47,6 +48,7 @@ const benches: Record<string, Bench> = {
   'large-fabric': largeFabric,
   agent,
   relay,
+  sites,
   probes,
   devices,
   'full-table': fullTable,

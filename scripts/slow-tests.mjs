@@ -57,6 +57,7 @@ export const SLOW_TESTS_BY_SOURCE = {
   'src/query/checks/': [...CHECKS, 'cluster/notifier/check-source', 'system/lab/fabric'],
   'src/query/metrics/': ['system/query/prometheus'],
   'src/query/relay/': ['system/agent/relay/'],
+  'src/query/sites/': ['system/query/sites'],
   'src/query/samples/': ['system/stats/gauges', 'system/stats/show'],
   'src/query/topology/': ['system/console/topology', 'system/console/network'],
   'src/query/trace/': ['system/lab/outages', 'system/lab/fabric'],

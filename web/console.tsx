@@ -54,6 +54,7 @@ const defer = (name: keyof DeferredPages) =>
 const PAGES = [
   // Live pages poll for updates. Unknown paths show the first page.
   { path: '/overview', title: 'Overview', Page: OverviewPage, isLive: true },
+  { path: '/sites', title: 'Sites', Page: defer('SitesPage'), isLive: true, needsSites: true },
   { path: '/alerts', title: 'Alerts', Page: AlertsPage, isLive: true },
   { path: '/outages', title: 'Outages', Page: defer('OutagesPage') },
   { path: '/topology', title: 'Topology', Page: defer('TopologyPage'), isLive: true },

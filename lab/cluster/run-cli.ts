@@ -20,6 +20,7 @@ export interface RunningCommand {
 export async function runNetqInProcess(
   args: readonly string[],
   env: NodeJS.ProcessEnv,
+  secrets?: readonly string[],
 ): Promise<CommandOutput> {
   const out: Buffer[] = []
   const err: Buffer[] = []
@@ -27,6 +28,7 @@ export async function runNetqInProcess(
     out: async (text) => void out.push(Buffer.from(text)),
     err: async (text) => void err.push(Buffer.from(text)),
     confirm: async () => undefined,
+    ...(secrets && { readSecrets: async () => [...secrets] }),
   })
   return { out: Buffer.concat(out).toString(), err: Buffer.concat(err).toString(), status }
 }

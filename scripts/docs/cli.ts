@@ -162,6 +162,11 @@ const SECTIONS: readonly Section[] = [
     intro: 'Run these commands on any telemetry server. See [Labels](../guides/labels.md).',
   },
   {
+    title: 'Sites',
+    pattern: /^config ts \w+ site /,
+    intro: 'See [Several sites](../guides/sites.md).',
+  },
+  {
     title: 'Snapshots and check settings',
     pattern: /^config ts \w+ (snapshot|suppression|validation|blueprint|intent|checks) /,
     intro: 'Run these commands on any telemetry server. The settings apply to all servers.',
@@ -200,6 +205,10 @@ const GLOBAL_OPTIONS = [
   [
     '`--watch [<seconds>]`',
     'Repeat a read-only command. The interval is 1 to 3600 seconds, and 2 by default.',
+  ],
+  [
+    '`--site <sites>`',
+    'Run a query at [other sites](../guides/sites.md): `all`, or names separated by commas.',
   ],
   ['`--on <name>`', 'In the demo, run the command on this server or node.'],
 ]

@@ -10,6 +10,7 @@ import { TokenUseAggregator } from '../model/events/token-use-aggregator.ts'
 import { createProblem } from '../model/messages/problem.ts'
 import type { QueryRequest } from '../model/protocol/local-api.ts'
 import { TOKEN_USE_PATH } from '../model/protocol/token-use.ts'
+import { siteSetting } from '../model/sites/site.ts'
 import { Daemon, type DaemonDeps, startLoop } from '../platform/daemon/daemon.ts'
 import { Standby } from '../platform/daemon/standby.ts'
 import { loadPeerAccountReader, loadPeerCredentialsReader } from '../platform/native/ffi.ts'
@@ -29,6 +30,8 @@ import { QueryLatencyRecorder } from '../query/service/latency-recorder.ts'
 import { createQueryRpcListener, type QueryListenerDeps } from '../query/service/rpc-handler.ts'
 import { QueryScheduler } from '../query/service/scheduler.ts'
 import { TokenAuthenticator, type TokenAuthenticatorDeps } from '../query/service/token-authenticator.ts'
+import { SiteFanOut } from '../query/sites/fan-out.ts'
+import { readNamedRecords } from '../store/settings/read.ts'
 import type { QueryQueueClass } from '../tables/core/table.ts'
 import { VERSION } from '../version.ts'
 
@@ -51,6 +54,8 @@ interface QueryDaemonDeps extends DaemonDeps {
  */
 export class QueryDaemon extends Daemon<QueryDaemonDeps> {
   private readonly dispatcher: QueryDispatcher
+  private readonly scheduler = new QueryScheduler()
+  private readonly sites: SiteFanOut
   private relay: QueryRelay | undefined
   /** The server that answered last before the standby. */
   private lastServer: string | undefined
@@ -58,6 +63,12 @@ export class QueryDaemon extends Daemon<QueryDaemonDeps> {
   constructor(deps: QueryDaemonDeps) {
     super(deps)
     this.dispatcher = new QueryDispatcher(deps.paths, deps.address, deps.log)
+    this.sites = new SiteFanOut({
+      readSites: () => this.dispatcher.readStore((store) => readNamedRecords(store, siteSetting)),
+      show: (request, queryClass) => this.dispatcher.show(request, queryClass),
+      scheduler: this.scheduler,
+      log: deps.log,
+    })
   }
 
   async start(): Promise<void> {
@@ -72,13 +83,14 @@ export class QueryDaemon extends Daemon<QueryDaemonDeps> {
     })
     this.lastServer = standby.savedState
     shutdownHooks.add('Redis connection', () => this.dispatcher.close())
+    shutdownHooks.add('connections to sites', () => this.sites.close())
     const auditAccess = new AuditAccessPolicy(paths, await loadPeerAccountReader())
     const shared = {
       requireQueryAccess: auditAccess.requireAccess.bind(auditAccess),
       show: (request: QueryRequest, queryClass: QueryQueueClass) => this.show(request, queryClass),
       log,
       latency: new QueryLatencyRecorder(),
-      scheduler: new QueryScheduler(),
+      scheduler: this.scheduler,
       responseBudget: new ResponseMemoryBudget(),
     }
     const tokenUse = new TokenUseAggregator(TOKEN_USE_INTERVAL_MS, (uses) =>
@@ -119,7 +131,7 @@ export class QueryDaemon extends Daemon<QueryDaemonDeps> {
     // Clients on the network are never relayed, which would lend them this host's identity.
     const remote: QueryListenerDeps = {
       ...shared,
-      show: (request, queryClass) => this.dispatcher.show(request, queryClass),
+      show: (request, queryClass) => this.showAsServer(request, queryClass),
     }
     const rpc = createQueryRpcListener(remote, (incoming, request) => access.authorize(incoming, request))
     const metrics = new MetricsEndpoint((request) => this.dispatcher.scrape(request), shared.responseBudget)
@@ -155,10 +167,14 @@ export class QueryDaemon extends Daemon<QueryDaemonDeps> {
     })
   }
 
+  private showAsServer(request: QueryRequest, queryClass: QueryQueueClass): Promise<HttpReply> {
+    return request.site === undefined ? this.dispatcher.show(request, queryClass) : this.sites.show(request)
+  }
+
   /** Uses the local store once cts-auth has set up this host as a server; otherwise relays to a server. */
   private async show(request: QueryRequest, queryClass: QueryQueueClass): Promise<HttpReply> {
     const { paths, log } = this.deps
-    if (existsSync(paths.serviceSecrets)) return this.dispatcher.show(request, queryClass)
+    if (existsSync(paths.serviceSecrets)) return this.showAsServer(request, queryClass)
     if (this.relay) return this.relay.show(request)
     const { servers, vrf } = (await readNetqConfig(paths)).agent
     if (servers.join() === '127.0.0.1') {

@@ -8,6 +8,7 @@ import { buildEmbeddedCommands } from './commands/index.ts'
 import { getCommandGrammar } from './core/command.ts'
 import { type CommandIo, NOT_CONFIRMED_ERROR, printResult, printThrownError } from './core/io.ts'
 import { runRemoteCommand } from './core/remote-command.ts'
+import { bindToSites } from './core/site-option.ts'
 import type { CliTargets } from './core/target-servers.ts'
 import { completeCommandLine } from './parse/completion.ts'
 import { printContextHelp } from './parse/help.ts'
@@ -36,7 +37,7 @@ export async function runEmbeddedCli(
 ): Promise<number> {
   let parsedArgs = detectJsonFlag(words)
   try {
-    const { rest, on, help, version, watch } = parseGlobalOptions(words)
+    const { rest, on, site, help, version, watch } = parseGlobalOptions(words)
     if (help) return await printContextHelp(rest, { io, commands })
     if (version && rest.length === 0) return await printResult(io, `netq ${VERSION}\n`)
     if (on !== undefined || watch !== undefined)
@@ -44,8 +45,9 @@ export async function runEmbeddedCli(
     const targets = toTargets(caller)
     const parsed = await parseCommandOrReport(commands, rest, () => targets, io)
     if (!parsed) return EXIT_STATUS.failed
-    const { command, args } = parsed
+    const { args } = parsed
     parsedArgs = args
+    const command = bindToSites(parsed.command, site)
     if ('queryName' in command && command.queryName === builtinQueries.audit.name && !caller.administers)
       throw new UserError('Only administrators may read the audit log.')
     const context = { io, targets, commands, session: caller.session, clientAddress: caller.address }

@@ -6,6 +6,7 @@ import { buildCommands } from './commands/index.ts'
 import type { CliCommand, CommandContext } from './core/command.ts'
 import { type CommandIo, printResult, printThrownError } from './core/io.ts'
 import { runWithPager } from './core/pager.ts'
+import { bindToSites } from './core/site-option.ts'
 import { RootRequiredError, rerunWithSudo } from './core/sudo.ts'
 import { getTargetByName, readCliTargets } from './core/target-servers.ts'
 import { formatZoneWarning } from './core/time-arguments.ts'
@@ -26,7 +27,7 @@ export async function runCommandLine(
       const candidates = await completeCommandLine(commands, words.slice(1), readCliTargets(env))
       return await printResult(io, candidates.map((candidate) => `${candidate}\n`).join(''))
     }
-    const { rest, on, help, version, watch: seconds } = parseGlobalOptions(words)
+    const { rest, on, site, help, version, watch: seconds } = parseGlobalOptions(words)
     if (help && !isDemoCommand(rest))
       return await runWithPager((output) => printContextHelp(rest, { io: output, commands }), io, env)
     if (version) return await printResult(io, `netq ${VERSION}\n`)
@@ -34,8 +35,9 @@ export async function runCommandLine(
       ? { command: demoCommand, args: {} }
       : await parseCommandOrReport(commands, rest, () => readCliTargets(env), io)
     if (!parsed) return EXIT_STATUS.failed
-    const { command, args } = parsed
+    const { args } = parsed
     parsedArgs = args
+    const command = bindToSites(parsed.command, site)
     const zoneWarning = formatZoneWarning(args, Date.now())
     if (zoneWarning) await io.err(zoneWarning)
     const targets = readCliTargets(env)
@@ -54,7 +56,7 @@ export async function runCommandLine(
       return await (isReadOnly(command) ? runWithPager(runOnce, io, env) : runOnce(io))
     if (!isReadOnly(command)) throw new Error('`--watch` works only with read-only commands.')
     const watcher = await import('./core/watch.ts')
-    const title = `Every ${seconds} s: netq ${rest.join(' ')}`
+    const title = `Every ${seconds} s: netq ${rest.join(' ')}${site === undefined ? '' : ` --site ${site}`}`
     return await watcher.watchCommand(title, seconds * 1000, runOnce, io)
   } catch (error) {
     const status = error instanceof RootRequiredError ? await rerunWithSudo(words) : undefined

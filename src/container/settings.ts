@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
-import { API_TOKEN_PATTERN } from '../config/node-api-token.ts'
 import { findServerListProblem } from '../config/server-list-validation.ts'
 import { filterServices, type ServiceName } from '../platform/service-catalog.ts'
+import { API_TOKEN_PATTERN } from '../text/net/api-token.ts'
 
 export type ContainerRole = 'server' | 'agent'
 

@@ -44,6 +44,7 @@ const LIMITS: readonly (readonly [keyword: string, limit: AbbreviationLimit])[] 
   ['rip', { minChars: 2 }],
   ['security', { minChars: 3 }],
   ['silence', { minChars: 2, after: /^(?!config\b)/ }],
+  ['site', { minChars: 3 }],
   ['tunnel', { minChars: 2 }],
   ['tunnels', { minChars: 2 }],
   ['unsilence', { minChars: 3 }],

@@ -38,6 +38,7 @@ export interface PlaceholderHelp {
     | 'recipients'
     | 'tokens'
     | 'moments'
+    | 'sites'
     | 'changes'
     | 'suppressions'
     | 'validations'

@@ -1,12 +1,12 @@
 import { join } from 'node:path'
+import type { LabCluster } from '../../lab/cluster/cluster.ts'
 import { createLabAgent } from '../../lab/cluster/synthetic-agent.ts'
 import type { Agent } from '../../src/agent/agent.ts'
 import { tables } from '../../src/tables/index.ts'
-import type { TestCluster } from './cluster.ts'
 import type { FakeNetwork } from './query/fake-network.ts'
 
 /** Starts a real agent for each node of a fake network. */
-export function startNetworkAgents(network: FakeNetwork, { folder, addresses }: TestCluster) {
+export function startNetworkAgents(network: FakeNetwork, { folder, addresses }: LabCluster) {
   const collectors = new Map<string, () => void>()
   const agents = new Map<string, Agent>()
   for (const host of network.agents.keys()) {

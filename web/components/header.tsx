@@ -14,6 +14,8 @@ const PEERS_POLL_INTERVAL_MS = 60_000
 interface PageEntry {
   readonly path: string
   readonly title: string
+  /** Listed only if another site is configured. */
+  readonly needsSites?: boolean | undefined
 }
 
 interface HeaderProps {
@@ -23,6 +25,8 @@ interface HeaderProps {
 
 export function Header({ pages, activePage }: HeaderProps) {
   const { user, role, server } = useSession()
+  // This also lets every page link to the other servers when this one fails.
+  const hasSites = useClusterStatus(PEERS_POLL_INTERVAL_MS, PEERS_POLL_INTERVAL_MS).data?.sites !== undefined
   const logOut = () =>
     fetchConsoleJson('/console/session', { method: 'DELETE' }).finally(() => location.assign('/'))
   return (
@@ -45,13 +49,14 @@ export function Header({ pages, activePage }: HeaderProps) {
         </button>
       </div>
       <nav aria-label="Pages">
-        {pages.map((page) => (
-          <PageLink key={page.path} to={page.path} current={page === activePage}>
-            {page.title}
-          </PageLink>
-        ))}
+        {pages
+          .filter((page) => !page.needsSites || hasSites || page === activePage)
+          .map((page) => (
+            <PageLink key={page.path} to={page.path} current={page === activePage}>
+              {page.title}
+            </PageLink>
+          ))}
       </nav>
-      <PeerRecorder />
     </header>
   )
 }
@@ -78,10 +83,4 @@ function AlertCounter({ pageTitle }: { readonly pageTitle: string }) {
       </span>
     </PageLink>
   )
-}
-
-/** Lets every page link to the other servers when this one fails. */
-function PeerRecorder() {
-  useClusterStatus(PEERS_POLL_INTERVAL_MS, PEERS_POLL_INTERVAL_MS)
-  return null
 }

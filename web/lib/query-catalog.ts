@@ -60,12 +60,15 @@ function toApiQuery(get: OpenApi['paths'][string]['get']): ApiQuery | undefined 
   const json = responses[200].content['application/json']
   if (!json) return undefined
   const { properties = {} } = json.schema
-  const lists = Object.entries(properties).filter(([key, { type }]) => key !== 'notes' && type === 'array')
+  const lists = Object.entries(properties).filter(
+    ([key, { type }]) => !['notes', 'sites'].includes(key) && type === 'array',
+  )
   return {
     name,
     title: toDisplayName(name),
     summary,
-    parameters,
+    // The links in a table lead to this cluster's nodes.
+    parameters: parameters.filter((parameter) => parameter.name !== 'site'),
     lists: new Map(lists.map(([key, list]) => [key, describeFields(list)])),
     listSchemas: new Map(lists),
   }

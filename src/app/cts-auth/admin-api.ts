@@ -27,6 +27,7 @@ import { registerLabelRoutes } from '../../server/api/settings/labels.ts'
 import { registerLimitRoutes } from '../../server/api/settings/limits.ts'
 import { registerNamedSettingRoutes } from '../../server/api/settings/named-settings.ts'
 import { registerScalarSettingRoutes } from '../../server/api/settings/scalar-settings.ts'
+import { registerSiteRoutes } from '../../server/api/settings/sites.ts'
 import { registerSsoSettingRoutes } from '../../server/api/settings/sso.ts'
 import { registerThresholdRoutes } from '../../server/api/settings/thresholds.ts'
 import { TokenUseTracker } from '../../server/api/settings/token-use.ts'
@@ -144,6 +145,7 @@ function registerSettingsRoutes(
   const resolveUser = callers.resolveUser.bind(callers)
   const settingsDeps = { self, controller, local, flusher, peers, view, resolveUser }
   registerNamedSettingRoutes(api, settingsDeps)
+  registerSiteRoutes(api, settingsDeps)
   registerThresholdRoutes(api, settingsDeps)
   registerLabelRoutes(api, settingsDeps)
   registerDeviceRoutes(api, { ...settingsDeps, paths, log })

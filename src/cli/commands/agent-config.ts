@@ -11,7 +11,7 @@ import {
   writeAgentServers,
   writeAgentStatsEnabled,
 } from '../../config/netq-yml-edit.ts'
-import { API_TOKEN_PATTERN, writeNodeApiToken } from '../../config/node-api-token.ts'
+import { writeNodeApiToken } from '../../config/node-api-token.ts'
 import { validateServerList } from '../../config/server-list-validation.ts'
 import { selectConfigFiles } from '../../config/yaml-files.ts'
 import { ConfigError } from '../../config/yaml-validation.ts'
@@ -23,6 +23,7 @@ import { type InstallPaths, resolvePaths } from '../../platform/paths.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { toSafeJson } from '../../text/format/json.ts'
 import { formatTable, toPrintable } from '../../text/format/table.ts'
+import { API_TOKEN_PATTERN } from '../../text/net/api-token.ts'
 import type { CommandContext, CommandHandler } from '../core/command.ts'
 import { type CommandIo, printCommandError, printResult } from '../core/io.ts'
 import { readSecretLine } from '../core/secret-input.ts'

@@ -24,6 +24,7 @@ import { notifierCommands } from './notifier.ts'
 import { toQueryRequest } from './query-request.ts'
 import { toScalarSettingCommands } from './scalar-settings.ts'
 import { silenceCommands } from './silences.ts'
+import { siteCommands } from './sites.ts'
 import { ssoCommands } from './sso.ts'
 import { thresholdCommands } from './thresholds.ts'
 
@@ -60,6 +61,7 @@ const buildDaemonCommands = (tables: readonly Table[]) => [
   ...[
     clusterCommands,
     settingCommands,
+    siteCommands,
     labelCommands,
     thresholdCommands,
     deviceCommands,

@@ -15,6 +15,7 @@ interface AddressOwner {
   readonly address: string
   readonly hostname: string
   readonly interface: string
+  readonly site?: string
 }
 
 /**
@@ -33,12 +34,14 @@ export async function runResolveFilter(args: QueryArguments, context: CommandCon
     if (end > 0) await writeToStream(process.stdout, await annotator.annotate(text.slice(0, end)))
   }
   await writeToStream(process.stdout, await annotator.annotate(partialLine))
-  return annotator.status
+  return annotator.status || (annotator.isPartial ? EXIT_STATUS.indeterminate : EXIT_STATUS.success)
 }
 
 class AddressAnnotator {
   /** Exit status of the lookups. No further lookups are made after a failure. */
   status: number = EXIT_STATUS.success
+  /** True if a site gave no answer. The owners at the other sites are still shown. */
+  isPartial = false
   private readonly args: QueryArguments
   private readonly context: CommandContext
   /** Maps an address to its owner, or to '' if it has none. */
@@ -78,10 +81,17 @@ class AddressAnnotator {
       await io.err(text)
     }
     const args = { ...this.args, addresses: addresses.join(',') }
-    const response = await fetchQueryJson<{ owners: readonly AddressOwner[] }>('resolve', args, {
-      ...this.context,
-      io: { ...io, err },
-    })
+    const response = await fetchQueryJson<{ owners: readonly AddressOwner[] }>(
+      'resolve',
+      args,
+      {
+        ...this.context,
+        io: { ...io, err },
+      },
+      () => {
+        this.isPartial = true
+      },
+    )
     if (typeof response === 'number') {
       this.status = response
       return
@@ -94,6 +104,8 @@ class AddressAnnotator {
 /** Returns `leaf01:vlan10` or `leaf01:vlan10 and 3 more`, as UTF-8 bytes in a Latin-1 string. */
 function formatOwners([first, ...others]: readonly AddressOwner[]): string {
   if (!first) return ''
-  const name = toPrintable(`${first.hostname}:${first.interface}`)
+  const name = toPrintable(
+    `${first.site === undefined ? '' : `${first.site}/`}${first.hostname}:${first.interface}`,
+  )
   return Buffer.from(others.length > 0 ? `${name} and ${others.length} more` : name).toString('latin1')
 }

@@ -10,6 +10,8 @@ export interface CommandContext {
   readonly targets: CliTargets
   /** The target selected with `--on`. */
   readonly on?: string
+  /** The sites selected with `--site`, for a command that sends queries itself. */
+  readonly site?: string
   /** Console session token, by which cts-auth identifies the user. */
   readonly session?: string
   /** The address of the console user's browser. */

@@ -14,6 +14,7 @@ import { type ParsedErrorResponse, parseErrorResponse } from '../../text/parse/e
 import type { CliCommand, CommandContext } from './command.ts'
 import { DaemonConnectError, type DaemonResponse, postToDaemon } from './http-client.ts'
 import { type CommandIo, NOT_CONFIRMED_ERROR, printCommandError } from './io.ts'
+import { bindToSites } from './site-option.ts'
 import { type CliTarget, formatTargetName, getTargetByName } from './target-servers.ts'
 import { resolveRejectedTimes } from './time-arguments.ts'
 
@@ -63,15 +64,18 @@ interface WithWarnings {
 /**
  * Runs a query and parses its JSON response, for commands that process the result themselves. Warnings and
  * errors go to `io.err`.
+ * @param onPartial accepts a response that lacks the answer of a site, and is called if it does
  * @returns the response, or the exit status if it is nonzero
  */
 export async function fetchQueryJson<T>(
   queryName: string,
   args: QueryArguments,
   context: CommandContext,
+  onPartial?: () => void,
 ): Promise<(T & WithWarnings) | number> {
   const { io, commands } = context
-  const command = commands.find((candidate) => 'queryName' in candidate && candidate.queryName === queryName)
+  const found = commands.find((candidate) => 'queryName' in candidate && candidate.queryName === queryName)
+  const command = found && bindToSites(found, context.site)
   if (command?.handledBy !== 'netqd') throw new Error(`unknown query ${queryName}`)
   const chunks: Buffer[] = []
   const out = async (chunk: string | Uint8Array) => void chunks.push(Buffer.from(chunk))
@@ -84,11 +88,16 @@ export async function fetchQueryJson<T>(
   }
   const status = await runRemoteCommand(jsonCommand, args, { ...context, io: { ...io, out } })
   // With exit status 1 there may still be a response, whose warnings explain what is missing.
-  if (status !== EXIT_STATUS.success && (status !== EXIT_STATUS.negative || chunks.length === 0))
+  const isPartial = status === EXIT_STATUS.indeterminate && onPartial !== undefined
+  if (
+    status !== EXIT_STATUS.success &&
+    ((status !== EXIT_STATUS.negative && !isPartial) || chunks.length === 0)
+  )
     return status
   const response = JSON.parse(Buffer.concat(chunks).toString()) as T & WithWarnings
   for (const { sentence } of response.notes ?? []) await io.err(`${sentence}\n`)
-  return status === EXIT_STATUS.success ? response : status
+  if (isPartial) onPartial()
+  return status === EXIT_STATUS.success || isPartial ? response : status
 }
 
 type RemoteCommand = Extract<CliCommand, { handledBy: 'netqd' | 'cts-auth' }>

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
 import type { CompletionNames, QueryRequest } from '../../model/protocol/local-api.ts'
 import { COMPLETION_QUERY, SNAPSHOT_COMPLETION_ARGUMENT } from '../../model/queries/specs.ts'
+import { ALL_SITES } from '../../model/sites/site-query.ts'
 import { readBodyText } from '../../platform/net/body.ts'
 import { resolvePaths } from '../../platform/paths.ts'
 import { toPrintable } from '../../text/format/table.ts'
@@ -62,11 +63,14 @@ export async function completeCommandLine(
   const [, quote, typed = ''] = /^(['"])?(.*)$/s.exec(words.at(-1) ?? '')!
   if (quote && typed.includes(quote)) return []
   const before: string[] = []
-  let [expectsTarget, on] = [false, '']
+  let [expectsTarget, expectsSite, on] = [false, false, '']
   for (const word of words.slice(0, -1)) {
     if (word === '--on') expectsTarget = true
     else if (expectsTarget && word === '=') continue
     else if (expectsTarget) [expectsTarget, on] = [false, word]
+    else if (word === '--site') expectsSite = true
+    else if (expectsSite) expectsSite = word === '='
+    else if (word.startsWith('--site=')) continue
     else if (word.startsWith('--on=')) on = word.slice('--on='.length)
     else before.push(word)
   }
@@ -77,8 +81,13 @@ export async function completeCommandLine(
     )
   if (expectsTarget) return filterByPrefix(listTargetNames(targets), typed === '=' ? '' : typed)
   if (typed.startsWith('-'))
-    return filterByPrefix([...(targets.isDemo ? ['--on'] : []), '--help', '--watch'], typed)
+    return filterByPrefix([...(targets.isDemo ? ['--on'] : []), '--help', '--site', '--watch'], typed)
   const target = on === '' ? targets.servers[0]! : getTargetByName(targets, on)
+  if (expectsSite) {
+    const names = await fetchNames({ daemon: 'cts-auth', path: '/v1/names', list: 'sites' }, target)
+    const earlier = typed.slice(0, typed.lastIndexOf(',') + 1)
+    return filterByPrefix([ALL_SITES, ...names.map((name) => earlier + name)], typed === '=' ? '' : typed)
+  }
   const matches = findPartialMatches(
     commands,
     before,

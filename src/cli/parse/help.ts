@@ -28,6 +28,7 @@ const formatIntro = (
   netq show agents                    list agents and their heartbeat status
   netq 'leaf*' show interfaces        only hosts whose names start with leaf
   netq show interfaces --watch 2      refresh the output every 2 seconds
+  netq check bgp --site all           ask every site: all, or names with commas
   netq config ts show server          list telemetry servers and their roles
 ${withDemo ? DEMO_LINE : ''}
   netq help list                      list all commands

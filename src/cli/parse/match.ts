@@ -15,7 +15,7 @@ import {
   mayMatchCommand,
 } from '../core/command.ts'
 import { containsAlias, spellWithAliases, toCanonicalArgs, toCanonicalCommand } from './aliases.ts'
-import { mayContainSecret } from './secret-words.ts'
+import { hasSiteToken, mayContainSecret } from './secret-words.ts'
 import { measureCommandEditDistance, suggestOmittedWords, suggestWord } from './suggest.ts'
 import { listVendorReadings } from './vendor-spellings.ts'
 
@@ -45,6 +45,7 @@ const MAX_USAGE_LINES = 6
 export function findCommand(commands: Commands, words: Words): CommandMatch {
   // `resolve` looks up addresses, and no address is named `alert`.
   if (words[0] === 'resolve' && /^alerts?$/.test(words[1] ?? '')) return suggestAcceptance(words[2])
+  if (hasSiteToken(words)) return SITE_TOKEN_PROBLEM
   const found = matchCommand(commands, words)
   if (found && 'command' in found) return found
   const fallback =
@@ -72,6 +73,12 @@ function diagnoseWithoutQuoting(commands: Commands, words: Words): UsageProblem 
     problem: `${mistake}${expected}. The words are not repeated, because one may be a secret. If a secret starts with a dash or is a keyword, omit it and netq asks for it.`,
     usage: [...related].flatMap(formatUsageLines).slice(0, MAX_USAGE_LINES),
   }
+}
+
+const SITE_TOKEN_PROBLEM: UsageProblem = {
+  problem:
+    "a site's API token is read from the prompt or standard input, never from the command line. Nothing was changed. The token may now be in your shell history, so consider replacing it.",
+  usage: [],
 }
 
 const suggestAcceptance = (id = ''): UsageProblem => ({

@@ -3,12 +3,17 @@ import { editDistance } from '../../text/parse/edit-distance.ts'
 
 const SECRET_KEYWORD_PATTERN = /^(community|snmp-?v?[123]c?)(=|$)/i
 
+/** True for a site command with an API token, which belongs on standard input. */
+export const hasSiteToken = (words: readonly string[]): boolean =>
+  words.some((word) => /^sit(es?)?$/.test(word)) && words.some((word) => /netq_[\w-]{20}/.test(word))
+
 /**
  * Returns true if a command line may hold a device's secret, so that no message may quote it. The line need
  * not be valid: in a mistyped one, any word can be the secret.
  */
 export function mayContainSecret(words: readonly string[]): boolean {
   const lowercased = words.map((word) => word.toLowerCase())
+  if (hasSiteToken(words)) return true
   const isLike = (word: string, keyword: string) =>
     (word !== '' && keyword.startsWith(word)) ||
     editDistance(word.slice(0, 20), keyword) <= keyword.length / 3

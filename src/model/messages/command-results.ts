@@ -189,6 +189,22 @@ export const commandResults = defineCatalog({
     named,
     (f) => `Deleted change ${f.name}, with its silence and its report, if any.`,
   ),
+  'site-saved': defineMessage(
+    named,
+    (f) =>
+      `Saved site ${f.name}, which accepts the token. To query it, run: netq show agents --site ${f.name}`,
+  ),
+  'site-server-pinned': defineMessage(
+    { server: safeNameSchema, fingerprint: safeTextSchema },
+    (f) =>
+      `Pinned ${f.server} with the fingerprint ${f.fingerprint}. To compare it, run at that site: netq config ts show server ${f.server}`,
+  ),
+  'site-named': defineMessage(named, (f) => `This cluster is now site ${f.name}.`),
+  'site-deleted': defineMessage(
+    named,
+    (f) =>
+      `Deleted site ${f.name}. If it had an API token, that stays valid until you delete it at that site.`,
+  ),
   'moment-deleted': defineMessage(
     named,
     (f) => `Deleted snapshot ${f.name}. The history itself is not affected.`,

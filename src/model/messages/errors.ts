@@ -175,6 +175,14 @@ const badRequest = {
     'A scheduled trace needs a destination and a source. Nothing was changed. For the syntax, run: netq help add trace',
   ),
   'often-validation': defineInvalidSetting('interval', 'The validation interval must be at least one minute'),
+  'bad-site': defineMessage(
+    { problem: safeTextSchema },
+    (f) => `Cannot save the site. ${f.problem}. Nothing was changed.`,
+  ),
+  'unknown-site': defineMessage(
+    { name: safeTextSchema, known: textListSchema },
+    (f) => `Unknown site ${f.name}. Select all, or any of: ${f.known.join(', ')}`,
+  ),
   'bad-moment-name': fixedMessage(
     'A snapshot name must be 1 to 64 letters, digits, dots, dashes or underscores, must start with a letter, and cannot be `now`. Nothing was changed.',
   ),
@@ -308,6 +316,9 @@ const unauthorized = {
     (f) =>
       `Read access is limited to enrolled nodes and API tokens, and ${f.address} is not recognized as an enrolled node. On a node, check that its agent is connected: netq config show server. If it is not, run: sudo netq config restart agent. If it awaits approval, run on a telemetry server: netq config ts accept agent <hostname>. Behind NAT, a node needs netq 0.2.0 or later and a unique hostname. Other clients need a token: netq config ts add api-token <name>`,
   ),
+  'sites-need-identity': fixedMessage(
+    'Only enrolled nodes and API tokens may query other sites, even if read access is open. On a node, check that its agent is connected: netq config show server',
+  ),
   'reader-needs-token': fixedMessage(
     'Read access is limited to API tokens. To create one, run on a telemetry server: netq config ts add api-token <name>. Then enter it on the node: sudo netq config add api-token. A node with netq 0.1.0 cannot send a token: upgrade it, or run on a telemetry server: netq config ts set read-access enrolled',
   ),
@@ -419,6 +430,7 @@ const notFound = {
   ),
   'no-token': unknownSetting('API token', 'tokens', 'api-token'),
   'no-backup-recipient': unknownSetting('backup recipient', 'recipients', 'backup-recipient'),
+  'no-site': unknownSetting('site', 'sites', 'site'),
   'no-moment': unknownSetting('snapshot', 'snapshots', 'snapshot'),
   'no-check': defineMessage(
     { check: safeTextSchema, known: textListSchema },
@@ -551,6 +563,8 @@ const conflicts = {
   ),
   'backup-recipient-taken': duplicateSetting('Backup recipient', 'recipients', 'backup-recipient'),
   'many-backup-recipients': tooManySettings('backup recipients', 'backup-recipient'),
+  'site-taken': duplicateSetting('Site', 'sites', 'site'),
+  'many-sites': tooManySettings('sites', 'site'),
   'many-moments': tooManySettings('snapshots', 'snapshot'),
   'suppression-taken': duplicateSetting('Suppression', 'suppressions', 'suppression'),
   'many-suppressions': tooManySettings('suppressions', 'suppression'),

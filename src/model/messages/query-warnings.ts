@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { formatAge } from '../../text/format/duration.ts'
-import { pluralize } from '../../text/format/plurals-and-periods.ts'
+import { pluralize, stripPeriod } from '../../text/format/plurals-and-periods.ts'
 import { toPrintable, truncatePrintable } from '../../text/format/table.ts'
 import {
   booleanFactSchema,
@@ -10,6 +10,7 @@ import {
   safeTextSchema,
   textListSchema,
 } from '../schemas.ts'
+import { SITE_FAILURE_KINDS, SITE_FAILURES } from '../sites/failure.ts'
 import { type CatalogValue, defineCatalog, defineMessage, fixedMessage } from './catalog.ts'
 import { quotaReasons } from './quota-reasons.ts'
 
@@ -65,6 +66,12 @@ export const queryWarnings = defineCatalog({
     { seconds: numberFactSchema },
     (f) =>
       `CLOCK: this server's clock is ${formatSeconds(f.seconds)} behind the master's, so the ages shown are understated by that amount.`,
+  ),
+
+  // Sites.
+  'site-unknown': defineMessage(
+    { site: safeNameSchema, failure: z.enum(SITE_FAILURE_KINDS), problem: safeTextSchema },
+    (f) => `UNKNOWN: site ${f.site} ${SITE_FAILURES[f.failure]} (${stripPeriod(f.problem)}).`,
   ),
 
   // History.

@@ -132,6 +132,8 @@ export interface ConsoleClusterStatus {
   readonly servers: readonly ConsoleServerStatus[]
   /** A short summary of the agents; null if the local store is unavailable. */
   readonly agents: string | null
+  /** The names of the sites, with this cluster first. Absent unless another site is configured. */
+  readonly sites?: readonly string[]
   /** The Sentinels that agree on the master, the total, and the quorum. Null if HA is off. */
   readonly sentinels: { readonly agree: number; readonly all: number; readonly needed: number } | null
 }

@@ -31,6 +31,13 @@ export interface QueryRequest {
   readonly inOneLine?: true
   /** Requests one page of a table's rows. Older servers ignore it, and return all rows. */
   readonly page?: { readonly limit: number; readonly cursor?: string }
+  /**
+   * The sites to ask: `all`, or names separated by commas. Send it with `toWireRequest`
+   * (sites/site-query.ts).
+   */
+  readonly site?: string
+  /** Set by a server that merges the results of sites. The response then has NOTE_CODES_HEADER. */
+  readonly forSite?: true
 }
 
 /** In REST requests to netqd's socket, the console puts this before the name of a non-administrator. */
@@ -156,6 +163,8 @@ export const EXIT_NEEDS_CONFIRMATION = 10
 /** Response headers for warnings (URI-encoded) and for a nonzero exit status. */
 export const WARNING_HEADER = 'x-netq-note'
 export const EXIT_STATUS_HEADER = 'x-netq-exit'
+/** The code of each line of WARNING_HEADER, separated by commas. Releases before 0.3.0 never send it. */
+export const NOTE_CODES_HEADER = 'x-netq-note-codes'
 
 /** Starts the last line of a streamed response. The CLI reads the exit status from it and hides it. */
 export const EXIT_LINE_PREFIX = '\u0000exit '

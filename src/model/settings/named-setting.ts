@@ -48,6 +48,12 @@ export interface SettingStorage<T extends NamedSettingRecord = NamedSettingRecor
   compare(a: T, b: T): number
 }
 
+/** A named setting that has its own routes for adding records, and the usual ones to list and delete them. */
+export type NamedSettingView<T extends NamedSettingRecord = NamedSettingRecord> = Omit<
+  NamedSettingDefinition<T>,
+  'parseRequest' | 'describeAdded'
+>
+
 /**
  * Declares a replicated setting whose records operators add, list and delete by name. Its store access, admin
  * routes, peer messages and access rules all derive from this declaration, once registry.ts lists it.

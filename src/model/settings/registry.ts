@@ -1,10 +1,16 @@
 import { z } from 'zod'
 import { changeSetting } from '../change-gate/storage.ts'
+import { siteSetting } from '../sites/site.ts'
 import { thresholdSetting } from '../thresholds/rule.ts'
 import { apiTokenSetting } from './api-token.ts'
 import { backupRecipientSetting } from './backup-recipient.ts'
 import { suppressionSetting } from './check-suppression.ts'
-import type { NamedSettingDefinition, NamedSettingRecord, SettingStorage } from './named-setting.ts'
+import type {
+  NamedSettingDefinition,
+  NamedSettingRecord,
+  NamedSettingView,
+  SettingStorage,
+} from './named-setting.ts'
 import { snapshotSetting } from './named-snapshot.ts'
 import { validationSetting } from './scheduled-validation.ts'
 import { ssoSetting } from './sso.ts'
@@ -17,9 +23,12 @@ export const NAMED_SETTINGS: readonly NamedSettingDefinition[] = [
   validationSetting,
 ]
 
+/** The settings that `netq config ts show|del <noun>` lists and deletes. */
+export const LISTED_SETTINGS: readonly NamedSettingView[] = [...NAMED_SETTINGS, siteSetting]
+
 /** Includes the settings that have routes of their own. */
 export const STORED_SETTINGS: readonly SettingStorage[] = [
-  ...NAMED_SETTINGS,
+  ...LISTED_SETTINGS,
   thresholdSetting,
   changeSetting,
   ssoSetting,

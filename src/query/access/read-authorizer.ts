@@ -43,6 +43,9 @@ export class ReadAuthorizer {
       case undefined:
         throw new ApiError(apiErrors.create('read-access-unknown'))
       case 'open':
+        // The stored tokens of other sites must not open those to everyone.
+        if (request.site !== undefined && !(await this.nodes.isEnrolled(client)))
+          throw new ApiError(apiErrors.create('sites-need-identity'))
         return void this.anonymousReaders.observe(client)
       case 'token':
         throw new ApiError(apiErrors.create('reader-needs-token'))

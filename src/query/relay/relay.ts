@@ -14,6 +14,7 @@ import {
   type QueryRequest,
   WARNING_HEADER,
 } from '../../model/protocol/local-api.ts'
+import { toWireRequest } from '../../model/sites/site-query.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
 import { readBodyText } from '../../platform/net/body.ts'
 import { getPeerIssuerFingerprint } from '../../platform/net/tls-connect.ts'
@@ -102,7 +103,7 @@ export class QueryRelay {
   }
 
   async show(request: QueryRequest): Promise<HttpReply> {
-    const body = JSON.stringify(addLegacyFields(request))
+    const body = JSON.stringify(addLegacyFields(toWireRequest(request)))
     for (const deadline = performance.now() + ENROLLMENT_WAIT_MS; ; await delay(ENROLLMENT_RETRY_MS)) {
       const { headers, isEnrolling, advice } = this.readCredentials()
       const reply = await this.queryServers(body, headers)

@@ -17,7 +17,7 @@ import { classifyQuery } from '../../model/queries/specs.ts'
 import { toSafeJson } from '../../text/format/json.ts'
 import { METRICS_PATH, type MetricsEndpoint } from '../metrics/endpoint.ts'
 import type { QueryListenerDeps } from '../service/rpc-handler.ts'
-import type { QueryQueues } from '../service/scheduler.ts'
+import { type QueryQueues, selectQueue } from '../service/scheduler.ts'
 import {
   TokenAuthenticator,
   type TokenAuthenticatorDeps,
@@ -147,6 +147,8 @@ class RestHandler {
     const request = parseRequest(url, watches !== undefined)
     this.tokens.authorize(incoming, grant, request)
     const queryClass = classifyQuery(request)
+    if (watches && request.site !== undefined)
+      throw new InvalidParametersError('A stream cannot have the parameter site.')
     if (watches && !['now', 'compared', 'topology'].includes(queryClass))
       throw new ApiError(apiErrors.create('only-now'))
     const recordLatency = this.deps.latency?.start(request.question, queryClass)
@@ -168,7 +170,9 @@ class RestHandler {
       if (!incoming.socket.destroyed)
         watches.start({ clientId: name, response, runQuery, isAllowed, log: this.deps.log }, reply)
     }
-    return this.queues[queryClass].run(name, { execute, deliver }).finally(recordLatency)
+    return selectQueue(this.queues, request, queryClass)
+      .run(name, { execute, deliver })
+      .finally(recordLatency)
   }
 }
 

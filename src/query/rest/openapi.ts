@@ -4,6 +4,7 @@ import { MAX_COMMENT_CHARS } from '../../model/alerts/alert.ts'
 import { PROBLEM_CONTENT_TYPE } from '../../model/messages/problem.ts'
 import { MAX_PAGE_ROWS } from '../../model/protocol/local-api.ts'
 import { DOCUMENT_FORMATS, type DocumentFormat } from '../../model/queries/document-formats.ts'
+import { isSiteQuery } from '../../model/sites/site-query.ts'
 import { publicTables } from '../../tables/index.ts'
 import { VERSION } from '../../version.ts'
 import { acknowledgmentSchema } from '../alerts/json.ts'
@@ -22,6 +23,7 @@ import {
 } from '../core/json-schema.ts'
 import { describeTableFields } from '../core/row-schema.ts'
 import { SILENCE_FIELDS } from '../show/silences.ts'
+import { SITE_PARAMETER, SITE_RESULT_FIELDS, SITE_ROW_FIELDS, siteStatusComponent } from '../sites/schema.ts'
 import { ACCEPTANCE_PATH_TEMPLATE, ACKNOWLEDGMENT_PATH_TEMPLATE } from './acknowledgment.ts'
 import { CHANGE_PATH_TEMPLATE } from './change-gate.ts'
 import { DEFAULT_PAGE_ROWS, getRestRoutes, REST_PATH_PREFIX, type RestRoute } from './routes.ts'
@@ -83,6 +85,7 @@ export function buildOpenApiDocument(): object {
         Note: messageJsonSchema,
         Problem: problemComponent,
         Unreadable: unreadableComponent,
+        SiteStatus: siteStatusComponent,
         AnyRow: {
           description: 'A row of the table that the change names.',
           type: ['object', 'null'],
@@ -296,6 +299,7 @@ const nextCursorSchema = {
 }
 
 function buildOperation({ line, records, parameters, isPaged, formats }: RestRoute): object {
+  const hasSites = isSiteQuery(line.name)
   return {
     operationId: line.name,
     summary: line.summary,
@@ -304,12 +308,13 @@ function buildOperation({ line, records, parameters, isPaged, formats }: RestRou
       ...parameters.list.map(buildParameter),
       ...(isPaged ? PAGE_PARAMETERS : []),
       ...formats.flatMap(buildFormatParameters),
+      ...(hasSites ? [SITE_PARAMETER] : []),
     ],
     responses: {
       200: {
         description: 'The query result.',
         content: {
-          'application/json': { schema: buildResponseSchema(records, isPaged) },
+          'application/json': { schema: buildResponseSchema(records, isPaged, hasSites) },
           ...Object.fromEntries(
             formats.map((format) => [DOCUMENT_FORMATS[format].mediaType, { schema: stringSchema }]),
           ),
@@ -337,6 +342,7 @@ function buildParameterSchema({ values, choices }: RestParameter): JsonSchema {
 function buildResponseSchema(
   { name, fields, columns, views = {}, otherFields, extraFields = {} }: ResultSchema,
   isPaged = false,
+  hasSites = false,
 ): JsonSchema {
   return {
     type: 'object',
@@ -348,7 +354,10 @@ function buildResponseSchema(
       },
       [name]: {
         type: 'array',
-        items: { ...buildRecordSchema(fields), ...(otherFields && { additionalProperties: otherFields }) },
+        items: {
+          ...buildRecordSchema({ ...fields, ...(hasSites && SITE_ROW_FIELDS) }),
+          ...(otherFields && { additionalProperties: otherFields }),
+        },
         'x-columns': columns,
         ...(Object.keys(views).length > 0 && { 'x-views': views }),
       },
@@ -362,6 +371,7 @@ function buildResponseSchema(
           "age of this server's replica, present only when it is stale; null before the first sync",
       },
       unreadable: { type: 'array', items: { $ref: '#/components/schemas/Unreadable' } },
+      ...(hasSites && SITE_RESULT_FIELDS),
     },
     required: ['truncatedResult'],
   }

@@ -5,6 +5,7 @@ import {
 } from '../../grammar/rest-parameters.ts'
 import { MAX_PAGE_ROWS } from '../../model/protocol/local-api.ts'
 import { type DocumentFormat, listDocumentFormats } from '../../model/queries/document-formats.ts'
+import { isSiteQuery } from '../../model/sites/site-query.ts'
 import type { QuerySpec } from '../../tables/core/table.ts'
 import type { QueryParams } from '../core/handler.ts'
 import type { ResultSchema } from '../core/json-schema.ts'
@@ -42,7 +43,7 @@ export function getRestRoutes(): ReadonlyMap<string, RestRoute> {
 
 /** Converts URL parameters to query parameters. Throws if one is invalid or repeated. */
 export function parseRestParams(
-  { parameters, isPaged, formats }: RestRoute,
+  { line, parameters, isPaged, formats }: RestRoute,
   query: URLSearchParams,
 ): QueryParams {
   const values = new Map<string, string>()
@@ -51,6 +52,8 @@ export function parseRestParams(
       throw new InvalidParametersError(`The parameter ${JSON.stringify(name)} was given more than once.`)
     values.set(name, text)
   }
+  const site = isSiteQuery(line.name) ? values.get('site') : undefined
+  if (site !== undefined) values.delete('site')
   const page = isPaged && takePage(values)
   const formatArgs = takeFormatArguments(values, formats)
   const { hostname, json, ...args } = parameters.toArguments(values)
@@ -58,6 +61,7 @@ export function parseRestParams(
     args: { ...args, ...(formatArgs ?? { json: json! }) },
     inOneLine: true,
     ...(page && { page }),
+    ...(site !== undefined && { site }),
     ...(typeof hostname === 'string' ? { hostname } : {}),
   }
 }

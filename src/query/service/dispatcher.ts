@@ -4,8 +4,8 @@ import { MAX_POLL_SECONDS } from '../../model/alerts/continuous-checks.ts'
 import { errorToProblem } from '../../model/messages/error-http.ts'
 import { ApiError } from '../../model/messages/errors.ts'
 import { EXIT_STATUS } from '../../model/messages/exit-status.ts'
-import { formatWarnings, isNotFoundWarning } from '../../model/messages/query-warnings.ts'
-import type { QueryRequest } from '../../model/protocol/local-api.ts'
+import { formatWarnings, isNotFoundWarning, type QueryWarning } from '../../model/messages/query-warnings.ts'
+import { NOTE_CODES_HEADER, type QueryRequest } from '../../model/protocol/local-api.ts'
 import { requiresHistory, usesLiveModel } from '../../model/queries/specs.ts'
 import type { ApiToken } from '../../model/settings/api-token.ts'
 import type { Logger } from '../../platform/log.ts'
@@ -30,6 +30,9 @@ interface QueryRunner {
   execute(query: TimestampedQuery): Promise<SerializedQueryResult>
   close(): void
 }
+
+const listLineCodes = (warnings: readonly QueryWarning[]) =>
+  warnings.flatMap((warning) => formatWarnings([warning]).split('\n').fill(warning.code))
 
 /** Runs queries against this server's local data. */
 export class QueryDispatcher {
@@ -75,6 +78,7 @@ export class QueryDispatcher {
           : { body }),
         ...(type === 'text' && warnings.length > 0 ? { warningText: formatWarnings(warnings) } : {}),
         ...(exitStatus === 0 ? {} : { exitStatus }),
+        ...(params.forSite && { headers: { [NOTE_CODES_HEADER]: listLineCodes(warnings).join(',') } }),
       }
     } catch (error) {
       if (!(error instanceof ApiError)) throw error

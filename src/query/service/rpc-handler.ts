@@ -15,11 +15,12 @@ import { createProblem } from '../../model/messages/problem.ts'
 import { fromLegacyRequest } from '../../model/protocol/legacy-queries.ts'
 import { MAX_ARGUMENT_CHARS, MAX_PAGE_ROWS, type QueryRequest } from '../../model/protocol/local-api.ts'
 import { classifyQuery } from '../../model/queries/specs.ts'
+import { SITE_QUERY_PREFIX } from '../../model/sites/site-query.ts'
 import type { Logger } from '../../platform/log.ts'
 import { readBodyText } from '../../platform/net/body.ts'
 import type { QueryQueueClass } from '../../tables/core/table.ts'
 import type { QueryLatencyRecorder } from './latency-recorder.ts'
-import type { QueryQueues, QueryScheduler } from './scheduler.ts'
+import { type QueryQueues, type QueryScheduler, selectQueue } from './scheduler.ts'
 
 /** On the unix socket, each local user counts as one client. */
 const MAX_PENDING_PER_CLIENT = 8
@@ -79,7 +80,7 @@ async function respond(
   const recordLatency = deps.latency?.start(request.question, queryClass)
   try {
     deps.requireQueryAccess?.(request, incoming.socket)
-    await queues[queryClass].run(getClientId(incoming.socket), {
+    await selectQueue(queues, request, queryClass).run(getClientId(incoming.socket), {
       // Clients allow only 5 s for the first byte, so `102 Processing` must precede any wait in the queue.
       // It is sent only once, because older CLIs take a second one for the response.
       onAccepted: () => response.writeProcessing(),
@@ -117,7 +118,10 @@ async function readQueryRequest(incoming: IncomingMessage): Promise<QueryRequest
 /** Parses and validates an untrusted request body. Returns undefined if it is malformed. */
 function parseQueryRequest(text: string): QueryRequest | undefined {
   try {
-    const { question, table, show, hostname, args, page } = JSON.parse(text) as Record<string, unknown>
+    const { question, table, show, hostname, args, page, site, forSite } = JSON.parse(text) as Record<
+      string,
+      unknown
+    >
     // SQL text is exempt from the length limit for arguments.
     const { sql = '', ...otherArgs } = (args ?? {}) as Record<string, unknown>
     const values = typeof args === 'object' && args !== null ? Object.values(otherArgs) : [undefined]
@@ -133,7 +137,13 @@ function parseQueryRequest(text: string): QueryRequest | undefined {
       ...(hostname === undefined ? {} : { hostname }),
       args,
       ...(page === undefined ? {} : { page: pageSchema.parse(page) }),
+      ...(forSite === true && { forSite, inOneLine: true }),
     } as Omit<QueryRequest, 'question'>
+    if (typeof question === 'string' && question.startsWith(SITE_QUERY_PREFIX))
+      return typeof site === 'string' && forSite === undefined
+        ? { question: question.slice(SITE_QUERY_PREFIX.length), ...request, site }
+        : undefined
+    if (site !== undefined) return undefined
     if (typeof question === 'string') return { question, ...request }
     if (typeof table !== 'string' || !Number.isSafeInteger(show)) return undefined
     return fromLegacyRequest({ table, show: show as number }, request)

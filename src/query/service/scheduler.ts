@@ -1,4 +1,5 @@
 import { ExecutionSlots, RequestQueue } from '../../http/request-queue.ts'
+import type { QueryRequest } from '../../model/protocol/local-api.ts'
 import type { QueryQueueClass } from '../../tables/core/table.ts'
 
 /**
@@ -10,7 +11,13 @@ const MAX_WAITING = 60
 /** History and SQL queries take longest. */
 const SLOW_QUERY_LIMITS = { maxWaiting: 20, maxPerClient: 4, deadlineMs: QUEUE_DEADLINE_MS }
 
-export type QueryQueues = Readonly<Record<QueryQueueClass, RequestQueue>>
+/** These mostly wait for the network, so they have slots of their own. */
+export const MAX_CONCURRENT_SITE_QUERIES = 8
+
+export type QueryQueues = Readonly<Record<QueryQueueClass | 'sites', RequestQueue>>
+
+export const selectQueue = (queues: QueryQueues, { site }: QueryRequest, queryClass: QueryQueueClass) =>
+  queues[site === undefined ? queryClass : 'sites']
 
 /**
  * Decides when the queries of a netqd process run. A query waits once, in its listener's queue for its class.
@@ -28,6 +35,7 @@ export class QueryScheduler {
     queried: new ExecutionSlots(1),
     continuous: new ExecutionSlots(1),
     topology: new ExecutionSlots(1),
+    sites: new ExecutionSlots(MAX_CONCURRENT_SITE_QUERIES),
   }
 
   /** @param maxPerClient limit on a client's pending live queries, and separately on its checks */
@@ -40,6 +48,7 @@ export class QueryScheduler {
       queried: new RequestQueue(this.slots.queried, SLOW_QUERY_LIMITS),
       continuous: new RequestQueue(this.slots.continuous, SLOW_QUERY_LIMITS),
       topology: new RequestQueue(this.slots.topology, limits),
+      sites: new RequestQueue(this.slots.sites, limits),
     }
   }
 }

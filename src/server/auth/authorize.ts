@@ -7,7 +7,7 @@ import { AGENT_LOGIN_PATH } from '../../model/protocol/agent-login.ts'
 import { TOKEN_ACKNOWLEDGMENT_PATH } from '../../model/protocol/alert-acknowledgment.ts'
 import { SSO_FINISH_PATH, SSO_METHODS_PATH, SSO_START_PATH } from '../../model/protocol/login.ts'
 import { TOKEN_SILENCE_PATH } from '../../model/protocol/silences.ts'
-import { NAMED_SETTINGS } from '../../model/settings/registry.ts'
+import { LISTED_SETTINGS } from '../../model/settings/registry.ts'
 import { decodeScalarValue, nameSetCommand } from '../../model/settings/scalar-setting.ts'
 import { SCALAR_SETTINGS } from '../../model/settings/scalar-settings.ts'
 import { OPERATOR_GROUP } from '../../platform/accounts.ts'
@@ -44,7 +44,7 @@ const READ_ONLY_ROUTES: Readonly<Record<string, (body: unknown) => boolean>> = {
   '/v1/view': () => true,
   ...Object.fromEntries(SCALAR_SETTINGS.map(({ wire }) => [wire.showPath, () => true])),
   ...Object.fromEntries(
-    NAMED_SETTINGS.map(({ key, readAccess }) => [`/v1/${key}/show`, () => readAccess === 'everyone']),
+    LISTED_SETTINGS.map(({ key, readAccess }) => [`/v1/${key}/show`, () => readAccess === 'everyone']),
   ),
 }
 
@@ -134,12 +134,13 @@ export const AUDIT_LOG_NAME_BY_ROUTE: Readonly<Record<string, string>> = {
   [TOKEN_SILENCE_PATH]: 'silence by API token',
   '/v1/sso/set': 'netq config ts set sso',
   '/v1/sso/delete': 'netq config ts del sso',
+  '/v1/sites/set': 'netq config ts set site',
   '/v1/thresholds/add': 'netq add tca',
   '/v1/thresholds/delete': 'netq del tca',
   '/v1/step-down': 'netq config ts step-down',
   ...Object.fromEntries(SCALAR_SETTINGS.map((setting) => [setting.wire.setPath, nameSetCommand(setting)])),
   ...Object.fromEntries(
-    NAMED_SETTINGS.flatMap(({ key, noun }) => [
+    LISTED_SETTINGS.flatMap(({ key, noun }) => [
       [`/v1/${key}/add`, `netq config ts add ${noun}`],
       [`/v1/${key}/delete`, `netq config ts del ${noun}`],
     ]),

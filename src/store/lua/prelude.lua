@@ -90,6 +90,7 @@
 | CONTROL sso              | HASH   | oidc                  | the single sign-on setting with its secret, as JSON
 | CONTROL planned-changes  | HASH   | <name>                | a planned change and its report, as JSON
 | CONTROL moments          | HASH   | <name>                | a named snapshot, as JSON
+| CONTROL sites            | HASH   | <name>                | another cluster's servers and token, as JSON
 | CONTROL suppressions     | HASH   | <name>                | a suppression of check failures, as JSON
 | CONTROL validations      | HASH   | <name>                | a scheduled check, as JSON
 | CONTROL thresholds       | HASH   | <name>                | a threshold rule, as JSON

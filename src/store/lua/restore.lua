@@ -82,6 +82,8 @@ local function swap(id, name)
   end
   -- Existing backups would be encrypted to keys that this cluster's operator may not hold.
   call('UNLINK', STAGED .. 'c:recipients')
+  -- A site that has since been deleted would be readable again.
+  call('UNLINK', STAGED .. 'c:sites')
   merge_staged_audit()
   -- The receivers in a backup expect what they got then, which is events for a backup of an older release.
   local alert_notifications = call('GETDEL', STAGED .. 'c:alert-notifications') or 'off'

@@ -1,6 +1,6 @@
 import { createHash, randomBytes } from 'node:crypto'
-import { API_TOKEN_PATTERN } from '../../config/node-api-token.ts'
 import { type ApiToken, apiTokenSetting, isRestrictedToken } from '../../model/settings/api-token.ts'
+import { API_TOKEN_PATTERN } from '../../text/net/api-token.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 import { readNamedRecord } from './read.ts'
 

@@ -8,7 +8,18 @@ import { CLUSTER_HEALTH_STATES } from '../../../src/model/cluster/health.ts'
 import { EXIT_STATUS } from '../../../src/model/messages/exit-status.ts'
 import { tables } from '../../../src/tables/index.ts'
 
-const FLAGS = ['-h', '--help', '--version', '--on ts01', '--on=ts01', '--watch', '--watch 5', '--watch=5']
+const FLAGS = [
+  '-h',
+  '--help',
+  '--version',
+  '--on ts01',
+  '--on=ts01',
+  '--watch',
+  '--watch 5',
+  '--watch=5',
+  '--site all',
+  '--site=all',
+]
 
 /** The keys are the names in contract.txt. */
 const EXIT_STATUSES = {

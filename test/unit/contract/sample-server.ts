@@ -23,6 +23,7 @@ import { registerIntentRoutes } from '../../../src/server/api/settings/intent.ts
 import { registerLimitRoutes } from '../../../src/server/api/settings/limits.ts'
 import { registerNamedSettingRoutes } from '../../../src/server/api/settings/named-settings.ts'
 import { registerScalarSettingRoutes } from '../../../src/server/api/settings/scalar-settings.ts'
+import { registerSiteRoutes } from '../../../src/server/api/settings/sites.ts'
 import { registerSsoSettingRoutes } from '../../../src/server/api/settings/sso.ts'
 import { registerLoginRoutes } from '../../../src/server/auth/login.ts'
 import { registerSsoLoginRoutes } from '../../../src/server/auth/sso/login.ts'
@@ -103,6 +104,7 @@ export function createSampleApi(paths: InstallPaths): FastifyInstance {
     registerSilenceRoutes,
     registerChangeGateRoutes,
     registerIntentRoutes,
+    registerSiteRoutes,
     registerDeviceRoutes,
     registerLimitRoutes,
     registerScalarSettingRoutes,
@@ -260,6 +262,9 @@ function createSampleStore(now: number): object {
       ...{ administrators: ['a'], operators: ['b'], readers: ['c'] },
     }),
     [keys.enrolmentTokens]: named('rack7'),
+    [keys.namedSetting({ key: 'sites' })]: named('paris', {
+      access: { servers: [{ address: D, fingerprint: '0A:1B' }] },
+    }),
     [keys.namedSetting({ key: 'moments' })]: named('before', { time: now }),
     [keys.namedSetting({ key: 'suppressions' })]: {
       ...named('all', { check: 'bgp' }),

@@ -4,6 +4,8 @@ export interface Link {
   readonly text: string
   readonly path: string
   readonly params: Readonly<Record<string, string>>
+  /** The console of another site. */
+  readonly origin?: string | undefined
 }
 
 /** Text with links. */
@@ -22,8 +24,8 @@ export interface Evidence {
   readonly title: string
   readonly headers: readonly string[]
   readonly rows: readonly (readonly PhrasePart[])[]
-  /** The page with the complete table. */
-  readonly source: Link
+  /** The page with the complete table. Rows of several sites have none. */
+  readonly source?: Link | undefined
 }
 
 export interface HistoryEntry {

@@ -24,6 +24,10 @@ function PhraseText({ text }: { readonly text: Phrase }) {
       {text.map((part, i) =>
         typeof part === 'string' ? (
           part
+        ) : part.origin ? (
+          <a key={i} href={part.origin + buildUrl(part.path, part.params)}>
+            {part.text}
+          </a>
         ) : (
           <PageLink key={i} to={buildUrl(part.path, part.params)}>
             {part.text}
@@ -102,7 +106,7 @@ export function EvidenceTable({
     <section class="card search-card">
       <div class="search-heading">
         <h2>{title}</h2>
-        <PhraseText text={[source]} />
+        {source && <PhraseText text={[source]} />}
       </div>
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: it must be scrollable by keyboard */}
       <section class="search-rows" tabIndex={0} aria-label={title}>

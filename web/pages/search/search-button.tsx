@@ -73,7 +73,10 @@ function SearchDialog({ onClose }: { readonly onClose: () => void }) {
   }
   const search = (q: string) => {
     close()
-    navigate(buildUrl('/search', { q }))
+    const site = location.pathname.startsWith('/sites')
+      ? 'all'
+      : new URLSearchParams(location.search).get('site')
+    navigate(buildUrl('/search', { q, site: site ?? '' }))
     scrollTo(0, 0)
   }
   const onKeyDown = (event: KeyboardEvent) => {

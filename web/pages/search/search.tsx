@@ -6,11 +6,14 @@ import { fetchConsoleJson, useFetch } from '../../lib/api.ts'
 import { type ApiResponse, getResponseTime } from '../../lib/api-rows.ts'
 import { listNoteTexts } from '../../lib/notes.ts'
 import { buildUrl, navigate, type UrlParams, useLocation } from '../../lib/router.ts'
+import { useClusterStatus } from '../cluster/cluster-status.ts'
 import { explainAbsence, findCurrent, listStaleHosts } from './find.ts'
 import { describeQuery, parseSearch, SEARCH_HINT, type SearchQuery } from './query.ts'
 import { type AgentRow, SearchReader } from './reader.ts'
 import { AnswerCard, EvidenceTable, HistoryList, StaleHostsContext } from './results.tsx'
+import { SiteResults } from './site-results.tsx'
 
+const SITES_POLL_INTERVAL_MS = 60_000
 const DAY_MS = 86_400_000
 /** The lengths of history to search, by the value of the URL parameter `days`. */
 const RANGE_LABELS = new Map([
@@ -26,11 +29,12 @@ export function SearchPage() {
   const { search, visit } = useLocation()
   const text = (search.get('q') ?? '').trim()
   const days = search.get('days') ?? '1'
+  const site = search.get('site') ?? ''
   const query = parseSearch(text)
   const submit = (event: SubmitEvent) => {
     event.preventDefault()
-    const q = String(new FormData(event.currentTarget as HTMLFormElement).get('q')).trim()
-    navigate(buildUrl('/search', { q }))
+    const form = new FormData(event.currentTarget as HTMLFormElement)
+    navigate(buildUrl('/search', { q: String(form.get('q')).trim(), site: String(form.get('site') ?? '') }))
   }
   return (
     <>
@@ -48,6 +52,7 @@ export function SearchPage() {
             autocapitalize="none"
             spellcheck={false}
           />
+          <SiteSelect selected={site} />
           <button type="submit" class="primary">
             Find
           </button>
@@ -57,12 +62,35 @@ export function SearchPage() {
         <p class="muted">Find where something is and where it was. Press / on any page to search.</p>
       ) : query.kind === 'invalid' ? (
         <WarningBanner messages={[query.reason]} level="bad" />
+      ) : site !== '' ? (
+        <SiteResults key={`${visit} ${search}`} query={query} text={text} selection={site} />
       ) : !RANGE_LABELS.has(days) ? (
         <WarningBanner messages={['The parameter days must be 1, 7 or 30.']} level="bad" />
       ) : (
         <AgentLoader key={`${visit} ${text} ${search.get('around')}`} query={query} text={text} days={days} />
       )}
     </>
+  )
+}
+
+/** Appears only if another site is configured. */
+function SiteSelect({ selected }: { readonly selected: string }) {
+  const { data } = useClusterStatus(SITES_POLL_INTERVAL_MS, SITES_POLL_INTERVAL_MS)
+  const [local, ...others] = data?.sites ?? []
+  if (local === undefined && selected === '') return null
+  return (
+    <select
+      name="site"
+      aria-label="Site"
+      value={selected}
+      onChange={(event) => event.currentTarget.form!.requestSubmit()}
+    >
+      {[...new Set(['', 'all', ...others, selected])].map((name) => (
+        <option key={name} value={name}>
+          {name === 'all' ? 'All sites' : name || 'This site'}
+        </option>
+      ))}
+    </select>
   )
 }
 

@@ -4,8 +4,13 @@ import { changeSetting } from '../../../model/change-gate/storage.ts'
 import { type CommandResult, commandResults } from '../../../model/messages/command-results.ts'
 import { ApiError, apiErrors, type ErrorValue } from '../../../model/messages/errors.ts'
 import { type JsonFlagRequest, WARNING_HEADER } from '../../../model/protocol/local-api.ts'
-import type { NamedSettingDefinition, NamedSettingRecord } from '../../../model/settings/named-setting.ts'
-import { buildAddEdit, buildDeleteEdit, NAMED_SETTINGS } from '../../../model/settings/registry.ts'
+import type { NamedSettingRecord, NamedSettingView } from '../../../model/settings/named-setting.ts'
+import {
+  buildAddEdit,
+  buildDeleteEdit,
+  LISTED_SETTINGS,
+  NAMED_SETTINGS,
+} from '../../../model/settings/registry.ts'
 import { readNamedRecords, readThresholdRules } from '../../../store/settings/read.ts'
 import { generateApiToken, toApiTokenField } from '../../../store/settings/tokens.ts'
 import { formatTable } from '../../../text/format/table.ts'
@@ -32,48 +37,66 @@ export interface NamedSettingRoute {
 /** Registers the routes of `netq config ts add|show|del <noun>` for every named setting. */
 export function registerNamedSettingRoutes(server: FastifyInstance, deps: SettingsDeps): void {
   for (const setting of NAMED_SETTINGS) {
-    const { key, codes } = setting
-    server.post<NamedSettingRoute>(`/v1/${key}/add`, async (request, reply) => {
+    server.post<NamedSettingRoute>(`/v1/${setting.key}/add`, async (request, reply) => {
       const record = setting.parseRequest(buildNamedRecord(deps, request), request.body)
       await requireProtocol(deps, setting.requiredProtocol?.(record))
       const selections = await checkHostPatterns(deps, setting.listHostPatterns?.(record) ?? [])
       const token = setting.hasToken && generateApiToken()
-      const edit = buildAddEdit(setting, record, token && toApiTokenField(token, record))
-      const { outcome } = await writeSetting(deps, 'named', edit)
-      if (outcome === 'TAKEN') throw new ApiError(apiErrors.create(codes.taken, { name: record.name }))
-      if (outcome === 'FULL') throw new ApiError({ code: codes.full, facts: {} } as ErrorValue)
+      await addNamedRecord(deps, setting, record, token && toApiTokenField(token, record))
       const result = setting.describeAdded(record, token ?? '')
       if (token) return replyWithToken(reply, request.body, result, token)
       return replyWithCommandResults(reply, request.body, result, ...selections)
     })
-    server.post<NamedSettingRoute>(`/v1/${key}/delete`, async (request, reply) => {
-      const name = requireSettingName(request.body)
-      const { outcome } = await writeSetting(deps, 'named', buildDeleteEdit(setting, name))
-      if (outcome === 'UNKNOWN') throw new ApiError(apiErrors.create(codes.unknown, { name }))
-      return replyWithCommandResults(reply, request.body, commandResults.create(codes.deleted, { name }))
-    })
-    server.post<{ Body: JsonFlagRequest }>(`/v1/${key}/show`, async (request, reply) => {
-      const stored = await readNamedRecords(await openLocalStore(deps), setting)
-      const records = setting.withBuiltins?.(stored) ?? stored
-      return replyFromLocalStore(deps, reply, request.body, {
-        json: () => {
-          const lists = Map.groupBy(records, (record) => setting.selectJsonList?.(record) ?? key)
-          return Object.fromEntries([
-            [key, []],
-            ...[...lists].map(([name, list]) => [name, list.map(setting.toJson)]),
-          ])
-        },
-        text: () => formatRecords(setting, records, Date.now()),
-      })
-    })
+    registerShowAndDeleteRoutes(server, deps, setting)
   }
+}
+
+/** Stores a new record. Throws ApiError if its name is taken or the setting is full. */
+export async function addNamedRecord<T extends NamedSettingRecord>(
+  deps: SettingsDeps,
+  setting: NamedSettingView<T>,
+  record: T,
+  digest?: string,
+): Promise<void> {
+  const { codes } = setting
+  const { outcome } = await writeSetting(deps, 'named', buildAddEdit(setting, record, digest))
+  if (outcome === 'TAKEN') throw new ApiError(apiErrors.create(codes.taken, { name: record.name }))
+  if (outcome === 'FULL') throw new ApiError({ code: codes.full, facts: {} } as ErrorValue)
+}
+
+export function registerShowAndDeleteRoutes(
+  server: FastifyInstance,
+  deps: SettingsDeps,
+  setting: NamedSettingView,
+): void {
+  const { key, codes } = setting
+  server.post<NamedSettingRoute>(`/v1/${key}/delete`, async (request, reply) => {
+    const name = requireSettingName(request.body)
+    const { outcome } = await writeSetting(deps, 'named', buildDeleteEdit(setting, name))
+    if (outcome === 'UNKNOWN') throw new ApiError(apiErrors.create(codes.unknown, { name }))
+    return replyWithCommandResults(reply, request.body, commandResults.create(codes.deleted, { name }))
+  })
+  server.post<{ Body: JsonFlagRequest }>(`/v1/${key}/show`, async (request, reply) => {
+    const stored = await readNamedRecords(await openLocalStore(deps), setting)
+    const records = setting.withBuiltins?.(stored) ?? stored
+    return replyFromLocalStore(deps, reply, request.body, {
+      json: () => {
+        const lists = Map.groupBy(records, (record) => setting.selectJsonList?.(record) ?? key)
+        return Object.fromEntries([
+          [key, []],
+          ...[...lists].map(([name, list]) => [name, list.map(setting.toJson)]),
+        ])
+      },
+      text: () => formatRecords(setting, records, Date.now()),
+    })
+  })
 }
 
 /** Lists the record names by setting, for shell completion. A list is empty if Redis is unreachable. */
 export async function listSettingNames(deps: LocalStoreDeps): Promise<Record<string, string[]>> {
   const store = await openLocalStore(deps).catch(() => undefined)
   const names: Record<string, string[]> = {}
-  for (const setting of NAMED_SETTINGS.filter(({ readAccess }) => readAccess === 'everyone')) {
+  for (const setting of LISTED_SETTINGS.filter(({ readAccess }) => readAccess === 'everyone')) {
     const records = store ? await readNamedRecords(store, setting).catch(() => []) : []
     names[setting.key] = records.map(({ name }) => name)
   }
@@ -114,7 +137,7 @@ export function requireSettingName(body: { name?: unknown } | undefined): string
 }
 
 function formatRecords(
-  { columns, emptyText }: NamedSettingDefinition,
+  { columns, emptyText }: NamedSettingView,
   records: readonly NamedSettingRecord[],
   now: number,
 ): string {

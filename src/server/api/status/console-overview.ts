@@ -2,16 +2,19 @@ import type { ClusterHealth } from '../../../model/cluster/health.ts'
 import type { ServerReport } from '../../../model/cluster/server-report.ts'
 import { serverStatuses, toStatusSeverity } from '../../../model/messages/server-status.ts'
 import type { ConsoleClusterStatus, ConsoleServerStatus } from '../../../model/protocol/console-api.ts'
+import { siteSetting, withLocalSite } from '../../../model/sites/site.ts'
+import { readNamedRecords } from '../../../store/settings/read.ts'
 import { quorumSize } from '../../control/decide/cluster-facts.ts'
 import type { ServerStatusRow } from '../../control/observe/server-status-table.ts'
 import { pollCluster } from '../core/cluster-poll.ts'
+import { openLocalStore } from '../core/forward-to-master.ts'
 import { type AgentHealthSummary, readServerStatusRows, type ServerStatusDeps } from './show-servers.ts'
 
 /** Builds the console's overview: the data of `show server` and `check`, with supporting details. */
 export async function fetchConsoleOverview(
   deps: ServerStatusDeps & { check(): ClusterHealth },
 ): Promise<ConsoleClusterStatus> {
-  const [poll, agents] = await Promise.all([pollCluster(deps), deps.agents()])
+  const [poll, agents, sites] = await Promise.all([pollCluster(deps), deps.agents(), listSiteNames(deps)])
   const now = Date.now()
   const rows = await readServerStatusRows(deps, poll, now)
   const { state, writesTaken, reasons } = deps.check()
@@ -24,9 +27,17 @@ export async function fetchConsoleOverview(
     reasons: reasons.map(({ sentence }) => sentence),
     servers: rows.map((row) => toConsoleServer(row, poll.reports, agents)),
     agents: agents?.description ?? null,
+    ...(sites.length > 1 && { sites }),
     sentinels: poll.mine.desired?.formed ? summarizeSentinels(poll.reports, poll.mine.desired.order) : null,
   }
 }
+
+/** The overview must load while the store is down. */
+const listSiteNames = (deps: ServerStatusDeps): Promise<string[]> =>
+  openLocalStore(deps)
+    .then((store) => readNamedRecords(store, siteSetting))
+    .then((stored) => withLocalSite(stored).map(({ name }) => name))
+    .catch(() => [])
 
 /** Counts the Sentinels that agree on a master. An unreachable Sentinel counts as not agreeing. */
 function summarizeSentinels(reports: readonly ServerReport[], { length: all }: readonly string[]) {

@@ -496,7 +496,7 @@ describe('in a demo with several servers', () => {
       (await checkout.run(['__complete', ...words], env)).out.split('\n')
     expect(await complete('--on', 'ts')).toEqual([...names, ''])
     expect(await complete('--on', '=', 'h')).toEqual(['host', ''])
-    expect(await complete('--')).toEqual(['--on', '--help', '--watch', ''])
+    expect(await complete('--')).toEqual(['--on', '--help', '--site', '--watch', ''])
     expect(await complete('--on', 'ts02', 'show', 'ag')).toEqual(['agents', ''])
   })
 

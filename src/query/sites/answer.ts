@@ -1,0 +1,195 @@
+import { z } from 'zod'
+import type { MessageJson } from '../../model/messages/catalog.ts'
+import { EXIT_STATUS } from '../../model/messages/exit-status.ts'
+import type { ProblemDetails } from '../../model/messages/problem.ts'
+import { createProblem } from '../../model/messages/problem.ts'
+import type { QueryRequest } from '../../model/protocol/local-api.ts'
+import type { SiteFailureKind } from '../../model/sites/failure.ts'
+import { truncatePrintable } from '../../text/format/table.ts'
+import { formatSiUnits } from '../../text/format/units.ts'
+import { isLabelSelector } from '../../text/net/node-selector.ts'
+import { parseErrorResponse } from '../../text/parse/error-response.ts'
+import { EXIT_STATUS_BY_VERDICT } from '../checks/handler.ts'
+import { queryHandlers } from '../service/registry.ts'
+
+export const MAX_SITE_BYTES = 16e6
+/** For all sites of a query together. The answers are held in memory, and merged on the main thread. */
+export const MAX_TOTAL_BYTES = 48e6
+const MAX_ERROR_BYTES = 16_000
+const MAX_SENTENCE_CHARS = 2000
+const MAX_TEXT_LINES = 200_000
+const MAX_TABLES = 100
+const MAX_NOTES = 200
+/** Deeper than any result. Serializing a deeply nested value would overflow the stack. */
+const MAX_JSON_DEPTH = 16
+
+/** A site's validated answer. */
+export interface SiteAnswer {
+  readonly content: string | Readonly<Record<string, unknown>>
+  /** For text, the facts are empty, and so is a code that the site did not send. */
+  readonly notes: readonly MessageJson[]
+  readonly exit: number
+}
+
+export class SiteError extends Error {
+  readonly kind: SiteFailureKind
+  /** The site's error, if it rejected the query. */
+  readonly problem: ProblemDetails | undefined
+
+  constructor(kind: SiteFailureKind, detail: string, problem?: ProblemDetails) {
+    super(truncatePrintable(detail, MAX_SENTENCE_CHARS))
+    this.kind = kind
+    this.problem = problem
+  }
+}
+
+/** A response of this or another cluster's netqd, before its body is read. */
+export interface SiteResponse {
+  readonly status: number
+  readonly type: string
+  readonly body: AsyncIterable<Buffer | string> | Iterable<string>
+  readonly warningText: string | undefined
+  /** Undefined if the server is older than 0.3.0. */
+  readonly noteCodes: string | undefined
+  readonly exit: string | number | undefined
+}
+
+/** The bytes that the answers to one query may still take. */
+export interface ByteBudget {
+  remaining: number
+}
+
+/** Throws SiteError unless the response is a complete and valid answer to the request. */
+export async function readAnswer(
+  request: QueryRequest,
+  response: SiteResponse,
+  budget: ByteBudget,
+): Promise<SiteAnswer> {
+  const { status, type, noteCodes } = response
+  const isAnswer = status === 200
+  const text = await readBody(response, isAnswer ? MAX_SITE_BYTES : MAX_ERROR_BYTES, budget)
+  if (!isAnswer) throw toSiteError(status, text)
+  if (noteCodes === undefined && hasLateArguments(request))
+    throw new SiteError('unsupported', 'it would ignore a part of the query')
+  const isJson = request.args.json === true
+  if (!type.startsWith(isJson ? 'application/json' : 'text/plain') || !text.endsWith('\n'))
+    throw new SiteError('invalid', 'it is not the result of a query')
+  if (!/^[0-2]$/.test(String(response.exit ?? 0))) throw new SiteError('invalid', 'unknown exit status')
+  if (!isJson && isTooLongToMerge(text)) throw createSizeError(`${MAX_TEXT_LINES} lines for a site`)
+  const exit = Number(response.exit ?? EXIT_STATUS.success)
+  return isJson ? parseJsonAnswer(request, text, exit) : { content: text, notes: toTextNotes(response), exit }
+}
+
+async function readBody({ body }: SiteResponse, maxBytes: number, budget: ByteBudget): Promise<string> {
+  const chunks: Buffer[] = []
+  let size = 0
+  try {
+    for await (const chunk of body) {
+      const bytes = typeof chunk === 'string' ? Buffer.from(chunk) : chunk
+      size += bytes.length
+      budget.remaining -= bytes.length
+      if (size > maxBytes) throw createSizeError(`${formatSiUnits(maxBytes, 'B')} for a site`)
+      if (budget.remaining < 0) throw createSizeError(`${formatSiUnits(MAX_TOTAL_BYTES, 'B')} for all sites`)
+      chunks.push(bytes)
+    }
+    return Buffer.concat(chunks).toString()
+  } catch (error) {
+    budget.remaining += size
+    throw error instanceof SiteError ? error : new SiteError('invalid', 'it ended early')
+  }
+}
+
+/** Merging pads every row to the width of its table, which must not multiply the size of the answer. */
+function isTooLongToMerge(text: string): boolean {
+  const lines = text.split('\n', MAX_TEXT_LINES + 1)
+  const widths = lines.flatMap((line) => (/^---[- ]*$/.test(line) ? line.length : []))
+  if (lines.length > MAX_TEXT_LINES || widths.length > MAX_TABLES) return true
+  return lines.length * Math.max(0, ...widths) > 2 * MAX_SITE_BYTES
+}
+
+const createSizeError = (limit: string) =>
+  new SiteError('too-large', `the limit is ${limit}, so select fewer hosts or rows`)
+
+function toSiteError(status: number, text: string): SiteError {
+  const { code, facts, sentence } = parseErrorResponse(text)
+  const detail = truncatePrintable(sentence || `status ${status}`, MAX_SENTENCE_CHARS)
+  if (status === 401 || status === 403) return new SiteError('token-refused', detail)
+  if (code === 'unknown-question') return new SiteError('unsupported', 'upgrade it')
+  if (status >= 500 || status === 429) return new SiteError('unreachable', detail)
+  if (status < 400 || isTooDeep(facts)) return new SiteError('invalid', `status ${status}`)
+  return new SiteError('rejected', detail, createProblem(status, truncatePrintable(code), detail, facts))
+}
+
+/**
+ * Release 0.3.0 added these to queries that 0.2.0 has, and a server ignores arguments that it does not know.
+ */
+const LATE_ARGUMENTS = ['checks', 'regulator', 'isis', 'rip', 'tunnel', 'vrrp', 'wireguard']
+
+const hasLateArguments = ({ hostname, args }: QueryRequest) =>
+  LATE_ARGUMENTS.some((name) => name in args) ||
+  [hostname, args.hostnames].some((pattern) => typeof pattern === 'string' && isLabelSelector(pattern))
+
+function toTextNotes({ warningText, noteCodes = '' }: SiteResponse): MessageJson[] {
+  const lines = warningText?.split('\n').slice(0, MAX_NOTES) ?? []
+  const codes = noteCodes.split(',')
+  return lines.map((line, i) => ({
+    code: codes[i] ?? '',
+    facts: {},
+    sentence: truncatePrintable(line, MAX_SENTENCE_CHARS),
+  }))
+}
+
+const noteSchema = z.object({
+  code: z.string().max(100),
+  facts: z.record(z.string(), z.unknown()),
+  sentence: z.string().transform((text) => truncatePrintable(text, MAX_SENTENCE_CHARS)),
+})
+const resultSchema = z.object({
+  notes: z.array(noteSchema).max(MAX_NOTES).default([]),
+  count: z.int().min(0).optional(),
+  verdict: z.enum(['passed', 'failed', 'unknown']).optional(),
+  truncatedResult: z.boolean(),
+})
+
+export const isRecord = (value: unknown): value is Record<string, unknown> =>
+  typeof value === 'object' && value !== null && !Array.isArray(value)
+
+/** Rows are not checked field by field, because the site may run another release. */
+function parseJsonAnswer({ question, args }: QueryRequest, text: string, exit: number): SiteAnswer {
+  let json: unknown
+  try {
+    json = JSON.parse(text)
+  } catch {
+    throw new SiteError('invalid', 'it is not JSON')
+  }
+  const parsed = resultSchema.safeParse(json)
+  if (!parsed.success || !isRecord(json) || isTooDeep(json))
+    throw new SiteError('invalid', 'it is not the result of a query')
+  const { command, hasVerdict } = queryHandlers.get(question)!
+  const { notes, count, verdict } = parsed.data
+  const rows = json[command!.records.name]
+  const hasRows = args.count === true ? count !== undefined : Array.isArray(rows) && rows.every(isRecord)
+  if (!hasRows || (hasVerdict && verdict === undefined))
+    throw new SiteError('invalid', `it has no ${hasRows ? 'verdict' : 'rows'}`)
+  // With `against`, the exit status is that of the comparison.
+  if (
+    hasVerdict &&
+    verdict !== undefined &&
+    args.against !== true &&
+    EXIT_STATUS_BY_VERDICT[verdict] !== exit
+  )
+    throw new SiteError('invalid', 'its verdict contradicts its exit status')
+  const { notes: _, ...content } = json
+  return { content, notes, exit }
+}
+
+function isTooDeep(value: unknown, depth = 0): boolean {
+  if (typeof value !== 'object' || value === null) return false
+  return depth >= MAX_JSON_DEPTH || Object.values(value).some((item) => isTooDeep(item, depth + 1))
+}
+
+/** With these, another server of the site may have newer data, as after a failover. */
+const STALE_SERVER_CODES = ['stale', 'no-copy', 'no-writes']
+
+export const isFromStaleServer = ({ notes }: SiteAnswer): boolean =>
+  notes.some(({ code }) => STALE_SERVER_CODES.includes(code))

@@ -1,0 +1,237 @@
+import { once } from 'node:events'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import type { ServerResponse } from 'node:http'
+import { createServer } from 'node:https'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
+import { afterAll, expect, onTestFinished, test } from 'vitest'
+import type { HttpReply } from '../../../../src/http/reply.ts'
+import {
+  EXIT_STATUS_HEADER,
+  NOTE_CODES_HEADER,
+  QUERY_HTTPS_PORT,
+  type QueryRequest,
+  WARNING_HEADER,
+} from '../../../../src/model/protocol/local-api.ts'
+import type { SiteServer } from '../../../../src/model/sites/site.ts'
+import { createLog } from '../../../../src/platform/log.ts'
+import { resolvePaths } from '../../../../src/platform/paths.ts'
+import { QueryScheduler } from '../../../../src/query/service/scheduler.ts'
+import { MAX_SITE_BYTES } from '../../../../src/query/sites/answer.ts'
+import { SiteFanOut } from '../../../../src/query/sites/fan-out.ts'
+import { loadOrCreateTlsIdentity } from '../../../../src/server/pki/identity.ts'
+import { ensureHttpsCertificate } from '../../../../src/server/pki/service-certificates.ts'
+import { formatTable } from '../../../../src/text/format/table.ts'
+import { freshAddresses } from '../../../support/addresses.ts'
+
+const TOKEN = `netq_${'t'.repeat(43)}`
+const folder = mkdtempSync(join(tmpdir(), 'sites-'))
+afterAll(() => rmSync(folder, { recursive: true }))
+const paths = resolvePaths(folder)
+const identity = loadOrCreateTlsIdentity(paths)
+
+function issueCertificate() {
+  rmSync(paths.httpsCertificate, { force: true })
+  ensureHttpsCertificate(paths, identity)
+  const pem = readFileSync(paths.httpsCertificate, 'utf8')
+  return { key: pem, cert: pem }
+}
+const certificate = issueCertificate()
+
+type Respond = (response: ServerResponse) => unknown
+
+/** A fake netqd with a real identity, which counts connections and records the queries. */
+async function startFakeServer(respond: Respond) {
+  const seen = { connections: 0, queries: [] as unknown[] }
+  const server = createServer(certificate, async (incoming, response) => {
+    if (incoming.url !== '/v1/show') return void response.end('{}')
+    seen.queries.push({ ...JSON.parse(await text(incoming)), token: incoming.headers.authorization })
+    respond(response)
+  })
+  server.keepAliveTimeout = 600_000
+  server.on('secureConnection', () => seen.connections++)
+  const [address] = freshAddresses()
+  await once(server.listen(QUERY_HTTPS_PORT, address), 'listening')
+  onTestFinished(() => void server.close().closeAllConnections())
+  return { address, fingerprint: identity.fingerprint, seen, server }
+}
+
+const reply =
+  (body: object | string, headers: Record<string, string> = {}, status = 200): Respond =>
+  (response) => {
+    const [type, content] =
+      typeof body === 'string' ? ['text/plain', body] : ['application/json', `${JSON.stringify(body)}\n`]
+    response.writeHead(status, { 'content-type': type, [NOTE_CODES_HEADER]: '', ...headers }).end(content)
+  }
+
+const toCheck = (verdict: string) => ({ verdict, failedNodes: [], truncatedResult: false })
+const PASSED = toCheck('passed')
+const CHECK: QueryRequest = { question: 'check-bgp', args: { json: true }, site: 'all' }
+const MACS: QueryRequest = { question: 'macs', args: {}, site: 'far' }
+
+function createFanOut(servers: readonly SiteServer[], local: Partial<HttpReply> = {}, nextServerMs = 60_000) {
+  const access = {
+    servers: servers.map(({ address, fingerprint }) => ({ address, fingerprint })),
+    token: TOKEN,
+  }
+  const fanOut = new SiteFanOut({
+    readSites: async () => [{ name: 'far', created: 0, by: '', access }],
+    show: async () => ({
+      status: 200,
+      type: 'application/json',
+      body: `${JSON.stringify(PASSED)}\n`,
+      ...local,
+    }),
+    scheduler: new QueryScheduler(),
+    log: createLog('sites', 'error'),
+    timeouts: { nextServerMs, slowServerMs: 60_000, acceptMs: 60_000, answerMs: 60_000 },
+  })
+  onTestFinished(() => fanOut.close())
+  return fanOut
+}
+
+const toJson = ({ body }: HttpReply) => JSON.parse(String(body))
+
+test.each<[string, string, Respond]>([
+  ['an unknown token', 'token-refused', reply({ code: 'unknown-token', detail: 'Unknown.' }, {}, 401)],
+  ['an older release', 'unsupported', reply({ code: 'unknown-question', detail: 'No.' }, {}, 404)],
+  ['a store that is down', 'unreachable', reply({ code: 'unavailable', detail: 'Down.' }, {}, 503)],
+  ['an error of its own', 'rejected', reply({ code: 'no-time', detail: 'No such snapshot.' }, {}, 400)],
+  ['a redirect', 'invalid', reply('', { location: '/' }, 302)],
+  ['text for JSON', 'invalid', reply('passed\n')],
+  ['no verdict', 'invalid', reply({ failedNodes: [], truncatedResult: false })],
+  ['rows that are not objects', 'invalid', reply({ ...PASSED, failedNodes: [1] })],
+  ['deep nesting', 'invalid', reply({ ...PASSED, deep: JSON.parse(`${'['.repeat(99)}${']'.repeat(99)}`) })],
+  ['a verdict that contradicts its exit status', 'invalid', reply(toCheck('failed'))],
+  ['an unknown exit status', 'invalid', reply(PASSED, { [EXIT_STATUS_HEADER]: '7' })],
+  ['too many bytes', 'too-large', reply({ ...PASSED, padding: 'x'.repeat(MAX_SITE_BYTES) })],
+  [
+    'half an answer',
+    'invalid',
+    (response) =>
+      response
+        .writeHead(200, { 'content-type': 'application/json', 'content-length': 999 })
+        .write(`${JSON.stringify(PASSED)}\n`, () => response.socket!.end()),
+  ],
+])('a site with %s is named, and the result is unknown', async (_, state, respond) => {
+  const result = await createFanOut([await startFakeServer(respond)]).show(CHECK)
+  expect(result.exitStatus).toBe(2)
+  expect(toJson(result)).toMatchObject({
+    notes: [{ code: 'site-unknown', facts: { site: 'far', failure: state } }],
+    verdict: 'unknown',
+    complete: false,
+    sites: [
+      { site: 'local', state: 'answered' },
+      { site: 'far', state },
+    ],
+  })
+})
+
+test('a failure elsewhere still fails', async () => {
+  const local = { body: `${JSON.stringify(toCheck('failed'))}\n`, exitStatus: 1 }
+  const down = { address: freshAddresses()[0], fingerprint: identity.fingerprint }
+  const result = await createFanOut([down], local).show(CHECK)
+  expect([result.exitStatus, toJson(result).verdict, toJson(result).complete]).toEqual([1, 'failed', false])
+})
+
+test('a server with another identity is sent nothing, and a reissued certificate keeps its pin', async () => {
+  const far = await startFakeServer(reply(PASSED))
+  const wrong = await createFanOut([{ ...far, fingerprint: 'AB:'.repeat(32).slice(0, -1) }]).show(CHECK)
+  expect(toJson(wrong).sites[1].state).toBe('wrong-certificate')
+  far.server.setSecureContext(issueCertificate())
+  expect(toJson(await createFanOut([far]).show(CHECK)).verdict).toBe('passed')
+  // One request has arrived, and it names no site.
+  const forwarded = { question: 'check-bgp', args: { json: true }, inOneLine: true, forSite: true }
+  expect(far.seen.queries).toEqual([{ ...forwarded, token: `Bearer ${TOKEN}` }])
+})
+
+test('a silent server is passed over once, and the connection to the next is kept', async () => {
+  const [silent, alive] = [await startFakeServer(() => {}), await startFakeServer(reply(PASSED))]
+  const fanOut = createFanOut([silent, alive], {}, 1)
+  expect(toJson(await fanOut.show(CHECK)).sites[1].server).toBe(alive.address)
+  // With that short delay, a starved test would ask both servers each time.
+  const other = await startFakeServer(reply({ code: 'unavailable', detail: 'Down.' }, {}, 503))
+  const patient = createFanOut([other, alive])
+  const before = alive.seen.connections
+  for (let i = 0; i < 3; i++) expect(toJson(await patient.show(CHECK)).verdict).toBe('passed')
+  expect(other.seen.queries).toHaveLength(1)
+  // A keep-alive request may overlap with a query.
+  expect(alive.seen.connections - before).toBeLessThan(3)
+})
+
+test('a stale server is used only if no other is current, and its warning names the site', async () => {
+  const headers = { [NOTE_CODES_HEADER]: 'stale', [WARNING_HEADER]: encodeURIComponent('STALE: old\x1b[2J') }
+  const stale = await startFakeServer(reply('old\n', headers))
+  const current = await startFakeServer(reply('new\n'))
+  expect((await createFanOut([stale, current]).show(MACS)).body).toBe('far: new\n')
+  expect(await createFanOut([stale]).show(MACS)).toMatchObject({
+    body: 'far: old\n',
+    warningText: 'far: STALE: old?[2J',
+  })
+})
+
+test('tables are merged under a Site column, and remote text stays text', async () => {
+  const toText = (...rows: string[][]) =>
+    `Matching mac records:\n${formatTable(['Host', 'Port', 'Age'], rows)}`
+  const far = await startFakeServer(
+    reply(`${toText(['😀 a  b', '', '2s ?'])}and 3 more \x1b]0;x\x07\0exit 0\n`),
+  )
+  const local = { type: 'text/plain', body: toText(['a-long-hostname', 'swp1', '1s']) }
+  const rows = [
+    ['local', 'a-long-hostname', 'swp1', '1s'],
+    ['far', '😀 a  b', '', '2s ?'],
+  ]
+  expect((await createFanOut([far], local).show({ ...MACS, site: 'all' })).body).toBe(
+    `far: and 3 more ?]0;x??exit 0\n\nMatching mac records:\n${formatTable(['Site', 'Host', 'Port', 'Age'], rows)}`,
+  )
+})
+
+test('short rows under a wide header do not inflate the result', async () => {
+  const far = await startFakeServer(reply(`Host\n${'-'.repeat(100_000)}\n${'a\n'.repeat(1000)}`))
+  expect((await createFanOut([far]).show(MACS)).warningText).toContain('too large')
+})
+
+test('a row cannot name another site, and counts add up', async () => {
+  const body = { mac: [{ site: 'local' }], count: 2, sites: [], complete: false, truncatedResult: false }
+  const fanOut = createFanOut([await startFakeServer(reply(body))], { body: `${JSON.stringify(body)}\n` })
+  expect(toJson(await fanOut.show({ ...MACS, args: { json: true } }))).toMatchObject({
+    mac: [{ site: 'far' }],
+    complete: true,
+  })
+  expect(toJson(await fanOut.show({ ...MACS, site: 'all', args: { json: true, count: true } })).count).toBe(4)
+})
+
+test('a host that is not found is unknown while a site is missing', async () => {
+  const local = {
+    ...{ type: 'text/plain', body: 'No matching mac records found\n', exitStatus: 1 },
+    ...{ warningText: 'Unknown host.', headers: { [NOTE_CODES_HEADER]: 'unknown-host' } },
+  }
+  const down = { address: freshAddresses()[0], fingerprint: identity.fingerprint }
+  expect(await createFanOut([down], local).show({ ...MACS, hostname: 'leaf', site: 'all' })).toMatchObject({
+    exitStatus: 2,
+    body: 'local: No matching mac records found\n\nThe result is unknown: no answer from far.\n',
+  })
+})
+
+test('release 0.2.0 answers, unless it would ignore a part of the query', async () => {
+  const old = await startFakeServer((response) =>
+    response.setHeader('content-type', 'text/plain').end('rows\n'),
+  )
+  const fanOut = createFanOut([old])
+  expect((await fanOut.show(MACS)).body).toBe('far: rows\n')
+  expect((await fanOut.show({ ...MACS, hostname: 'role=leaf' })).warningText).toContain('older release')
+})
+
+test.each<[Partial<QueryRequest>, string]>([
+  [{ site: 'nowhere' }, 'unknown-site'],
+  [{ site: '' }, 'bad-argument'],
+  [{ question: 'audit' }, 'bad-argument'],
+  [{ question: 'continuous-checks' }, 'bad-argument'],
+  [{ args: { junit: true } }, 'bad-argument'],
+  [{ page: { limit: 1, cursor: 'x' } }, 'bad-argument'],
+])('%j is refused before any site is asked', async (change, code) => {
+  const far = await startFakeServer(reply(PASSED))
+  expect((await createFanOut([far]).show({ ...CHECK, ...change })).problem?.code).toBe(code)
+  expect(far.seen.connections).toBe(0)
+})
