@@ -1,6 +1,6 @@
 import { readFileIfExists, replaceFile } from '../platform/files.ts'
+import type { ProxyEnvironment } from '../platform/net/proxy.ts'
 import type { InstallPaths } from '../platform/paths.ts'
-import type { ProxyEnvironment } from './channels/integration-type.ts'
 
 /* cts-auth sends the test notifications, and must use the proxy variables of the notifier's unit for them. */
 

@@ -9,8 +9,7 @@ const MINUTE_MS = 60_000
 const MAX_CA_CHARS = 32_000
 
 /** Only literal addresses and `localhost` count: any other name could resolve to another host. */
-export const isLoopbackUrl = ({ hostname }: URL): boolean =>
-  /^(localhost|127(\.\d+){3}|\[::1\])$/.test(hostname)
+const isLoopbackUrl = ({ hostname }: URL): boolean => /^(localhost|127(\.\d+){3}|\[::1\])$/.test(hostname)
 
 /** Returns true if what is sent to the URL cannot be read on the network. */
 export const isConfidentialUrl = (url: URL): boolean =>

@@ -1,12 +1,12 @@
 import { Agent, type IncomingMessage, request, STATUS_CODES } from 'node:http'
 import { Agent as SecureAgent, request as secureRequest } from 'node:https'
 import { isProgrammingError } from '../../platform/log.ts'
+import { selectProxy } from '../../platform/net/proxy.ts'
 import { trustSystemCas } from '../../platform/net/trusted-cas.ts'
 import type { DeliveryResult } from './adaptive-batcher.ts'
 import { adviseOnUnknownCa } from './ca.ts'
 import { classifyResponse } from './classify-response.ts'
 import type { ChannelContext } from './integration-type.ts'
-import { selectProxy } from './proxy.ts'
 
 /** The keys of an integration that determine how it connects. */
 interface ConnectionSettings {

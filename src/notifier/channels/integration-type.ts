@@ -1,10 +1,9 @@
 import type { z } from 'zod'
 import { strictMappingSchema } from '../../config/yaml-validation.ts'
 import type { Logger } from '../../platform/log.ts'
+import type { ProxyEnvironment } from '../../platform/net/proxy.ts'
 import { caSchema } from './ca.ts'
 import { type Channel, SEVERITIES, type Severity } from './types.ts'
-
-export type ProxyEnvironment = Readonly<Record<string, string | undefined>>
 
 export interface ChannelContext {
   /** The hostname of this telemetry server. */

@@ -1,8 +1,9 @@
 import { type IncomingMessage, request } from 'node:http'
 import { Agent, request as secureRequest } from 'node:https'
 import type { CustomFetch } from 'openid-client'
-import { isConfidentialUrl, isLoopbackUrl } from '../../../model/settings/sso.ts'
+import { isConfidentialUrl } from '../../../model/settings/sso.ts'
 import { readBodyText } from '../../../platform/net/body.ts'
+import { selectProxy } from '../../../platform/net/proxy.ts'
 import { trustSystemCas } from '../../../platform/net/trusted-cas.ts'
 import { SsoRefusal } from './refusal.ts'
 
@@ -21,7 +22,8 @@ export function createProviderFetch(ca: string | undefined): CustomFetch {
     const refuse = (problem: string) => new SsoRefusal('sso-provider', `${url.host} ${problem}`)
     if (!isConfidentialUrl(url)) throw refuse('would be reached without TLS')
     const signal = AbortSignal.timeout(PROVIDER_TIMEOUT_MS)
-    const agent = url.protocol === 'https:' && createAgent(url, ca)
+    const proxy = selectProxy(url, undefined, process.env)
+    const agent = url.protocol === 'https:' && createAgent(ca, proxy)
     try {
       const response = await new Promise<IncomingMessage>((resolve, reject) => {
         // A request that waits for a proxy's tunnel reports the abort only when the proxy responds.
@@ -40,15 +42,15 @@ export function createProviderFetch(ca: string | undefined): CustomFetch {
       const { code = 'invalid response' } = error as NodeJS.ErrnoException
       throw /SELF_SIGNED|UNABLE_TO_(GET_ISSUER|VERIFY_LEAF)/.test(code)
         ? refuse(`has a certificate that no trusted CA has signed (${code})`)
-        : refuse(`cannot be reached (${code})`)
+        : refuse(`cannot be reached${proxy ? ' through the proxy' : ''} (${code})`)
     } finally {
       if (agent) agent.destroy()
     }
   }
 }
 
-function createAgent(url: URL, ca: string | undefined): Agent {
+function createAgent(ca: string | undefined, proxy: URL | undefined): Agent {
   trustSystemCas()
   // The timeout closes an abandoned tunnel.
-  return new Agent({ ca, timeout: 2 * PROVIDER_TIMEOUT_MS, proxyEnv: isLoopbackUrl(url) ? {} : process.env })
+  return new Agent({ ca, timeout: 2 * PROVIDER_TIMEOUT_MS, proxyEnv: { HTTPS_PROXY: proxy?.href } })
 }
