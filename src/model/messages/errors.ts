@@ -354,9 +354,10 @@ const forbidden = {
       `${f.user} has the role ${f.role}, and ${f.command} requires the role ${f.required}. Nothing was changed.`,
   ),
   'may-only-look': defineMessage(
-    { user: safeTextSchema, command: safeTextSchema },
+    // `group` is another group that suffices.
+    { user: safeTextSchema, command: safeTextSchema, group: safeNameSchema.optional() },
     (f) =>
-      `${f.user} has read-only access. ${f.command} requires a login on this server as a member of the netq group (log in again if cts-auth has restarted). Nothing was changed`,
+      `${f.user} has read-only access. ${f.command} requires a login on this server as a member of the netq${f.group ? ` or ${f.group}` : ''} group (log in again if cts-auth has restarted). Nothing was changed`,
   ),
 }
 

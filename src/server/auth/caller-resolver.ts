@@ -4,7 +4,7 @@ import type { AuditActor } from '../../model/events/audit.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { CLIENT_ADDRESS_HEADER } from '../../model/protocol/login.ts'
 import { hasRole, isSsoUser, type UserRole } from '../../model/protocol/roles.ts'
-import { isOperator, readServiceAccount, readUserName } from '../../platform/accounts.ts'
+import { isOperator, OPERATOR_GROUP, readServiceAccount, readUserName } from '../../platform/accounts.ts'
 import type { Logger } from '../../platform/log.ts'
 import type { PeerCredentials } from '../../platform/native/ffi.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
@@ -104,7 +104,11 @@ export class CallerResolver {
       )
       throw new ApiError(
         role === 'reader' && !isSsoUser(user)
-          ? apiErrors.create('may-only-look', { user, command })
+          ? apiErrors.create('may-only-look', {
+              user,
+              command,
+              ...(required === 'operator' && { group: OPERATOR_GROUP }),
+            })
           : apiErrors.create('role-required', { user, role, command, required }),
       )
     }

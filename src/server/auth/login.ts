@@ -107,7 +107,9 @@ export function registerLoginRoutes(server: FastifyInstance, deps: LoginRoutesDe
     monitor.end(session)
     if (user !== undefined) {
       const address = resolveAddress(request.raw)
-      audit.record({ user, source: 'console', address, action: 'console logout', result: 'succeeded' })
+      const subject = sessions.verify(session)?.sso?.subject
+      const person = { user, ...(subject !== undefined && { arguments: { subject } }) }
+      audit.record({ ...person, source: 'console', address, action: 'console logout', result: 'succeeded' })
     }
     return {}
   })

@@ -17,29 +17,42 @@ export interface SsoIdentity {
   readonly role: UserRole
 }
 
+/** The claims of the ID token, which have priority, and the user info if it was requested. */
+export type ClaimSets = readonly [idToken: Claims, userInfo?: Claims]
+
 /** Returns the user with the highest role of their groups. Throws SsoRefusal if they have none. */
-export function identifyUser(claims: Claims, options: SsoOptions): SsoIdentity {
-  const subject = sanitize(claims.sub, MAX_SUBJECT_CHARS)
-  const user = SSO_USER_PREFIX + sanitize(readName(claims, options) ?? subject, MAX_NAME_CHARS)
-  const groups = readGroups(claims, options)
+export function identifyUser([idToken, userInfo = idToken]: ClaimSets, options: SsoOptions): SsoIdentity {
+  const subject = sanitize(idToken.sub, MAX_SUBJECT_CHARS)
+  const name = readName(idToken, options) ?? readName(userInfo, options) ?? subject
+  const user = SSO_USER_PREFIX + sanitize(name, MAX_NAME_CHARS)
+  const groups = readGroups(idToken, options) ?? readGroups(userInfo, options)
   const role = USER_ROLES.findLast((one) => options[`${one}s`].some((group) => groups?.includes(group)))
   if (role) return { user, subject, role }
-  const person = { user, arguments: { issuer: options.issuer, subject } }
-  if (groups === undefined && hasGroupOverage(claims, options)) {
+  // Providers spell groups in their own ways, such as paths or IDs, so the audit log shows what has arrived.
+  const received = groups && { groups: groups.filter((group) => typeof group === 'string').join(',') }
+  const person = { user, arguments: { issuer: options.issuer, subject, ...received } }
+  if (groups === undefined && hasGroupOverage(idToken, options)) {
     const why = `${user} is in too many groups for the identity provider to list them. Ask its administrator to send only the groups that are assigned to netq, or application roles`
     throw new SsoRefusal('sso-group-overage', why, person)
   }
   const why = groups
     ? `${user} is in no group that has a role in netq`
-    : `the identity provider sent no claim "${options.groupsClaim}" for ${user}, who therefore has no role in netq`
+    : [idToken, userInfo].some((claims) => hasUnverifiedEmail(claims, options))
+      ? `the identity provider has not verified the email address of ${user}, who therefore has no role in netq`
+      : `the identity provider sent no claim "${options.groupsClaim}" for ${user}, who therefore has no role in netq`
   throw new SsoRefusal('sso-no-role', `${why}. Ask an administrator for access`, person)
 }
 
-/** Returns undefined if the claim is absent. Some providers send a single group as a string. */
-export function readGroups(claims: Claims, { groupsClaim }: SsoOptions): readonly unknown[] | undefined {
-  const value = readClaim(claims, groupsClaim)
+/** Returns undefined if the claim is absent or unusable. Some providers send a single group as a string. */
+export function readGroups(claims: Claims, options: SsoOptions): readonly unknown[] | undefined {
+  if (hasUnverifiedEmail(claims, options)) return undefined
+  const value = readClaim(claims, options.groupsClaim)
   return typeof value === 'string' ? [value] : Array.isArray(value) ? value : undefined
 }
+
+/** Where a provider has no groups, roles go by email address. Users can often enter any address there. */
+const hasUnverifiedEmail = (claims: Claims, { groupsClaim }: SsoOptions) =>
+  groupsClaim === 'email' && claims.email !== undefined && String(claims.email_verified) !== 'true'
 
 export function readName(claims: Claims, { nameClaim }: SsoOptions): string | undefined {
   return (nameClaim === undefined ? DEFAULT_NAME_CLAIMS : [nameClaim])

@@ -2,7 +2,7 @@ import type { ClientAuth, Configuration, ServerMetadata } from 'openid-client'
 import { isConfidentialUrl, type SsoOptions } from '../../../model/settings/sso.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import { toPrintable } from '../../../text/format/table.ts'
-import { type Claims, hasGroupOverage, readGroups, readName } from './identity.ts'
+import { type ClaimSets, hasGroupOverage, readGroups, readName } from './identity.ts'
 import type { PendingSsoLogin } from './pending-login.ts'
 import { createProviderFetch } from './provider-fetch.ts'
 import { SsoRefusal } from './refusal.ts'
@@ -33,10 +33,10 @@ export const buildLoginUrl = (options: SsoOptions, login: PendingSsoLogin): Prom
   })
 
 /**
- * Redeems the code. Returns the claims of the ID token, completed from the user info endpoint if necessary.
+ * Redeems the code. Returns the claims of the ID token, and the user info if they lack the groups or a name.
  * @param query what the provider appended to the redirect URI
  */
-export const fetchClaims = (options: SsoOptions, login: PendingSsoLogin, query: string): Promise<Claims> =>
+export const fetchClaims = (options: SsoOptions, login: PendingSsoLogin, query: string): Promise<ClaimSets> =>
   withRefusal(options, async () => {
     const oidc = await loadOidc()
     const config = await discover(options)
@@ -50,12 +50,12 @@ export const fetchClaims = (options: SsoOptions, login: PendingSsoLogin, query: 
     const claims = tokens.claims()!
     const hasGroups = readGroups(claims, options) !== undefined || hasGroupOverage(claims, options)
     const isComplete = hasGroups && readName(claims, options) !== undefined
-    if (isComplete || config.serverMetadata().userinfo_endpoint === undefined) return claims
+    if (isComplete || config.serverMetadata().userinfo_endpoint === undefined) return [claims]
     const userInfo = await oidc.fetchUserInfo(config, tokens.access_token, claims.sub).catch((error) => {
       // The subject can stand in for a name.
       if (!hasGroups) throw error
     })
-    return { ...userInfo, ...claims }
+    return userInfo ? [claims, userInfo] : [claims]
   })
 
 /** Not cached: a provider that is down then shows on the login page, and new signing keys apply at once. */
@@ -84,6 +84,8 @@ async function discover(options: SsoOptions): Promise<Configuration> {
   }
   if (server.code_challenge_methods_supported?.includes('S256') === false)
     throw new Error('it does not support PKCE with S256')
+  if (server.id_token_signing_alg_values_supported?.every((name) => /^(HS|none)/.test(name)))
+    throw new Error('it signs ID tokens only with the client secret, or not at all; give it a signing key')
   selectAuthMethod(options, server)
   return config
 }
@@ -116,12 +118,15 @@ async function withRefusal<T>({ issuer, secret }: SsoOptions, run: () => Promise
 }
 
 interface OidcError extends Error {
+  readonly code?: string
   /** The provider's own error code and text. */
   readonly error?: string
   readonly error_description?: string
 }
 
-function describeFailure({ error, error_description: description, cause, message }: OidcError): string {
+function describeFailure({ code, error, error_description: description, cause, message }: OidcError): string {
+  if (code === 'OAUTH_JWT_TIMESTAMP_CHECK_FAILED')
+    return `${errorMessage(cause)}; compare its clock with this server's`
   if (error !== undefined) return `it answered ${error}${description ? ` (${description})` : ''}`
   if (cause instanceof Response) return `${message} (HTTP ${cause.status})`
   // A parser's message would quote the response, which may hold tokens.

@@ -246,7 +246,9 @@ it('a member of netq-operator is an operator while in the group, and never more'
   writeFileSync(paths.groups, `netq:x:${NOGROUP}:\n`)
   await expect(authorizeChange(session)).rejects.toThrow(/^nobody has the role operator/)
   writeFileSync(paths.groups, '')
-  await expect(authorizeChange(session, 'operator')).rejects.toThrow(/^nobody has read-only access/)
+  await expect(authorizeChange(session, 'operator')).rejects.toThrow(
+    /^nobody has read-only access.* netq or netq-operator group/,
+  )
 })
 
 it('a password login cannot take the name of a single sign-on user', async () => {

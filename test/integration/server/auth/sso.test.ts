@@ -89,6 +89,47 @@ describe('a login', () => {
   })
 
   it.each([
+    [{ groups: null }, { groups: ['noc'] }, 'groups'],
+    [{ access: { account: ['admins'] } }, { access: { netq: ['noc'] } }, 'access.netq'],
+  ])('uses the user info although the ID token has %j', async (claims, userInfo, groupsClaim) => {
+    const { provider, logIn } = await setUp({ groupsClaim })
+    provider.claims = { ...claims, preferred_username: '' }
+    provider.userInfo = { ...userInfo, preferred_username: 'bob' }
+    expect(await logIn()).toMatchObject({ user: 'sso:bob', role: 'operator' })
+  })
+
+  it('gets no role from an email address that the provider has not verified', async () => {
+    const email = 'ada@example.net'
+    const { provider, logIn } = await setUp({ groupsClaim: 'email', administrators: [email] })
+    for (const isVerified of [false, 'false', undefined]) {
+      provider.claims = { email, email_verified: isVerified }
+      expect(await logIn()).toEqual(refusal(/has not verified the email address/))
+    }
+    provider.claims = { email, email_verified: true }
+    expect(await logIn()).toMatchObject({ role: 'administrator' })
+  })
+
+  it('is audited with the groups that the provider sent, if none has a role', async () => {
+    const { provider, second, logIn } = await setUp()
+    provider.claims = { groups: ['/admins', '/noc'] }
+    expect(await logIn()).toEqual(refusal(/in no group that has a role/))
+    expect(second.loginEvents).toMatchObject([{ arguments: { groups: '/admins,/noc' } }])
+  })
+
+  it('works with thousands of groups, which do not enlarge the cookie', async () => {
+    const { provider, logIn } = await setUp()
+    provider.claims = { groups: [...Array.from({ length: 5000 }, () => randomUUID()), 'noc'] }
+    const { role, session } = await logIn()
+    expect([role, session.length < 400]).toEqual(['operator', true])
+  })
+
+  it.each([{ exp: 1 }, { nbf: 2 ** 32 }])('points to the clocks if the ID token has %j', async (claims) => {
+    const { provider, logIn } = await setUp()
+    provider.claims = claims
+    expect(await logIn()).toEqual(refusal(/compare its clock with this server's/))
+  })
+
+  it.each([
     [{ groups: ['Admins', 'admins ', ['admins'], null] }, /in no group that has a role/, 'sso-no-role'],
     [{}, /sent no claim "groups"/, 'sso-no-role'],
     [{ _claim_names: { groups: 'src1' } }, /in too many groups/, 'sso-group-overage'],
@@ -214,6 +255,7 @@ describe('a session', () => {
     const [one, other] = [await logIn(), await logIn()]
     await first.logOut(one.session)
     expect(await first.lookUp(one.session)).toEqual({})
+    expect(first.loginEvents).toMatchObject([{ action: 'console logout', arguments: { subject: 'id-1' } }])
     expect(await first.lookUp(other.session)).toMatchObject({ user: 'sso:alice' })
     advanceClock(301_000)
     expect(await first.lookUp(other.session)).toEqual({ ended: 'expired' })
@@ -267,6 +309,7 @@ describe('the setting', () => {
     [{ token_endpoint: 'http://login.example.net/token' }, /token_endpoint is missing or/],
     [{ code_challenge_methods_supported: ['plain'] }, /PKCE/],
     [{ token_endpoint_auth_methods_supported: ['private_key_jwt'] }, /accepts neither/],
+    [{ id_token_signing_alg_values_supported: ['HS256', 'none'] }, /signing key/],
     [{ padding: 'x'.repeat(600_000) }, /sent more than 512 KiB/],
   ])('refuses a provider by its discovery document (%#)', async (metadata, message) => {
     const { provider, store } = await setUp()
@@ -281,7 +324,12 @@ describe('the setting', () => {
     await expect(checkProvider(store.setting)).rejects.toThrow(/HTTP 302/)
   })
 
-  it('reaches the provider through HTTPS_PROXY', async () => {
+  it.each([
+    ['http://', 1],
+    ['', 1],
+    ['http://user:hunter2%@', 1],
+    ['http://user:x#hunter2@', 0],
+  ])('reads HTTPS_PROXY=%s..., and never quotes it', async (prefix, tunnelCount) => {
     const targets: string[] = []
     const fakeProxy = createServer().on('connect', ({ url }, socket) => {
       targets.push(url)
@@ -292,12 +340,14 @@ describe('the setting', () => {
       fakeProxy.close()
       vi.unstubAllEnvs()
     })
-    const proxyUrl = `http://127.0.0.1:${(fakeProxy.address() as AddressInfo).port}`
+    const proxyUrl = `${prefix}127.0.0.1:${(fakeProxy.address() as AddressInfo).port}`
     for (const name of ['https_proxy', 'HTTPS_PROXY']) vi.stubEnv(name, proxyUrl)
     for (const name of ['no_proxy', 'NO_PROXY']) vi.stubEnv(name, '')
     // A loopback address that the product does not recognize as one, so that nothing can leave this machine.
     const options = parseSsoOptions({ ...REQUEST, issuer: 'https://[::ffff:7f00:1]:1' }, undefined)
-    await expect(checkProvider(options)).rejects.toThrow(/cannot be reached/)
-    expect(targets).toEqual(['[::ffff:7f00:1]:1'])
+    const message = await checkProvider(options).catch((error) => error.message)
+    expect(message).not.toContain('hunter2')
+    expect(message).toMatch(tunnelCount > 0 ? /cannot be reached through the proxy/ : /cannot be reached \(/)
+    expect(targets).toEqual(Array(tunnelCount).fill('[::ffff:7f00:1]:1'))
   })
 })
