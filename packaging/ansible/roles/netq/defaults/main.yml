@@ -6,6 +6,7 @@ netq_vrf: default
 netq_enrollment_token: ""
 netq_api_token: ""
 netq_administrators: []
+netq_operators: []
 netq_update_cache: true
 netq_backup_before_upgrade: true
 netq_timeout_seconds: 300

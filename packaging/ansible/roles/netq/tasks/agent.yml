@@ -12,6 +12,19 @@
   when: item not in netq_group.stdout.split(':')[-1].split(',')
   changed_when: true
 
+- name: Read the group netq-operator
+  ansible.builtin.command: getent group netq-operator
+  register: netq_operator_group
+  when: netq_is_server | bool and netq_operators | length > 0
+  changed_when: false
+
+- name: Add the operators to the group netq-operator
+  ansible.builtin.command:
+    argv: [gpasswd, --add, "{{ item }}", netq-operator]
+  loop: "{{ netq_operators }}"
+  when: netq_is_server | bool and item not in netq_operator_group.stdout.split(':')[-1].split(',')
+  changed_when: true
+
 - name: Save the API token for the node's queries
   ansible.builtin.copy:
     content: "{{ netq_api_token }}\n"
