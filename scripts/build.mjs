@@ -144,7 +144,7 @@ function addLoader(root, code) {
 
 /**
  * Packages loaded at run time: koffi has a native binary, and only developers need the browser driver.
- * Bundling the rest cuts a daemon's start time by 20-30% and its memory by 12-17 MB (decision 04).
+ * Bundling the rest cuts a daemon's start time by 20-30% and its memory by 12-17 MB (see README.md).
  */
 const UNBUNDLED = ['koffi', 'playwright-core']
 

@@ -1,5 +1,5 @@
 -- Hostname ownership. A name belongs to the agent whose secret matches the stored SHA-1. See
--- docs/development/decisions/25-agent-secrets.md.
+-- src/store/lua/README.md.
 
 -- Assumed for agents that do not report their heartbeat interval.
 local DEFAULT_HEARTBEAT_MS = 30000
