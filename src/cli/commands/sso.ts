@@ -6,6 +6,8 @@ const AUTH_METHODS = ['basic', 'post', 'none'] as const
 const GROUPS = '[administrators <admin-groups>] [operators <operator-groups>] [readers <reader-groups>]'
 const CLAIMS = '[scopes <scopes>] [groups-claim <groups-claim>] [name-claim <name-claim>]'
 const OPTIONS = `[url <urls>] [lifetime <span>] [auth (${AUTH_METHODS.join('|')})] [ca <file>]`
+/** cts-auth first waits up to 5 s for the provider, which is the whole default. */
+const SET_TIMEOUT_MS = 15_000
 
 /** `\,` is a comma within an item, as in the distinguished name of a group. */
 const splitList = (list: unknown): string[] | undefined =>
@@ -37,6 +39,7 @@ export const ssoCommands: AdminCommandSpecs = {
       'netq config ts set sso https://login.example.net/realms/main client-id netq administrators net-admins operators noc url https://netq.example.net:9443',
     ],
     readsFile: true,
+    timeoutMs: SET_TIMEOUT_MS,
     async readInput(args, io) {
       if (args.none || !io.readSecrets) return {}
       const [secret] = await io.readSecrets(['Client secret (empty to keep the current one): '])

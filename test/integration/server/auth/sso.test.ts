@@ -1,8 +1,14 @@
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { ssoCommands } from '../../../../src/cli/commands/sso.ts'
+import { toAdminCommands } from '../../../../src/cli/core/command.ts'
+import { runRemoteCommand } from '../../../../src/cli/core/remote-command.ts'
 import { SSO_FINISH_PATH, SSO_START_PATH } from '../../../../src/model/protocol/login.ts'
 import type { SsoSetting } from '../../../../src/model/settings/sso.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
@@ -315,6 +321,33 @@ describe('the setting', () => {
     const { provider, store } = await setUp()
     provider.metadata = metadata
     await expect(checkProvider(store.setting)).rejects.toThrow(message)
+  })
+
+  it('is refused for a provider that hangs before the CLI gives up on cts-auth', async () => {
+    const { provider, store } = await setUp()
+    provider.overrides[DISCOVERY_PATH] = () => {}
+    const root = mkdtempSync(join(tmpdir(), 'netq-sso-'))
+    const { ctsAdminSocket } = resolvePaths(root)
+    mkdirSync(dirname(ctsAdminSocket), { recursive: true })
+    const fakeCtsAuth = createServer((_, response) =>
+      checkProvider(store.setting).catch(({ message }) =>
+        response.writeHead(400).end(JSON.stringify({ code: 'bad-sso', facts: {}, sentence: message })),
+      ),
+    )
+    await once(fakeCtsAuth.listen(ctsAdminSocket), 'listening')
+    onTestFinished(() => {
+      fakeCtsAuth.close()
+      rmSync(root, { recursive: true })
+    })
+    const commands = toAdminCommands(ssoCommands)
+    const io = { out: vi.fn(), err: vi.fn(), confirm: vi.fn() }
+    const targets = { servers: [{ root }], node: { root }, isDemo: false }
+    await runRemoteCommand(
+      commands[0] as Parameters<typeof runRemoteCommand>[0],
+      {},
+      { io, targets, commands },
+    )
+    expect(io.err.mock.calls.join()).toMatch(/the identity provider .* did not respond within 5 s/)
   })
 
   it('follows no redirect', async () => {
