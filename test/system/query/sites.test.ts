@@ -1,7 +1,9 @@
-import { execFileSync } from 'node:child_process'
+import { execFileSync, spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { mkdtempSync, readFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import type { LabCluster } from '../../../lab/cluster/cluster.ts'
 import { enterNetworkNamespace } from '../../../lab/cluster/enter-namespace.ts'
@@ -81,7 +83,7 @@ async function waitFor(line: string, status: number, pattern: RegExp, on = 'ts01
 async function readFingerprints(cluster: LabCluster): Promise<string[]> {
   const read = (address: string) => expectSuccess(netq(`config ts show server ${address}`, 'ts01', cluster))
   const texts = await Promise.all(cluster.addresses.map(read))
-  return texts.map((text) => /^Fingerprint:? +(\S+)/m.exec(text)![1]!)
+  return texts.map((shown) => /^Fingerprint:? +(\S+)/m.exec(shown)![1]!)
 }
 
 test('a site is added only with its own fingerprints and a token that it accepts', async () => {
@@ -114,8 +116,8 @@ test('a site is added only with its own fingerprints and a token that it accepts
   const audit = await waitFor('show audit json', 0, /add site/)
   const logs = london.servers.flatMap(({ paths }) => [paths.logs['cts-auth'], paths.logs.netqd])
   const json = await netq('config ts show site json')
-  for (const text of [listing.out, audit.out, json.out, ...logs.map((log) => readFileSync(log, 'utf8'))])
-    for (const token of Object.values(tokens)) expect(text).not.toContain(token)
+  for (const shown of [listing.out, audit.out, json.out, ...logs.map((log) => readFileSync(log, 'utf8'))])
+    for (const token of Object.values(tokens)) expect(shown).not.toContain(token)
 })
 
 test('queries reach one site or all, on servers and nodes, and sites that name each other do not loop', async () => {
@@ -185,6 +187,21 @@ test('a failover is followed, and a site that is cut off makes the result unknow
   const result = JSON.parse(out)
   expect(result).toMatchObject({ owners: [], complete: false, truncatedResult: true })
   expect(paris.addresses.filter((address) => address !== master.address)).toContain(result.sites[2].server)
+})
+
+test('the filter netq resolve annotates what the other sites know, and exits with 2', async () => {
+  await until('the address is annotated', async () => {
+    const env = { ...process.env, NETQ_ROOT: london.servers[0]!.paths.root }
+    const child = spawn(process.execPath, [program, 'resolve', '--site', 'all'], { env })
+    child.stdin.end('via 10.1.0.1\n')
+    const [out, err, [status]] = await Promise.all([
+      text(child.stdout),
+      text(child.stderr),
+      once(child, 'exit'),
+    ])
+    expect([status, err]).toEqual([2, expect.stringContaining('site oslo does not answer')])
+    return out.includes('paris/paris-leaf:lo')
+  })
 })
 
 test('the console has a tile per site, and searches all of them', async () => {
