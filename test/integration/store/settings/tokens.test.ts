@@ -5,6 +5,7 @@ import { backupRecipientSetting } from '../../../../src/model/settings/backup-re
 import { suppressionSetting } from '../../../../src/model/settings/check-suppression.ts'
 import { snapshotSetting } from '../../../../src/model/settings/named-snapshot.ts'
 import type { NamedSettingEdit } from '../../../../src/model/settings/registry.ts'
+import { siteSetting } from '../../../../src/model/sites/site.ts'
 import { NOTIFIER_USER, READER_USER } from '../../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { readNamedRecord, readNamedRecords } from '../../../../src/store/settings/read.ts'
@@ -158,13 +159,15 @@ test('a restore neither revives nor removes tokens', async () => {
   expect(await restore()).toMatchObject([{ name: 'now' }])
 })
 
-test('a restore does not bring backup recipients', async () => {
+test('a restore does not bring backup recipients or sites', async () => {
   const call = (...args: string[]) => store.admin.call('FCALL', 'netq_restore', 0, ...args)
   await call('begin', 'id1')
   await store.admin.hset(`${keys.staged}c:${backupRecipientSetting.key}`, 'leaked', '{"name":"leaked"}')
+  await store.admin.hset(`${keys.staged}c:${siteSetting.key}`, 'deleted', '{"name":"deleted"}')
   await call('ready', 'id1')
   await call('swap', 'id1', 'a backup')
   expect(await readNamedRecords(await asReader(), backupRecipientSetting)).toEqual([])
+  expect(await readNamedRecords(await asReader(), siteSetting)).toEqual([])
 })
 
 test('an expired suppression frees its name and its slot', async () => {
