@@ -513,7 +513,7 @@ describe('in a demo with several servers', () => {
     child.stdout.on('data', (chunk) => (out += chunk))
     await new Promise((resolve) => child.on('close', resolve))
     expect(out).toBe(
-      'declare -a COMPREPLY=([0]="api-token" [1]="audit-syslog" [2]="backup-recipient" [3]="blueprint" [4]="certificate" [5]="enrollment-token" [6]="imported-labels" [7]="intent" [8]="label" [9]="notifier" [10]="server" [11]="snapshot" [12]="sso" [13]="suppression" [14]="validation")\n',
+      'declare -a COMPREPLY=([0]="api-token" [1]="audit-syslog" [2]="backup-recipient" [3]="blueprint" [4]="certificate" [5]="enrollment-token" [6]="imported-labels" [7]="intent" [8]="label" [9]="notifier" [10]="server" [11]="site" [12]="snapshot" [13]="sso" [14]="suppression" [15]="validation")\n',
     )
   })
 })
