@@ -4,7 +4,6 @@ import { formatConnectionName } from '../../model/protocol/connection-name.ts'
 import { HEALTHY_PROBE_INTERVAL_MS } from '../../model/protocol/heartbeat-timing.ts'
 import { OPTIONAL_SAMPLE_KINDS } from '../../model/protocol/samples.ts'
 import { describeUnexpectedError, errorMessage, isProgrammingError, type Logger } from '../../platform/log.ts'
-import type { ClusterInfo } from '../../store/ingest/cluster-info.ts'
 import { createAgentDialer, type DialOptions, probeTlsSupport } from '../../store/ingest/dial.ts'
 import {
   type DiscoveryAttempts,
@@ -16,8 +15,6 @@ import {
   BatchRejectedError,
   HostnameConflictError,
   IngestSession,
-  LoginRequiredError,
-  RenamePendingError,
   RequestRefusedError,
   RestoreInProgressError,
   RetryLaterError,
@@ -29,7 +26,7 @@ import type { BatchOutbox } from '../spool/batch-outbox.ts'
 import { ThrottledLog } from '../throttled-log.ts'
 import { AckTracker } from './ack-tracker.ts'
 import { BacklogPacer } from './backlog-pacer.ts'
-import { requestLogin } from './login-request.ts'
+import { Greeter } from './greeter.ts'
 import { MAX_RETRY_DELAY_MS, MasterSearch, withJitter } from './master-search.ts'
 import { RefusalBackoff } from './refusal-backoff.ts'
 import { StallWatch } from './stall-watch.ts'
@@ -43,9 +40,6 @@ const TRIM_INTERVAL_MS = 1000
 /** Longest pause before retrying a master that throttles this agent. */
 const MAX_THROTTLE_MS = 10_000
 const HOSTNAME_CONFLICT_RETRY_MS = 10_000
-const HELLO_RETRY_MS = 250
-/** A server creates the user for a login within this time of storing it, or of starting its Redis. */
-const LOGIN_SYNC_MS = 3000
 /** The other servers are probed while connected, so that the status shows a recovery within seconds. */
 const PROBE_INTERVAL_MS = 10_000
 
@@ -87,6 +81,7 @@ export class Pusher {
   private readonly dialOptions: DialOptions
   private readonly search: MasterSearch
   private readonly stallWatch: StallWatch
+  private readonly greeter: Greeter
   private readonly acks: AckTracker
   private readonly status: PushStatusReporter
   private readonly throttledLog: ThrottledLog
@@ -94,8 +89,6 @@ export class Pusher {
   private readonly abortController = new AbortController()
   private running: Promise<void> = Promise.resolve()
   private highestSentSeq = 0
-  /** True after an accepted hello. The agent then waits before it asks for a login, as all others would. */
-  private hadLogin = false
   /** True until the store has deleted the statistics of an earlier run that had them enabled. */
   private mayHaveOldSamples: boolean
   /** Time of the next attempt while the master throttles this agent. */
@@ -125,6 +118,12 @@ export class Pusher {
       (ip) => this.search.finder.findSuccessor(ip),
       this.abortController.signal,
     )
+    this.greeter = new Greeter({
+      state,
+      stallWatch: this.stallWatch,
+      route: this.dialOptions,
+      signal: this.abortController.signal,
+    })
     this.acks = new AckTracker(outbox.spool)
     this.status = new PushStatusReporter({ ...options, state, spool: outbox.spool, acks: this.acks })
     this.throttledLog = new ThrottledLog(options.log)
@@ -212,7 +211,7 @@ export class Pusher {
   private async handshake(session: IngestSession, master: MasterConnection): Promise<void> {
     const { outbox, state, listener } = this.deps
     this.throttledUntil = undefined
-    const info = await this.sayHello(session)
+    const info = await this.greeter.sayHello(session)
     state.update(info)
     state.forgetFormerNames()
     const { ready, needsFullSync, message } = outbox.spool.reconcile(info.lastAppliedSeq)
@@ -225,55 +224,6 @@ export class Pusher {
     // A refusal lasts until the store accepts data. It may accept every hello and refuse every push.
     if (!this.refusals.isRefused) this.status.reportConnected(master, { ...earlier, ...master.tried })
     listener.onAcknowledged(info.lastAppliedSeq, session.ip)
-  }
-
-  private async sayHello(session: IngestSession): Promise<ClusterInfo> {
-    const { state } = this.deps
-    let [startedAt, hasAsked] = [performance.now(), false]
-    for (;;) {
-      try {
-        const credentials = state.credentials()
-        const hello = session.hello(Date.now(), credentials, state.formerNames)
-        const info = await this.stallWatch.waitForReply(hello, session.ip)
-        if (session.acceptsLogins) state.completeRotation(credentials)
-        this.hadLogin = true
-        return info
-      } catch (error) {
-        if (error instanceof LoginRequiredError) {
-          const hasWaited = performance.now() - startedAt >= LOGIN_SYNC_MS
-          if (!hasAsked && (hasWaited || !this.hadLogin)) {
-            hasAsked = await this.askForLogin(session)
-            startedAt = performance.now()
-          } else if (hasWaited) throw new RequestRefusedError(`the master refuses this agent's login`)
-        } else if (!(error instanceof RenamePendingError)) throw error
-        await this.sleep(HELLO_RETRY_MS)
-        if (this.isStopped) throw error
-      }
-    }
-  }
-
-  /** Returns false if the request has to be repeated, because the host is being renamed. */
-  private async askForLogin(session: IngestSession): Promise<boolean> {
-    const { state } = this.deps
-    this.hadLogin = false
-    const credentials = state.secret.credentials()
-    if (credentials.secret === undefined)
-      throw new RequestRefusedError('the servers require a login, and this agent cannot store its secret')
-    try {
-      await requestLogin({
-        servers: [...new Set([session.ip, ...state.servers])],
-        pins: state.certificates,
-        route: this.dialOptions,
-        hello: session.listHelloArguments(Date.now(), credentials, state.formerNames),
-        signal: this.abortController.signal,
-      })
-    } catch (error) {
-      if (!(error instanceof RenamePendingError)) throw error
-      await this.sleep(HELLO_RETRY_MS)
-      return false
-    }
-    state.recordLogin()
-    return true
   }
 
   /** Sends heartbeats and batches. Returns when stopped, or to say hello again; throws on failure. */

@@ -135,6 +135,8 @@ const redisReport = z.object({
   clearText: optionalField(lenientEnum('refused')),
   /** The store-access setting recorded in the data. Absent means open. */
   storeAccess: optionalField(lenientEnum('enrolled')),
+  /** True if that setting is `enrolled`, but the anonymous user still has rights to keys. */
+  isStillOpen: optionalField(z.boolean()),
   /** The certificate pins published to the agents (netq_vouch). */
   certificates: optionalField(z.string().max(2000)),
   /** The backup being staged. `fenced`: agent writes are paused. `at`: last activity, in epoch ms. */

@@ -508,7 +508,7 @@ const conflicts = {
   'agents-without-login': defineMessage(
     { hosts: textListSchema, more: numberFactSchema },
     (f) =>
-      `These hosts cannot log in, and would stop reporting: ${f.hosts.join(', ')}${f.more > 0 ? ` and ${f.more} more` : ''}. Nothing was changed. Upgrade each to netq 0.3.0 and give it a unique hostname, or run: netq config ts revoke agent <hostname>`,
+      `These hosts cannot log in, and would stop reporting: ${f.hosts.join(', ')}${f.more > 0 ? ` and ${f.more} more` : ''}. Nothing was changed. Each needs netq 0.3.0, a unique hostname, and TLS to the servers. Or run: netq config ts revoke agent <hostname>`,
   ),
   'read-access-unverified': defineMessage(
     { servers: nameListSchema },

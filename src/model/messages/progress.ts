@@ -564,7 +564,7 @@ export const progressSteps = defineCatalog({
   'hosts-without-login': defineMessage(
     hosts,
     (f) =>
-      `Left out: set store-access enrolled, because the ${inflect(f, 'agent', 'agents')} of ${formatHosts(f)} cannot log in. Upgrade each to netq 0.3.0 and give it a unique hostname, or decommission it.`,
+      `Left out: set store-access enrolled, because the ${inflect(f, 'agent', 'agents')} of ${formatHosts(f)} cannot log in. Each needs netq 0.3.0, a unique hostname, and TLS to the servers. Decommission any that is gone.`,
   ),
   'servers-without-logins': defineMessage(
     { servers: nameListSchema },

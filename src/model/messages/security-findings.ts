@@ -33,6 +33,10 @@ export const securityFindings = defineCatalog({
     (f) =>
       `Store access is not enforced on ${f.servers.join(', ')}, whose release lets anyone with the key prefix in.`,
   ),
+  'store-access-unconfirmed': defineMessage(
+    servers,
+    (f) => `Store access is set to enrolled, but that is not confirmed on ${f.servers.join(', ')}.`,
+  ),
   'clear-text-permitted': fixedMessage(
     'Clear text is allowed. An eavesdropper between the servers can read the store and capture the replication passwords.',
   ),
@@ -126,6 +130,7 @@ const REMEDIES: Readonly<
   'open-enrollment': ['weak', 'netq config ts set enrollment token'],
   'open-store-access': ['weak', 'netq config ts set store-access enrolled'],
   'store-access-ignored': ['weak', 'upgrade netq-agent and netq-ts on them'],
+  'store-access-unconfirmed': ['unknown', 'netq config ts show server'],
   'clear-text-permitted': ['weak', 'netq config ts set clear-text refused'],
   'clear-text-unconfirmed': ['unknown', 'netq config ts show clear-text'],
   'hosts-without-secret': [

@@ -50,4 +50,6 @@ export const loginEditResultSchema = z.object({
   /** The error reply of netq_hello, if it refused the agent. */
   refusal: optionalField(z.string().max(2000)),
   revoked: optionalField(z.array(z.string().max(253))),
+  /** The hosts that were revoked when their server left, and are admitted again now that it is back. */
+  readmitted: optionalField(z.array(z.string().max(253))),
 })

@@ -74,11 +74,11 @@ export class AclSynchronizer {
   }
 
   private async setDefaultUser(redis: Redis, secrets: ClusterSecrets, mode: StoreAccessMode): Promise<void> {
-    const transaction = redis.multi().call('ACL', 'SETUSER', 'default', ...buildDefaultUserAcl(secrets, mode))
+    const commands = [['ACL', 'SETUSER', 'default', ...buildDefaultUserAcl(secrets, mode)]]
     // An idle agent would otherwise keep a session whose heartbeats are refused.
-    if (mode === 'enrolled') transaction.call('CLIENT', 'KILL', 'USER', 'default')
+    if (mode === 'enrolled') commands.push(['CLIENT', 'KILL', 'USER', 'default'])
     this.isUnsaved ||= mode === 'enrolled'
-    for (const [error] of (await transaction.exec()) ?? []) if (error) throw error
+    await runCommands(redis, commands)
   }
 
   /**
@@ -94,15 +94,22 @@ export class AclSynchronizer {
       (name) => actual.get(name) !== formatHashes(wanted.get(name) ?? []),
     )
     if (changed.length === 0) return true
-    const transaction = redis.multi()
+    const commands: string[][] = []
     for (const name of changed.slice(0, MAX_USERS_PER_STEP)) {
-      if (actual.has(name)) transaction.call('ACL', 'DELUSER', name)
-      if (wanted.has(name)) transaction.call('ACL', 'SETUSER', name, ...wanted.get(name)!)
+      if (actual.has(name)) commands.push(['ACL', 'DELUSER', name])
+      if (wanted.has(name)) commands.push(['ACL', 'SETUSER', name, ...wanted.get(name)!])
     }
     this.isUnsaved = true
-    for (const [error] of (await transaction.exec()) ?? []) if (error) throw error
+    await runCommands(redis, commands)
     return changed.length <= MAX_USERS_PER_STEP
   }
+}
+
+/** Uses no transaction, because a Redis whose memory is full refuses to queue any command. */
+async function runCommands(redis: Redis, commands: readonly string[][]): Promise<void> {
+  const pipeline = redis.pipeline()
+  for (const [name, ...args] of commands) pipeline.call(name!, ...args)
+  for (const [error] of (await pipeline.exec()) ?? []) if (error) throw error
 }
 
 /** Returns the ACL rules by user name. */

@@ -29,22 +29,24 @@ export async function tendServerAgents(deps: ServerAgentDeps): Promise<number> {
   if (!observed) return POLL_INTERVAL_MS
   const { self: server, fingerprint, paths } = deps
   const { records, members, pins, isMaster, isLinked } = observed
+  const audit = (action: string, args: Record<string, string>) =>
+    deps.audit({ user: 'netq', source: 'system', result: 'succeeded', action, arguments: args })
   // A server that is joining waits until the store lists it, so that no master takes it for a former member.
   const hasLeft = (ip: string, theirs: string) => !members.includes(ip) || (pins.get(ip) ?? theirs) !== theirs
   const [secret, token = '-'] = [paths.agentSecret, paths.agentToken].map(hashFile)
   if (secret && (isMaster || isLinked) && !hasLeft(server, fingerprint)) {
     const agent = { server, secret, token }
-    if (records[fingerprint] !== formatServerAgent(agent))
-      await deps.write({ do: 'record-server', fingerprint, ...agent })
+    if (records[fingerprint] !== formatServerAgent(agent)) {
+      const { readmitted = [] } = await deps.write({ do: 'record-server', fingerprint, ...agent })
+      if (readmitted.length > 0)
+        audit('agent readmission', { member: server, hostnames: readmitted.join(' ') })
+    }
   }
   for (const [theirs, record] of isMaster ? Object.entries(records) : []) {
     const formerMember = record.split(' ')[0]!
     if (theirs === fingerprint || !hasLeft(formerMember, theirs)) continue
     const { revoked = [] } = await deps.write({ do: 'revoke-server', fingerprint: theirs })
-    deps.audit({
-      ...{ user: 'netq', source: 'system', result: 'succeeded', action: 'agent revocation' },
-      arguments: { formerMember, hostnames: revoked.join(' ') },
-    })
+    audit('agent revocation', { formerMember, hostnames: revoked.join(' ') })
   }
   return POLL_INTERVAL_MS
 }

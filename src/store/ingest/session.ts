@@ -90,7 +90,7 @@ const MAX_RETRY_DELAY_MS = 60_000
 export class IngestSession {
   readonly ip: string
   private readonly redis: Redis
-  private readonly secure: boolean
+  readonly secure: boolean
   private readonly host: string
   private readonly agent: string
   private readonly id = randomUUID()
@@ -121,6 +121,7 @@ export class IngestSession {
     return this.open(['netq_hello', ...this.listHelloArguments(now, credentials, formerNames)])
   }
 
+  /** Offers a login only over TLS, which using it needs. The servers can so tell who would be locked out. */
   listHelloArguments(
     now: number,
     { secret, token = '', nextSecret }: AgentCredentials,
@@ -130,7 +131,7 @@ export class IngestSession {
     if (secret === undefined) return anonymous
     // Redis functions cannot see the client's address, so the agent reports its own.
     const address = this.redis.stream?.localAddress ?? ''
-    const { verifiers } = deriveAgentLogin(nextSecret ?? secret)
+    const verifiers = this.secure ? deriveAgentLogin(nextSecret ?? secret).verifiers : ''
     const rotation = nextSecret === undefined ? [] : [nextSecret]
     return [...anonymous, secret, address, token, formerNames.join(' '), verifiers, ...rotation]
   }

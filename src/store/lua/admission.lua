@@ -27,6 +27,7 @@ local function parse_identity(id, secret, address, token, verifiers, next_secret
   for _, text in pairs({ secret, next_secret }) do
     if #text < 32 or #text > 128 or not match(text, '^[%w_%-]+$') then return nil, 'invalid agent secret' end
   end
+  if verifiers == '' then verifiers = nil end
   if verifiers and (#verifiers ~= 129 or not match(verifiers, '^[0-9a-f]+ [0-9a-f]+$')) then
     return nil, 'invalid login'
   end
@@ -158,11 +159,13 @@ local function request_rename(host, identity, former_names, now)
   local next_name = string.gmatch(sub(former_names, 1, MAX_FORMER_NAMES_BYTES), '%S+')
   for _ = 1, 4 do
     local former = canonical_host(next_name())
-    if former and former ~= host and call('HGET', agent_key(former), 'id') == identity.id
-      and (call('HGET', OWNERS, former) or identity.digest) == identity.digest then
+    local owner = former and former ~= host and call('HGET', agent_key(former), 'id') == identity.id
+      and (call('HGET', OWNERS, former) or identity.digest)
+    -- A rotation of the secret follows the rename.
+    if owner and (owner == identity.digest or owner == identity.replaces) then
       local since = match(call('HGET', RENAMES, former) or '', '^%S+ (%d+)') or int(now)
       if abs(now - since) >= RENAME_WAIT_MS then return false end
-      call('HSET', RENAMES, former, concat({ host, since, int(now), identity.digest }, ' '))
+      call('HSET', RENAMES, former, concat({ host, since, int(now), owner }, ' '))
       return true
     end
   end

@@ -38,10 +38,21 @@ local function revoke(_, args)
 end
 
 -- netq_server_agent fingerprint record
--- Records which agent secret and enrollment token are on the disk of the server with this certificate.
+-- Records which agent secret and enrollment token are on the disk of the server with this certificate. If
+-- the server has been a member before, as when HA was off, its hosts are admitted again, and returned.
 local function record_server_agent(_, args)
   call('HSET', SERVER_AGENTS, args[1], args[2])
-  return {}
+  local digest, departed, hosts = match(args[2], '^%S+ (%x+)'), call('HGETALL', DEPARTED), {}
+  for i = 1, #departed, 2 do
+    local host = departed[i]
+    if departed[i + 1] == args[1] .. ' ' .. digest and call('HGET', OWNERS, host) == REVOKED_OWNER then
+      call('HSET', OWNERS, host, digest)
+      call('HDEL', REVOKED, host)
+      call('HDEL', DEPARTED, host)
+      hosts[#hosts + 1] = host
+    end
+  end
+  return hosts
 end
 
 -- netq_revoke_server fingerprint
@@ -51,7 +62,9 @@ local function revoke_server(_, args)
   call('HDEL', SERVER_AGENTS, args[1])
   if not digest then return {} end
   call('HDEL', CONTROL .. 'enrolment-tokens', token)
-  return revoke_secret(digest)
+  local hosts = revoke_secret(digest)
+  for _, host in ipairs(hosts) do call('HSET', DEPARTED, host, args[1] .. ' ' .. digest) end
+  return hosts
 end
 
 register_for_servers('netq_login', grant_login, 'allow-oom')

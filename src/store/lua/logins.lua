@@ -1,6 +1,6 @@
 -- The agents' logins, from which each server's cts-auth creates Redis users (server/logins/README.md).
 
-local LOGINS, REVOKED = DATA .. 'logins', CONTROL .. 'revoked'
+local LOGINS, REVOKED, DEPARTED = DATA .. 'logins', CONTROL .. 'revoked', CONTROL .. 'departed'
 -- The owner of a hostname whose agent was revoked (model/settings/store-access.ts). No digest starts with it.
 local REVOKED_OWNER = 'revoked'
 
@@ -20,5 +20,6 @@ end
 -- an enrollment token lets the same agent back in.
 local function revoke_login(host, owner)
   set_login(host, nil)
+  call('HDEL', DEPARTED, host)
   if owner and #owner == 40 and requires_login() then call('HSET', REVOKED, host, owner) end
 end

@@ -104,6 +104,7 @@
 | CONTROL probes           | HASH   | <host>                | its assignment (model/protocol/probe-assignment.ts)
 | CONTROL enrolment        | HASH   | choice                | the enrollment mode: open (default), token or approve
 | CONTROL revoked          | HASH   | <host>                | the owner that was revoked or decommissioned
+| CONTROL departed         | HASH   | <host>                | revoked with its server: "<fingerprint> <SHA-1>"
 | CONTROL server-agents    | HASH   | <fingerprint>         | "<ip> <its agent's SHA-1> <its token's SHA-1>"
 | CONTROL enrolment-tokens | HASH   | <SHA-1 of a token>    | an enrollment token's metadata, as JSON
 ]]

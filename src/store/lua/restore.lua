@@ -56,6 +56,21 @@ local function prepare_devices()
   end
 end
 
+-- Applies the revocations to the restored hosts. A revoked secret may own other names in the backup, and the
+-- backup's revocations may be of agents that have since been accepted again.
+local function reconcile_revocations()
+  local revoked, logins, owners = {}, call('HGETALL', LOGINS), call('HGETALL', OWNERS)
+  for _, digest in ipairs(call('HVALS', REVOKED)) do revoked[digest] = true end
+  for i = 1, #logins, 2 do
+    local digest = sub(logins[i + 1], 1, 40)
+    revoked[digest] = nil
+    if call('HGET', REVOKED, logins[i]) == digest then call('HDEL', REVOKED, logins[i]) end
+  end
+  for i = 1, #owners, 2 do
+    if revoked[owners[i + 1]] then call('HSET', REVOKED, owners[i], owners[i + 1]) end
+  end
+end
+
 -- Replaces the agents' data and the servers' observations with the staged keys. Existing membership, failover
 -- history, settings and notifier cursors are kept; the backup's are used only where none exist. The same goes
 -- for the statistics, which the InfluxDBs have already consumed. Access control is never restored: tokens,
@@ -84,6 +99,8 @@ local function swap(id, name)
   call('UNLINK', STAGED .. 'c:recipients')
   -- A site that has since been deleted would be readable again.
   call('UNLINK', STAGED .. 'c:sites')
+  -- An operator may since have revoked the agent of a former member for good.
+  call('UNLINK', STAGED .. 'c:departed')
   merge_staged_audit()
   -- The receivers in a backup expect what they got then, which is events for a backup of an older release.
   local alert_notifications = call('GETDEL', STAGED .. 'c:alert-notifications') or 'off'
@@ -97,6 +114,7 @@ local function swap(id, name)
   migrate_hostnames()
   for _, host in ipairs(hosts) do call('HDEL', OWNERS, host) end
   for i = 1, #owners, 2 do call('HSET', OWNERS, owners[i], owners[i + 1]) end
+  reconcile_revocations()
   if call('EXISTS', DATA .. 'log') == 1 and is_after(log, last_id(DATA .. 'log')) then
     call('XSETID', DATA .. 'log', log)
   end

@@ -68,7 +68,9 @@ export async function writeLoginEdit(
     case 'revoke':
       return { revoked: (await call('netq_revoke', edit.host)) as string[] }
     case 'record-server':
-      return call('netq_server_agent', edit.fingerprint, formatServerAgent(edit)).then(() => ({}))
+      return {
+        readmitted: (await call('netq_server_agent', edit.fingerprint, formatServerAgent(edit))) as string[],
+      }
     case 'revoke-server':
       return { revoked: (await call('netq_revoke_server', edit.fingerprint)) as string[] }
   }

@@ -115,7 +115,8 @@ test('harden leaves the store open for an older agent, and closes it without los
       return String(reply).includes('NOPERM')
     })
   await cluster.load()
-  expect((await ts('show security')).out).not.toContain('Store access')
+  await expect.poll(async () => (await ts('show security')).out).not.toContain('Store access')
+  await expect.poll(async () => (await ts('show store-access')).out).not.toContain('NOT CONFIRMED')
   expect(await cluster.findViolations(['ts01', 'ts02', 'ts03'])).toBe('')
 })
 
@@ -186,6 +187,10 @@ test('agents log in again after a failover and a restore', async () => {
   const master = await cluster.master()
   await master.kill()
   await cluster.load()
+  const survivor = members.find((server) => server !== master)!
+  await expect
+    .poll(async () => (await ts('show store-access', survivor.name)).out)
+    .toContain(`NOT CONFIRMED on ${master.address}.`)
   await master.start()
   await master.ensureNetqd()
   await cluster.waitForAgreement(['ts01', 'ts02', 'ts03'])
@@ -289,6 +294,28 @@ test('a replaced server can neither read nor write, with its whole disk and an o
   }
   await cluster.load()
   expect((await cluster.netq('ts02', 'show', 'audit')).out).toContain('agent revocation')
+})
+
+test("a server's agent is locked out while HA is off, and returns with its server", async () => {
+  const master = await cluster.master()
+  const other = members.find((server) => server !== master)!
+  const secret = writeNewAgentSecret(other.paths.agentSecret)
+  await callAsAdmin(master, 'redis', 'FCALL', 'netq_accept', '0', 'own', hash('sha1', secret))
+  const readRecords = () => callAsAdmin(master, 'redis', 'HVALS', getKeys().serverAgents)
+  await expect.poll(readRecords).toHaveLength(1)
+  const { owners } = buildStoreKeys(readSecrets(master.paths)!.prefix)
+  const readOwner = () => callAsAdmin(master, 'redis', 'HGET', owners, 'own')
+  await expect.poll(() => ts('del server yes', master.name)).toMatchObject({ status: 0 })
+  await expect.poll(readOwner).toBe('revoked')
+  const order = [master, ...members.filter((server) => server !== master)]
+  const addresses = order.map(({ address }) => address)
+  for (const { name } of order)
+    await expect.poll(() => cluster.addServers(name, addresses)).toMatchObject({ status: 0 })
+  await cluster.waitForAgreement(order.map(({ name }) => name))
+  await expect.poll(readOwner).toBe(hash('sha1', secret))
+  await expect
+    .poll(async () => (await cluster.netq('ts02', 'show', 'audit')).out)
+    .toContain('agent readmission')
 })
 
 test('opening the store again removes the users and lets anonymous agents back in', async () => {

@@ -1,8 +1,10 @@
 import { hash } from 'node:crypto'
 import type { Redis } from 'ioredis'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { deriveAgentLogin } from '../../../src/model/protocol/agent-login.ts'
 import { batchLineEncoders } from '../../../src/model/protocol/batch.ts'
+import { listHostsWithoutLogin } from '../../../src/server/api/settings/store-access.ts'
+import { probeLocalServices } from '../../../src/server/control/observe/local-probe.ts'
 import { AclSynchronizer } from '../../../src/server/logins/acl-synchronizer.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { IngestSession, LoginRequiredError } from '../../../src/store/ingest/session.ts'
@@ -28,10 +30,34 @@ async function sayHello(host: string, secret = toSecret(host)) {
   return { redis, session }
 }
 
-function askForLogin(host: string, id: string, secret: string) {
-  const hello = [host, id, 'b', String(Date.now()), secret, '', '', '', deriveAgentLogin(secret).verifiers]
+function askForLogin(host: string, id: string, secret: string, formerName?: string, nextSecret?: string) {
+  const session = new IngestSession('', admin, host, id, true)
+  const hello = session.listHelloArguments(Date.now(), { secret, nextSecret }, formerName ? [formerName] : [])
   return writeLoginEdit(call, { do: 'grant', hello })
 }
+
+const approve = (host: string, secret: string) => call('netq_accept', host, hash('sha1', secret))
+
+async function enroll(host: string, secret = toSecret(host)): Promise<void> {
+  await approve(host, secret)
+  expect(await askForLogin(host, 'a', secret)).toEqual({})
+}
+
+/** Restores a backup that consists of these hash fields. */
+async function restore(...fields: (readonly [key: string, field: string, value: string])[]): Promise<void> {
+  await call('netq_restore', 'begin', 'r2')
+  for (const [key, field, value] of fields) await admin.hset(keys.staged + key, field, value)
+  for (const step of ['ready', 'swap']) await call('netq_restore', step, 'r2', 'backup')
+}
+
+async function isReportedOpen(): Promise<boolean | undefined> {
+  const fakeSupervisor = { running: async (name: string) => name === 'redis' }
+  const local = { redis: async () => admin }
+  return (await probeLocalServices(fakeSupervisor as never, local as never, store.secrets.prefix)).redis!
+    .isStillOpen
+}
+
+const REVOKED = { refusal: expect.stringContaining('access was revoked') }
 
 beforeAll(async () => {
   store = await startStore()
@@ -55,10 +81,22 @@ beforeAll(async () => {
 })
 afterAll(() => store.stop())
 
-test('the anonymous user keeps its rights until every agent has a user', async () => {
+test('an agent without TLS cannot log in, so it is listed as a host without a login', async () => {
+  await approve('cleartext', toSecret('cleartext'))
+  const session = new IngestSession('', await store.as(), 'cleartext', 'a', false)
+  await session.hello(Date.now(), { secret: toSecret('cleartext') })
+  expect(await listHostsWithoutLogin({ redis: admin, keys })).toEqual(['cleartext', 'secretless'])
+})
+
+test('the anonymous user keeps its rights until every agent has a user, also in a full store', async () => {
+  const [, maxmemory] = (await admin.config('GET', 'maxmemory')) as string[]
+  await admin.config('SET', 'maxmemory', 1)
+  onTestFinished(async () => void (await admin.config('SET', 'maxmemory', maxmemory!)))
   await synchronizer.poll()
-  expect(await (await store.as()).scard(keys.hosts)).toBe(4)
+  expect(await (await store.as()).scard(keys.hosts)).toBe(5)
+  expect(await isReportedOpen()).toBe(true)
   await synchronize()
+  expect(await isReportedOpen()).toBeUndefined()
   await expect((await store.as()).scard(keys.hosts)).rejects.toThrow(/^NOPERM/)
   const users = ((await admin.call('ACL', 'USERS')) as string[]).filter((name) => name.startsWith('agent:'))
   expect(users.filter((name) => !name.startsWith('agent:many')).sort()).toEqual([
@@ -147,7 +185,58 @@ test('a restore keeps the current logins, and brings back neither a decommission
   })
 })
 
+test('a restore does not admit a revoked agent under the name that it had in the backup', async () => {
+  await enroll('stolen')
+  await writeLoginEdit(call, { do: 'revoke', host: 'stolen' })
+  await restore(['d:owners', 'earlier', hash('sha1', toSecret('stolen'))])
+  expect(await askForLogin('earlier', 'a', toSecret('stolen'))).toEqual(REVOKED)
+})
+
+test('a restore does not revoke an agent that was accepted again', async () => {
+  await enroll('cleared')
+  await admin.del(`${store.secrets.prefix}c:revoked`)
+  await restore(['c:revoked', 'cleared', hash('sha1', toSecret('cleared'))])
+  expect(await askForLogin('cleared', 'a', toSecret('cleared'))).toEqual({})
+})
+
+test('a host is renamed although its agent rotates its secret at the same time', async () => {
+  const [secret, nextSecret] = [toSecret('before'), toSecret('next')]
+  await enroll('before')
+  await call('netq_enrolment', 'open')
+  onTestFinished(async () => void (await call('netq_enrolment', 'approve')))
+  const ask = () => askForLogin('after', 'a', secret, 'before', nextSecret)
+  expect(await ask()).toEqual({ refusal: expect.stringMatching(/^RENAMING/) })
+  expect(await call('netq_rename', 'before', 'after', '', '', '', '')).toBe('OK')
+  expect(await ask()).toEqual({})
+  expect(await admin.hmget(keys.owners, 'before', 'after')).toEqual([null, hash('sha1', nextSecret)])
+})
+
+test('the agent of a former member is admitted again only if that same server rejoins', async () => {
+  const secret = toSecret('ts02')
+  const join = (fingerprint: string) =>
+    writeLoginEdit(call, {
+      ...{ do: 'record-server', server: '10.0.0.2', token: '-' },
+      ...{ fingerprint, secret: hash('sha1', secret) },
+    })
+  const leave = (fingerprint: string) => writeLoginEdit(call, { do: 'revoke-server', fingerprint })
+  await enroll('ts02')
+  await join('first')
+  expect(await leave('first')).toEqual({ revoked: ['ts02'] })
+  await join('other')
+  expect(await askForLogin('ts02', 'a', secret)).toEqual(REVOKED)
+  await join('first')
+  expect(await askForLogin('ts02', 'a', secret)).toEqual({})
+
+  // An operator's decision stands.
+  await leave('first')
+  await writeLoginEdit(call, { do: 'revoke', host: 'ts02' })
+  await join('first')
+  expect(await askForLogin('ts02', 'a', secret)).toEqual(REVOKED)
+})
+
 test('a revoked login ends its connection, and stays revoked after Redis restarts from its file', async () => {
+  await enroll('leaf10')
+  await synchronize()
   const { redis } = await sayHello('leaf10')
   expect(await writeLoginEdit(call, { do: 'revoke', host: 'leaf10' })).toEqual({ revoked: ['leaf10'] })
   await synchronize()

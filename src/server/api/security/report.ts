@@ -24,6 +24,7 @@ import { readAuditForwarding } from '../settings/audit-syslog.ts'
 import { getClearTextMode } from '../settings/clear-text-setting.ts'
 import { truncateHostList } from '../settings/decommission.ts'
 import { listServersWithoutReadAccess, listUnreachableMembers } from '../settings/read-access.ts'
+import { listUnconfirmedServers } from '../settings/store-access.ts'
 import { readAccessSettings } from './access-settings.ts'
 
 const { create } = securityFindings
@@ -63,6 +64,9 @@ async function findStoredWeaknesses(
   const withoutLogins = listOlderServers(poll.reports, PROTOCOL_VERSIONS.logins)
   if (storeAccess === 'open') findings.push(create('open-store-access'))
   else if (withoutLogins.length > 0) findings.push(create('store-access-ignored', { servers: withoutLogins }))
+  const unconfirmed = listUnconfirmedServers(poll).filter((ip) => !withoutLogins.includes(ip))
+  if (storeAccess === 'enrolled' && unconfirmed.length > 0)
+    findings.push(create('store-access-unconfirmed', { servers: unconfirmed }))
   const servers = poll.reports.filter((report) => getClearTextMode(report) !== 'refused').map(({ ip }) => ip)
   if (clearText === 'allowed') findings.push(create('clear-text-permitted'))
   else if (servers.length > 0) findings.push(create('clear-text-unconfirmed', { servers }))

@@ -11,7 +11,7 @@ import { listOlderServers } from '../core/require-protocol.ts'
 import { truncateHostList } from './decommission.ts'
 import { listUnreachableMembers } from './read-access.ts'
 
-/** Lists the hosts whose agent has stored no login: it is of an older release, or has no secret. */
+/** Lists the hosts whose agent has stored no login: it is of an older release, or has no secret or no TLS. */
 export async function listHostsWithoutLogin(store: StoreHandle): Promise<string[]> {
   const { redis, keys } = store
   const [hosts, owners, logins] = await Promise.all([
@@ -28,6 +28,10 @@ export const listServersWithoutLogins = (poll: ClusterPollResult): string[] => [
   ...listOlderServers(poll.reports, PROTOCOL_VERSIONS.logins),
   ...listUnreachableMembers(poll),
 ]
+
+/** Lists the servers that do not report that their Redis refuses anonymous clients. */
+export const listUnconfirmedServers = ({ reports }: ClusterPollResult): string[] =>
+  reports.filter(({ redis }) => redis?.storeAccess !== 'enrolled' || redis.isStillOpen).map(({ ip }) => ip)
 
 /** Throws ApiError if requiring logins would cut off an agent, or a server might not enforce it. */
 export async function requireLoginsReady(deps: LocalStoreDeps): Promise<void> {
@@ -49,9 +53,15 @@ const DESCRIPTIONS = {
 export async function fetchStoreAccessView(deps: LocalStoreDeps): Promise<SettingView> {
   const store = await openLocalStore(deps)
   const [mode, hosts] = await Promise.all([readStoreAccess(store), listHostsWithoutLogin(store)])
+  const poll = mode === 'enrolled' ? await pollCluster(deps) : undefined
+  const unconfirmed = poll ? [...listUnconfirmedServers(poll), ...listUnreachableMembers(poll)] : []
+  const warning =
+    unconfirmed.length > 0
+      ? `NOT CONFIRMED on ${unconfirmed.join(', ')}. To check the servers: netq config ts show server\n`
+      : ''
   const list = hosts.length > 0 ? `Hosts without a login: ${hosts.join(', ')}\n` : ''
   return {
-    json: () => ({ storeAccess: mode ?? null, hostsWithoutLogin: hosts }),
-    text: () => `${DESCRIPTIONS[mode ?? 'unknown']}\n${list}`,
+    json: () => ({ storeAccess: mode ?? null, hostsWithoutLogin: hosts, unconfirmedServers: unconfirmed }),
+    text: () => `${DESCRIPTIONS[mode ?? 'unknown']}\n${warning}${list}`,
   }
 }

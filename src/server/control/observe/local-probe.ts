@@ -89,6 +89,7 @@ async function readRedisReport(redis: Redis, prefix: string): Promise<RedisRepor
   const loading = fields.text('loading') === '1'
   // Redis stops its append-only file to load a full sync, and starts it again only if that succeeds.
   const syncFailed = !master && !linkUp && !loading && fields.text('aof_enabled') === '0'
+  const requiresLogins = stored[CLUSTER_FIELDS.indexOf('store-access')] === 'enrolled'
   const disk = await statfs(settings.get('dir') ?? '/')
   return {
     role: master ? 'master' : 'replica',
@@ -129,7 +130,8 @@ async function readRedisReport(redis: Redis, prefix: string): Promise<RedisRepor
     ...(settings.get('port') === '0' ? { onlyTls: true } : {}),
     ...(certificates ? { certificates } : {}),
     ...(clearText === 'refused' ? { clearText } : {}),
-    ...(stored[CLUSTER_FIELDS.indexOf('store-access')] === 'enrolled' ? { storeAccess: 'enrolled' } : {}),
+    ...(requiresLogins ? { storeAccess: 'enrolled' } : {}),
+    ...(requiresLogins && hasKeyRights(defaultUser as unknown[] | undefined) ? { isStillOpen: true } : {}),
     ...parseRestoreFields(stored.slice(CLUSTER_FIELDS.length)),
   }
 }
@@ -143,6 +145,10 @@ function isMemoryFull(info: RedisInfo): boolean {
 /** @param user the reply of ACL GETUSER: `flags`, an array of flags, `passwords`, ... */
 function isUserDisabled(user: readonly unknown[] | undefined): boolean {
   return (user?.[user.indexOf('flags') + 1] as string[] | undefined)?.includes('off') === true
+}
+
+function hasKeyRights(user: readonly unknown[] | undefined): boolean {
+  return !isUserDisabled(user) && Boolean(user?.[user.indexOf('keys') + 1])
 }
 
 /** Parses the fields that netq_restore writes. */

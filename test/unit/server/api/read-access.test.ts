@@ -13,12 +13,17 @@ function createMixedClusterApi(
   local: Partial<ServerReport> = {},
   auditState = {},
   recipients: readonly object[] = [],
+  storeAccess: string | null = null,
 ) {
   const reports = [
     member(B, { redis: following(A), protocol: PROTOCOL_VERSIONS.accessControl }),
     member(C, { redis: following(A), protocol: PROTOCOL_VERSIONS.localAdministration }),
   ]
-  const fields: Record<string, string | null> = { id: 'c', 'read-access': readAccess }
+  const fields: Record<string, string | null> = {
+    id: 'c',
+    'read-access': readAccess,
+    'store-access': storeAccess,
+  }
   const store = {
     hget: async (_key: string, field: string) => fields[field] ?? null,
     hvals: async (key: string) =>
@@ -79,6 +84,21 @@ it('a server of an older release in an enrolled cluster is shown as not enforcin
     `WEAK: Servers of an older release: ${C}.`,
   )
 })
+
+it.each([
+  ['enforces it', { storeAccess: 'enrolled' }, false],
+  ['still lets anonymous clients in', { storeAccess: 'enrolled', isStillOpen: true }, true],
+  ['has not received the setting', {}, true],
+] as const)(
+  'store access is confirmed only if each Redis reports it; this one %s',
+  async (_, state, isUnknown) => {
+    const local = { protocol: PROTOCOL_VERSIONS.logins, redis: { ...asMaster(), ...state } }
+    const report = await createMixedClusterApi('enrolled', local, {}, [], 'enrolled')('/v1/security/show')
+    expect(
+      report.includes(`UNKNOWN: Store access is set to enrolled, but that is not confirmed on ${A}.`),
+    ).toBe(isUnknown)
+  },
+)
 
 it('the security report covers backups, certificates and the cluster key', async () => {
   const api = createMixedClusterApi('enrolled', {
