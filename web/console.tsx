@@ -118,6 +118,11 @@ function Shell({ session }: { readonly session: ConsoleSession }) {
   return (
     <SessionContext.Provider value={session}>
       <LiveAlertsProvider>
+        {session.notice && (
+          <aside class="console-notice" aria-label="Notice">
+            {session.notice}
+          </aside>
+        )}
         <Header pages={PAGES.filter(({ isHidden }) => !isHidden)} activePage={activePage} />
         <TimeScope>
           <main>

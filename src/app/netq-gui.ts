@@ -17,7 +17,8 @@ export class ConsoleDaemon extends Daemon {
     const { paths, address, bindAddress, log, systemd, shutdownHooks } = this.deps
     const staticFiles = new StaticFiles(join(BUNDLE_DIR, 'web'))
     const sessions = new ConsoleSessionCache(paths)
-    const listener = createConsoleListener({ paths, address, sessions, staticFiles, log })
+    const notice = process.env.NETQ_CONSOLE_NOTICE
+    const listener = createConsoleListener({ paths, address, notice, sessions, staticFiles, log })
     const httpsServer = new HttpsServer({ paths, address, bindAddress, port: CONSOLE_PORT, listener, log })
     shutdownHooks.add('console HTTPS server', () => httpsServer.close())
     // Each port has its own retry loop, so a port in use blocks neither the other port nor startup.

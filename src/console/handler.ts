@@ -64,6 +64,8 @@ const SECURITY_HEADERS = {
 export interface ConsoleHandlerDeps {
   /** This server's announced address, if it is configured. */
   readonly address?: string | undefined
+  /** A line of text above every page, with which the recorded demo marks its data. */
+  readonly notice?: string | undefined
   readonly paths: InstallPaths
   readonly sessions: Pick<ConsoleSessionCache, 'logIn' | 'startSso' | 'finishSso' | 'fetchAccount' | 'logOut'>
   readonly staticFiles: StaticFiles
@@ -130,7 +132,7 @@ class ConsoleHandler {
     if (isRest) return proxyToNetqd(paths, account, request, response)
     switch (path) {
       case '/console/session':
-        return sendJson(response, toSessionInfo(account, request, this.deps.address))
+        return sendJson(response, toSessionInfo(account, request, this.deps))
       case '/console/completion': {
         const words = new URLSearchParams(query).getAll('word')
         const candidates = await this.commands.complete(words, {
@@ -216,7 +218,7 @@ class ConsoleHandler {
     }
     log.info(`${result.user} logged in from ${address}`)
     response.setHeader('set-cookie', `${SESSION_COOKIE}=${result.session}; ${COOKIE_ATTRIBUTES}`)
-    sendJson(response, { ...toSessionInfo(result, request, this.deps.address), ...dialog })
+    sendJson(response, { ...toSessionInfo(result, request, this.deps), ...dialog })
   }
 
   private async startSso(request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -243,7 +245,7 @@ class ConsoleHandler {
       `${SESSION_COOKIE}=${result.session}; ${COOKIE_ATTRIBUTES}`,
       `${SSO_COOKIE}=; Max-Age=0; ${COOKIE_ATTRIBUTES}`,
     ])
-    const session = toSessionInfo(result, request, this.deps.address)
+    const session = toSessionInfo(result, request, this.deps)
     sendJson(response, { ...session, returnTo: result.returnTo } satisfies SsoSession)
   }
 
@@ -264,7 +266,7 @@ class ConsoleHandler {
 function toSessionInfo(
   { user, administers, role = administers ? 'administrator' : 'reader' }: ConsoleAccount,
   { socket }: IncomingMessage,
-  address: string | undefined,
+  { address, notice }: ConsoleHandlerDeps,
 ): ConsoleSession {
   return {
     user,
@@ -272,6 +274,7 @@ function toSessionInfo(
     role,
     version: VERSION,
     server: address ?? normalizeIp(socket.localAddress ?? ''),
+    ...(notice && { notice }),
   }
 }
 

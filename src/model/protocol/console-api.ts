@@ -21,6 +21,8 @@ export interface ConsoleSession {
   readonly role: UserRole
   readonly server: string
   readonly version: string
+  /** A line of text to show above every page. */
+  readonly notice?: string
 }
 
 /** Response of GET /console/login, which needs no session: the ways to log in besides a password. */
