@@ -96,9 +96,11 @@ export async function build(root) {
         )
         renameSync(`${path}.new`, path)
       }
-      const standby = join(root, 'dist', STANDBY_PROGRAM)
-      writeFileSync(`${standby}.new`, readFileSync(join(root, 'src/cmd', STANDBY_PROGRAM)))
-      renameSync(`${standby}.new`, standby)
+      for (const [source, name] of Object.entries(COPIED_FILES)) {
+        const path = join(root, 'dist', name)
+        writeFileSync(`${path}.new`, readFileSync(join(root, source)))
+        renameSync(`${path}.new`, path)
+      }
       // The chunks of earlier builds would be served and packaged.
       for (const name of readdirSync(join(root, 'dist/web')))
         if (!outputs[0].outputFiles.some(({ path }) => basename(path) === name))
@@ -123,8 +125,11 @@ export async function build(root) {
   writeFileSync(stampPath(root), digest)
 }
 
-/** The one program of src/cmd that is copied, not bundled. */
-const STANDBY_PROGRAM = 'netq-standby.pl'
+/** The files that are copied, not bundled, with their names in dist/. */
+const COPIED_FILES = {
+  'src/cmd/netq-standby.pl': 'netq-standby.pl',
+  'lab/demo/recorded/fabric.jsonl': 'demo-recording.jsonl',
+}
 
 const CLI_LOADER = 'scripts/cli-loader.cjs'
 
@@ -266,6 +271,7 @@ const isScript = (entry) => entry === 'src/cmd/netq.ts'
  */
 const LAB_PROGRAMS = {
   'lab/demo/main.ts': 'demo',
+  'lab/demo/recorded/record-main.ts': 'record-demo',
   'lab/machines/main.ts': 'machines',
   'lab/attack/main.ts': 'attack',
   'lab/attack/attacker-main.ts': 'attacker',

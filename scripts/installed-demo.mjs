@@ -13,7 +13,7 @@ process.env.PATH = [process.env.PATH, '/usr/sbin', '/sbin'].join(delimiter)
 
 try {
   if (!options.includes('--help') && !options.includes('-h'))
-    await ensureSystem({ fabric: options.includes('--fabric') })
+    await ensureSystem({ extras: !options.includes('--recorded'), fabric: options.includes('--fabric') })
 } catch (error) {
   if (!(error instanceof SetupError)) throw error
   console.error(error.message)

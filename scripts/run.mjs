@@ -76,6 +76,10 @@ const targets = {
     needs: ['system', 'fabric', 'bundles'],
     run: (args) => runs('dist/demo.js')(['--fabric', ...args]),
   },
+  'demo --recorded': {
+    needs: ['store', 'bundles'],
+    run: (args) => runs('dist/demo.js')(['--recorded', ...args]),
+  },
   bench: { needs: ['system', 'bundles'], run: runs('dist/bench.js') },
   test: testTarget(DEFAULT_PATHS),
   'test:changed': { needs: [], run: testChanged },
@@ -86,6 +90,7 @@ const targets = {
   'lab attack': { needs: ['system', 'bundles'], run: runs('dist/attack.js') },
   'lab designs': { needs: ['system', 'fabric', 'bundles'], run: runs('dist/designs.js') },
   'lab fabric': { needs: ['system', 'fabric', 'bundles'], run: runs('dist/fabric.js') },
+  'lab record-demo': { needs: ['system', 'fabric', 'bundles'], run: runs('dist/record-demo.js') },
   faults: { needs: ['system', 'clocks', 'bundles'], run: runs('dist/faults.js') },
   check: { needs: [], run: () => check(root) },
   // .ci/run starts these two early, beside other stages.
@@ -108,6 +113,7 @@ const OPTIONS = [
   'check',
   'fabric',
   'fresh',
+  'recorded',
   'start',
   'minutes',
   'seed',
@@ -172,7 +178,7 @@ async function preparePackage() {
  * @param {readonly Need[]} needs
  */
 async function setUp(needs) {
-  if (needs.includes('system') || needs.includes('redis'))
+  if (needs.includes('system') || needs.includes('redis') || needs.includes('store'))
     await ensureSystem({
       extras: needs.includes('system'),
       machines: needs.includes('machines'),

@@ -3,7 +3,8 @@ import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 
 /**
- * @typedef {'redis' | 'system' | 'machines' | 'docker' | 'clocks' | 'fabric' | 'bundles' | 'packages'} Need
+ * @typedef {'store' | 'redis' | 'system' | 'machines' | 'docker' | 'clocks' | 'fabric' | 'bundles'
+ *   | 'packages'} Need
  */
 
 /**

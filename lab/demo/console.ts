@@ -16,7 +16,7 @@ const PASSWORD_BYTES = 10
 export function createConsoleLogin(cluster: LabCluster, addresses: readonly string[]): string {
   const password = randomBytes(PASSWORD_BYTES).toString('hex')
   for (const { paths } of cluster.servers) installFakePam(password, paths, USER)
-  return `Web console, one on each server (accept the self-signed certificate):
+  return `Web console${addresses.length > 1 ? ', one on each server' : ''} (accept the self-signed certificate):
   ${addresses.map((address) => `https://${address}:${CONSOLE_PORT}`).join('  ')}
   User: ${USER}  Password: ${password}  (valid only in this demo, until it stops)
 `

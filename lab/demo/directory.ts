@@ -5,12 +5,15 @@ import { join } from 'node:path'
 import { belongsToAnotherUser, canFitDemoSocketPaths } from '../../src/platform/install-location.ts'
 import { errorMessage } from '../../src/platform/log.ts'
 
-/** Where `--check` runs: below the demo's directory, unless that is too long for the sockets of a backup. */
-export function chooseCheckDirectory(demoDirectory: string): string {
-  if (canFitDemoSocketPaths(demoDirectory)) return join(demoDirectory, 'check')
+/**
+ * Where `--check` or `--recorded` runs: below the demo's directory, unless that is too long for the sockets
+ * of a backup. No name may be longer than `check`, for the same reason.
+ */
+export function chooseScratchDirectory(demoDirectory: string, name: 'check' | 'rec'): string {
+  if (canFitDemoSocketPaths(demoDirectory)) return join(demoDirectory, name)
   // The name is stable, so that the next run finds the processes of one that was killed.
   const digest = createHash('sha256').update(`${process.getuid?.()}:${demoDirectory}`).digest('hex')
-  return `/tmp/netq-check-${digest.slice(0, 12)}`
+  return `/tmp/netq-${name}-${digest.slice(0, 12)}`
 }
 
 /** Creates a directory that only this user can enter. Throws if that fails, or if another user owns it. */

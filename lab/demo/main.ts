@@ -7,6 +7,7 @@ import type { ServiceName } from '../../src/platform/daemon/supervisor.ts'
 import { readFileIfExists } from '../../src/platform/files.ts'
 import {
   BUNDLE_DIR,
+  belongsToAnotherUser,
   findDemoDirectory,
   findNetqCommand,
   formatDemoCommand,
@@ -30,35 +31,48 @@ import { until } from '../util/until.ts'
 import { waitForStopSignal } from '../util/wait-signal.ts'
 import { createFirstBackups, startBackupTimer } from './backups.ts'
 import { createConsoleLogin } from './console.ts'
-import { chooseCheckDirectory, createPrivateDirectory } from './directory.ts'
+import { chooseScratchDirectory, createPrivateDirectory } from './directory.ts'
 import { formatHints } from './hints.ts'
 import { Progress } from './progress.ts'
+import { formatRecordedHints, RECORDED_NOTICE, RecordedDemo } from './recorded/demo.ts'
 import { runSmokeTest } from './smoke-test.ts'
 
 const ADDRESSES = ['127.0.0.5', '127.0.0.6', '127.0.0.7']
 const folder = findDemoDirectory(process.env)
 const program = join(BUNDLE_DIR, 'netq.cjs')
 const pidFile = join(folder, 'demo.pid')
+const targetsFile = join(folder, 'places.json')
+const [checkFolder, recordedFolder] = [
+  chooseScratchDirectory(folder, 'check'),
+  chooseScratchDirectory(folder, 'rec'),
+]
+const MODES = ['--recorded', '--check', '--fabric']
 
 const inCheckout = INSTALLATION_KIND === 'checkout'
 /** The commands shown in hints. */
 const netq = findNetqCommand(process.env)
 const demoCommand = (options?: string) => formatDemoCommand(process.env, options)
 
-const usage = `Usage: ${demoCommand()} [${inCheckout ? '-- ' : ''}--check | --fabric | --fresh | --start <server>]
-  (default)  run three telemetry servers and an agent on this machine until Ctrl-C
-  --fabric   monitor a 13-node leaf-spine network instead of this host (needs root)
-  --fresh    delete the data of an earlier demo first
-  --check    self-test: form a cluster, kill the master under load, back up, restore, count lost writes
-  --start    restart a killed server of the running demo, for example: --start ts01
+const usage = `Usage: ${demoCommand()} [${inCheckout ? '-- ' : ''}--recorded | --check | --fabric | --fresh | --start <server>]
+  (default)   run three telemetry servers and an agent on this machine until Ctrl-C
+  --recorded  replay a recording of a leaf-spine network, with an outage, into one server
+  --fabric    monitor a 13-node leaf-spine network instead of this host (needs root)
+  --fresh     delete the data of an earlier demo first
+  --check     self-test: form a cluster, kill the master under load, back up, restore, count lost writes
+  --start     restart a killed server of the running demo, for example: --start ts01
 `
 
 async function main(words: readonly string[]): Promise<number> {
   if (words[0] === '--start') return restartServer(words.slice(1))
-  const unknown = words.find((word) => !['--check', '--fabric', '--fresh', '--help', '-h'].includes(word))
+  const unknown = words.find((word) => ![...MODES, '--fresh', '--help', '-h'].includes(word))
   if (unknown !== undefined || words.includes('--help') || words.includes('-h')) {
     process.stdout.write(unknown === undefined ? usage : `demo: ${unknown} is not an option.\n${usage}`)
     return unknown === undefined ? 0 : 2
+  }
+  const otherMode = words.find((word) => MODES.includes(word) && word !== '--recorded')
+  if (words.includes('--recorded') && otherMode !== undefined) {
+    process.stderr.write(`demo: --recorded cannot be combined with ${otherMode}. Nothing was started.\n`)
+    return 2
   }
   if (!inCheckout) createPrivateDirectory(folder)
   const other = findRunningDemo()
@@ -76,14 +90,19 @@ async function main(words: readonly string[]): Promise<number> {
     return 1
   }
   const fabric = onFabric ? new FabricDemo(folder, PACKAGE_ROOT, process.pid) : undefined
-  const clusterFolder = checking ? chooseCheckDirectory(folder) : folder
+  const recorded = words.includes('--recorded') ? createRecordedDemo() : undefined
+  const clusterFolder = recorded ? recordedFolder : checking ? checkFolder : folder
   if (!clusterFolder.startsWith(folder)) createPrivateDirectory(clusterFolder)
-  const cluster = fabric?.cluster ?? new LabCluster(clusterFolder, ADDRESSES, program)
+  const cluster = (fabric ?? recorded)?.cluster ?? new LabCluster(clusterFolder, ADDRESSES, program)
   const progress = new Progress(process.stdout)
   // A killed demo leaves processes behind. Only those named in its pid files are stopped.
-  await cluster.stop()
+  await fabric?.cluster.stop()
+  // The other modes use the same addresses.
+  for (const earlier of [folder, checkFolder, recordedFolder])
+    if (earlier === clusterFolder || (existsSync(earlier) && !belongsToAnotherUser(earlier)))
+      await new LabCluster(earlier, ADDRESSES, program).stop()
   // A fabric's servers run in their own namespaces.
-  const shared = fabric ? [] : ADDRESSES
+  const shared = fabric ? [] : cluster.addresses
   const reasons = await findPortsInUse(shared)
   if (reasons.length > 0) {
     process.stderr.write(
@@ -94,21 +113,24 @@ async function main(words: readonly string[]): Promise<number> {
     )
     return 1
   }
-  if (checking || words.includes('--fresh')) removeState(cluster)
+  if (checking || recorded || words.includes('--fresh')) removeState(cluster)
   mkdirSync(folder, { recursive: true })
   writeFileSync(pidFile, String(process.pid))
   const interrupted = waitForStopSignal()
   try {
     fabric?.create()
-    const run = checking
-      ? runSmokeTest(cluster, progress)
-      : runInteractive(cluster, progress, interrupted, fabric)
+    const run = recorded
+      ? runRecorded(recorded, progress, interrupted)
+      : checking
+        ? runSmokeTest(cluster, progress)
+        : runInteractive(cluster, progress, interrupted, fabric)
     return await Promise.race([run, interrupted.then(() => 130)])
   } catch (error) {
     process.stderr.write(`demo: ${errorMessage(error)}\nSee the logs in ${cluster.folder}/*/var/log\n`)
     return 1
   } finally {
     await runCleanups(
+      () => recorded?.stop(),
       () => cluster.stop(),
       () => fabric?.remove(),
     )
@@ -124,11 +146,7 @@ async function runInteractive(
   fabric: FabricDemo | undefined,
 ): Promise<number> {
   const statistics = await chooseStatsServices(fabric ? [] : ADDRESSES)
-  const [consoleBlocker] = await findPortsInUse(ADDRESSES, [CONSOLE_PORT])
-  const hasConsole = consoleBlocker === undefined
-  const consoleHints = hasConsole
-    ? createConsoleLogin(cluster, ADDRESSES)
-    : `The web console is disabled: ${consoleBlocker}.\n`
+  const { hasConsole, consoleHints } = await prepareConsole(cluster, ADDRESSES)
   const extras: ServiceName[] = ['netq-history', 'netq-poller', ...statistics]
   // A network that is still starting has real faults, such as OSPF without a neighbor.
   if (!fabric) extras.push('netq-notifier')
@@ -167,6 +185,46 @@ ${failoverHints}
 ${consoleHints}
 Ctrl-C stops everything; the data stays in ${formatPath(folder)} (${demoCommand('--fresh')} starts over).
 `)
+  return runUntilInterrupted(cluster, interrupted)
+}
+
+function createRecordedDemo(): RecordedDemo {
+  const demo = new RecordedDemo(recordedFolder, ADDRESSES[0]!, program)
+  // bin/netq reads the targets from this path.
+  demo.cluster.targetsFile = targetsFile
+  return demo
+}
+
+async function runRecorded(
+  demo: RecordedDemo,
+  progress: Progress,
+  interrupted: Promise<void>,
+): Promise<number> {
+  const { cluster } = demo
+  const { hasConsole, consoleHints } = await prepareConsole(cluster, cluster.addresses)
+  await demo.start(progress, hasConsole)
+  process.stdout.write(`
+The demo is running. Use a second terminal${inCheckout ? ', in this directory' : ''}.
+${RECORDED_NOTICE}
+
+${formatRecordedHints(netq)}
+${consoleHints}
+Ctrl-C stops everything; the next start replays the recording again.
+`)
+  return runUntilInterrupted(cluster, interrupted)
+}
+
+async function prepareConsole(
+  cluster: LabCluster,
+  addresses: readonly string[],
+): Promise<{ hasConsole: boolean; consoleHints: string }> {
+  const [blocker] = await findPortsInUse(addresses, [CONSOLE_PORT])
+  return blocker === undefined
+    ? { hasConsole: true, consoleHints: createConsoleLogin(cluster, addresses) }
+    : { hasConsole: false, consoleHints: `The web console is disabled: ${blocker}.\n` }
+}
+
+async function runUntilInterrupted(cluster: LabCluster, interrupted: Promise<void>): Promise<number> {
   const stopBackups = startBackupTimer(cluster.servers)
   await interrupted
   stopBackups()
@@ -228,7 +286,7 @@ async function startOnHost(cluster: LabCluster, progress: Progress): Promise<str
     [`${netq} --on node show agents`, 'run a command on the node, or on ts01, ts02 or ts03'],
     [`${netq} help`, 'all commands'],
   ])
-  return `${hints}\nFor a network that you can break and troubleshoot, run as root: ${demoCommand('--fabric')}\n`
+  return `${hints}\nFor a recorded network with an outage, run: ${demoCommand('--recorded')}\nFor a network that you can break and troubleshoot, run as root: ${demoCommand('--fabric')}\n`
 }
 
 /** Restarts a killed server of the running demo. */
@@ -259,8 +317,9 @@ async function restartServer(words: readonly string[]): Promise<number> {
   return 0
 }
 
-/** Returns the running demo's cluster, which may be on a fabric network. */
+/** Returns the running demo's cluster, which may be on a fabric network or hold the recording. */
 function findRunningCluster(): LabCluster {
+  if (readFileIfExists(targetsFile)?.includes(`${recordedFolder}/`)) return createRecordedDemo().cluster
   const pid = findRunningDemo()
   const fabric = pid === undefined ? undefined : new FabricDemo(folder, PACKAGE_ROOT, pid).cluster
   const isFabric = fabric && readFileIfExists(fabric.targetsFile)?.includes(fabric.addresses[0]!)

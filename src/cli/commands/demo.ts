@@ -10,8 +10,9 @@ export const hasDemo = INSTALLATION_KIND !== 'debian'
 
 export const demoCommand: CliCommand = {
   usage: 'demo',
-  displayUsage: ['demo [--check|--fabric|--fresh]', 'demo --start <server>'],
-  summary: 'Run three telemetry servers and an agent on this machine; --check tests failover and restore',
+  displayUsage: ['demo [--check|--fabric|--fresh|--recorded]', 'demo --start <server>'],
+  summary:
+    'Run three telemetry servers and an agent on this machine; --recorded replays a network with an outage; --check tests failover and restore',
   handledBy: 'here',
   async run() {
     throw new Error(

@@ -1,13 +1,16 @@
-import { readFileSync, statSync } from 'node:fs'
+import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { findNetworkBlocker } from '../../../lab/cluster/netns.ts'
 import { findFabricBlocker } from '../../../lab/fabric/network.ts'
 import { skip } from '../../setup/skip.ts'
 import { type RunningDemo, startDemo } from '../../support/demo.ts'
+import {
+  expectDocumentedOutput,
+  readDocumentedCommands,
+  readQuickstartTour,
+} from '../../support/documented-commands.ts'
 import { until } from '../../support/until.ts'
-
-const checkout = join(import.meta.dirname, '../../..')
 
 /** Expects that the printed login, and no other, administers each of the printed consoles. */
 async function expectConsoleLogin(demo: RunningDemo): Promise<void> {
@@ -27,36 +30,6 @@ async function expectConsoleLogin(demo: RunningDemo): Promise<void> {
     expect(await logIn(url, { user, password })).toMatchObject([200, { user, administers: true }])
   expect(await logIn(urls[0]!, { user, password: 'wrong' })).toMatchObject([403, {}])
   expect(await logIn(urls[1]!, { user: 'nobody', password })).toMatchObject([403, {}])
-}
-
-interface DocumentedCommand {
-  readonly command: string
-  /** 0, unless the command's comment says `exits with <status>`. */
-  readonly status: number
-  readonly lines: readonly string[]
-}
-
-/** Masks what varies between runs: ages, prefix counts, the order of paths, and column widths. */
-const normalizeLines = (text: string): string[] =>
-  text
-    .replace(/\b(\d+[hm]:)*[\d.]+m?s\b/g, '<age>')
-    .replace(/ \d+\/\d+\/\d+ /g, ' <prefixes> ')
-    .replace(/^\d+ (?=.* -- )/gm, '')
-    .split('\n')
-    .map((line) => line.replace(/\s+/g, ' ').trim())
-    .filter((line) => !/^[-. ]*$/.test(line))
-
-/** Returns the commands of a page's `console` blocks, each with the output shown for it. */
-function readDocumentedCommands(page: string): DocumentedCommand[] {
-  const blocks = readFileSync(join(checkout, page), 'utf8').matchAll(/^```console\n(.*?)^```/gms)
-  return [...blocks]
-    .flatMap(([, block = '']) => block.split(/^\$ /m).slice(1))
-    .map((entry) => {
-      const [line = '', ...output] = entry.split('\n')
-      const [command = '', comment = ''] = line.split(/ +# /)
-      const status = Number(/exits with (\d)/.exec(comment)?.[1] ?? 0)
-      return { command, status, lines: normalizeLines(output.join('\n')) }
-    })
 }
 
 test("the demo's servers are healthy, and its printed login and commands work", async () => {
@@ -91,7 +64,7 @@ test("the demo's servers are healthy, and its printed login and commands work", 
 test('the commands of the quickstart print what it shows, on the fabric demo', async () => {
   const blocker = findFabricBlocker()
   if (blocker) skip(blocker)
-  const [start, ...steps] = readDocumentedCommands('docs/quickstart.md')
+  const [start, ...steps] = readQuickstartTour('--fabric')
   const demo = await startDemo(start!.command)
   expect(demo.output).not.toContain('FAILED')
   expect(await demo.type('bin/netq check all')).toMatchObject({ status: 0 })
@@ -104,7 +77,7 @@ test('the commands of the quickstart print what it shows, on the fabric demo', a
   const transcript = readDocumentedCommands('README.md')
   expect(transcript).not.toEqual([])
   for (const { command, lines } of transcript)
-    expect(steps).toContainEqual(
+    expect(readDocumentedCommands('docs/quickstart.md')).toContainEqual(
       expect.objectContaining({ command, lines: expect.arrayContaining([...lines]) }),
     )
   const suggested = /^Break something.*\n((?: .*\n)+)/m
@@ -113,17 +86,6 @@ test('the commands of the quickstart print what it shows, on the fabric demo', a
   expect(suggested).toHaveLength(5)
   expect(steps.map(({ command }) => command)).toEqual(expect.arrayContaining(suggested))
 
-  for (const { command, status, lines } of steps) {
-    // A reader is slower than this loop, so a command may run before the previous one has taken effect.
-    await until(command, async () => {
-      const result = await demo.type(command)
-      const printed = normalizeLines(result.out + result.err)
-      const missing = lines.filter((line) => !printed.includes(line))
-      if (result.status === status && missing.length === 0) return true
-      throw new Error(
-        `status ${result.status}, missing ${JSON.stringify(missing)}:\n${result.out}${result.err}`,
-      )
-    })
-  }
+  await expectDocumentedOutput(demo, steps)
   await demo.stop()
 }, 480_000)

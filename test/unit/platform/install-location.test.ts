@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { chooseCheckDirectory } from '../../../lab/demo/directory.ts'
+import { chooseScratchDirectory } from '../../../lab/demo/directory.ts'
 import { findUserDemoDirectory } from '../../../src/platform/install-location.ts'
 
 const inTmp = `/tmp/netq-${process.getuid?.()}`
@@ -23,7 +23,9 @@ test.each([
 })
 
 test('--check leaves a checkout only if its path is too long for sockets', () => {
-  expect(chooseCheckDirectory('/src/netq/.demo')).toBe('/src/netq/.demo/check')
-  expect(chooseCheckDirectory(`${long}/.demo`)).toMatch(/^\/tmp\/netq-check-\w{12}$/)
-  expect(chooseCheckDirectory(`${long}/.demo`)).not.toBe(chooseCheckDirectory(`${long}2/.demo`))
+  expect(chooseScratchDirectory('/src/netq/.demo', 'check')).toBe('/src/netq/.demo/check')
+  expect(chooseScratchDirectory(`${long}/.demo`, 'check')).toMatch(/^\/tmp\/netq-check-\w{12}$/)
+  expect(chooseScratchDirectory(`${long}/.demo`, 'check')).not.toBe(
+    chooseScratchDirectory(`${long}2/.demo`, 'check'),
+  )
 })

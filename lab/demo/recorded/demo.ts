@@ -1,0 +1,133 @@
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { OutageJson } from '../../../src/model/outages/outage-json.ts'
+import { LabCluster } from '../../cluster/cluster.ts'
+import { expectSuccess } from '../../cluster/form.ts'
+import { until } from '../../util/until.ts'
+import { createFirstBackups } from '../backups.ts'
+import { formatHints } from '../hints.ts'
+import type { Progress } from '../progress.ts'
+import { RecordingPlayer } from './player.ts'
+import { readRecording } from './recording.ts'
+
+export const RECORDED_NOTICE =
+  'Recorded data: this demo replayed a recording of a lab network. Its nodes do not change any more.'
+
+/** Keeps the steps apart in the history, by more than the uncertainty of an outage's times. */
+const PAUSE_MS = 1500
+
+interface AlertJson {
+  readonly hostname: string
+  readonly cause: object | null
+}
+
+/** `demo --recorded`: one standalone server, which draws its own conclusions from a recording of the fabric. */
+export class RecordedDemo {
+  readonly cluster: LabCluster
+  private player: RecordingPlayer | undefined
+
+  constructor(folder: string, address: string, program: string) {
+    const environment = () => ({ NETQ_CONSOLE_NOTICE: RECORDED_NOTICE })
+    this.cluster = new LabCluster(folder, [address], program, undefined, environment)
+  }
+
+  /**
+   * Starts the server and plays the recording. The history and the outages are dated by the server's clock,
+   * so this takes real time. Each step waits for the server's conclusion, which a slow machine cannot skip.
+   */
+  async start(progress: Progress, hasConsole: boolean): Promise<void> {
+    const { cluster } = this
+    const server = cluster.servers[0]!
+    const recording = readRecording()
+    const [healthy, change, outage, repair, fault] = recording
+    const player = new RecordingPlayer(recording, join(cluster.folder, 'agents'), cluster.addresses)
+    this.player = player
+    await progress.step(`a telemetry server starts on ${server.address}`, async () => {
+      server.extras = ['netq-history', 'netq-notifier', ...(hasConsole ? (['netq-gui'] as const) : [])]
+      await cluster.start()
+      await until('the server answers', async () => Boolean(await this.run('show agents')))
+    })
+    process.stdout.write(`Replaying a recording of ${player.nodeCount} nodes:\n`)
+    await progress.step(healthy!.title, async () => {
+      await player.start()
+      await until('all paths work', async () => Boolean(await this.run('check reachability')))
+      await this.run('config ts learn baseline')
+      await this.waitUntilRecorded(Date.now())
+      await this.run('config ts add snapshot healthy')
+      await sleep(PAUSE_MS)
+    })
+    // The demo is usable without a backup, for example on a nearly full disk. `check cluster` then says so.
+    const backup = createFirstBackups(cluster).catch(() => {})
+    await progress.step(change!.title, async () => {
+      await player.play(change!)
+      await sleep(PAUSE_MS)
+    })
+    await progress.step(outage!.title, async () => {
+      await player.play(outage!)
+      await this.waitForAlert('leaf03')
+      await this.run('config ts add snapshot outage')
+      await sleep(PAUSE_MS)
+    })
+    await progress.step(repair!.title, async () => {
+      await player.play(repair!)
+      await until('the outage has ended', async () => {
+        const { outages } = await this.read<{ outages: OutageJson[] }>('show outages')
+        return outages.length > 0 && outages.every(({ state }) => state === 'ended')
+      })
+      await sleep(PAUSE_MS)
+    })
+    await progress.step(fault!.title, async () => {
+      await player.play(fault!)
+      await Promise.all([this.waitForAlert('leaf01'), backup])
+    })
+  }
+
+  async stop(): Promise<void> {
+    await this.player?.stop()
+  }
+
+  private waitUntilRecorded(time: number): Promise<void> {
+    return until('the server records outages', async () => {
+      const { recordedUntil } = await this.read<{ recordedUntil: number | null }>('show outages')
+      return 1000 * (recordedUntil ?? 0) >= time
+    })
+  }
+
+  /** Waits until an alert about this node fires and has a cause, and any earlier alert has resolved. */
+  private waitForAlert(node: string): Promise<void> {
+    return until(`only an alert about ${node} fires, and has a cause`, async () => {
+      const { alerts } = await this.read<{ alerts: AlertJson[] }>('show alerts firing')
+      return alerts.length > 0 && alerts.every(({ hostname, cause }) => hostname === node && cause !== null)
+    })
+  }
+
+  private run(command: string): Promise<string> {
+    return expectSuccess(this.cluster.netq('ts01', ...command.split(' ')))
+  }
+
+  private async read<Result>(command: string): Promise<Result> {
+    return JSON.parse(await this.run(`${command} json`)) as Result
+  }
+}
+
+/** @param netq the command that runs the CLI */
+export function formatRecordedHints(netq: string): string {
+  return [
+    formatHints('What is wrong now?', [
+      [`${netq} show alerts`, 'the open alert and its probable cause'],
+      [`${netq} check mtu explain`, 'where, since when, and what changed'],
+      [`${netq} trace 10.0.0.5 from leaf01`, 'which paths are affected'],
+    ]),
+    formatHints('What happened before? `healthy` and `outage` are snapshots, which name a time.', [
+      [`${netq} show outages between healthy and now`, 'who lost traffic, for how long, and why'],
+      [`${netq} trace 172.16.10.101 from server03 around outage`, 'where packets were dropped'],
+      [`${netq} trace 172.16.10.101 from server03 between healthy and now`, 'that path over time'],
+      [`${netq} diff healthy`, 'what is different since'],
+    ]),
+    formatHints('Look around:', [
+      [`${netq} show bgp`, 'state collected by the agents'],
+      [`${netq} leaf03 show impact`, 'what would be lost without this switch'],
+      [`${netq} help`, 'all commands'],
+    ]),
+  ].join('\n')
+}
