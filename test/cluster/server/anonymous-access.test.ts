@@ -164,6 +164,7 @@ test('9443 refuses every route, and serves only the files of the login page', as
     const { status, text } = await send(CONSOLE_PORT, route)
     // A logout without a session does nothing.
     if (route === 'DELETE /console/session') expect(text).toBe('{}\n')
+    else if (route === 'GET /console/login') expect(JSON.parse(text)).toEqual({ sso: false })
     else if (text !== loginPage) expect(REFUSALS, route).toContain(status)
   }
 })

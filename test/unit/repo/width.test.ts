@@ -27,6 +27,10 @@ function findLongLines(file: string): string[] {
     })
 }
 
+it('no file has a conflict marker', () => {
+  expect(files.filter((file) => /^(<{7}|>{7}) /m.test(read(file)))).toEqual([])
+})
+
 it('comments and prose are within 110 columns', () => {
   expect(files.flatMap(findLongLines)).toEqual([])
 })
