@@ -13,6 +13,7 @@ export const ENGINE_PATHS = [
   'test/integration/server/redis/',
   'test/integration/store/aof/flush.test.ts',
   'test/cluster/server/backup/backup.test.ts',
+  'test/integration/server/logins.test.ts',
   'test/cluster/server/backup/disaster.test.ts',
   'test/cluster/server/failover.test.ts',
 ]

@@ -177,4 +177,16 @@ function defineTests(previous: (typeof RELEASES)[number]): void {
     await cluster.expectNothingLost()
     await cluster.expectNoErrorsLogged()
   })
+
+  it('hardens the store once the old agents are gone, and the upgraded node logs in', async () => {
+    const harden = 'netq config ts harden yes'
+    await cluster.waitForOutput('ts01', harden, /agents of agent1, agent2(,| and) agent3 cannot log in/)
+    for (const host of ['agent1', 'agent2', 'agent3'])
+      await cluster.waitForOutput('ts01', `netq config ts revoke agent ${host}`, /^Revoked/)
+    await cluster.waitForOutput('ts01', harden, /set store-access enrolled/)
+    await cluster.waitForOutput('ts02', 'netq config ts show store-access', /^Store access is enrolled.*\n$/)
+    expect(await cluster.run('switch', 'netq config change agent secret')).toContain('Rotated')
+    await cluster.waitForOutput('switch', 'netq config show server', /connected \(master\)/)
+    await cluster.waitForOutput('switch', 'netq switch show agents', /^switch +Fresh/m)
+  })
 }
