@@ -324,7 +324,7 @@ function hashSources(root) {
  * @param {string} folder
  * @returns {string[]}
  */
-function listFiles(folder) {
+export function listFiles(folder) {
   return readdirSync(folder, { withFileTypes: true }).flatMap((item) => {
     const path = join(folder, item.name)
     if (item.isDirectory()) return listFiles(path)

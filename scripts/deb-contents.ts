@@ -177,6 +177,10 @@ function stageServer(staging: string, { root, version }: Build): void {
   for (const file of readdirSync(join(root, 'dist/web')))
     put(staging, `${LIB}/web/${file}`, readFileSync(join(root, 'dist/web', file)))
   put(staging, 'usr/share/doc/netq-ts/web-licences.gz', gzip(collectLicenses(root, listWebBundles(root))))
+  const manual = join(root, 'dist/docs')
+  for (const file of globSync('**/*.*', { cwd: manual }))
+    put(staging, `${LIB}/docs/${file}`, readFileSync(join(manual, file)))
+  put(staging, 'usr/share/doc/netq-ts/docs-licences.gz', readFileSync(join(manual, 'licences.txt.gz')))
   put(staging, 'etc/pam.d/netq', readFileSync(join(root, 'packaging/netq-ts/pam')))
   put(staging, 'usr/sbin/cts-backup', readFileSync(join(root, 'packaging/netq-ts/cts-backup')), 0o755)
 }

@@ -128,8 +128,16 @@ export const listWebBundles = (root: string): string[] =>
 
 /** Concatenates the licenses of the packages in these bundles. */
 export function collectLicenses(root: string, bundles: readonly string[]): string {
-  const folders = [...new Set(bundles.flatMap((path) => readPackageList(root, path).bundled))].sort()
-  return folders
+  return formatLicenses(
+    root,
+    bundles.flatMap((path) => readPackageList(root, path).bundled),
+  )
+}
+
+/** Concatenates the licenses of the packages in these directories. */
+export function formatLicenses(root: string, folders: readonly string[]): string {
+  return [...new Set(folders)]
+    .sort()
     .map((folder) => {
       const { name, version, license } = JSON.parse(readFileSync(join(root, folder, 'package.json'), 'utf8'))
       const files = readdirSync(join(root, folder)).filter((file) => isLicense(file))

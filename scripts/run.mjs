@@ -14,6 +14,7 @@ import { ensureLdapPackages } from './ldap-packages.mjs'
 import { withLock } from './lock.mjs'
 import { installModules, modulesAreCurrent } from './modules.mjs'
 import { SetupError } from './setup-error.mjs'
+import { buildSite, siteIsCurrent } from './site.mjs'
 import { selectSlowTests } from './slow-tests.mjs'
 import { ensureSystem } from './system.mjs'
 import { DEFAULT_PATHS, listTestFiles, planTests, TIERS } from './tiers.mjs'
@@ -71,13 +72,13 @@ async function testChanged([base, ...rest]) {
 
 /** @type {Record<string, Target>} */
 const targets = {
-  demo: { needs: ['system', 'bundles'], run: runs('dist/demo.js') },
+  demo: { needs: ['system', 'bundles', 'site'], run: runs('dist/demo.js') },
   'demo --fabric': {
-    needs: ['system', 'fabric', 'bundles'],
+    needs: ['system', 'fabric', 'bundles', 'site'],
     run: (args) => runs('dist/demo.js')(['--fabric', ...args]),
   },
   'demo --recorded': {
-    needs: ['store', 'bundles'],
+    needs: ['store', 'bundles', 'site'],
     run: (args) => runs('dist/demo.js')(['--recorded', ...args]),
   },
   bench: { needs: ['system', 'bundles'], run: runs('dist/bench.js') },
@@ -94,7 +95,7 @@ const targets = {
   faults: { needs: ['system', 'clocks', 'bundles'], run: runs('dist/faults.js') },
   check: { needs: [], run: () => check(root) },
   // .ci/run starts these two early, beside other stages.
-  setup: { needs: ['system', 'clocks', 'machines', 'docker', 'bundles'], run: async () => 0 },
+  setup: { needs: ['system', 'clocks', 'machines', 'docker', 'bundles', 'site'], run: async () => 0 },
   'setup caches': {
     needs: [],
     async run() {
@@ -104,8 +105,9 @@ const targets = {
   },
   build: { needs: ['bundles'], run: async () => 0 },
   docs: { needs: [], run: runs('scripts/docs/main.ts') },
-  images: { needs: ['bundles'], run: runs('scripts/images.ts') },
-  deb: { needs: ['bundles'], run: runs('scripts/deb.ts') },
+  'docs:site': { needs: ['site'], run: async () => 0 },
+  images: { needs: ['bundles', 'site'], run: runs('scripts/images.ts') },
+  deb: { needs: ['bundles', 'site'], run: runs('scripts/deb.ts') },
 }
 
 /** npm consumes these options silently if the `--` before them is missing. */
@@ -168,7 +170,7 @@ async function preparePackage() {
       'npm cannot install a package globally from git if it has to be built. netq was not installed. ' +
         'Run: npm pack <git URL> && npm install -g ./netq-*.tgz',
     )
-  await setUp(['bundles'])
+  await setUp(['bundles', 'site'])
   return runs('scripts/npm-licences.ts')([])
 }
 
@@ -193,6 +195,12 @@ async function setUp(needs) {
     await withLock(join(root, 'dist/.lock'), async (lock) => {
       if (!modulesAreCurrent(root)) await installModules(root, lock)
       if (needs.includes('bundles') && !bundlesAreCurrent(root)) await build(root)
+    })
+  }
+  if ((needs.includes('site') || needs.includes('packages')) && !siteIsCurrent(root)) {
+    // Its own lock, so that tests which need only the bundles do not wait.
+    await withLock(join(root, 'dist/.site-lock'), async () => {
+      if (!siteIsCurrent(root)) await buildSite(root)
     })
   }
   if (needs.includes('packages') && (await runs('scripts/deb.ts')([])) !== 0)

@@ -32,6 +32,7 @@ export const SLOW_TESTS_BY_SOURCE = {
     'system/console/sso',
     'system/console/console',
     'system/console/actions',
+    'system/console/manual',
     'system/server/login',
   ],
   'src/container/': [],
@@ -97,6 +98,7 @@ export const SLOW_TESTS_BY_SOURCE = {
   'lab/faults/': ['system/lab/faults/'],
   'lab/verify/': ['system/lab/faults/'],
   'scripts/': ['system/scripts/'],
+  'scripts/site/': ['system/console/manual'],
   'test/setup/': ['system/scripts/'],
 }
 

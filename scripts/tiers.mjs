@@ -4,7 +4,7 @@ import { join } from 'node:path'
 
 /**
  * @typedef {'store' | 'redis' | 'system' | 'machines' | 'docker' | 'clocks' | 'fabric' | 'bundles'
- *   | 'packages'} Need
+ *   | 'site' | 'packages'} Need
  */
 
 /**
@@ -18,6 +18,9 @@ export const TIERS = {
   system: ['system', 'clocks', 'bundles'],
   machines: ['system', 'machines', 'bundles', 'packages'],
 }
+
+/** The tests that need the manual's site, which is too slow to build for every test of their tiers. */
+const SITE_TESTS = ['test/system/console/manual.test.ts', 'test/cluster/server/anonymous-access.test.ts']
 
 /** The paths that `npm test` runs. */
 export const DEFAULT_PATHS = ['test/unit/', 'test/integration/', 'test/cluster/server/failover.test.ts']
@@ -35,6 +38,8 @@ export function planTests(args, defaults) {
   // Vitest selects by prefix, so the whole tier includes the container tests.
   const hasContainers = selected.some((arg) => /(^|\/)test\/machines(\/?$|\/containers)/.test(arg))
   const needs = [...new Set(tiers.flatMap((tier) => TIERS[tier] ?? []))]
+  const prefixes = selected.filter(findTier).map((arg) => arg.slice(arg.lastIndexOf('test/')))
+  if (SITE_TESTS.some((file) => prefixes.some((prefix) => file.startsWith(prefix)))) needs.push('site')
   return {
     args: [...tiers.map((tier) => `--project=${tier}`), ...selected],
     needs: hasContainers ? [...needs, 'docker'] : needs,

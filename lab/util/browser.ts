@@ -28,7 +28,7 @@ export async function openPage(browser: Browser, address: string): Promise<{ pag
   const errors: string[] = []
   page.on('pageerror', (error) => errors.push(String(error)))
   page.on('console', (message) => {
-    if (/Content Security Policy|TrustedHTML/.test(message.text())) errors.push(message.text())
+    if (/Content Security Policy|Trusted(HTML|Type|Script)/.test(message.text())) errors.push(message.text())
   })
   await page.goto('/')
   return { page, errors }

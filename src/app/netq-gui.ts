@@ -16,9 +16,18 @@ export class ConsoleDaemon extends Daemon {
   async start(): Promise<void> {
     const { paths, address, bindAddress, log, systemd, shutdownHooks } = this.deps
     const staticFiles = new StaticFiles(join(BUNDLE_DIR, 'web'))
+    const manualDirectory = join(BUNDLE_DIR, 'docs')
     const sessions = new ConsoleSessionCache(paths)
     const notice = process.env.NETQ_CONSOLE_NOTICE
-    const listener = createConsoleListener({ paths, address, notice, sessions, staticFiles, log })
+    const listener = createConsoleListener({
+      paths,
+      address,
+      notice,
+      sessions,
+      staticFiles,
+      manualDirectory,
+      log,
+    })
     const httpsServer = new HttpsServer({ paths, address, bindAddress, port: CONSOLE_PORT, listener, log })
     shutdownHooks.add('console HTTPS server', () => httpsServer.close())
     // Each port has its own retry loop, so a port in use blocks neither the other port nor startup.

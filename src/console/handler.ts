@@ -30,6 +30,7 @@ import { VERSION } from '../version.ts'
 import { proxyToNetqd } from './api-proxy.ts'
 import { callCtsAuth } from './auth-client.ts'
 import { ConsoleCommandRunner, type ConsoleRequestKind } from './command-runner.ts'
+import { isManualPath, serveManual } from './manual.ts'
 import type { ConsoleSessionCache } from './sessions.ts'
 import type { StaticFiles } from './static-files.ts'
 import { abortWhenSessionEnds } from './stream-guard.ts'
@@ -69,6 +70,8 @@ export interface ConsoleHandlerDeps {
   readonly paths: InstallPaths
   readonly sessions: Pick<ConsoleSessionCache, 'logIn' | 'startSso' | 'finishSso' | 'fetchAccount' | 'logOut'>
   readonly staticFiles: StaticFiles
+  /** The built manual, which may be absent. */
+  readonly manualDirectory: string
   readonly log: Logger
 }
 
@@ -109,7 +112,7 @@ class ConsoleHandler {
   }
 
   async handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const { paths, staticFiles } = this.deps
+    const { paths, staticFiles, manualDirectory } = this.deps
     const [path = '', query = ''] = (request.url ?? '').split('?')
     if (request.method !== 'GET' && request.method !== 'HEAD') {
       const route = this.mutatingRoutes[`${request.method} ${path}`]
@@ -118,6 +121,7 @@ class ConsoleHandler {
         return sendError(response, 403, 'other-page', 'Cross-origin requests are not allowed.')
       return route(request, response)
     }
+    if (isManualPath(path)) return serveManual(manualDirectory, path, request, response)
     const isRest = path.startsWith('/api/')
     if (!isRest && !path.startsWith('/console/')) {
       const file = staticFiles.respondTo(path, request.headers)

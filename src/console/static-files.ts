@@ -9,7 +9,14 @@ const CONTENT_TYPES: Readonly<Record<string, string>> = {
   '.js': 'text/javascript; charset=utf-8',
   '.css': 'text/css; charset=utf-8',
   '.svg': 'image/svg+xml',
+  '.png': 'image/png',
+  '.json': 'application/json',
+  '.yml': 'application/yaml',
+  '.txt': 'text/plain; charset=utf-8',
 }
+
+export const getContentType = (extension: string): string =>
+  CONTENT_TYPES[extension] ?? 'application/octet-stream'
 
 interface StaticFile {
   readonly headers: Readonly<Record<string, string>>
@@ -49,7 +56,7 @@ export class StaticFiles {
 function loadFile(path: string): StaticFile {
   const plain = readFileSync(path)
   const headers = {
-    'content-type': CONTENT_TYPES[extname(path)] ?? 'application/octet-stream',
+    'content-type': getContentType(extname(path)),
     etag: `"${createHash('sha256').update(plain).digest('base64url')}"`,
     // Revalidate on every load, so that an upgrade takes effect immediately.
     'cache-control': 'no-cache',

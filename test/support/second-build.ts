@@ -17,6 +17,7 @@ export function buildOtherVersion(folder: string, version: string): string[] {
   change(join(folder, 'src/version.ts'), /VERSION = '[^']+'/, `VERSION = '${version}'`)
   change(join(folder, 'src/server/redis/config.ts'), /tcp-keepalive 30/, 'tcp-keepalive 31')
   change(join(folder, 'packaging/netq-agent/netq.yml'), /$/, '# One more line.\n')
+  cpSync(join(root, 'dist/docs'), join(folder, 'dist/docs'), { recursive: true })
   const build = "import('./scripts/build.mjs').then(({ build }) => build(process.cwd()))"
   for (const argv of [['--eval', build], ['scripts/deb.ts']])
     execFileSync(process.execPath, argv, { cwd: folder, stdio: ['ignore', 'ignore', 'inherit'] })

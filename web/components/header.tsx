@@ -6,6 +6,7 @@ import { useLiveAlerts } from '../pages/alerts/use-alerts.tsx'
 import { useClusterStatus } from '../pages/cluster/cluster-status.ts'
 import { SearchButton } from '../pages/search/search-button.tsx'
 import { PageLink, StatusIcon } from './common.tsx'
+import { HelpLink } from './help-link.tsx'
 import { TimePicker } from './time-picker.tsx'
 
 /** The members of a cluster rarely change. */
@@ -25,6 +26,7 @@ interface HeaderProps {
 
 export function Header({ pages, activePage }: HeaderProps) {
   const { user, role, server } = useSession()
+  const { path } = useLocation()
   // This also lets every page link to the other servers when this one fails.
   const hasSites = useClusterStatus(PEERS_POLL_INTERVAL_MS, PEERS_POLL_INTERVAL_MS).data?.sites !== undefined
   const logOut = () =>
@@ -56,6 +58,7 @@ export function Header({ pages, activePage }: HeaderProps) {
               {page.title}
             </PageLink>
           ))}
+        <HelpLink path={path.startsWith(`${activePage.path}/`) ? path : activePage.path} />
       </nav>
     </header>
   )

@@ -5,6 +5,7 @@ import type {
   LoginDialog,
 } from '../../src/model/protocol/console-api.ts'
 import { WarningBanner } from '../components/common.tsx'
+import { HelpLink } from '../components/help-link.tsx'
 import { type FetchError, fetchConsoleJson } from '../lib/api.ts'
 import { startSso } from '../lib/sso.ts'
 
@@ -122,6 +123,7 @@ export function LoginPage({ notice, onLogin }: LoginPageProps) {
           </button>
         )}
         <WarningBanner messages={[...listTexts(true), ...(error === undefined ? [] : [error])]} level="bad" />
+        <HelpLink path="/login" />
       </form>
     </main>
   )

@@ -180,3 +180,6 @@ export interface ConsoleMasterChanges {
     readonly resent: number
   }[]
 }
+
+/** The console serves the manual below this path. */
+export const MANUAL_PATH = '/docs/'

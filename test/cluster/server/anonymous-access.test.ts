@@ -156,7 +156,7 @@ test('9003 serves only health and metrics, with no telemetry in them', async () 
   expect(bodies.join()).not.toMatch(/load1|swp\d/)
 })
 
-test('9443 refuses every route, and serves only the files of the login page', async () => {
+test('9443 refuses every route, and serves only the files of the login page outside /docs/', async () => {
   const paths = listPathsInSource('console')
   expect(paths).toEqual(expect.arrayContaining(['/console/cluster', '/console/action']))
   const loginPage = readFileSync(join(root, 'dist/web/index.html'), 'utf8')
@@ -167,6 +167,12 @@ test('9443 refuses every route, and serves only the files of the login page', as
     else if (route === 'GET /console/login') expect(JSON.parse(text)).toEqual({ sso: false })
     else if (text !== loginPage) expect(REFUSALS, route).toContain(status)
   }
+})
+
+test('9443 serves the manual', async () => {
+  const { status, text } = await send(CONSOLE_PORT, 'GET /docs/operations/login')
+  expect([status, text]).toEqual([200, expect.stringContaining('netq manual')])
+  expect(await listServed(CONSOLE_PORT, ['POST /docs/', 'GET /docs/../web/index.html'])).toEqual([])
 })
 
 test('9000 only redirects', async () => {

@@ -74,7 +74,8 @@ export class SyntheticConsole {
       logOut: async () => {},
     }
     const staticFiles = new StaticFiles(join(import.meta.dirname, '../../../dist/web'))
-    const listener = createConsoleListener({ paths, sessions, staticFiles, log })
+    const manualDirectory = join(import.meta.dirname, '../../../dist/docs')
+    const listener = createConsoleListener({ paths, sessions, staticFiles, manualDirectory, log })
     for (const socket of [paths.netqdSocket, paths.ctsAuthSocket])
       mkdirSync(dirname(socket), { recursive: true })
     await this.listen(createServer(netqd), { path: paths.netqdSocket })

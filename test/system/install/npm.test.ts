@@ -135,12 +135,14 @@ test('the tarball contains the programs and their licenses, and depends on the p
   const loaded = new Set(bundles.flatMap(({ loaded }) => loaded).filter((name) => !isBuiltin(name)))
   expect(Object.keys(JSON.parse(read('package.json')).dependencies).sort()).toEqual([...loaded].sort())
 
+  for (const name of ['index.html.gz', 'licences.txt.gz']) expect(packedFiles).toContain(`dist/docs/${name}`)
   expect(packedFiles).toContain('dist/licences.txt')
   const licenses = read('dist/licences.txt')
   for (const path of new Set([
     ...bundles.flatMap(({ bundled }) => bundled),
     'node_modules/preact',
     'node_modules/uplot',
+    'node_modules/vitepress',
   ]))
     expect(licenses).toMatch(new RegExp(`^${path.split('node_modules/').at(-1)} \\d`, 'm'))
 })

@@ -12,7 +12,7 @@ test('npm test needs Redis and the bundles, and no browser, FRR or InfluxDB', ()
 test('a path selects its tier instead of the default tests', () => {
   expect(planTests(['./test/system/console', '-t', 'login'], DEFAULT_PATHS)).toEqual({
     args: ['--project=system', './test/system/console', '-t', 'login'],
-    needs: TIERS.system,
+    needs: [...TIERS.system!, 'site'],
   })
 })
 
@@ -38,4 +38,10 @@ test('installs Docker only for the container tests', () => {
 
 test('every file that is to start early exists', () => {
   expect(SLOWEST.filter((name) => !files.some((file) => file.endsWith(`/${name}.test.ts`)))).toEqual([])
+})
+
+test('only the tests that read the site of the manual have it built', () => {
+  const needsSite = (path: string) => planTests([path], DEFAULT_PATHS).needs.includes('site')
+  expect(['test/system/', './test/system/console/manual', 'test/cluster'].map(needsSite)).not.toContain(false)
+  expect(['test/unit/', 'test/system/console/node.test.ts'].map(needsSite)).not.toContain(true)
 })
