@@ -32,3 +32,7 @@ export const SITE_QUERY_PREFIX = 'sites:'
 
 export const toWireRequest = (request: QueryRequest): QueryRequest =>
   request.site === undefined ? request : { ...request, question: SITE_QUERY_PREFIX + request.question }
+
+/** Release 0.2.0 sends no codes with text. Only its warnings about the server's stale data need one. */
+export const toLegacyWarningCode = (line: string): string =>
+  /^(STALE: (this|history) |NO WRITES:)/.test(line) ? 'stale' : ''

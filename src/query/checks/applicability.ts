@@ -7,6 +7,9 @@ import { booleanSchema, type JsonSchema } from '../core/json-schema.ts'
 /** Replaces `unknown` in text output. The JSON verdict stays `unknown`. */
 export const NOT_APPLICABLE = 'not applicable'
 
+/** Marks a text report without any result. A cluster that merges sites relies on it (sites/outcome.ts). */
+export const NOTHING_TO_CHECK = 'Nothing to check.\n'
+
 export const applicableSchema: JsonSchema = {
   ...booleanSchema,
   description: 'False if every selected node was evaluated and none uses the feature',

@@ -20,6 +20,7 @@ import type { QueryDataSources, QueryParams } from '../core/handler.ts'
 import { createEnumSchema, stringSchema } from '../core/json-schema.ts'
 import { createListSchema, defineColumns, toHeaders } from '../core/result-columns.ts'
 import { parseAgainstTime } from '../core/time-range.ts'
+import { NOTHING_TO_CHECK } from './applicability.ts'
 import { type CheckRun, runChecks } from './run.ts'
 
 /** How a finding changed between the two times, worst first. These are values in the JSON output. */
@@ -230,7 +231,7 @@ function formatComparison(changes: readonly CheckChange[], earlierMs: number, is
     return length === 0 && change === OMITTED_IF_ZERO ? [] : `${length} ${change}`
   })
   const summary = `Compared with ${formatIsoSeconds(earlierMs)}: ${counts.join(', ')}.\n`
-  if (isEmpty) return `${summary}Nothing to check.\n`
+  if (isEmpty) return summary + NOTHING_TO_CHECK
   if (changes.length === 0) return summary
   const cells = changes.map((entry) => Object.values(toChangeRecord(entry)).slice(0, 5))
   return `${summary}\n${formatTable(toHeaders(CHANGE_COLUMNS), cells)}`

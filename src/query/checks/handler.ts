@@ -17,7 +17,7 @@ import {
   stringSchema,
 } from '../core/json-schema.ts'
 import { createListSchema, defineColumns, toHeaders, withFormat } from '../core/result-columns.ts'
-import { applicableSchema, isApplicable, NOT_APPLICABLE } from './applicability.ts'
+import { applicableSchema, isApplicable, NOT_APPLICABLE, NOTHING_TO_CHECK } from './applicability.ts'
 import { type CheckComparison, checkComparisonSchema, compareWithEarlier } from './compare-with-earlier.ts'
 import { explainFailures, type FailureExplanation } from './explain-failures.ts'
 import {
@@ -105,7 +105,7 @@ function formatReport({ check, result, explanation, snapshot }: CheckReport): st
   const failureAge = explanation ? createFailingForColumn(explanation, at) : lastChanged
   const summary = check.summary.map(([label, , counter]) => `${label}: ${counts[counter]}`).join(', ')
   const isEmpty = verdict === 'unknown' && unknown.length === 0
-  const sections = [`${summary}\n${isEmpty ? 'Nothing to check.\n' : ''}`]
+  const sections = [`${summary}\n${isEmpty ? NOTHING_TO_CHECK : ''}`]
   if (explanation) sections.unshift(formatProbableCause(explanation, at))
   if (failed.length > 0) sections.push(formatFindings(check, failed, failureAge))
   if (explanation) sections.push(formatRankedChanges(explanation, at))

@@ -1,6 +1,8 @@
 import { requireSelectedHosts } from '../../model/labels/selectors.ts'
+import { formatWarnings } from '../../model/messages/query-warnings.ts'
 import type { AgentRecord } from '../../model/queries/store-reader.ts'
-import { isLabelSelector } from '../../text/net/node-selector.ts'
+import { buildStalenessWarnings } from '../../store/read/replica-staleness.ts'
+import { findSelectorProblem, isLabelSelector, type LabeledNode } from '../../text/net/node-selector.ts'
 import type { QueryDataSources, QueryParams } from './handler.ts'
 import { parseTimeRange } from './time-range.ts'
 
@@ -15,7 +17,28 @@ export async function resolveSelector(
 ): Promise<ReadonlySet<string> | undefined> {
   if (!isLabelSelector(params.hostname)) return undefined
   const nodes = [...(await sources.store.agents()), ...(await readAgentsOfRange(params, sources, at))]
-  return requireSelectedHosts(params.hostname!, nodes)
+  return selectLabeledHosts(params, nodes, sources, at)
+}
+
+/**
+ * Applies the label selector of a query. A cluster that merges sites leaves out a site without such a node,
+ * so a server with stale data tells it that it is unavailable instead.
+ */
+export async function selectLabeledHosts(
+  { hostname, forSite }: QueryParams,
+  nodes: readonly LabeledNode[],
+  { store }: Pick<QueryDataSources, 'store'>,
+  at: number,
+): Promise<Set<string>> {
+  try {
+    return requireSelectedHosts(hostname!, nodes)
+  } catch (error) {
+    if (!forSite || findSelectorProblem(hostname!)) throw error
+    const stale = buildStalenessWarnings(await store.health(), at).filter(
+      ({ code }) => code !== 'clock-behind',
+    )
+    throw stale.length > 0 ? new Error(formatWarnings(stale)) : error
+  }
 }
 
 /** Reads the agents at both ends of the query's time range: a node may be relabeled or gone by now. */

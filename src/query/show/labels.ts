@@ -1,5 +1,4 @@
 import { listLabeledNodes, type NodeLabels } from '../../model/labels/node-labels.ts'
-import { requireSelectedHosts } from '../../model/labels/selectors.ts'
 import { LABEL_SOURCES } from '../../model/labels/stored-labels.ts'
 import { builtinQueries } from '../../model/queries/specs.ts'
 import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
@@ -13,6 +12,7 @@ import {
   renderResultTable,
 } from '../core/handler.ts'
 import { booleanSchema, createEnumSchema, nullableStringSchema, stringSchema } from '../core/json-schema.ts'
+import { selectLabeledHosts } from '../core/label-selection.ts'
 import { defineColumns, toHeaders } from '../core/result-columns.ts'
 
 const COLUMNS = defineColumns({
@@ -43,7 +43,9 @@ export const labelsHandler: QueryHandler = {
     const [stored, agents, health] = await Promise.all([storedLabels(), store.agents(), store.health()])
     const all = listLabeledNodes(stored, agents)
     const { hostname } = params
-    const selectedHosts = isLabelSelector(hostname) ? requireSelectedHosts(hostname!, all) : undefined
+    const selectedHosts = isLabelSelector(hostname)
+      ? await selectLabeledHosts(params, all, { store }, at)
+      : undefined
     const matches = createHostFilter({ hostname, selectedHosts })
     const nodes = all.filter((node) => matches(node.hostname))
     const records = nodes.sort((a, b) => naturalCompare(a.hostname, b.hostname)).flatMap(toRecords)

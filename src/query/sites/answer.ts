@@ -5,6 +5,7 @@ import type { ProblemDetails } from '../../model/messages/problem.ts'
 import { createProblem } from '../../model/messages/problem.ts'
 import type { QueryRequest } from '../../model/protocol/local-api.ts'
 import type { SiteFailureKind } from '../../model/sites/failure.ts'
+import { toLegacyWarningCode } from '../../model/sites/site-query.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import { formatSiUnits } from '../../text/format/units.ts'
 import { isLabelSelector } from '../../text/net/node-selector.ts'
@@ -129,9 +130,9 @@ const hasLateArguments = ({ hostname, args }: QueryRequest) =>
   LATE_ARGUMENTS.some((name) => name in args) ||
   [hostname, args.hostnames].some((pattern) => typeof pattern === 'string' && isLabelSelector(pattern))
 
-function toTextNotes({ warningText, noteCodes = '' }: SiteResponse): MessageJson[] {
+function toTextNotes({ warningText, noteCodes }: SiteResponse): MessageJson[] {
   const lines = warningText?.split('\n').slice(0, MAX_NOTES) ?? []
-  const codes = noteCodes.split(',')
+  const codes = noteCodes?.split(',') ?? lines.map(toLegacyWarningCode)
   return lines.map((line, i) => ({
     code: codes[i] ?? '',
     facts: {},
@@ -191,5 +192,6 @@ function isTooDeep(value: unknown, depth = 0): boolean {
 /** With these, another server of the site may have newer data, as after a failover. */
 const STALE_SERVER_CODES = ['stale', 'no-copy', 'no-writes']
 
-export const isFromStaleServer = ({ notes }: SiteAnswer): boolean =>
-  notes.some(({ code }) => STALE_SERVER_CODES.includes(code))
+export const isStaleNote = ({ code }: MessageJson): boolean => STALE_SERVER_CODES.includes(code)
+
+export const isFromStaleServer = ({ notes }: SiteAnswer): boolean => notes.some(isStaleNote)

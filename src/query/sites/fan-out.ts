@@ -57,7 +57,7 @@ export class SiteFanOut {
     // The query itself is wrong.
     if (first && problems.every((problem) => problem?.code === first.code))
       return toProblemReply({ ...first, detail: `${results[0]!.site}: ${first.detail}` }, refusal)
-    const outcome = evaluateResults(results, hasVerdict)
+    const outcome = evaluateResults(results, request, hasVerdict)
     const reply = { status: 200, ...(outcome.exit !== EXIT_STATUS.success && { exitStatus: outcome.exit }) }
     if (request.args.json === true) {
       const list = request.args.count === true ? undefined : handler!.command!.records.name

@@ -1,18 +1,21 @@
 import { EXIT_STATUS } from '../../model/messages/exit-status.ts'
 import { SITE_FAILURES } from '../../model/sites/failure.ts'
 import { formatTable, toPrintable } from '../../text/format/table.ts'
-import { parseTableText } from '../../text/parse/table-text.ts'
+import { type ParsedTable, parseTableText } from '../../text/parse/table-text.ts'
+import { MAX_TOTAL_BYTES } from './answer.ts'
 import type { MergedOutcome, SiteOutcome } from './outcome.ts'
 
 interface MergedTable {
   readonly title: string
   readonly headers: readonly string[]
   readonly rows: string[][]
+  /** The widest cell of each column, without the Site column. */
+  widths: readonly number[]
 }
 
 /**
  * Joins the tables that have the same title and headers, under a Site column. Every other line is printed
- * once, after the names of the sites that sent it.
+ * after the names of the sites that sent it.
  */
 export function mergeText(outcome: MergedOutcome, hasVerdict: boolean): string {
   const tables = new Map<string, MergedTable>()
@@ -26,7 +29,8 @@ export function mergeText(outcome: MergedOutcome, hasVerdict: boolean): string {
     for (const [i, block] of blocks.entries()) {
       if (typeof block === 'string') {
         if (isTitle(block) && typeof blocks[i + 1] === 'object') continue
-        const key = isReport ? `${site}\n${i}` : block
+        // A number after several names would read as their total.
+        const key = isReport || /\b\d+\b/.test(block) ? `${site}\n${i}` : block
         const names = sitesByLine.get(key)?.names ?? []
         sitesByLine.set(key, { line: block, names: names.includes(site) ? names : [...names, site] })
         continue
@@ -34,10 +38,14 @@ export function mergeText(outcome: MergedOutcome, hasVerdict: boolean): string {
       const before = blocks[i - 1]
       const title = typeof before === 'string' && isTitle(before) ? before : ''
       const key = JSON.stringify([title, block.headers])
-      const table = tables.get(key) ?? { title, headers: ['Site', ...block.headers], rows: [] }
+      let table = tables.get(key)
+      if (!table || !fitsInto(table, block)) {
+        table = { title, headers: ['Site', ...block.headers], rows: [], widths: [] }
+        // Failures stay above the table of tests, even if only a later site has any.
+        ordered.splice(tables.has(key) ? ordered.indexOf(tables.get(key)!) + 1 : position, 0, table)
+      }
+      table.widths = measureColumns(block, table.widths)
       for (const cells of block.rows) table.rows.push([site, ...cells])
-      // Failures stay above the table of tests, even if only a later site has any.
-      if (!tables.has(key)) ordered.splice(position, 0, table)
       position = ordered.indexOf(table) + 1
       tables.set(key, table)
     }
@@ -49,6 +57,15 @@ export function mergeText(outcome: MergedOutcome, hasVerdict: boolean): string {
     hasVerdict ? formatVerdicts(outcome) : formatMissingSites(outcome),
   ]
   return sections.filter((section) => section !== '').join('\n')
+}
+
+const measureColumns = ({ headers, rows }: ParsedTable, minimums: readonly number[]) =>
+  headers.map((_, i) => rows.reduce((max, cells) => Math.max(max, cells[i]!.length), minimums[i] ?? 0))
+
+/** A wide cell of one site pads every row of the others, so a table that would be too large is not joined. */
+function fitsInto({ rows, widths }: MergedTable, block: ParsedTable): boolean {
+  const width = measureColumns(block, widths).reduce((sum, one) => sum + one, 0)
+  return (rows.length + block.rows.length) * width <= MAX_TOTAL_BYTES
 }
 
 const MAX_SHARED_LINES = 4

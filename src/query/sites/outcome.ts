@@ -1,8 +1,10 @@
 import type { MessageJson } from '../../model/messages/catalog.ts'
 import { EXIT_STATUS } from '../../model/messages/exit-status.ts'
 import { isNotFoundWarning, type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
+import type { QueryRequest } from '../../model/protocol/local-api.ts'
 import type { SiteStatus } from '../../model/sites/failure.ts'
-import { isFromStaleServer, type SiteAnswer, SiteError } from './answer.ts'
+import { NOTHING_TO_CHECK } from '../checks/applicability.ts'
+import { isFromStaleServer, isStaleNote, type SiteAnswer, SiteError } from './answer.ts'
 
 export interface SiteResult extends Pick<SiteStatus, 'site' | 'server'> {
   readonly result: SiteAnswer | SiteError
@@ -22,8 +24,12 @@ export interface MergedOutcome {
 }
 
 /** Decides what the results of the sites mean together. A failed check outranks a missing answer. */
-export function evaluateResults(results: readonly SiteResult[], hasVerdict: boolean): MergedOutcome {
-  const lacking = results.filter(({ result }) => lacksSubject(result, hasVerdict))
+export function evaluateResults(
+  results: readonly SiteResult[],
+  { args }: QueryRequest,
+  hasVerdict: boolean,
+): MergedOutcome {
+  const lacking = results.filter(({ result }) => lacksSubject(result, hasVerdict, args.against === true))
   const isFound = results.some((one) => !(one.result instanceof SiteError) && !lacking.includes(one))
   const sites: SiteOutcome[] = []
   const [missingNotes, siteNotes]: [MessageJson[], MessageJson[]] = [[], []]
@@ -59,17 +65,29 @@ export function evaluateResults(results: readonly SiteResult[], hasVerdict: bool
   const isFailed = hasVerdict && isFound && exits.includes(EXIT_STATUS.negative)
   const worstExit = Math.max(isComplete ? EXIT_STATUS.success : EXIT_STATUS.indeterminate, ...exits)
   const exit = isFailed ? EXIT_STATUS.negative : worstExit
+  // Text has room for only the first warnings, which many sites can fill with minor ones.
+  siteNotes.sort((a, b) => Number(isStaleNote(b)) - Number(isStaleNote(a)))
   return { sites, notes: [...missingNotes, ...siteNotes], isComplete, exit }
 }
 
 const isNotFound = (note: MessageJson) => isNotFoundWarning(note as QueryWarning)
 
+function isEmptyCheck({ content, exit }: SiteAnswer, isComparison: boolean): boolean {
+  if (typeof content === 'string') return content.includes(`\n${NOTHING_TO_CHECK}`)
+  const findings = isComparison ? content.against : content.unknownNodes
+  return exit === EXIT_STATUS.indeterminate && Array.isArray(findings) && findings.length === 0
+}
+
 /** Returns true if the site does not have the host, label or other name that the query selects. */
-function lacksSubject(result: SiteAnswer | SiteError, hasVerdict: boolean): boolean {
+function lacksSubject(result: SiteAnswer | SiteError, hasVerdict: boolean, isComparison: boolean): boolean {
   if (result instanceof SiteError) return result.problem?.code === 'no-selected-node'
   const { exit, notes } = result
-  // The failure of a check is never set aside.
-  if (hasVerdict) return exit !== EXIT_STATUS.negative && notes.some(isNotFound)
-  // Release 0.2.0 sends no codes with text.
+  if (hasVerdict) {
+    if (exit === EXIT_STATUS.negative || !notes.some(isNotFound)) return false
+    if (!isComparison && notes.some(({ code }) => code === 'unknown-host')) return true
+    // A VRF may be on a host that could not be read, and a comparison also warns about the earlier time.
+    return isEmptyCheck(result, isComparison)
+  }
+  // Release 0.2.0 sends no such codes with text.
   return exit === EXIT_STATUS.negative && notes.some((note) => note.code === '' || isNotFound(note))
 }

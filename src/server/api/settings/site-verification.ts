@@ -59,8 +59,15 @@ async function fetchIdentity(host: string): Promise<string> {
   return identity
 }
 
-/** Throws ApiError unless every server accepts the token, which also shows that they are of one cluster. */
-export async function requireAcceptedToken(servers: readonly SiteServer[], token: string): Promise<void> {
+/**
+ * Throws ApiError unless every new server accepts the token, which also shows that they are of one cluster.
+ * Of the servers that are pinned already, one suffices: the store of another may be down or behind.
+ */
+export async function requireAcceptedToken(
+  servers: readonly SiteServer[],
+  token: string,
+  pinned: readonly SiteServer[],
+): Promise<void> {
   const https = new PinnedHttpsClient({ connectMs: CONNECT_TIMEOUT_MS, maxKeepAliveSockets: 0 })
   const deadline = AbortSignal.timeout(ANSWER_TIMEOUT_MS)
   const findProblem = async ({ address, fingerprint }: SiteServer) => {
@@ -83,7 +90,10 @@ export async function requireAcceptedToken(servers: readonly SiteServer[], token
       return `The token could not be checked at ${address}: ${describeConnectionError(error)}`
     }
   }
-  const problem = (await Promise.all(servers.map(findProblem))).find(Boolean)
+  const problems = await Promise.all(servers.map(findProblem))
   https.close()
+  const isPinned = (i: number) => pinned.some(({ fingerprint }) => fingerprint === servers[i]!.fingerprint)
+  const isConfirmed = problems.some((one, i) => one === undefined && isPinned(i))
+  const problem = problems.find((one, i) => one !== undefined && !(isConfirmed && isPinned(i)))
   if (problem) throw createSiteError(problem)
 }

@@ -116,7 +116,7 @@ async function verifyAccess(
     const owner = others.find(({ access }) => access?.servers.some((one) => one.fingerprint === fingerprint))
     if (owner) throw createSiteError(`${address} belongs to site ${owner.name}`)
   }
-  await requireAcceptedToken(reachable, token)
+  await requireAcceptedToken(reachable, token, previous?.servers ?? [])
   return { servers, token }
 }
 

@@ -20,6 +20,7 @@ import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { QueryScheduler } from '../../../../src/query/service/scheduler.ts'
 import { MAX_SITE_BYTES } from '../../../../src/query/sites/answer.ts'
 import { SiteFanOut } from '../../../../src/query/sites/fan-out.ts'
+import { requireAcceptedToken } from '../../../../src/server/api/settings/site-verification.ts'
 import { loadOrCreateTlsIdentity } from '../../../../src/server/pki/identity.ts'
 import { ensureHttpsCertificate } from '../../../../src/server/pki/service-certificates.ts'
 import { formatTable } from '../../../../src/text/format/table.ts'
@@ -45,6 +46,7 @@ type Respond = (response: ServerResponse) => unknown
 async function startFakeServer(respond: Respond) {
   const seen = { connections: 0, queries: [] as unknown[] }
   const server = createServer(certificate, async (incoming, response) => {
+    if (incoming.url!.startsWith('/api/')) return void respond(response)
     if (incoming.url !== '/v1/show') return void response.end('{}')
     seen.queries.push({ ...JSON.parse(await text(incoming)), token: incoming.headers.authorization })
     respond(response)
@@ -221,6 +223,77 @@ test('release 0.2.0 answers, unless it would ignore a part of the query', async 
   const fanOut = createFanOut([old])
   expect((await fanOut.show(MACS)).body).toBe('far: rows\n')
   expect((await fanOut.show({ ...MACS, hostname: 'role=leaf' })).warningText).toContain('older release')
+})
+
+const toNote = (code: string) => ({ code, facts: {}, sentence: code })
+const UNKNOWN_EXIT = { [EXIT_STATUS_HEADER]: '2' }
+const FINDINGS = [{ hostname: 'leaf' }]
+
+test.each<[string, string, object, string]>([
+  ['an unreadable host that may have the VRF', 'unknown-value', { unknownNodes: FINDINGS }, 'unknown'],
+  ['no such VRF', 'unknown-value', { unknownNodes: [] }, 'passed'],
+  ['a failing host that did not exist earlier', 'unknown-host', { against: FINDINGS }, 'unknown'],
+  ['no such host at either time', 'unknown-host', { against: [] }, 'passed'],
+])('a check of a site with %s', async (_, code, lists, verdict) => {
+  const body = { ...toCheck('unknown'), ...lists, notes: [toNote(code)] }
+  const fanOut = createFanOut([await startFakeServer(reply(body, UNKNOWN_EXIT))])
+  const result = await fanOut.show({
+    ...CHECK,
+    args: { json: true, ...('against' in lists && { against: true }) },
+  })
+  expect([toJson(result).verdict, result.exitStatus]).toEqual([verdict, verdict === 'passed' ? undefined : 2])
+})
+
+test.each([
+  ['Total Nodes: 1\n\nNot checked:\n', 'unknown'],
+  ['Total Nodes: 1\nNothing to check.\n', 'passed'],
+])('the text %j of a site without the VRF', async (report, verdict) => {
+  const headers = { ...UNKNOWN_EXIT, [NOTE_CODES_HEADER]: 'unknown-value', [WARNING_HEADER]: 'UNKNOWN' }
+  const far = await startFakeServer(reply(report, headers))
+  const result = await createFanOut([far], { type: 'text/plain', body: 'ok\n' }).show({ ...CHECK, args: {} })
+  expect(result.body).toContain(`Overall verdict: ${verdict}`)
+})
+
+test('a stale server of release 0.2.0 is passed over, and its "not found" is unknown', async () => {
+  const warnings = 'STALE: this data is 5m old.\nUNKNOWN: no agent named leaf.'
+  const headers = { [WARNING_HEADER]: encodeURIComponent(warnings), [EXIT_STATUS_HEADER]: '1' }
+  const stale = await startFakeServer((response) =>
+    response.writeHead(200, { 'content-type': 'text/plain', ...headers }).end('none\n'),
+  )
+  const current = await startFakeServer(reply('new\n'))
+  expect((await createFanOut([stale, current]).show(MACS)).body).toBe('far: new\n')
+  expect((await createFanOut([stale]).show(MACS)).exitStatus).toBe(2)
+})
+
+test('each site has its own count, and a stale site is the first warning', async () => {
+  const body = 'Count of matching mac records: 2\n'
+  const far = await startFakeServer(reply(body, { [NOTE_CODES_HEADER]: 'stale', [WARNING_HEADER]: 'STALE' }))
+  const local = { type: 'text/plain', body, warningText: 'CLOCK' }
+  expect(await createFanOut([far], local).show({ ...MACS, site: 'all' })).toMatchObject({
+    body: `local: ${body}far: ${body}`,
+    warningText: 'far: STALE\nlocal: CLOCK',
+  })
+})
+
+test('a wide cell of one site does not pad the rows of another', async () => {
+  const wide = 'x'.repeat(100_000)
+  const far = await startFakeServer(
+    reply(`Host${' '.repeat(wide.length - 2)}Port\n${'-'.repeat(wide.length)}  ----\n${wide}  swp1\n`),
+  )
+  const body = formatTable(['Host', 'Port'], Array(1000).fill(['leaf', 'swp1']))
+  const merged = String(
+    (await createFanOut([far], { type: 'text/plain', body }).show({ ...MACS, site: 'all' })).body,
+  )
+  expect(merged.length).toBeLessThan(10 * wide.length)
+  expect(merged.match(/swp1/g)).toHaveLength(1001)
+})
+
+test('a token can be replaced while the store of a pinned server is down', async () => {
+  const up = await startFakeServer(reply({ count: 1 }))
+  const down = await startFakeServer(reply({ code: 'unavailable', detail: 'Down.' }, {}, 503))
+  await requireAcceptedToken([up, down], TOKEN, [up, down])
+  await expect(requireAcceptedToken([down], TOKEN, [up, down])).rejects.toThrow('did not accept')
+  await expect(requireAcceptedToken([up, down], TOKEN, [])).rejects.toThrow('did not accept')
 })
 
 test.each<[Partial<QueryRequest>, string]>([
