@@ -50,9 +50,8 @@ export class RecordedDemo {
     process.stdout.write(`Replaying a recording of ${player.nodeCount} nodes:\n`)
     await progress.step(healthy!.title, async () => {
       await player.start()
-      await until('all paths work', async () => Boolean(await this.run('check reachability')))
-      await this.run('config ts learn baseline')
       await this.waitUntilRecorded(Date.now())
+      await this.run('config ts learn baseline')
       await this.run('config ts add snapshot healthy')
       await sleep(PAUSE_MS)
     })
