@@ -21,6 +21,8 @@ beforeEach(() => {
 })
 afterEach(() => rmSync(directory, { recursive: true, force: true }))
 
+const loggedIn = new WeakSet<object>()
+
 /** Fakes each server's response: how recent its data is, and the certificate it lists for C. */
 function createDialer(
   responses: Readonly<Record<string, readonly [appliedSeq: number, certificate: string]>>,
@@ -29,11 +31,19 @@ function createDialer(
     const [appliedSeq, certificate] = responses[host] ?? []
     if (appliedSeq === undefined) throw new Error('no response')
     const response = ['OK', String(appliedSeq), `${A} ${B} ${C}`, 'id', 'push', `${C} ${certificate}`]
-    return { redis: { call: async () => response, disconnect() {} } as never, secure: true }
+    // A hardened store answers only after a login.
+    const call = async () => (loggedIn.has(connection) ? response : Promise.reject(new Error('NOPERM')))
+    const connection = { redis: { call, disconnect() {} } as never, secure: true }
+    return connection
   }
 }
 const refresh = (dial: RedisDialer) =>
-  refreshCertificatePins([A, B, C], { certificates, requireOwnCluster: () => {} }, dial, 6379)
+  refreshCertificatePins(
+    [A, B, C],
+    { certificates, requireOwnCluster: () => {}, logIn: (connection) => loggedIn.add(connection) },
+    dial,
+    6379,
+  )
 
 test("pins a reinstalled server's certificate only if the most recent replica confirms it", async () => {
   certificates.verifyOrPin(C, OLD)
