@@ -21,7 +21,7 @@ interface AlertJson {
   readonly cause: object | null
 }
 
-/** `demo --recorded`: one standalone server, which draws its own conclusions from a recording of the fabric. */
+/** `demo --recorded`: one standalone server, which draws its own conclusions from a recording. */
 export class RecordedDemo {
   readonly cluster: LabCluster
   private player: RecordingPlayer | undefined
