@@ -124,9 +124,12 @@ test('the tarball contains the programs and their licenses, and depends on the p
   expect(packedFiles).toEqual(
     expect.arrayContaining([...programs, 'dist/netq-standby.pl', 'dist/web/console.js', 'LICENSE']),
   )
-  expect(packedFiles.filter((file) => /^(test|src|lab|bench|web)\/|\.tsx?$|bench|fault/.test(file))).toEqual(
-    [],
+  const exceptManualPage = packedFiles.filter(
+    (file) => !/^dist\/docs\/.*\bdevelopment[/_]fault-injection\./.test(file),
   )
+  expect(
+    exceptManualPage.filter((file) => /^(test|src|lab|bench|web)\/|\.tsx?$|bench|fault/.test(file)),
+  ).toEqual([])
 
   const read = (file: string) => readFileSync(join(directory, 'clone', file), 'utf8')
   const bundles = Object.entries(JSON.parse(read('dist/packages.json')))
