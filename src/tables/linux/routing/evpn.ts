@@ -1,3 +1,4 @@
+import { naturalCompare } from '../../../text/format/natural-sort.ts'
 import { dropUnsetAddress } from '../../core/placeholders.ts'
 import {
   defineVtySource,
@@ -99,12 +100,15 @@ function toVniRow(response: FrrResponse, item: JsonObject, bgpVni: BgpVni | unde
   }
 }
 
-/** FRR up to 9 lists the addresses under `numRemoteVteps`; later versions list objects with `ip`. */
+/**
+ * FRR up to 9 lists the addresses under `numRemoteVteps`; later versions list objects with `ip`. Its order is
+ * that of learning, so a VTEP that returns would look like a change.
+ */
 function getRemoteVteps(item: JsonObject): string[] {
   const lists = ['remoteVteps', 'numRemoteVteps']
   const objects = lists.flatMap((field) => getObjectList(item, field))
   const texts = lists.flatMap((field) => getStringList(item, field))
-  return [...texts, ...objects.flatMap((vtep) => getString(vtep, 'ip') ?? [])]
+  return [...texts, ...objects.flatMap((vtep) => getString(vtep, 'ip') ?? [])].sort(naturalCompare)
 }
 
 const getRouteTargets = (item: JsonObject, ...fields: string[]) =>

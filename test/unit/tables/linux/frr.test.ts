@@ -167,6 +167,17 @@ describe('EVPN', () => {
     expect(parseRows('evpn', objects, ...outputs.slice(1))).toEqual(parseRows('evpn', ...outputs))
   })
 
+  it('does not depend on the order in which remote VTEPs were learned', () => {
+    const parse = (vteps: string) =>
+      parseRows(
+        'evpn',
+        frrFixture('vni').replace(/"numRemoteVteps":\[[^\]]*\]/g, `"numRemoteVteps":[${vteps}]`),
+        ...outputs.slice(1),
+      )
+    expect(JSON.stringify(parse('"10.0.0.10","10.0.0.9"'))).toContain('["10.0.0.9","10.0.0.10"]')
+    expect(parse('"10.0.0.10","10.0.0.9"')).toEqual(parse('"10.0.0.9","10.0.0.10"'))
+  })
+
   it('lists a VNI that is configured in bgpd but missing from the kernel', () => {
     const missing = frrFixture('bgp-vni')
       .replace('"vni":24,', '"vni":25,')
