@@ -45,6 +45,8 @@ groupadd --force --system netq
 apt-get() { dpkg --install --no-triggers '${PACKAGES}'/*.deb; }
 ${readDocumented('Log in with LDAP')}
 service slapd start
+# The init script can return before slapd listens.
+timeout 60 sh -c 'until ldapwhoami -x -H ldapi:/// >/dev/null 2>&1; do sleep 0.1; done'
 ldapmodify -Y EXTERNAL -H ldapi:/// <<EOF
 dn: cn=config
 changetype: modify
