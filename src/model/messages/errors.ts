@@ -498,7 +498,7 @@ const conflicts = {
   'clear-text-needs': defineMessage(
     { servers: textListSchema },
     (f) =>
-      `Cannot require TLS until all servers are healthy and support TLS: ${f.servers.join(' and ')} ${f.servers.length === 1 ? 'is' : 'are'} not ready. Check netq config ts show server, and upgrade any older servers. Nothing was changed.`,
+      `Cannot require TLS until all servers are healthy and support TLS: ${f.servers.join(' and ')} ${f.servers.length === 1 ? 'is' : 'are'} not ready. Check netq config ts show server, and upgrade any older servers. After an upgrade, run netq config ts step-down on the master. Nothing was changed.`,
   ),
   'store-access-unverified': defineMessage(
     { servers: nameListSchema },
