@@ -484,6 +484,13 @@ const notFound = {
   ),
 }
 
+const unverifiedRestriction = (what: string) =>
+  defineMessage(
+    { servers: nameListSchema },
+    (f) =>
+      `Cannot restrict ${what} while ${f.servers.join(' and ')} cannot be reached, because a server of an older release would ignore the setting. Nothing was changed. To check the servers: netq config ts show server`,
+  )
+
 /** The request conflicts with the current state. */
 const conflicts = {
   'alert-pending': defineMessage(
@@ -500,21 +507,13 @@ const conflicts = {
     (f) =>
       `Cannot require TLS until all servers are healthy and support TLS: ${f.servers.join(' and ')} ${f.servers.length === 1 ? 'is' : 'are'} not ready. Check netq config ts show server, and upgrade any older servers. After an upgrade, run netq config ts step-down on the master. Nothing was changed.`,
   ),
-  'store-access-unverified': defineMessage(
-    { servers: nameListSchema },
-    (f) =>
-      `Cannot restrict store access while ${f.servers.join(' and ')} cannot be reached, because a server of an older release would ignore the setting. Nothing was changed. To check the servers: netq config ts show server`,
-  ),
+  'store-access-unverified': unverifiedRestriction('store access'),
   'agents-without-login': defineMessage(
     { hosts: textListSchema, more: numberFactSchema },
     (f) =>
       `These hosts cannot log in, and would stop reporting: ${f.hosts.join(', ')}${f.more > 0 ? ` and ${f.more} more` : ''}. Nothing was changed. Each needs netq 0.3.0, a unique hostname, and TLS to the servers. Or run: netq config ts revoke agent <hostname>`,
   ),
-  'read-access-unverified': defineMessage(
-    { servers: nameListSchema },
-    (f) =>
-      `Cannot restrict read access while ${f.servers.join(' and ')} cannot be reached, because a server of an older release would ignore the setting. Nothing was changed. To check the servers: netq config ts show server`,
-  ),
+  'read-access-unverified': unverifiedRestriction('read access'),
   'several-new': defineMessage(
     { added: nameListSchema, order: nameListSchema },
     (f) =>

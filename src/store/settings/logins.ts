@@ -2,7 +2,7 @@ import type { LoginEdit, LoginEditResult } from '../../model/protocol/agent-logi
 import { storeAccessSetting } from '../../model/settings/scalar-settings.ts'
 import type { StoreAccessMode } from '../../model/settings/store-access.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
-import { readScalarSetting } from './scalar.ts'
+import { readInitializedSetting } from './scalar.ts'
 
 /** The SHA-256 of an agent's Redis password, and of its node's read key. */
 export interface StoredLogin {
@@ -42,14 +42,8 @@ export async function readLogins({ redis, keys }: StoreHandle): Promise<Map<stri
 export const readLoginRevision = ({ redis, keys }: StoreHandle): Promise<string | null> =>
   redis.hget(keys.logins, '')
 
-/** Resolves to undefined if no master has initialized the store, as on a replica before its first sync. */
-export async function readStoreAccess(store: StoreHandle): Promise<StoreAccessMode | undefined> {
-  const [clusterId, mode] = await Promise.all([
-    store.redis.hget(store.keys.cluster, 'id'),
-    readScalarSetting(store, storeAccessSetting),
-  ])
-  return clusterId === null ? undefined : mode
-}
+export const readStoreAccess = (store: StoreHandle): Promise<StoreAccessMode | undefined> =>
+  readInitializedSetting(store, storeAccessSetting)
 
 export const formatServerAgent = (agent: { server: string; secret: string; token: string }): string =>
   `${agent.server} ${agent.secret} ${agent.token}`

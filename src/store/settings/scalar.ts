@@ -16,10 +16,16 @@ export async function readScalarSetting<V extends string>(
  * Resolves to undefined if no master has initialized the store, as on a replica before its first sync: the
  * absence of the setting does not mean `open` there.
  */
-export async function readReadAccess(store: StoreHandle): Promise<ReadAccessMode | undefined> {
+export async function readInitializedSetting<V extends string>(
+  store: StoreHandle,
+  setting: ScalarSetting<V>,
+): Promise<V | undefined> {
   const [clusterId, mode] = await Promise.all([
     store.redis.hget(store.keys.cluster, 'id'),
-    readScalarSetting(store, readAccessSetting),
+    readScalarSetting(store, setting),
   ])
   return clusterId === null ? undefined : mode
 }
+
+export const readReadAccess = (store: StoreHandle): Promise<ReadAccessMode | undefined> =>
+  readInitializedSetting(store, readAccessSetting)
