@@ -49,6 +49,10 @@ export interface Outage {
   readonly alertId?: string
 }
 
+/** Returns when an outage was noticed. Probes date its start back, by half of their longest delay. */
+export const getDetectionTime = ({ start, isSampled }: Outage): number =>
+  start.time + (isSampled ? (start.uncertaintyMs ?? 0) : 0)
+
 export const GAP_REASONS = {
   'not-recorded': 'outages were not being recorded',
   'no-history': 'this server has no history',

@@ -1,9 +1,9 @@
 import type { ProbableCause, StoredAlert } from '../../model/alerts/alert.ts'
-import type { Outage } from '../../model/outages/outage.ts'
+import { getDetectionTime, type Outage } from '../../model/outages/outage.ts'
 
 /** An alert's own search has usually ended by the first of these. The second sees what agents poll. */
 const SEARCH_DELAYS_MS = [7000, 25_000]
-/** The cause of an alert is also that of an outage that began about when the alert did. */
+/** The cause of an alert is also that of an outage that may have begun about when the alert did. */
 const SAME_ONSET_MS = 20_000
 /** Keeps a flapping network from using more than about 5% of a core. */
 const PAUSE_PER_WORK = 20
@@ -31,10 +31,12 @@ export class OutageCauseSearch {
     )
     for (const outage of outages.values()) {
       const { id, alertId = '', start } = outage
+      const detectedAt = getDetectionTime(outage)
       const { cause, since = 0 } = alerts.get(alertId) ?? {}
-      const [ageMs, searchedAtMs] = [now - start.time, this.results.get(id)?.ageMs ?? 0]
+      const [ageMs, searchedAtMs] = [now - detectedAt, this.results.get(id)?.ageMs ?? 0]
       const isDue = SEARCH_DELAYS_MS.some((delayMs) => searchedAtMs < delayMs && delayMs <= ageMs)
-      if (cause && firstByAlert.get(alertId) === id && Math.abs(since - start.time) <= SAME_ONSET_MS)
+      const isSameOnset = Math.abs(since - start.time) <= SAME_ONSET_MS + (detectedAt - start.time)
+      if (cause && firstByAlert.get(alertId) === id && isSameOnset)
         this.results.set(id, { cause, ageMs: Infinity })
       else if (isDue && !outage.cause && performance.now() >= this.readyAt) void this.search(outage, ageMs)
     }

@@ -34,7 +34,8 @@ export class OutageBuilder {
   losses: ReadonlyMap<string, UserLoss> = new Map()
   /** The last step in which it had losses. */
   seenAt: number
-  private readonly createdAt: number
+  /** When its first loss was reported. For probes, that is long after the start. */
+  readonly createdAt: number
   /** The causal rank of the fault in the title. */
   private rank: number
   private peakPairs: number

@@ -50,6 +50,7 @@ export class OutageRecorder {
     const { now, graph } = context
     expireRows(this.rows, ({ end }) => end?.time, now)
     const losses = this.selector.select(state, changes, graph, now)
+    this.discardAbsorbedDrafts(state)
     const continued = this.assignLosses(losses, state, context)
     for (const builder of this.builders) {
       if (!continued.has(builder) && !builder.outage.end) this.close(builder, state, now)
@@ -58,6 +59,19 @@ export class OutageRecorder {
     }
     this.selector.expire(state, now)
     this.gaps.step(coverage, now)
+  }
+
+  /**
+   * The pairs of one fault fail one after another, and each is pending before it joins the fault's alert.
+   * Their draft would live on as a second outage, so it starts again whenever one of them has joined.
+   */
+  private discardAbsorbedDrafts(state: TrackerState): void {
+    const ongoing = [...this.builders].filter(({ outage }) => !outage.end)
+    const recorded = new Set(ongoing.flatMap(({ isDraft, alertId }) => (isDraft ? [] : [alertId])))
+    const hasJoined = (id: string) => recorded.has(state.conditions.get(id)?.alertId ?? '')
+    for (const builder of ongoing)
+      if (builder.isDraft && builder.losses.keys().some(hasJoined) && isDisposable(builder, state))
+        this.builders.delete(builder)
   }
 
   /** Returns the outages that go on. */
@@ -90,17 +104,10 @@ export class OutageRecorder {
     return continued
   }
 
-  private close(builder: OutageBuilder, { conditions }: TrackerState, now: number): void {
-    const pairs = [...builder.losses].map(([id, { member }]) => [member, conditions.get(id)] as const)
+  private close(builder: OutageBuilder, state: TrackerState, now: number): void {
+    const isAccepted = builder.losses.keys().some((id) => state.conditions.get(id)?.isAccepted)
     // Its losses have turned out to be those of another fault, or to affect no user.
-    const isRegrouped = pairs.every(
-      ([before, after]) =>
-        after &&
-        isOpen(after) &&
-        isDeepStrictEqual(before.condition.diagnosis?.loss, after.condition.diagnosis?.loss),
-    )
-    const isAccepted = pairs.some(([, after]) => after?.isAccepted)
-    if (builder.isDraft && isRegrouped && !builder.hasOutlivedLosses) this.builders.delete(builder)
+    if (builder.isDraft && isDisposable(builder, state)) this.builders.delete(builder)
     else builder.end(builder.findEnd(this.selector, now), isAccepted)
   }
 
@@ -110,7 +117,8 @@ export class OutageRecorder {
       if (end && now - builder.seenAt < CONTINUATION_MS) return
       if (end && end.time - start.time < MIN_OUTAGE_MS) return void this.builders.delete(builder)
       const lastedMs = Math.min(now, this.gaps.evaluatedUntil ?? now) - start.time
-      const isDue = (alertId !== undefined && lastedMs >= MIN_OUTAGE_MS) || now - start.time >= MAX_DRAFT_MS
+      const isDue =
+        (alertId !== undefined && lastedMs >= MIN_OUTAGE_MS) || now - builder.createdAt >= MAX_DRAFT_MS
       if (!end && !isDue) return
       builder.outage = { ...builder.outage, id: createRowId(this.rows, now) }
     }
@@ -126,4 +134,17 @@ export class OutageRecorder {
     const row = toOutageRow(outage)
     if (!isDeepStrictEqual(row, this.rows.get(row.id))) this.rows.set(row.id, row)
   }
+}
+
+/** Returns true if every loss that the builder has seen goes on unchanged, so that it knows nothing else. */
+function isDisposable({ losses, hasOutlivedLosses }: OutageBuilder, { conditions }: TrackerState): boolean {
+  const goesOn = ([id, { member }]: [string, UserLoss]) => {
+    const after = conditions.get(id)
+    return (
+      after &&
+      isOpen(after) &&
+      isDeepStrictEqual(member.condition.diagnosis?.loss, after.condition.diagnosis?.loss)
+    )
+  }
+  return !hasOutlivedLosses && losses.entries().every(goesOn)
 }

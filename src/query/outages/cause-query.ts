@@ -1,5 +1,5 @@
 import type { CauseReply } from '../../model/alerts/continuous-checks.ts'
-import type { Outage } from '../../model/outages/outage.ts'
+import { getDetectionTime, type Outage } from '../../model/outages/outage.ts'
 import { OUTAGE_CAUSE_QUERY } from '../../model/queries/specs.ts'
 import { type CauseRow, foldCauses } from '../changes/causes/fold.ts'
 import { rankCauses } from '../changes/causes/rank.ts'
@@ -11,18 +11,26 @@ const NO_CABLING = { neighbors: [], findFarEnd: () => undefined }
 
 /** Ranks the changes around the start of an outage. Throws an API error if the history lacks that time. */
 export async function rankOutageCauses(
-  { start, end, hostname, title }: Outage,
+  outage: Outage,
   { history }: Pick<QueryDataSources, 'history'>,
   now: number,
 ): Promise<readonly CauseRow[]> {
+  const { start, end, hostname, title } = outage
+  const detectedAt = getDetectionTime(outage)
   // With the repair in view, the cause would rank as a change that was undone.
-  const to = Math.min(now, end ? (start.time + end.time) / 2 : now)
+  const to = Math.min(now, end ? Math.max(detectedAt, (start.time + end.time) / 2) : now)
   const range = history.openRange({ from: 0, to: Math.round(to) }, now)
   const named = new Set(title.match(/\w[\w.-]*/g))
   const hosts = [hostname, ...range.hosts.filter((name) => named.has(name))]
-  const onset = { at: start.time, changed: start.time, hosts, text: title, isHostLocal: false }
+  const onsets = [...new Set([start.time, detectedAt])].map((at) => ({
+    at,
+    changed: at,
+    hosts,
+    text: title,
+    isHostLocal: false,
+  }))
   return foldCauses(
-    (await rankCauses([onset], range, NO_CABLING, performance.now() + SEARCH_TIMEOUT_MS)).changes,
+    (await rankCauses(onsets, range, NO_CABLING, performance.now() + SEARCH_TIMEOUT_MS)).changes,
   )
 }
 

@@ -190,4 +190,12 @@ describe('one outage', () => {
       time: START,
     })
   })
+
+  test.each([5000, undefined])('that only probes saw has its cause within the uncertainty', async (ms) => {
+    const start = { time: START - 30_000, uncertaintyMs: 45_000 }
+    const end = ms && { end: { ...start, time: start.time + ms } }
+    recent.outages.set('probe1', createOutage('probe1', 0, undefined, { start, ...end, isSampled: true }))
+    const { cause } = await queryJson({ id: 'probe1' }, { question: 'outage-cause' })
+    expect(cause).toMatchObject({ text: expect.stringContaining('blackhole'), time: START })
+  })
 })

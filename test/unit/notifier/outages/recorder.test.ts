@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { Random } from '../../../../lab/faults/random.ts'
 import { isConfinedTo } from '../../../../src/query/outages/read-outages.ts'
-import { FakeFabric, LEAVES, listPeers, NODES } from '../../../support/notifier/fake-fabric.ts'
+import { FakeFabric, getLoopback, LEAVES, listPeers, NODES } from '../../../support/notifier/fake-fabric.ts'
 import { Scenario } from '../../../support/notifier/scenario.ts'
 import { NOW } from '../../../support/query/fake-reader.ts'
 import { sample } from '../../../support/thorough.ts'
@@ -93,6 +93,43 @@ test('an accepted loss ends its outage, and is marked', async () => {
   scenario.accepted.add(scenario.alerts[0].id)
   await scenario.run(10)
   expect(listOutages(scenario)).toMatchObject([{ isAccepted: true, end: { time: NOW + 20_000 } }])
+})
+
+describe.each([
+  ['down', { state: 'down' }],
+  ['losing large packets', { state: 'lossy', impairment: 'large-packets' }],
+])('probes that are %s', (_, failure) => {
+  const PAIRS = LEAVES.slice(1).flatMap((leaf) => [
+    ['leaf01', leaf],
+    [leaf, 'leaf01'],
+  ])
+  /** Fails the first pairs for some seconds. */
+  function failPairs(scenario, count, seconds) {
+    const network = new FakeFabric([]).toNetwork()
+    for (const [index, [from, to]] of PAIRS.entries())
+      network.put('probe', from, {
+        ...{ vrf: 'default', source: getLoopback(from), target: getLoopback(to), targetHostname: to },
+        ...{ kind: 'host', state: 'ok', lossPercent: 0, ...(index < count && failure) },
+      })
+    return scenario.report(network).run(seconds)
+  }
+
+  test.each([1, 2, 3, 6])('are one outage if another pair fails every %i s', async (seconds) => {
+    const scenario = await failPairs(await start(), 0, 5)
+    await failPairs(scenario, 1, 6)
+    for (let count = 2; count <= PAIRS.length; count++) await failPairs(scenario, count, seconds)
+    await scenario.run(5)
+    await failPairs(scenario, 0, 10)
+    expect(scenario.pages).toHaveLength(1)
+    expect(listOutages(scenario)).toMatchObject([{ alertId: scenario.alerts[0].id, isSampled: true }])
+  })
+
+  test('are an outage although they recover before an alert', async () => {
+    const scenario = await failPairs(await start(), 0, 5)
+    await failPairs(scenario, 1, 2)
+    await failPairs(scenario, 0, 10)
+    expect([scenario.pages.length, listOutages(scenario).length]).toEqual([0, 1])
+  })
 })
 
 describe('while the checks are busy', () => {
