@@ -63,8 +63,9 @@ export const thresholds: Bench = {
       const argv = [join(import.meta.dirname, 'bench.js'), 'threshold-source', server.paths.root]
       for (const host of hosts) await redis.hset(keys.agent(host), 'session', SESSION)
       const nodes = hosts.map((host, i) => new SampleSender(redis, host, i % FAULTY_HOST_STEP === 0))
-      for (const ageMs of [60_000, 15_000, 0])
-        for (const node of nodes) await node.send(0, Date.now() - ageMs)
+      // A rate needs two samples, about an interval apart.
+      for (let second = -2 * (SAMPLE_INTERVALS_MS.hardware / 1000), now = Date.now(); second <= 0; second++)
+        await Promise.all(nodes.map((node, i) => node.send(second + i, now + second * 1000)))
       const child = spawn(process.execPath, argv, { stdio: ['ignore', 'inherit', 'inherit', 'ipc'] })
       try {
         let state = { active: 0, maxDelayMs: 0 }
@@ -93,9 +94,12 @@ export const thresholds: Bench = {
         report.target(CPU, report.quantile(CPU, 1), 20, '%')
         if (state.active !== expected) report.fail(`${state.active} conditions in place of ${expected}`)
         const askedAt = performance.now()
-        const { tca } = JSON.parse(await netq('show', 'tca', 'json')) as { tca: { matches: number }[] }
+        const { tca } = JSON.parse(await netq('show', 'tca', 'json')) as {
+          tca: { name: string; matches: number }[]
+        }
         report.add('netq show tca', 's', (performance.now() - askedAt) / 1000)
-        if (tca.some(({ matches }) => matches < agents)) report.fail('a rule lacks data')
+        for (const { name, matches } of tca)
+          if (matches < agents) report.fail(`rule ${name} has data for ${matches} objects only`)
       } finally {
         await endChild(child)
         redis.disconnect()
@@ -157,7 +161,9 @@ const DOCUMENTS: Omit<Pick<SampleData, DocumentKind>, 'driver'> = {
   resources: {
     cpuPercent: 12.5,
     memoryPercent: 40.1,
-    disks: [{ name: '/dev/sda1', mountPoint: '/', totalBytes: 1e10, usedBytes: 3e9, percent: 30 }],
+    disks: [
+      { name: '/dev/sda1', mountPoint: '/', totalBytes: 1e10, usedBytes: 3e9, percent: 30, hasFailed: false },
+    ],
     services: PORTS.slice(0, 20).map((_, i) => ({
       name: `service${i}`,
       cpuPercent: 1.5,
