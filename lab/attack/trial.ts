@@ -1,6 +1,7 @@
 import { readSecrets } from '../../src/config/secrets.ts'
 import type { ClusterHealth } from '../../src/model/cluster/health.ts'
 import { parseEntryTime } from '../../src/model/protocol/entry-id.ts'
+import { listClients } from '../../src/store/client/client-list.ts'
 import { REDIS_PORT } from '../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../src/store/client/keys.ts'
 import { MasterFinder } from '../../src/store/ingest/master-discovery.ts'
@@ -93,8 +94,7 @@ async function measureAttack(
     // Uses the product's short timeouts: a long wait here would miss health messages.
     const connection = await openAdminConnection(master, service, {})
     try {
-      const clients = (await connection.call('CLIENT', 'LIST')) as string
-      const bytes = [...clients.matchAll(/ tot-mem=(\d+)/g)].reduce((sum, [, n]) => sum + Number(n), 0)
+      const bytes = (await listClients(connection)).reduce((sum, client) => sum + client.bytes, 0)
       peakBytes[service] = Math.max(peakBytes[service], bytes)
     } finally {
       connection.disconnect()

@@ -3,6 +3,7 @@ import { moveLabels } from '../../model/labels/stored-labels.ts'
 import { formatConnectionName } from '../../model/protocol/connection-name.ts'
 import { computeHeartbeatTimeoutMs } from '../../model/protocol/heartbeat-timing.ts'
 import { Baseline } from '../../network/reachability/baseline.ts'
+import { listClients } from '../../store/client/client-list.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { readStoredLabels } from '../../store/read/labels.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
@@ -24,23 +25,27 @@ export async function grantRenames(store: StoreHandle | undefined): Promise<numb
   const reader = new LocalStoreReader({ get: async () => store })
   const { isMaster, writableSince } = await reader.health()
   if (!isMaster || Math.abs(Date.now() - writableSince) < RECONNECT_TIME_MS) return POLL_INTERVAL_MS
-  const clients = String(await redis.call('CLIENT', 'LIST', 'TYPE', 'normal'))
+  const connectionNames = (await listClients(redis, 'normal')).map(({ name }) => name)
   for (const from of hosts) {
     const [to = '', , askedAt = 0] = (await redis.hget(keys.renames, from))?.split(' ') ?? []
     if (Math.abs(Date.now() - Number(askedAt)) > REQUEST_LIFETIME_MS) await redis.hdel(keys.renames, from)
-    else if (await mayRetire(store, from, clients)) await renameHost(store, reader, from, to)
+    else if (await mayRetire(store, from, connectionNames)) await renameHost(store, reader, from, to)
   }
   return POLL_INTERVAL_MS
 }
 
 /** A perfect clone has its original's secret, so the old name must also be out of use. */
-async function mayRetire({ redis, keys }: StoreHandle, host: string, clients: string): Promise<boolean> {
+async function mayRetire(
+  { redis, keys }: StoreHandle,
+  host: string,
+  connectionNames: readonly string[],
+): Promise<boolean> {
   const { id = '', seen, heartbeat = 0, renamed = 0, size = 0 } = await redis.hgetall(keys.agent(host))
   const now = Date.now()
   if (now - Number(renamed) < Number(size) / LOGGED_BYTES_PER_MS) return false
   // A machine that lost power leaves its connection open.
   const isSilent = now - Number(seen) >= computeHeartbeatTimeoutMs(Number(heartbeat))
-  return isSilent || !clients.includes(` name=${formatConnectionName(host, id)} `)
+  return isSilent || !connectionNames.includes(formatConnectionName(host, id))
 }
 
 /** After a concurrent change the store does nothing, and the request stays for the next poll. */

@@ -5,18 +5,13 @@ import {
   type RedisProcess,
 } from '../../model/cluster/connection-stats.ts'
 import type { Logger } from '../../platform/log.ts'
+import { isAnonymousOrAgent, listClients, type RedisClientInfo } from '../../store/client/client-list.ts'
 import { RedisConnectError } from '../../store/client/connection.ts'
 import { RedisInfo } from '../../store/client/redis-info.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import type { AdminConnections } from '../redis/admin-connections.ts'
 import { MAX_REDIS_CONNECTIONS } from '../redis/config.ts'
-import {
-  type ExcessClients,
-  groupBySubnet,
-  parseAnonymousClients,
-  type RedisClientInfo,
-  selectExcessClients,
-} from '../redis/excess-clients.ts'
+import { type ExcessClients, groupBySubnet, selectExcessClients } from '../redis/excess-clients.ts'
 import { killTopClientSockets } from '../redis/ports-and-sockets.ts'
 import { OverloadDetector } from './overload-detector.ts'
 
@@ -127,13 +122,14 @@ export class ConnectionLimiter {
     const hasTooMany = connections > EVICTION_THRESHOLD * connectionsMax
     const usesTooMuchMemory = bytesMax > 0 && bytes > EVICTION_THRESHOLD * bytesMax
     if (!hasTooMany && !usesTooMuchMemory) return this.logRecovery(program)
-    const list = (await connection.call('CLIENT', 'LIST')) as string
-    const anonymous = groupBySubnet(parseAnonymousClients(list), this.countAgents())
-    // Authenticated clients are never closed, so they reduce the capacity left for anonymous ones.
-    const capacity = Math.max(0, EVICTION_THRESHOLD * connectionsMax - (connections - anonymous.length))
+    // A peer's replica and Sentinel log in as they connect, and the newest connections are closed last.
+    const clients = (await listClients(connection)).filter(isAnonymousOrAgent)
+    const closable = groupBySubnet(clients, this.countAgents())
+    // The other clients are never closed, so they reduce the capacity.
+    const capacity = Math.max(0, EVICTION_THRESHOLD * connectionsMax - (connections - closable.length))
     const excess = hasTooMany
-      ? selectExcessClients(anonymous, capacity, () => 1, byLongestIdle)
-      : selectExcessClients(anonymous, EVICTION_THRESHOLD * bytesMax, ({ bytes }) => bytes, byLargest)
+      ? selectExcessClients(closable, capacity, () => 1, byLongestIdle)
+      : selectExcessClients(closable, EVICTION_THRESHOLD * bytesMax, ({ bytes }) => bytes, byLargest)
     if (excess.length === 0) return
     this.logOverload(program, connections, excess)
     await killClients(connection, excess)

@@ -1,7 +1,7 @@
 import type { Redis } from 'ioredis'
 import { formatConnectionName, parseConnectionName } from '../../model/protocol/connection-name.ts'
+import { isAnonymousOrAgent, listClients } from '../../store/client/client-list.ts'
 import { buildStoreKeys } from '../../store/client/keys.ts'
-import { parseAnonymousClients } from '../redis/excess-clients.ts'
 
 const POLL_INTERVAL_MS = 500
 /** Listing the clients blocks Redis for 3 µs each, so it is rare unless an address is being throttled. */
@@ -53,7 +53,7 @@ export class EnrolledAgentCounter {
   private async count(): Promise<Map<string, number>> {
     const { redis, prefix } = await this.deps.openStore()
     const keys = buildStoreKeys(prefix)
-    const clients = parseAnonymousClients((await redis.call('CLIENT', 'LIST', 'TYPE', 'normal')) as string)
+    const clients = (await listClients(redis, 'normal')).filter(isAnonymousOrAgent)
     const counts = new Map<string, number>()
     const counted = new Set<string>()
     for (const [ip, sharing] of Map.groupBy(clients, (client) => client.ip)) {

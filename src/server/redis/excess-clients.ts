@@ -1,55 +1,5 @@
-import type { Redis } from 'ioredis'
-import { AGENT_USER_PREFIX } from '../../model/protocol/agent-login.ts'
-import { POLLER_USER } from '../../store/client/constants.ts'
-import { stripBrackets } from '../../text/net/endpoint.ts'
+import type { RedisClientInfo } from '../../store/client/client-list.ts'
 import { toClientSubnet } from '../../text/net/ip.ts'
-
-/** One entry of CLIENT LIST, from Redis or Sentinel. */
-export interface RedisClientInfo {
-  readonly id: string
-  /** Source address. */
-  readonly ip: string
-  /** Chosen by the client; '' if it has none. */
-  readonly name: string
-  readonly idleSeconds: number
-  readonly bytes: number
-}
-
-/**
- * Returns the TCP clients in CLIENT LIST output that are unauthenticated, or logged in as an agent. A
- * server's address grants no exemption, because every user on that server shares it. A peer's replica and
- * Sentinel authenticate right after connecting, and the newest connections are closed last.
- */
-export function parseAnonymousClients(list: string): RedisClientInfo[] {
-  const clients: RedisClientInfo[] = []
-  for (const line of list.split('\n')) {
-    const field = (name: string) => new RegExp(` ${name}=(\\S*)`).exec(line)?.[1] ?? ''
-    const isService = field('user') !== 'default' && !field('user').startsWith(AGENT_USER_PREFIX)
-    if (isService || /[SMU]/.test(field('flags'))) continue
-    const address = field('addr')
-    const ip = stripBrackets(address.slice(0, address.lastIndexOf(':')))
-    if (ip === '') continue
-    const [, id = ''] = /^id=(\d+) /.exec(line) ?? []
-    clients.push({
-      id,
-      ip,
-      name: field('name'),
-      idleSeconds: Number(field('idle')),
-      bytes: Number(field('tot-mem')),
-    })
-  }
-  return clients
-}
-
-/** Returns the connection IDs of the agents and pollers that are logged in. */
-export async function listLoggedInClients(admin: Redis): Promise<string[]> {
-  return String(await admin.call('CLIENT', 'LIST', 'TYPE', 'normal'))
-    .split('\n')
-    .flatMap((line) => {
-      const [, id = '', user = ''] = /^id=(\d+) .*? user=(\S+)/.exec(line) ?? []
-      return user === POLLER_USER || user.startsWith(AGENT_USER_PREFIX) ? [id] : []
-    })
-}
 
 /**
  * Replaces each IPv6 address by its /64, so that a host with many addresses gets a single share.

@@ -1,5 +1,6 @@
 import type { Redis } from 'ioredis'
 import type { ClusterSecrets } from '../../config/secrets.ts'
+import { listClients } from '../../store/client/client-list.ts'
 import {
   NOTIFIER_USER,
   READER_USER,
@@ -103,14 +104,9 @@ export async function applyCredentials(
 
 /** Spares the unix socket: its clients can read the new passwords, and may be in a query or a backup. */
 async function disconnectRemoteClients(admin: Redis): Promise<void> {
-  const clients = String(await admin.call('CLIENT', 'LIST'))
-    .split('\n')
-    .flatMap((line) => {
-      // Clients choose their names, but a name has no spaces.
-      const [, id = '', flags = '', user = ''] = /^id=(\d+) .*? flags=(\S+) .*? user=(\S+)/.exec(line) ?? []
-      const isAffected = [READER_USER, NOTIFIER_USER, REPLICA_USER].includes(user) && !flags.includes('U')
-      return isAffected ? [{ id, isReplica: flags.includes('S') }] : []
-    })
+  const clients = (await listClients(admin)).filter(
+    ({ user, isUnixSocket }) => [READER_USER, NOTIFIER_USER, REPLICA_USER].includes(user) && !isUnixSocket,
+  )
   // A master without replicas rejects writes, so one stays connected until the other is back.
   const [last, ...otherReplicas] = clients.filter(({ isReplica }) => isReplica)
   for (const client of clients) if (client !== last) await admin.call('CLIENT', 'KILL', 'ID', client.id)

@@ -1,14 +1,12 @@
 import type { ServerReport } from '../../../model/cluster/server-report.ts'
 import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
+import { isAnonymousOrAgent, listClients } from '../../../store/client/client-list.ts'
 import { REDIS_PORT } from '../../../store/client/constants.ts'
 import { formatTable } from '../../../text/format/table.ts'
-import { parseAnonymousClients } from '../../redis/excess-clients.ts'
 import { pollCluster } from '../core/cluster-poll.ts'
 import type { MasterForwardDeps, SettingView } from '../core/forward-to-master.ts'
 
 const MAX_LISTED_CLIENTS = 10
-/** Matches a line of CLIENT LIST that is a connection to the clear-text port. */
-const CLEAR_TEXT_CLIENT = new RegExp(` laddr=\\S+:${REDIS_PORT} `)
 
 /** Builds the output of `netq config ts show clear-text`. */
 export async function fetchClearTextView(deps: MasterForwardDeps): Promise<SettingView> {
@@ -46,11 +44,11 @@ export async function listClearTextClients(
   localReport: ServerReport,
 ): Promise<string[]> {
   const order = localReport.desired?.order ?? []
-  const clientList = String(await (await deps.local.redis()).call('CLIENT', 'LIST'))
-  const clearTextClients = clientList.split('\n').filter((line) => CLEAR_TEXT_CLIENT.test(line))
+  const clients = await listClients(await deps.local.redis())
   const addresses = localReport.redis?.onlyTls
     ? []
-    : parseAnonymousClients(clearTextClients.join('\n'))
+    : clients
+        .filter((client) => client.localPort === REDIS_PORT && isAnonymousOrAgent(client))
         .map(({ ip }) => ip)
         .filter((ip) => ip !== deps.self && !order.includes(ip))
   return [...new Set(addresses)].sort()

@@ -1,6 +1,8 @@
 import type { PreRestoreArchiveStatus } from '../../../model/cluster/server-report.ts'
+import { AGENT_USER_PREFIX } from '../../../model/protocol/agent-login.ts'
 import { errorMessage } from '../../../platform/log.ts'
-import { listLoggedInClients } from '../../redis/excess-clients.ts'
+import { listClients } from '../../../store/client/client-list.ts'
+import { POLLER_USER } from '../../../store/client/constants.ts'
 import type { ActionContext } from './deps.ts'
 
 /** Executes the restore steps that server/control/decide/restore.ts decides. */
@@ -35,10 +37,11 @@ export class RestoreExecutor {
   async runStep(step: 'fence' | 'drop' | 'swap', ...args: string[]): Promise<void> {
     const redis = await this.deps.local.redisWithLongTimeout()
     // The fence keeps an agent that logs in after this from opening a session.
-    const loggedIn = step === 'swap' ? await listLoggedInClients(redis) : []
+    const clients = step === 'swap' ? await listClients(redis, 'normal') : []
+    const loggedIn = clients.filter(({ user }) => user === POLLER_USER || user.startsWith(AGENT_USER_PREFIX))
     const transaction = redis.multi().call('FCALL', 'netq_restore', 0, step, ...args)
     if (step === 'swap') transaction.call('CLIENT', 'KILL', 'USER', 'default')
-    for (const id of loggedIn) transaction.call('CLIENT', 'KILL', 'ID', id)
+    for (const { id } of loggedIn) transaction.call('CLIENT', 'KILL', 'ID', id)
     for (const [error] of (await transaction.exec()) ?? []) if (error) throw error
   }
 }

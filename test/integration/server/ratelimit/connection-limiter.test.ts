@@ -2,28 +2,30 @@ import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { AGENT_USER_PREFIX } from '../../../../src/model/protocol/agent-login.ts'
 import { createLog, type Logger } from '../../../../src/platform/log.ts'
 import { ConnectionLimiter } from '../../../../src/server/ratelimit/connection-limiter.ts'
+import { groupBySubnet, selectExcessClients } from '../../../../src/server/redis/excess-clients.ts'
 import {
-  groupBySubnet,
-  parseAnonymousClients,
+  isAnonymousOrAgent,
+  parseClientList,
   type RedisClientInfo,
-  selectExcessClients,
-} from '../../../../src/server/redis/excess-clients.ts'
+} from '../../../../src/store/client/client-list.ts'
 import { connectRedis as openRedis } from '../../../../src/store/client/connection.ts'
 import { REDIS_PORT } from '../../../../src/store/client/constants.ts'
 import { startStore } from '../../../support/redis.ts'
 import { until } from '../../../support/until.ts'
 
 describe('selecting clients to close', () => {
+  const blank = parseClientList('id=0 idle=0 tot-mem=1')[0]!
   const holdings = fc.array(fc.nat({ max: 60 }), { minLength: 1, maxLength: 8 })
   const buildClients = (amounts: readonly number[]): RedisClientInfo[] =>
     amounts.flatMap((amount, host) =>
       Array.from({ length: amount }, (_, i) => ({
+        ...blank,
         id: `${host}.${i}`,
         ip: `10.0.0.${host}`,
         idleSeconds: i,
-        bytes: 1,
       })),
     )
   test('closes just enough connections to fit the capacity, and only those of the largest holders', () => {
@@ -51,7 +53,7 @@ describe('selecting clients to close', () => {
   })
 
   test('a host with many addresses in a /64 gets one share, and the agents there keep theirs', () => {
-    const toClient = (ip: string) => ({ id: ip, ip, name: '', idleSeconds: 0, bytes: 1 })
+    const toClient = (ip: string) => ({ ...blank, id: ip, ip })
     const agents = Array.from({ length: 20 }, (_, i) => `fd00::a:${i}`)
     const flood = Array.from({ length: 100 }, (_, i) => `fd00::f:${i}`)
     const clients = groupBySubnet([...agents, ...flood].map(toClient), new Set(agents))
@@ -64,7 +66,27 @@ describe('selecting clients to close', () => {
     expect(excess.map(({ ip, toKill }) => `${ip} ${toKill.length}`)).toEqual(['fd00::/64 70'])
   })
 
-  test('authenticated and Unix socket clients are not anonymous', () => {
+  test('a name cannot pose as another field of the client list', () => {
+    const list =
+      'id=8 addr=[fd00::9]:4000 laddr=[fd00::5]:6379 name=user=admin,flags=U idle=7 flags=N tot-mem=20504 ' +
+      'user=default lib-name=other\n'
+    expect(parseClientList(list)).toEqual([
+      {
+        id: '8',
+        ip: 'fd00::9',
+        localPort: 6379,
+        name: 'user=admin,flags=U',
+        user: 'default',
+        isUnixSocket: false,
+        isReplica: false,
+        isMaster: false,
+        idleSeconds: 7,
+        bytes: 20504,
+      },
+    ])
+  })
+
+  test('only anonymous clients and agents on TCP may be closed', () => {
     const line = (id: number, rest: string) => `id=${id} ${rest} idle=7 tot-mem=20504`
     const list = [
       line(1, 'addr=10.0.0.9:4000 flags=N user=default'),
@@ -73,12 +95,14 @@ describe('selecting clients to close', () => {
       line(4, 'addr=10.0.0.6:4000 flags=N user=default'),
       line(5, 'addr=10.0.0.7:4000 flags=S user=default'),
       line(6, 'addr=[fd00::9]:4000 flags=N user=default'),
+      line(7, `addr=10.0.0.8:4000 flags=N user=${AGENT_USER_PREFIX}leaf01`),
+      line(8, 'addr=10.0.0.5:6379 flags=M user=default'),
     ].join('\n')
-    expect(parseAnonymousClients(list).map(({ id, ip }) => `${id} ${ip}`)).toEqual([
-      '1 10.0.0.9',
-      '4 10.0.0.6',
-      '6 fd00::9',
-    ])
+    expect(
+      parseClientList(list)
+        .filter(isAnonymousOrAgent)
+        .map(({ id, ip }) => `${id} ${ip}`),
+    ).toEqual(['1 10.0.0.9', '4 10.0.0.6', '6 fd00::9', '7 10.0.0.8'])
   })
 })
 
