@@ -55,6 +55,8 @@ export function printThrownError(io: CommandIo, args: QueryArguments, error: unk
 
 /** The output streams and prompt of a command. Text is written verbatim, but wrapped on a terminal. */
 export interface CommandIo {
+  /** True if `out` writes to this process's terminal. False or absent if a caller collects the output. */
+  readonly isTerminal?: boolean
   /** @param isPartial more text follows, and this chunk may end mid-line or mid-character */
   out(text: string | Uint8Array, isPartial?: boolean): Promise<void>
   err(text: string): Promise<void>
@@ -72,6 +74,7 @@ export function createProcessIo(): CommandIo {
   // Opening a stream takes a millisecond, and most commands never write to this one.
   let writeError: CommandIo['out'] | undefined
   return {
+    isTerminal: process.stdout.isTTY === true,
     out: createWriter(process.stdout),
     err: (text) => {
       writeError ??= createWriter(process.stderr)

@@ -11,9 +11,9 @@ export async function runWithPager(
   io: CommandIo,
   env: NodeJS.ProcessEnv,
 ): Promise<number> {
-  const { stdout } = process
   const command = choosePager(env)
-  if (!stdout.isTTY || command === undefined) return run(io)
+  if (!io.isTerminal || command === undefined) return run(io)
+  const { stdout } = process
   const pager = new Pager(command, stdout.rows, env)
   const out = createTerminalWriter(stdout, (text) => pager.write(text))
   try {

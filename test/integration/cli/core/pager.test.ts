@@ -1,3 +1,4 @@
+import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { formatTable } from '../../../../src/text/format/table.ts'
@@ -21,7 +22,10 @@ beforeEach(() => {
 })
 
 const openTerminal = (env: NodeJS.ProcessEnv, before = '') =>
-  new PseudoTerminal(`${before}"${checkout.directory}/bin/netq" show interfaces; echo "status $?"`, {
+  runOnTerminal(`${before}"${checkout.directory}/bin/netq" show interfaces; echo "status $?"`, env)
+
+const runOnTerminal = (command: string, env: NodeJS.ProcessEnv) =>
+  new PseudoTerminal(command, {
     ...process.env,
     NETQ_ROOT: checkout.root,
     NETQ_DEMO: '',
@@ -61,4 +65,15 @@ it('colors failures red, unless NO_COLOR is set', async () => {
   await Promise.all([colored.exited, plain.exited])
   expect(colored.output).toContain('swp1         up\nswp2         \x1b[31mdown\x1b[0m\nswp3         up\n')
   expect(plain.output).toContain('swp2         down\n')
+})
+
+it('gives the output to a program that runs the CLI in its own process, as the demo does', async () => {
+  lines = 2
+  const module = join(import.meta.dirname, '../../../../lab/cluster/run-cli.ts')
+  const SCRIPT = `
+    const { runNetqInProcess } = await import('${module}')
+    console.log(JSON.stringify((await runNetqInProcess(['show', 'interfaces'], process.env)).out))`
+  const terminal = runOnTerminal(`"${process.execPath}" --input-type=module -e "$SCRIPT"`, { SCRIPT })
+  await terminal.exited
+  expect(terminal.output).toMatch(/^"Interface .*swp1 +up\\n"\n$/)
 })
