@@ -13,7 +13,7 @@ import { callDaemon } from '../../src/platform/net/rpc-client.ts'
 import { type InstallPaths, resolvePaths } from '../../src/platform/paths.ts'
 import { filterServices, listServicesInStopOrder } from '../../src/platform/service-catalog.ts'
 import { renderInfluxConfig } from '../../src/stats/influx/config.ts'
-import { killProcessesUnder } from '../util/cleanup.ts'
+import { isAnotherTerminalJob, killProcessesUnder } from '../util/cleanup.ts'
 import { until } from '../util/until.ts'
 import { type RunningCommand, spawnCommand } from './run-cli.ts'
 import { transcript } from './transcript.ts'
@@ -122,7 +122,7 @@ export class LabServer {
   /** Stops cts-auth first, because it would restart the others, and the store last. */
   async stop(): Promise<void> {
     for (const name of listServicesInStopOrder()) await this.services.stop(name, 8000)
-    await killProcessesUnder(this.paths.root)
+    await killProcessesUnder(this.paths.root, isAnotherTerminalJob)
     transcript.recordStop(this.paths.logs['cts-auth'])
   }
 

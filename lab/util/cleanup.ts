@@ -1,11 +1,15 @@
-import { readdirSync, readlinkSync, rmSync } from 'node:fs'
+import { readdirSync, readFileSync, readlinkSync, rmSync } from 'node:fs'
 
 /**
  * Kills all processes whose working directory is under `root`. This also catches a Redis that cts-auth had
  * started but not yet recorded in a pid file.
  */
-export async function killProcessesUnder(root: string): Promise<void> {
-  for (let left = findProcessesUnder(root); left.length > 0; left = findProcessesUnder(root)) {
+export async function killProcessesUnder(
+  root: string,
+  isSpared: (pid: number) => boolean = () => false,
+): Promise<void> {
+  const findLeft = () => findProcessesUnder(root).filter((pid) => !isSpared(pid))
+  for (let left = findLeft(); left.length > 0; left = findLeft()) {
     for (const pid of left) killProcess(pid)
     await new Promise((resolve) => setTimeout(resolve, 5))
   }
@@ -29,6 +33,24 @@ export function findProcessesUnder(root: string): number[] {
       return false
     }
   })
+}
+
+/** True for a process that has a terminal and is not part of this job, such as a user's shell. */
+export function isAnotherTerminalJob(pid: number): boolean {
+  try {
+    const { group, terminal } = readJob(pid)
+    return terminal !== '0' && group !== readJob(process.pid).group
+  } catch {
+    // The process has exited.
+    return false
+  }
+}
+
+/** Reads fields 5 and 7 of /proc/<pid>/stat. */
+function readJob(pid: number): { group: string | undefined; terminal: string | undefined } {
+  const stat = readFileSync(`/proc/${pid}/stat`, 'utf8')
+  const [, , group, , terminal] = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
+  return { group, terminal }
 }
 
 function killProcess(pid: number): void {
