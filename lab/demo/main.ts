@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process'
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, rmSync } from 'node:fs'
 import { hostname } from 'node:os'
-import { basename, join, relative } from 'node:path'
+import { join, relative } from 'node:path'
 import { CONSOLE_PORT } from '../../src/model/protocol/console-api.ts'
 import type { ServiceName } from '../../src/platform/daemon/supervisor.ts'
 import { readFileIfExists } from '../../src/platform/files.ts'
@@ -33,6 +33,7 @@ import { createFirstBackups, startBackupTimer } from './backups.ts'
 import { createConsoleLogin } from './console.ts'
 import { chooseScratchDirectory, createPrivateDirectory } from './directory.ts'
 import { formatHints } from './hints.ts'
+import { claimPidFile, findRunningDemo } from './pid-file.ts'
 import { Progress } from './progress.ts'
 import { formatRecordedHints, RECORDED_NOTICE, RecordedDemo } from './recorded/demo.ts'
 import { runSmokeTest } from './smoke-test.ts'
@@ -75,7 +76,8 @@ async function main(words: readonly string[]): Promise<number> {
     return 2
   }
   if (!inCheckout) createPrivateDirectory(folder)
-  const other = findRunningDemo()
+  // Before anything is awaited, or two demos that start together would stop each other's servers.
+  const other = claimPidFile(pidFile)
   if (other !== undefined) {
     process.stderr.write(
       `demo: a demo is already running (pid ${other}). Stop it with Ctrl-C in its terminal. Nothing was changed.\n`,
@@ -95,7 +97,7 @@ async function main(words: readonly string[]): Promise<number> {
   if (!clusterFolder.startsWith(folder)) createPrivateDirectory(clusterFolder)
   const cluster = (fabric ?? recorded)?.cluster ?? new LabCluster(clusterFolder, ADDRESSES, program)
   const progress = new Progress(process.stdout)
-  // A killed demo leaves processes behind. Only those named in its pid files are stopped.
+  // A killed demo leaves its servers running.
   await fabric?.cluster.stop()
   // The other modes use the same addresses.
   for (const earlier of [folder, checkFolder, recordedFolder])
@@ -114,8 +116,6 @@ async function main(words: readonly string[]): Promise<number> {
     return 1
   }
   if (checking || recorded || words.includes('--fresh')) removeState(cluster)
-  mkdirSync(folder, { recursive: true })
-  writeFileSync(pidFile, String(process.pid))
   const interrupted = waitForStopSignal()
   try {
     fabric?.create()
@@ -135,7 +135,6 @@ async function main(words: readonly string[]): Promise<number> {
       () => fabric?.remove(),
     )
     rmSync(cluster.targetsFile, { force: true })
-    rmSync(pidFile, { force: true })
   }
 }
 
@@ -299,7 +298,7 @@ async function restartServer(words: readonly string[]): Promise<number> {
     process.stderr.write(`demo: --start takes the name of one server: ${names}. Nothing was started.\n`)
     return 2
   }
-  if (findRunningDemo() === undefined || !existsSync(cluster.targetsFile)) {
+  if (findRunningDemo(pidFile) === undefined || !existsSync(cluster.targetsFile)) {
     process.stderr.write(
       `demo: no demo is running in ${inCheckout ? 'this checkout' : folder}. Nothing was started. To start one: ${demoCommand()}\n`,
     )
@@ -320,7 +319,7 @@ async function restartServer(words: readonly string[]): Promise<number> {
 /** Returns the running demo's cluster, which may be on a fabric network or hold the recording. */
 function findRunningCluster(): LabCluster {
   if (readFileIfExists(targetsFile)?.includes(`${recordedFolder}/`)) return createRecordedDemo().cluster
-  const pid = findRunningDemo()
+  const pid = findRunningDemo(pidFile)
   const fabric = pid === undefined ? undefined : new FabricDemo(folder, PACKAGE_ROOT, pid).cluster
   const isFabric = fabric && readFileIfExists(fabric.targetsFile)?.includes(fabric.addresses[0]!)
   return isFabric ? fabric : new LabCluster(folder, ADDRESSES, program)
@@ -344,18 +343,6 @@ function removeState(cluster: LabCluster): void {
   for (const { paths } of cluster.servers) rmSync(paths.root, { recursive: true, force: true })
   rmSync(cluster.node.root, { recursive: true, force: true })
   for (const name of ['agents', 'nodes']) rmSync(join(cluster.folder, name), { recursive: true, force: true })
-}
-
-/** The pid of a running demo that uses the same directory. */
-function findRunningDemo(): number | undefined {
-  if (!existsSync(pidFile)) return undefined
-  const pid = Number(readFileSync(pidFile, 'utf8'))
-  try {
-    const command = readFileSync(`/proc/${pid}/cmdline`, 'utf8')
-    return command.includes(basename(process.argv[1] ?? 'demo')) && pid !== process.pid ? pid : undefined
-  } catch {
-    return undefined
-  }
 }
 
 /** A path as the user types it in the second terminal. */
