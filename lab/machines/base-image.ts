@@ -37,7 +37,7 @@ const SYSTEMS = {
   'debian-13-valkey': { suite: 'trixie', extra: ['valkey-server', 'valkey-sentinel'] },
   'debian-13-fabric': {
     suite: 'trixie',
-    extra: ['redis-server', 'frr', 'lldpd', 'fping', 'iputils-ping', 'chrony'],
+    extra: ['redis-server', 'frr', 'frr-snmp', 'snmpd', 'lldpd', 'fping', 'iputils-ping', 'chrony'],
   },
   // Runs arm64 programs through an explicit qemu-aarch64, without binfmt_misc.
   'debian-12-qemu': { suite: 'bookworm', extra: ['qemu-user'], arm64: ['libstdc++6', 'libsystemd0'] },
