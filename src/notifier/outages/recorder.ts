@@ -62,16 +62,18 @@ export class OutageRecorder {
   }
 
   /**
-   * The pairs of one fault fail one after another, and each is pending before it joins the fault's alert.
+   * The probes of one fault fail one after another, and each is pending before it joins the fault's alert.
    * Their draft would live on as a second outage, so it starts again whenever one of them has joined.
    */
   private discardAbsorbedDrafts(state: TrackerState): void {
-    const ongoing = [...this.builders].filter(({ outage }) => !outage.end)
-    const recorded = new Set(ongoing.flatMap(({ isDraft, alertId }) => (isDraft ? [] : [alertId])))
-    const hasJoined = (id: string) => recorded.has(state.conditions.get(id)?.alertId ?? '')
-    for (const builder of ongoing)
-      if (builder.isDraft && builder.losses.keys().some(hasJoined) && isDisposable(builder, state))
-        this.builders.delete(builder)
+    for (const builder of this.builders) {
+      if (!builder.isDraft || !builder.outage.isSampled) continue
+      const hasJoined = builder.losses.keys().some((id) => {
+        const { alertId = '' } = state.conditions.get(id) ?? {}
+        return alertId !== builder.alertId && state.alerts.get(alertId)?.state === 'firing'
+      })
+      if (hasJoined && isDisposable(builder, state)) this.builders.delete(builder)
+    }
   }
 
   /** Returns the outages that go on. */

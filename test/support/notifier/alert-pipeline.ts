@@ -22,7 +22,7 @@ import { agent, HOUR, healthy, NOW, polledDevice } from '../query/fake-reader.ts
 
 const TABLES = ['link', 'lldp', 'address', 'bgp', 'route', 'probe']
 const CHECKS = ALL_CHECKS.filter(({ line }) =>
-  /agents|interfaces|bgp|reachability|redundancy/.test(line.name),
+  /agents|interfaces|mtu|bgp|reachability|redundancy/.test(line.name),
 )
 const { settings: SETTINGS } = await parseNotifierSections('', 'netq.yml')
 const ROTTEN_AFTER_MS = 90_000

@@ -95,24 +95,44 @@ test('an accepted loss ends its outage, and is marked', async () => {
   expect(listOutages(scenario)).toMatchObject([{ isAccepted: true, end: { time: NOW + 20_000 } }])
 })
 
+const PAIRS = LEAVES.slice(1).flatMap((leaf) => [
+  ['leaf01', leaf],
+  [leaf, 'leaf01'],
+])
+const LARGE_PACKET_LOSS = { state: 'lossy', impairment: 'large-packets' }
+
+/** @param count how many of the pairs have the failure */
+function buildProbedFabric(count, failure) {
+  const network = new FakeFabric([]).toNetwork()
+  for (const [index, [from, to]] of PAIRS.entries())
+    network.put('probe', from, {
+      ...{ vrf: 'default', source: getLoopback(from), target: getLoopback(to), targetHostname: to },
+      ...{ kind: 'host', state: 'ok', lossPercent: 0, ...(index < count && failure) },
+    })
+  return network
+}
+
+test.each([1000, 1500, 3000])(
+  'probes that fail %i ms apart after an MTU paged are its outage',
+  async (ms) => {
+    const scenario = await (await start()).report(buildProbedFabric(0, {})).run(5)
+    for (let count = 0; count <= PAIRS.length; count++) {
+      const network = buildProbedFabric(count, LARGE_PACKET_LOSS).change('leaf01', 'swp51', { mtu: 1400 })
+      scenario.now += ms % 1000
+      await scenario.report(network).run(count === 0 ? 20 : Math.floor(ms / 1000))
+    }
+    await scenario.run(10)
+    expect(scenario.alerts).toHaveLength(1)
+    expect(listOutages(scenario)).toMatchObject([{ title: expect.stringContaining('MTU') }])
+  },
+)
+
 describe.each([
   ['down', { state: 'down' }],
-  ['losing large packets', { state: 'lossy', impairment: 'large-packets' }],
+  ['losing large packets', LARGE_PACKET_LOSS],
 ])('probes that are %s', (_, failure) => {
-  const PAIRS = LEAVES.slice(1).flatMap((leaf) => [
-    ['leaf01', leaf],
-    [leaf, 'leaf01'],
-  ])
-  /** Fails the first pairs for some seconds. */
-  function failPairs(scenario, count, seconds) {
-    const network = new FakeFabric([]).toNetwork()
-    for (const [index, [from, to]] of PAIRS.entries())
-      network.put('probe', from, {
-        ...{ vrf: 'default', source: getLoopback(from), target: getLoopback(to), targetHostname: to },
-        ...{ kind: 'host', state: 'ok', lossPercent: 0, ...(index < count && failure) },
-      })
-    return scenario.report(network).run(seconds)
-  }
+  const failPairs = (scenario, count, seconds) =>
+    scenario.report(buildProbedFabric(count, failure)).run(seconds)
 
   test.each([1, 2, 3, 6])('are one outage if another pair fails every %i s', async (seconds) => {
     const scenario = await failPairs(await start(), 0, 5)
