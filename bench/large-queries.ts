@@ -4,6 +4,7 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Redis } from 'ioredis'
+import { runNetqInProcess } from '../lab/cluster/run-cli.ts'
 import type { LabServer } from '../lab/cluster/server.ts'
 import { until } from '../lab/util/until.ts'
 import { batchLineEncoders } from '../src/model/protocol/batch.ts'
@@ -89,7 +90,9 @@ export const largeQueries: Bench = {
         if (isSelected('scans')) await measureScans(run)
         if (isSelected('streams')) {
           // The node runs no agent.
-          await cluster.openReadAccess()
+          const words = ['config', 'ts', 'set', 'read-access', 'open']
+          const { status, err } = await runNetqInProcess(words, { NETQ_ROOT: server!.paths.root })
+          if (status !== 0) throw new Error(err)
           await measureStreams(run, node!)
         }
         report.note(`peak RSS of netqd: ${formatPeakMemory(server!)}`)
