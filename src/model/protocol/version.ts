@@ -41,10 +41,12 @@ export const PROTOCOL_VERSIONS = {
   commandDrivers: 13,
   /** Release 0.3.0. Agents log in to the store. Single sign-on, the operator role, and sites. */
   logins: 14,
+  /** Release 0.4.0. Servers test the paths between them, and recover from damaged files and wrong clocks. */
+  recovery: 15,
 } as const
 
 /** The protocol version of this build. */
-export const PROTOCOL_VERSION: number = PROTOCOL_VERSIONS.logins
+export const PROTOCOL_VERSION: number = PROTOCOL_VERSIONS.recovery
 
 /**
  * Returns the protocol version of a server, a store or an agent.
