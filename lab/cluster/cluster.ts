@@ -1,6 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { createChildProcessSupervisor, type ServiceSupervisor } from '../../src/platform/daemon/supervisor.ts'
+import { BUNDLE_DIR } from '../../src/platform/install-location.ts'
 import { type InstallPaths, resolvePaths } from '../../src/platform/paths.ts'
 import { until } from '../util/until.ts'
 import { type CommandOutput, type RunningCommand, runNetqInProcess, spawnCommand } from './run-cli.ts'
@@ -22,7 +23,7 @@ export class LabCluster {
   readonly program: string
 
   /**
-   * @param program path of dist/netq.cjs
+   * @param program path of dist/netq.cjs; the servers and the node run the bundles beside it
    * @param inside command prefix that enters a server's network namespace, by address
    * @param environment extra environment variables, by address
    */
@@ -34,12 +35,13 @@ export class LabCluster {
     environment: (address: string) => NodeJS.ProcessEnv = () => ({}),
   ) {
     this.folder = folder
+    const programs = dirname(program)
     this.servers = addresses.map((address, i) => {
       const name = `ts0${i + 1}`
-      return new LabServer(name, address, join(folder, name), inside(address), environment(address))
+      return new LabServer(name, address, join(folder, name), inside(address), environment(address), programs)
     })
     this.node = resolvePaths(join(folder, 'node'))
-    this.nodeServices = createChildProcessSupervisor(this.node)
+    this.nodeServices = createChildProcessSupervisor(this.node, process.env, [], undefined, programs)
     this.targetsFile = join(folder, 'places.json')
     this.program = program
   }
@@ -75,11 +77,13 @@ export class LabCluster {
     await stopServers(this.servers)
   }
 
-  /** Runs `netq` in this process, on the named server or, without a name, on the node. */
+  /** Runs `netq` on the named server or, without a name, on the node. This build's CLI runs in this process. */
   async netq(on: string | undefined, ...args: string[]): Promise<CommandOutput> {
     if (on !== undefined && on !== 'node' && args[0] !== 'config') await this.getServer(on).ensureNetqd()
     const argv = this.buildArgs(on, args)
-    const result = await runNetqInProcess(argv, this.environment())
+    const result = await (dirname(this.program) === BUNDLE_DIR
+      ? runNetqInProcess(argv, this.environment())
+      : this.spawnNetq(on, ...args).done)
     transcript.recordCommand(['netq', ...argv], `${result.out}${result.err}-> ${result.status}`)
     return result
   }

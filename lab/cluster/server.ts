@@ -32,11 +32,13 @@ export class LabServer {
    */
   startsNetqdOnDemand = false
   private readonly inside: readonly string[]
+  private readonly programs: string
   private netqdStarting: Promise<void> | undefined
 
   /**
    * @param inside command prefix that enters the server's network namespace
    * @param environment extra environment variables of its processes
+   * @param programs directory of the bundles that it runs; see buildCommit
    */
   constructor(
     name: string,
@@ -44,15 +46,19 @@ export class LabServer {
     root: string,
     inside: readonly string[] = [],
     environment: NodeJS.ProcessEnv = {},
+    programs: string = BUNDLE_DIR,
   ) {
     this.name = name
     this.address = address
     this.inside = inside
+    this.programs = programs
     this.paths = resolvePaths(root)
     this.services = createChildProcessSupervisor(
       this.paths,
       { ...process.env, NETQ_ADDRESS: address, ...environment },
       inside,
+      undefined,
+      programs,
     )
   }
 
@@ -68,7 +74,7 @@ export class LabServer {
 
   /** Runs cts-backup as its systemd timer does: it creates a backup only if one is due. */
   runBackupIfDue(): RunningCommand {
-    const argv = [...this.inside, process.execPath, join(BUNDLE_DIR, 'cts-backup.js'), '--due']
+    const argv = [...this.inside, process.execPath, join(this.programs, 'cts-backup.js'), '--due']
     return spawnCommand(argv, { ...process.env, NETQ_ROOT: this.paths.root })
   }
 

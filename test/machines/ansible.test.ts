@@ -2,12 +2,12 @@ import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writ
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { buildCommit } from '../../lab/cluster/commit-build.ts'
 import { ensureBaseImage, findMachineBlocker } from '../../lab/machines/base-image.ts'
 import { VERSION } from '../../src/version.ts'
 import { skip } from '../setup/skip.ts'
 import { MachineCluster, SERVERS } from '../support/machine-cluster.ts'
 import { saveLogsOnFailure } from '../support/machines.ts'
-import { buildRelease } from '../support/release.ts'
 import { until } from '../support/until.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
@@ -96,7 +96,7 @@ function defineTests(): void {
     await Promise.all(cluster.set.machines.map((machine) => machine.boot()))
     for (const path of ['package.json', 'packaging/ansible', 'dist/deb'])
       cpSync(join(ROOT, path), inCheckout(path), { recursive: true })
-    cpSync(buildRelease('4e69027').packages, inCheckout('dist/deb'), { recursive: true })
+    cpSync(buildCommit('4e69027').packages, inCheckout('dist/deb'), { recursive: true })
     mkdirSync(join(on('switch').root, 'root/.ssh'), { recursive: true })
     await on('switch').system('ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', '/root/.ssh/id_ed25519')
     for (const { root } of cluster.set.machines) {

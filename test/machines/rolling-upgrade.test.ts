@@ -2,6 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { buildCommit } from '../../lab/cluster/commit-build.ts'
 import { findMachineBlocker } from '../../lab/machines/base-image.ts'
 import { QUERY_HTTPS_PORT } from '../../src/model/protocol/local-api.ts'
 import { PROTOCOL_VERSION, PROTOCOL_VERSIONS } from '../../src/model/protocol/version.ts'
@@ -10,7 +11,7 @@ import { skip } from '../setup/skip.ts'
 import { MachineCluster, SERVERS } from '../support/machine-cluster.ts'
 import { packageFile, saveLogsOnFailure } from '../support/machines.ts'
 import { waitForRedisUser } from '../support/redis-user.ts'
-import { buildRelease, RELEASES } from '../support/release.ts'
+import { RELEASES } from '../support/release.ts'
 import { until } from '../support/until.ts'
 
 const CURRENT = { version: VERSION, protocol: PROTOCOL_VERSION }
@@ -61,7 +62,7 @@ function defineTests(previous: (typeof RELEASES)[number]): void {
 
   beforeAll(async () => {
     directory = mkdtempSync(join(tmpdir(), 'm-'))
-    cluster = new MachineCluster(directory, buildRelease(previous.commit))
+    cluster = new MachineCluster(directory, buildCommit(previous.commit))
     await cluster.start()
     await until(
       'all interfaces are stored',

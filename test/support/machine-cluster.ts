@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import { expect } from 'vitest'
+import type { CommitBuild } from '../../lab/cluster/commit-build.ts'
 import { LabServer } from '../../lab/cluster/server.ts'
 import { ensureBaseImage } from '../../lab/machines/base-image.ts'
 import type { Machine } from '../../lab/machines/machine.ts'
@@ -7,7 +8,6 @@ import { MachineSet } from '../../lab/machines/machine-set.ts'
 import { expectHealthy, expectTable } from './ha-guide.ts'
 import { Load } from './load.ts'
 import { installOn, readLoggedErrors } from './machines.ts'
-import type { ReleaseBuild } from './release.ts'
 import { until } from './until.ts'
 
 export const SERVERS = ['ts01', 'ts02', 'ts03']
@@ -36,7 +36,7 @@ export class MachineCluster {
    */
   constructor(
     directory: string,
-    { packages, checkout }: Partial<ReleaseBuild> = {},
+    { packages, checkout }: Partial<CommitBuild> = {},
     images?: { readonly server: string; readonly node: string },
   ) {
     this.packages = packages

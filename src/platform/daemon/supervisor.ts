@@ -39,24 +39,23 @@ echo "$stat" > "$0" && exec 9<&- && exec "$@"`
 /** Removes the pid file $0 under the same lock, unless a restart has replaced the pid $1 in it. */
 const REMOVE_PID_FILE_SCRIPT = `exec 9< "\${0%/*}" && flock 9 && read -r known < "$0" && [ "\${known%% *}" != "$1" ] || rm -f "$0"`
 
-/** Node's compile cache cuts a daemon's startup from 0.32 s to 0.18 s of CPU time. */
-const COMPILE_CACHE_DIR = join(BUNDLE_DIR, '.compile-cache')
-
 /**
  * Runs services as detached child processes, tracked by pid files under `run/`. As with systemd, they outlive
  * the process that started them. Dead services are not restarted here; the cts-auth control loop and the
  * container entry point do that.
  * @param commandPrefix wrapper that enters the target environment and execs the command, e.g. `nsenter ...`
  * @param prepareLaunch runs before each start; by default a service runs as the current user
+ * @param bundleDir the build whose daemons to run
  */
 export function createChildProcessSupervisor(
   paths: InstallPaths,
   environment: NodeJS.ProcessEnv = process.env,
   commandPrefix: readonly string[] = [],
   prepareLaunch: (name: ServiceName) => Partial<LaunchSettings> = () => ({}),
+  bundleDir: string = BUNDLE_DIR,
 ): ServiceSupervisor {
   const toArgv = (name: ServiceName) => {
-    const { nodeOptions = [], command = [process.execPath, ...nodeOptions, join(BUNDLE_DIR, `${name}.js`)] } =
+    const { nodeOptions = [], command = [process.execPath, ...nodeOptions, join(bundleDir, `${name}.js`)] } =
       getServiceDeclaration(name)
     return command.map((arg) => (typeof arg === 'string' ? arg : paths[arg.file]))
   }
@@ -112,7 +111,8 @@ export function createChildProcessSupervisor(
         detached: true,
         stdio: ['ignore', logFd, logFd],
         env: {
-          NODE_COMPILE_CACHE: COMPILE_CACHE_DIR,
+          // Node's compile cache cuts a daemon's startup from 0.32 s to 0.18 s of CPU time.
+          NODE_COMPILE_CACHE: join(bundleDir, '.compile-cache'),
           ...environment,
           ...launch.environment,
           NETQ_ROOT: paths.root,
