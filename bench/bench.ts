@@ -83,7 +83,7 @@ async function main(args: readonly string[]): Promise<number> {
   if (name === 'fake-switch') return runFakeSwitch()
   const bench = Object.hasOwn(benches, name) ? benches[name] : undefined
   const options = parseOptions(rest)
-  if (!bench || !options) {
+  if (!bench || !options || (options.against !== undefined && bench !== failover)) {
     process.stderr.write(usage)
     return 2
   }
@@ -103,6 +103,12 @@ function parseOptions(args: readonly string[]): BenchOptions | undefined {
     parts: [],
   }
   for (let i = 0; i < args.length; i++) {
+    if (args[i] === '--against') {
+      const commit = args[++i]
+      if (commit === undefined) return undefined
+      options.against = commit
+      continue
+    }
     const option = /^--(minutes|agents)$/.exec(args[i]!)?.[1] as 'minutes' | 'agents' | undefined
     const number = Number(option ? args[++i] : args[i])
     if (Number.isNaN(number) && !option && /^[a-z]/.test(args[i]!)) options.parts.push(args[i]!)

@@ -18,6 +18,9 @@ import { buildStoreKeys } from '../src/store/client/keys.ts'
 import type { BenchReport } from './report.ts'
 
 export const ADDRESSES = ['127.0.44.5', '127.0.44.6', '127.0.44.7']
+/** The servers of a second cluster, on loopback and in the lab network. */
+const OTHER_ADDRESSES = ['127.0.44.15', '127.0.44.16', '127.0.44.17']
+const OTHER_HOSTS = [15, 16, 17].map((last) => ({ name: `ts${last}`, address: `10.99.1.${last}` }))
 /** The CLI bundle, next to this one. */
 export const PROGRAM = join(import.meta.dirname, 'netq.cjs')
 
@@ -47,11 +50,14 @@ async function raiseQuotas(cluster: LabCluster): Promise<void> {
  */
 export async function withNamespacedCluster(
   run: (cluster: LabCluster, network: LabNetwork, inside: string[]) => Promise<void>,
+  moreHosts: typeof OTHER_HOSTS = [],
 ): Promise<void> {
   const blocker = findNetworkBlocker()
   if (blocker) throw new Error(`${blocker}; nothing was measured`)
   await withTempDirectory(async (folder) => {
-    const { cluster, network } = createNamespacedCluster(`nqb-${process.pid}-`, folder, PROGRAM)
+    const { cluster, network } = createNamespacedCluster(`nqb-${process.pid}-`, folder, PROGRAM, undefined, {
+      moreHosts,
+    })
     network.create()
     try {
       await runAndStop(cluster, async () => {
@@ -68,11 +74,37 @@ export async function withNamespacedCluster(
 /** Like withNamespacedCluster, and this process is on the agents' host meanwhile. */
 export function withClusterFromAgentHost(
   run: (cluster: LabCluster, network: LabNetwork) => Promise<void>,
+  { hasOtherCluster = false } = {},
 ): Promise<void> {
-  return withNamespacedCluster(async (cluster, network) => {
-    const leave = await enterNetworkNamespace(network.namespacePath(AGENTS_ADDRESS))
-    await run(cluster, network).finally(leave)
-  })
+  return withNamespacedCluster(
+    async (cluster, network) => {
+      const leave = await enterNetworkNamespace(network.namespacePath(AGENTS_ADDRESS))
+      await run(cluster, network).finally(leave)
+    },
+    hasOtherCluster ? OTHER_HOSTS : [],
+  )
+}
+
+/**
+ * Provides a second healthy cluster, which runs another build.
+ * @param network the first cluster's, unless that is on loopback
+ */
+export function withOtherCluster(
+  program: string,
+  network: LabNetwork | undefined,
+  run: (cluster: LabCluster) => Promise<void>,
+): Promise<void> {
+  const addresses = network ? OTHER_HOSTS.map(({ address }) => address) : OTHER_ADDRESSES
+  return withTempDirectory((folder) =>
+    runAndStop(
+      new LabCluster(folder, addresses, program, (address) => network?.inside(address) ?? []),
+      async (cluster) => {
+        await form(cluster)
+        await raiseQuotas(cluster)
+        await run(cluster)
+      },
+    ),
+  )
 }
 
 /** Waits until all servers show all servers as ok. */
@@ -135,8 +167,12 @@ async function form(cluster: LabCluster): Promise<void> {
   await waitUntilHealthy(cluster)
 }
 
+/** A signal ends the process only when all of these have stopped. */
+const runningClusters = new Set<LabCluster>()
+
 async function runAndStop(cluster: LabCluster, run: (cluster: LabCluster) => Promise<void>): Promise<void> {
-  const stop = () => cluster.stop().then(() => process.exit(130))
+  const stop = () => Promise.all([...runningClusters].map((one) => one.stop())).then(() => process.exit(130))
+  runningClusters.add(cluster)
   process.once('SIGINT', stop)
   process.once('SIGTERM', stop)
   try {
@@ -145,5 +181,6 @@ async function runAndStop(cluster: LabCluster, run: (cluster: LabCluster) => Pro
     process.removeListener('SIGINT', stop)
     process.removeListener('SIGTERM', stop)
     await cluster.stop()
+    runningClusters.delete(cluster)
   }
 }

@@ -1,7 +1,14 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { LabCluster } from '../lab/cluster/cluster.ts'
+import { buildCommit, type CommitBuild } from '../lab/cluster/commit-build.ts'
 import type { LabNetwork } from '../lab/cluster/netns.ts'
-import { startHistory, waitUntilHealthy, withClusterFromAgentHost, withFormedCluster } from './clusters.ts'
+import {
+  startHistory,
+  waitUntilHealthy,
+  withClusterFromAgentHost,
+  withFormedCluster,
+  withOtherCluster,
+} from './clusters.ts'
 import { type LoadAgents, withLoadAgents } from './load-agents.ts'
 import type { Bench, BenchOptions, BenchReport } from './report.ts'
 import { measureImpairedLinks, measureSpuriousFailovers } from './spurious-failovers.ts'
@@ -13,6 +20,16 @@ const SWITCHOVER_PAUSE_MS = 200
 const RANDOM_PAUSE_MS = 500
 /** An option among the parts: run netq-history during the trials. */
 const HISTORY_OPTION = 'past'
+const DEFAULT_TRIALS = 50
+/** The target for the median write gap, relative to that of the commit given with `--against`. */
+const MAX_MEDIAN_RATIO = 1.15
+
+/** A cluster under trial, and the name of its series in the report. */
+interface Subject {
+  readonly name: string
+  readonly cluster: LabCluster
+  readonly load: LoadAgents
+}
 
 /** One kind of master change. `trial` performs it and returns the write gap in milliseconds. */
 interface Mode {
@@ -83,16 +100,34 @@ const keyRotation: Mode = {
 
 type Part = (options: BenchOptions, report: BenchReport) => Promise<void>
 
+/** Returns the function that measures a mode: alone, or against the commit that the options name. */
+function prepareTrials(
+  options: BenchOptions,
+  report: BenchReport,
+): (mode: Mode, cluster: LabCluster, network?: LabNetwork) => Promise<void> {
+  const { against: commit } = options
+  if (commit === undefined) return (mode, cluster) => runTrials(mode, cluster, options, report)
+  const build = { ...buildCommit(commit), commit }
+  return (mode, cluster, network) => compareTrials(mode, cluster, network, build, options, report)
+}
+
 const onLoopback =
   (mode: Mode): Part =>
-  (options, report) =>
-    withFormedCluster((cluster) => runTrials(mode, cluster, options, report))
+  (options, report) => {
+    const measure = prepareTrials(options, report)
+    return withFormedCluster((cluster) => measure(mode, cluster))
+  }
 
 const parts: Record<string, Part> = {
-  silent: (options, report) =>
-    withClusterFromAgentHost((cluster, network) =>
-      runTrials(createSilentMode(network), cluster, options, report),
-    ),
+  silent(options, report) {
+    const measure = prepareTrials(options, report)
+    return withClusterFromAgentHost(
+      (cluster, network) => measure(createSilentMode(network), cluster, network),
+      {
+        hasOtherCluster: options.against !== undefined,
+      },
+    )
+  },
   'stock-silent': (options, report) => measureStockSentinel('tuned', 'silent', options, report),
   server: onLoopback(serverKilled),
   process: onLoopback(redisKilled),
@@ -105,6 +140,8 @@ const parts: Record<string, Part> = {
 }
 
 const DEFAULT_PARTS = ['silent', 'stock-silent', 'server', 'process', 'switchover', 'rotation', 'stock']
+/** The parts that take `--against`. The others would time another build's CLI, or no netq at all. */
+const COMPARABLE_PARTS = ['silent', 'server', 'process']
 
 const definePart = (part: string, usage: string): Bench => ({
   usage,
@@ -119,10 +156,15 @@ export const failover: Bench = {
       stock, stock-defaults           kill a stock Redis master and its Sentinel, tuned or with defaults
       quiet-failovers                 spurious failovers under CPU load and short pauses
       bad-links                       spurious failovers with packet loss and delay (needs root)
-      past                            with silent, server, process or switchover: run netq-history on each server`,
+      past                            with silent, server, process or switchover: run netq-history on each server
+      --against <commit>              with silent, server or process: alternate with that commit, and compare the medians`,
   async run(options, report) {
     const named = options.parts.filter((part) => part !== HISTORY_OPTION)
-    for (const part of named.length > 0 ? named : DEFAULT_PARTS) {
+    const isComparison = options.against !== undefined
+    if (isComparison && named.some((part) => !COMPARABLE_PARTS.includes(part)))
+      throw new Error(`--against works only with these parts: ${COMPARABLE_PARTS.join(', ')}`)
+    const defaults = isComparison ? COMPARABLE_PARTS : DEFAULT_PARTS
+    for (const part of named.length > 0 ? named : defaults) {
       if (!parts[part]) throw new Error(`unknown part ${part}: ${Object.keys(parts).join(', ')}`)
       await parts[part](options, report)
     }
@@ -135,22 +177,71 @@ export const processLost = definePart('process', '  process [trials]      failov
 async function runTrials(
   mode: Mode,
   cluster: LabCluster,
-  { parts, trials = 50 }: BenchOptions,
+  { parts, trials = DEFAULT_TRIALS }: BenchOptions,
   report: BenchReport,
 ): Promise<void> {
   if (parts.includes(HISTORY_OPTION)) await startHistory(cluster, report)
   await withLoadAgents(cluster, async (load) => {
-    for (let n = 0; n < trials; n++) {
-      await delay(mode.pauseMs + Math.random() * RANDOM_PAUSE_MS)
-      report.add(mode.name, 'ms', await mode.trial(cluster, load, n))
-      await waitUntilHealthy(cluster)
-    }
+    for (let n = 0; n < trials; n++) await runTrial(mode, { name: mode.name, cluster, load }, n, report)
     await load.verify(mode.name, report)
   })
   const { median, p99 } = mode.targets
   if (median !== undefined)
     report.target(`${mode.name}, median`, report.quantile(mode.name, 0.5), median, 'ms')
   report.target(`${mode.name}, p99`, report.quantile(mode.name, 0.99), p99, 'ms')
+}
+
+/**
+ * Alternates the trials with those of another commit's servers and agents, so that both meet the same
+ * conditions on this machine. Only the cluster on trial is under load.
+ */
+async function compareTrials(
+  mode: Mode,
+  cluster: LabCluster,
+  network: LabNetwork | undefined,
+  { commit, program, checkout }: CommitBuild & { readonly commit: string },
+  { parts, trials = DEFAULT_TRIALS }: BenchOptions,
+  report: BenchReport,
+): Promise<void> {
+  const otherName = `${mode.name}, ${commit}`
+  const alternate = async (subjects: readonly Subject[]) => {
+    for (const { load } of subjects) load.pause()
+    for (let n = 0; n < trials; n++)
+      for (const subject of subjects) {
+        subject.load.resume()
+        await runTrial(mode, subject, n, report)
+        subject.load.pause()
+      }
+    for (const { name, load } of subjects) await load.verify(name, report)
+  }
+  await withOtherCluster(program, network, async (other) => {
+    if (parts.includes(HISTORY_OPTION)) for (const one of [cluster, other]) await startHistory(one, report)
+    await withLoadAgents(cluster, (load) =>
+      withLoadAgents(
+        other,
+        (otherLoad) =>
+          alternate([
+            { name: mode.name, cluster, load },
+            { name: otherName, cluster: other, load: otherLoad },
+          ]),
+        checkout,
+      ),
+    )
+  })
+  const [median, otherMedian] = [report.quantile(mode.name, 0.5)!, report.quantile(otherName, 0.5)!]
+  report.note(`${mode.name}, median: ${median} ms, and ${otherMedian} ms with ${commit}`)
+  report.target(`${mode.name}, ratio of the medians`, median / otherMedian, MAX_MEDIAN_RATIO, 'x')
+}
+
+async function runTrial(
+  mode: Mode,
+  { name, cluster, load }: Subject,
+  n: number,
+  report: BenchReport,
+): Promise<void> {
+  await delay(mode.pauseMs + Math.random() * RANDOM_PAUSE_MS)
+  report.add(name, 'ms', await mode.trial(cluster, load, n))
+  await waitUntilHealthy(cluster)
 }
 
 /** Returns the write gap caused by `disrupt`. */

@@ -13,13 +13,15 @@ const CHANGES_PER_SECOND = 60
 /** Five agents in this process that write steadily, and the record of their acknowledgments. */
 export class LoadAgents {
   private readonly cluster: LabCluster
+  private readonly createSynthetic: typeof createSyntheticAgent
   private readonly recorder = new WriteRecorder()
   private readonly agents: SyntheticAgent[]
   /** Each agent's acknowledgment times, in milliseconds since the epoch. */
   private readonly times: number[][] = []
 
-  constructor(cluster: LabCluster) {
+  constructor(cluster: LabCluster, createSynthetic: typeof createSyntheticAgent) {
     this.cluster = cluster
+    this.createSynthetic = createSynthetic
     this.agents = Array.from({ length: AGENTS }, (_, i) => this.createAgent(`load${i + 1}`))
   }
 
@@ -30,6 +32,14 @@ export class LoadAgents {
 
   async stop(): Promise<void> {
     await Promise.all(this.agents.map(({ agent }) => agent.stop()))
+  }
+
+  pause(): void {
+    for (const { pause } of this.agents) pause()
+  }
+
+  resume(): void {
+    for (const { resume } of this.agents) resume()
   }
 
   /** Waits until every agent has had a change acknowledged after this time. */
@@ -44,7 +54,7 @@ export class LoadAgents {
 
   /** Stops the changes, and compares every server's log and state with the acknowledgments. */
   async verify(label: string, report: BenchReport): Promise<void> {
-    for (const { pause } of this.agents) pause()
+    this.pause()
     await until('everything is acknowledged', () => this.recorder.complete())
     await delay(1000)
     for (const server of this.cluster.servers) {
@@ -66,7 +76,7 @@ export class LoadAgents {
       if (seq > highestSeq) times.push(Date.now())
       highestSeq = Math.max(highestSeq, seq)
     }
-    return createSyntheticAgent({
+    return this.createSynthetic({
       ...FINE_GRAINED,
       host,
       root: join(this.cluster.folder, 'agents', host),
@@ -77,12 +87,20 @@ export class LoadAgents {
   }
 }
 
-/** Runs the load for the duration of `run`. */
+/**
+ * Runs the load for the duration of `run`.
+ * @param checkout the source tree whose agent to run, if not this one
+ */
 export async function withLoadAgents(
   cluster: LabCluster,
   run: (load: LoadAgents) => Promise<void>,
+  checkout?: string,
 ): Promise<void> {
-  const load = new LoadAgents(cluster)
+  const source: { createSyntheticAgent: typeof createSyntheticAgent } =
+    checkout === undefined
+      ? { createSyntheticAgent }
+      : await import(join(checkout, 'lab/cluster/synthetic-agent.ts'))
+  const load = new LoadAgents(cluster, source.createSyntheticAgent)
   try {
     await load.start()
     await run(load)

@@ -9,6 +9,8 @@ export interface BenchOptions {
   readonly trials?: number
   readonly minutes?: number
   readonly agents?: number
+  /** The commit to compare with. */
+  readonly against?: string
 }
 
 export interface Bench {
