@@ -87,6 +87,7 @@ export function registerNotifierRoutes(server: FastifyInstance, deps: NotifierAp
       running: running !== undefined,
       master,
       masterSilentSeconds: masterServer?.notifierSilentSeconds,
+      drill: (await store.settings()).isDrill,
       status,
       settings,
       behind,

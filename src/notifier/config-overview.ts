@@ -20,6 +20,8 @@ export interface NotifierOverview {
   readonly master: boolean
   /** The time since the notifier on another master last updated its status. Absent if it is responsive. */
   readonly masterSilentSeconds?: number | undefined
+  /** Set during a restore drill. */
+  readonly drill?: true | undefined
   readonly status: NotifierStatus | undefined
   readonly settings: NotifierSettings
   /** True if the integrations get alerts in place of the events that alerts cover. */
@@ -54,7 +56,8 @@ export function formatNotifierOverview(overview: NotifierOverview, logFile: stri
     const receiverStatus = status?.sends
       ? formatReceiverStatus(status.lanes[receiver.name], now)
       : formatLag(behind[receiver.name]?.behindMs, isMasterSending)
-    return [name ?? receiver.name, type ?? receiver.type, severity ?? '-', details.join(', '), receiverStatus]
+    const state = overview.drill && receiver.type !== 'syslog' ? 'off during the drill' : receiverStatus
+    return [name ?? receiver.name, type ?? receiver.type, severity ?? '-', details.join(', '), state]
   })
   const filterRows = filters.map(({ name, rule, output, terminateOnMatch }) => {
     const outputs = typeof output === 'string' ? output : output.join(', ') || 'syslog only'
@@ -99,6 +102,8 @@ function formatState(overview: NotifierOverview): string {
     const consequence = master ? ', which is the master: no notifications are being sent' : ''
     return `netq-notifier is not running on this server${consequence}. To start it: netq config ts start notifier`
   }
+  if (overview.drill)
+    return 'netq-notifier is running; this server holds a restore drill, and writes only to the log file.'
   if (silentSeconds !== undefined)
     return `netq-notifier is running; the notifier on the master has been unresponsive for ${formatAge(silentSeconds * 1000)}: no notifications are being sent.`
   if (status?.sends)

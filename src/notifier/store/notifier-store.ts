@@ -11,6 +11,7 @@ import { createNotifierConnection, type LocalRedisConnection } from '../../store
 import { readAlertingStatus, readAlertNotifications } from '../../store/read/alerts.ts'
 import { type PollerRecord, readPollers } from '../../store/read/pollers.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
+import { holdsDrill } from '../../store/settings/drill.ts'
 import { readNamedRecords } from '../../store/settings/read.ts'
 import { parseCursor } from '../dispatch/cursor.ts'
 
@@ -26,6 +27,8 @@ export interface ObservedStatusRow {
 export interface VersionedSettings {
   readonly version: number
   readonly text: string
+  /** Set if the settings belong to a restore drill, whose receivers must not be contacted. */
+  readonly isDrill?: true
 }
 
 /**
@@ -168,8 +171,18 @@ export class NotifierStore {
   }
 
   async settings(): Promise<VersionedSettings> {
-    const [version, text] = await this.redis.hmget(this.keys.settings, 'version', 'text')
-    return { version: Number(version ?? 0), text: text ?? '' }
+    // A drill begins and ends together with its settings, so the mark is read on both sides of them.
+    const store = { redis: this.redis, keys: this.keys }
+    const [wasDrill, [version, text], isDrill] = await Promise.all([
+      holdsDrill(store),
+      this.redis.hmget(this.keys.settings, 'version', 'text'),
+      holdsDrill(store),
+    ])
+    return {
+      version: Number(version ?? 0),
+      text: text ?? '',
+      ...((wasDrill || isDrill) && { isDrill: true }),
+    }
   }
 
   /**

@@ -7,6 +7,11 @@ import { parseStoredSettings } from './settings-sync.ts'
 type SettingsSource = Pick<NotifierStore, 'settings'>
 type NodeReader = () => Promise<readonly LabeledNode[]>
 
+/** Leaves the local log file as the only receiver. */
+function withoutRemoteReceivers({ syslogServer: _, ...settings }: NotifierSettings): NotifierSettings {
+  return { ...settings, integrations: [] }
+}
+
 /** Holds the parsed settings, with their label selectors resolved. */
 export class SettingsCache {
   private latest:
@@ -20,9 +25,10 @@ export class SettingsCache {
 
   /** Loads the settings even if they are unchanged, because the labels may have changed. */
   async load(store: SettingsSource, readNodes: NodeReader): Promise<NotifierSettings> {
-    const { text } = await store.settings()
+    const { text, isDrill } = await store.settings()
     const turn = ++this.turns
-    const settings = await withSelectedHosts(await parseStoredSettings(text), readNodes)
+    const stored = await parseStoredSettings(text)
+    const settings = await withSelectedHosts(isDrill ? withoutRemoteReceivers(stored) : stored, readNodes)
     // A slow load must not undo a later one.
     if (!this.latest || turn > this.latest.turn) this.latest = { text, settings, turn }
     return this.latest.settings

@@ -83,7 +83,9 @@ export class NotifierSettingsSync {
     // Read the file before the store. An older notifier version may be copying the store into the file, and
     // in this order its write is never mistaken for an operator's revert.
     const localState = this.readLocalState()
-    const { version, text } = await local.settings()
+    const { version, text, isDrill } = await local.settings()
+    // In netq.yml, the receivers of a drill would outlive it.
+    if (isDrill) return
     const shared = version > 0 ? text : undefined
     try {
       await this.reconcile(localState, shared, (file) => this.publish(master, version, file))
