@@ -42,6 +42,7 @@ export const changeSetting: SettingStorage<PlannedChange> = {
   noun: 'change',
   showCommand: 'netq change list',
   key: 'planned-changes',
+  restore: 'adopt',
   peer: { add: 'add-change', replace: 'replace-change', delete: 'del-change', property: 'change' },
   schema: namedRecordSchema.extend({
     time: z.number(),

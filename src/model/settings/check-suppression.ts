@@ -67,6 +67,7 @@ const formatExpiry = ({ until }: CheckSuppression) =>
 export const suppressionSetting: NamedSettingDefinition<CheckSuppression> = {
   noun: 'suppression',
   key: 'suppressions',
+  restore: 'adopt',
   peer: { add: 'add-suppression', delete: 'del-suppression', property: 'suppression' },
   schema: namedRecordSchema.extend({
     check: z.string().max(40),

@@ -30,6 +30,8 @@ export interface SettingStorage<T extends NamedSettingRecord = NamedSettingRecor
   readonly showCommand?: string
   /** Names the Redis hash `c:<key>`, the routes `/v1/<key>/add|show|delete` and the list in JSON output. */
   readonly key: string
+  /** Whether a restore may take it from a backup (restore-rules.ts). Access control is never restored. */
+  readonly restore: 'adopt' | 'never'
   /** The `do` values of the peer messages, and the property that carries the record. */
   readonly peer: {
     readonly add: string

@@ -37,6 +37,8 @@ interface ScalarSettingDeclaration<V extends string, Name extends string> {
     | { readonly noun: string; readonly byValue: Record<NoInfer<V>, { verb: string; summary: string }> }
   /** The page that explains the setting, relative to `docs/`. */
   readonly guide: string
+  /** Whether a restore may take it from a backup (restore-rules.ts). Access control is never restored. */
+  readonly restore: 'adopt' | 'never'
   /** Refuses a change while any server has an older protocol. A master without the setting always does. */
   readonly requiredProtocol?: number
   /** If true, a change wakes the control loop, which applies it to Redis and Sentinel. */

@@ -6,6 +6,7 @@ import { STORE_ACCESS_MODES } from './store-access.ts'
 
 export const clearTextSetting = defineScalarSetting({
   name: 'clear-text',
+  restore: 'never',
   values: ['allowed', 'refused'],
   default: 'allowed',
   commands: {
@@ -25,6 +26,7 @@ export const clearTextSetting = defineScalarSetting({
 
 export const readAccessSetting = defineScalarSetting({
   name: 'read-access',
+  restore: 'never',
   values: READ_ACCESS_MODES,
   default: 'open',
   initial: 'enrolled',
@@ -45,6 +47,7 @@ export const readAccessSetting = defineScalarSetting({
 
 export const storeAccessSetting = defineScalarSetting({
   name: 'store-access',
+  restore: 'never',
   values: STORE_ACCESS_MODES,
   default: 'open',
   fallback: 'enrolled',
@@ -59,6 +62,7 @@ export const storeAccessSetting = defineScalarSetting({
 
 const probesSetting = defineScalarSetting({
   name: 'probes',
+  restore: 'adopt',
   values: ['on', 'off'],
   default: 'off',
   commands: {
@@ -75,6 +79,7 @@ const probesSetting = defineScalarSetting({
 
 export const enrollmentSetting = defineScalarSetting({
   name: 'enrollment',
+  restore: 'never',
   formerName: 'enrolment',
   values: ENROLLMENT_MODES,
   default: 'open',
@@ -96,6 +101,7 @@ export const enrollmentSetting = defineScalarSetting({
 
 export const alertNotificationsSetting = defineScalarSetting({
   name: 'alert-notifications',
+  restore: 'adopt',
   values: ['on', 'off'],
   default: 'off',
   initial: 'on',
@@ -124,6 +130,7 @@ export const alertNotificationsSetting = defineScalarSetting({
 
 export const alertSeveritySetting = defineScalarSetting({
   name: 'alert-severity',
+  restore: 'adopt',
   values: ['impact', 'fixed'],
   // The filters and receivers of an upgraded cluster were written for the fixed severities.
   default: 'fixed',

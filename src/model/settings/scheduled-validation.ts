@@ -124,6 +124,7 @@ const formatArguments = ({ check, args }: ScheduledValidation) =>
 export const validationSetting: NamedSettingDefinition<ScheduledValidation> = {
   noun: 'validation',
   key: 'validations',
+  restore: 'adopt',
   peer: { add: 'add-validation', delete: 'del-validation', property: 'validation' },
   schema: namedRecordSchema.extend({
     check: z.string().max(40),

@@ -80,6 +80,7 @@ export type SsoSetting = SchemaOutput<typeof ssoRecordSchema>
 export const ssoSetting: SettingStorage<SsoSetting> = {
   noun: 'sso',
   key: 'sso',
+  restore: 'never',
   peer: { add: 'add-sso', replace: 'replace-sso', delete: 'del-sso', property: 'sso' },
   schema: ssoRecordSchema,
   maxRecords: 1,

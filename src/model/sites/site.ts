@@ -39,6 +39,7 @@ const formatPins = ({ access }: Site) =>
 export const siteSetting: NamedSettingView<Site> = {
   noun: 'site',
   key: 'sites',
+  restore: 'never',
   peer: { add: 'add-site', replace: 'replace-site', delete: 'del-site', property: 'site' },
   schema: namedRecordSchema.extend({ access: z.exactOptional(accessSchema) }),
   maxRecords: 100,

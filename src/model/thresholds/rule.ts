@@ -34,6 +34,7 @@ export const thresholdSetting: SettingStorage<ThresholdRule> = {
   noun: 'tca',
   showCommand: 'netq show tca',
   key: 'thresholds',
+  restore: 'adopt',
   peer: { add: 'add-threshold', replace: 'replace-threshold', delete: 'del-threshold', property: 'rule' },
   schema: namedRecordSchema.extend({
     eventId: z.string().regex(/^\w{1,64}$/),

@@ -26,6 +26,7 @@ async function loadWithNewSetting() {
   SCALAR_SETTINGS.push(
     defineScalarSetting({
       name: 'night-mode',
+      restore: 'adopt',
       values: ['dim', 'dark', 'off'],
       default: 'off',
       initial: 'dim',
