@@ -1,8 +1,8 @@
-import { readdirSync, rmSync, statSync } from 'node:fs'
+import { readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Logger } from '../../platform/log.ts'
 import type { LostBatchRanges } from './lost-batch-ranges.ts'
-import { SEGMENT_HEADER_BYTES, Segment, type SegmentHeader } from './segment.ts'
+import { findLastDamagedSeq, SEGMENT_HEADER_BYTES, Segment, type SegmentHeader } from './segment.ts'
 
 const SEGMENT_FILE_NAME = /^(\d{10})\.seg$/
 
@@ -26,11 +26,13 @@ export class SegmentSet {
     for (const name of names) Segment.requireSupportedFormat(join(directory, name))
     for (const name of names) {
       const path = join(directory, name)
+      const newestBytes = name === names.at(-1) ? readFileSync(path) : undefined
       const loaded = Segment.load(path)
       if (!loaded) {
         // A file shorter than its header was being created when the agent was killed, and holds no data.
         if (statSync(path).size >= SEGMENT_HEADER_BYTES)
           log.warning(`${path} is corrupt and was removed; its batches are reported to the store as lost`)
+        if (newestBytes) this.addDamagedEnd(losses, findLastDamagedSeq(newestBytes, SEGMENT_HEADER_BYTES, 0))
         rmSync(path)
         continue
       }
@@ -42,6 +44,11 @@ export class SegmentSet {
       inheritFinalization(this.segments.at(-1), segment)
       this.segments.push(segment)
       const { base, shift } = segment.header
+      if (newestBytes && truncatedBytes > 0)
+        this.addDamagedEnd(
+          losses,
+          findLastDamagedSeq(newestBytes, segment.bytes, segment.last + 1 - shift) + shift,
+        )
       for (const range of lost) {
         if (shift === 0) losses.add(range)
         else if (range.to > base)
@@ -49,6 +56,12 @@ export class SegmentSet {
       }
     }
     this.nextFileNumber = 1 + Number(SEGMENT_FILE_NAME.exec(names.at(-1) ?? '')?.[1] ?? 0)
+  }
+
+  /** Without a later segment to show that batches are missing, their numbers would be reused unnoticed. */
+  private addDamagedEnd(losses: LostBatchRanges, lastSeq: number): void {
+    const from = 1 + Math.max(0, ...this.segments.map(({ last }) => last))
+    if (lastSeq >= from) losses.add({ from, to: lastSeq, time: Date.now(), reason: 'the spool was damaged' })
   }
 
   get all(): readonly Segment[] {

@@ -64,6 +64,21 @@ function decodeRecord(bytes: Buffer, offset: number): { record: SpoolRecord; end
   return undefined
 }
 
+/**
+ * Returns the highest batch number, before any shift, that damaged data shows to have been written; 0 if none.
+ * @param nextSeq the number of the batch that belongs at `offset`
+ */
+export function findLastDamagedSeq(bytes: Buffer, offset: number, nextSeq: number): number {
+  const seqOffset = offset + PREFIX_BYTES + 1
+  let last = seqOffset + 8 <= bytes.length && bytes.readDoubleLE(seqOffset) === nextSeq ? nextSeq : 0
+  for (let at = offset; at < bytes.length; ) {
+    const next = decodeRecord(bytes, at)
+    if (next?.record.kind === 'batch') last = Math.max(last, next.record.seq)
+    at = next?.end ?? at + 1
+  }
+  return last
+}
+
 /** See the state machine in spool.ts. */
 export interface SegmentHeader {
   /** Increasing counter, shared by the segments written between two finalizations of the numbering. */

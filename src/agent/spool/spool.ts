@@ -90,6 +90,8 @@ export class Spool {
   private writtenSeq: number
   private trimmedSeq = 0
   private isDiskFailing = false
+  /** The last gap without a recorded reason that was logged. It is built again for each attempt to send it. */
+  private loggedGap = ''
 
   private constructor(directory: string, options: SpoolOptions, log: Logger, unlock: () => void) {
     const { capBytes, segmentBytes = DEFAULT_SEGMENT_BYTES, onLoss = () => {} } = options
@@ -412,6 +414,9 @@ export class Spool {
     const to = Math.min(...ends.filter((end) => end !== undefined)) - 1
     let reason = 'missing from the spool'
     if (to <= this.trimmedSeq) reason = 'acknowledged earlier, but the store no longer has them'
+    const message = `lost batches ${next} to ${to}: ${reason}; reporting the gap to the store`
+    if (message !== this.loggedGap) this.log.warning(message)
+    this.loggedGap = message
     return [createGapBatch(next, to, Date.now(), reason)]
   }
 

@@ -80,7 +80,8 @@ it('renumbers new batches past a number that the store has already applied', () 
   first.append(1, 'two, sent and applied')
   first.close()
   const [file] = files(directory)
-  truncateSync(file!, statSync(file!).size - 3)
+  // Too little of the record is left to show its number.
+  truncateSync(file!, statSync(file!).size - 'two, sent and applied'.length - 20)
 
   const log = recordingLog()
   const second = openSpool(directory, LARGE_SPOOL, log)
@@ -309,6 +310,38 @@ it('tolerates a segment with a corrupt header and a partially created one', () =
   store.drain(reopened)
   expect(store.payloads[0]).toMatch(/^G\t1\t\d+\tmissing from the spool$/)
   expect(store.payloads.at(-1)).toBe('batch 31')
+})
+
+it.each([
+  ['a record', (bytes: Buffer) => bytes.fill(0, 150, 160), /^G\t3\t9\tthe spool was damaged$/],
+  ['the header', (bytes: Buffer) => bytes.fill(0, 10, 50), /^G\t1\t9\tthe spool was damaged$/],
+  ['the end', (bytes: Buffer) => bytes.subarray(0, -3), /^G\t9\t9\tthe spool was damaged$/],
+])('reports damage to %s of the newest segment as a gap', (_, damage, gap) => {
+  const directory = createTempDir()
+  const spool = openSpool(directory)
+  spool.reconcile(0)
+  for (let i = 1; i <= 9; i++) spool.append(i, `batch ${i}`)
+  spool.close()
+  const file = files(directory).at(-1)!
+  writeFileSync(file, damage(readFileSync(file)))
+  const reopened = openSpool(directory)
+  reopened.append(10, 'new')
+  reopened.reconcile(0)
+  const store = new FakeStore()
+  store.drain(reopened)
+  expect(store.payloads.slice(-2)).toEqual([expect.stringMatching(gap), 'new'])
+})
+
+it('logs once that the store has lost acknowledged batches', () => {
+  const log = recordingLog()
+  const spool = openSpool(createTempDir(), { capBytes: 1 << 20, segmentBytes: 500 }, log)
+  spool.reconcile(0)
+  for (let i = 1; i <= 30; i++) spool.append(i, `batch ${i}`)
+  spool.trim(30)
+  spool.reconcile(2)
+  expect(spool.after(2, 1, 1000)).toHaveLength(1)
+  expect(spool.after(2, 1, 1000)).toHaveLength(1)
+  expect(log.lines).toEqual([expect.stringMatching(/lost batches 3 to \d+: acknowledged earlier/)])
 })
 
 it('truncates zeros and garbage that a power loss left after the last record', () => {
