@@ -1,6 +1,10 @@
 import { computeFreeSpaceFractions, LOW_FREE_SPACE_FRACTION } from '../model/cluster/cluster-view-schema.ts'
 import { AWAITING_FIRST_POLL, POLLER_TIMEOUT_MS } from '../model/devices/poll-status.ts'
-import { LIMIT_REACHED_KEY, UNREADABLE_TABLE_KEY_PREFIX } from '../model/events/system-events.ts'
+import {
+  LIMIT_REACHED_KEY,
+  LOST_CHANGES_KEY,
+  UNREADABLE_TABLE_KEY_PREFIX,
+} from '../model/events/system-events.ts'
 import { QUOTA_VIOLATION_TTL_MS, type QuotaViolation, quotaReasons } from '../model/messages/quota-reasons.ts'
 import { serverStatuses, stripVolatileFacts } from '../model/messages/server-status.ts'
 import { OUTAGE_SERIES } from '../model/outages/outage.ts'
@@ -90,7 +94,8 @@ export class StatusChangeObserver {
       else put('agent', agent.hostname, agent.hostname, { status: liveness.status })
     }
     for (const { table, host, key, row } of polled) put(table, host, key, row)
-    for (const { hostname, limited } of snapshot.agents) {
+    for (const { hostname, limited, losses } of snapshot.agents) {
+      if (losses) put('agent', hostname, LOST_CHANGES_KEY, losses.at(-1))
       const previous = parseObservedRow(observed, `agent\t${hostname}\t${LIMIT_REACHED_KEY}`)
       const row = toLimitRow(limited, snapshot.now, previous)
       if (row) put('agent', hostname, LIMIT_REACHED_KEY, row)

@@ -16,7 +16,7 @@ export interface KeyChangesResponse extends ApiResponse {
 }
 
 /** These warnings mean that the history itself lacks changes. The pages report silent agents elsewhere. */
-const GAP_WARNING_CODES = ['stale', 'no-copy', 'no-writes', 'changes-unknown', 'forgotten']
+const GAP_WARNING_CODES = ['stale', 'no-copy', 'no-writes', 'changes-unknown', 'changes-lost', 'forgotten']
 const EDIT_LAYERS = ['configuration', 'admin state']
 
 interface KeyChangeListProps {

@@ -1,8 +1,10 @@
 import type { PollStatus } from '../../model/devices/poll-status.ts'
+import { LOST_CHANGES_KEY } from '../../model/events/system-events.ts'
 import { parseEntryTime } from '../../model/protocol/entry-id.ts'
 import { computeHeartbeatTimeoutMs } from '../../model/protocol/heartbeat-timing.ts'
 import type { AgentRecord, StoreHealth, StoreReader } from '../../model/queries/store-reader.ts'
 import type { HistoryDb, StoredLogEntry } from '../storage/history-db.ts'
+import { findUnrecordedLosses } from '../storage/lost-changes.ts'
 
 /** The recorded part of an agent's status. It rarely changes, and shows how reliable the agent's rows are. */
 export type RecordedAgentStatus = Omit<AgentRecord, 'hostname' | 'mark' | 'bytes' | 'limited' | 'seen'> & {
@@ -56,9 +58,11 @@ export function recordHostMembership(db: HistoryDb, entries: readonly StoredLogE
 export async function recordAgentStatuses(store: StoreReader, db: HistoryDb, now: number): Promise<void> {
   const [agents, health] = await Promise.all([store.agents(), store.health()])
   const records = new Map(agents.map((agent) => [agent.hostname, JSON.stringify(toStoredAgent(agent, now))]))
+  const cluster: RecordedClusterStatus = { writableSince: health.writableSince }
+  const losses = findUnrecordedLosses(db, agents, now)
   records.set(
     CLUSTER_STATUS_PSEUDO_HOST,
-    JSON.stringify({ writableSince: health.writableSince } satisfies RecordedClusterStatus),
+    JSON.stringify({ ...cluster, ...(losses.length > 0 && { losses }) }),
   )
   const previous = db.agents.readAllAt(Number.MAX_SAFE_INTEGER)
   const changed = [...records].filter(([host, record]) => previous.get(host) !== record)
@@ -99,6 +103,9 @@ function toStoredDevice({ answered, retry: _, ...lasting }: PollStatus): PollSta
   return lasting.state === 'ok' || answered === undefined ? lasting : { ...lasting, answered }
 }
 
-/** True if the notifier has logged the state of a polled device: it is new, or its state has changed. */
-export const isDeviceStateEntry = ({ seq, host, text }: StoredLogEntry): boolean =>
-  seq === 0 && text.startsWith(`P\tagent\t${host}\t`) && text.includes('"device":')
+/** True if an entry calls for a poll: it is a gap, the end of a loss, or a new state of a polled device. */
+export function isStatusEntry({ seq, host, text }: StoredLogEntry): boolean {
+  if (seq > 0) return text.startsWith('G')
+  const isDeviceState = text.startsWith(`P\tagent\t${host}\t`) && text.includes('"device":')
+  return isDeviceState || text.startsWith(`P\tagent\t${LOST_CHANGES_KEY}\t`)
+}

@@ -12,7 +12,7 @@ import { type CorruptRange, type HistoryCheckpoint, OPEN_RANGE_END } from '../st
 import { ClusterMismatchError, type HistoryDb, type StoredLogEntry } from '../storage/history-db.ts'
 import {
   AGENT_POLL_INTERVAL_MS,
-  isDeviceStateEntry,
+  isStatusEntry,
   recordAgentStatuses,
   recordHostMembership,
 } from './agent-status-recorder.ts'
@@ -84,7 +84,7 @@ export class ChangeLogConsumer {
     if (newEntries === 'fork') return this.rewind(handle, checkpoint)
     const until = isLastPage ? Math.max(checkpoint.until, now) : checkpoint.until
     this.storeEntries(newEntries, { ...checkpoint, store, replid: page.replid, until })
-    if (newEntries.some(isDeviceStateEntry)) this.lastAgentPollMs = Number.NEGATIVE_INFINITY
+    if (newEntries.some(isStatusEntry)) this.lastAgentPollMs = Number.NEGATIVE_INFINITY
     if (!isLastPage) return 0
     // Rebaseline only after catching up, or the intact tables would lose the rest of the log.
     if (metadata.readCorruptRanges().some((range) => range.until === OPEN_RANGE_END))

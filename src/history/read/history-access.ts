@@ -1,4 +1,5 @@
 import type { QueryWarning } from '../../model/messages/query-warnings.ts'
+import type { ChangeLoss } from '../../model/protocol/lost-changes.ts'
 import type { StoreReader } from '../../model/queries/store-reader.ts'
 import type { HistoryDb } from '../storage/history-db.ts'
 import type { HistoryRange } from './change-scan.ts'
@@ -30,6 +31,8 @@ export interface AvailableHistoryRange extends HistoryRange {
   readonly store: StoreReader
   /** Hosts that existed at any time in the range. */
   readonly hosts: readonly string[]
+  /** The periods in the range in which changes of a host were lost, newest first. */
+  readonly losses: readonly ChangeLoss[]
   /** Warnings about the parts of the range that are missing. */
   readonly warnings: readonly QueryWarning[]
 }

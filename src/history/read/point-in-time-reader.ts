@@ -33,6 +33,7 @@ import {
 } from '../storage/chunk.ts'
 import type { CorruptRange } from '../storage/coverage-metadata.ts'
 import type { HistoryDb } from '../storage/history-db.ts'
+import { readLosses } from '../storage/lost-changes.ts'
 import { parseTableChanges } from '../storage/row-changes.ts'
 import { forEachHost } from './change-scan.ts'
 
@@ -106,10 +107,16 @@ export class PointInTimeReader implements StoreReader {
     const cluster = this.db.agents.readAt(CLUSTER_STATUS_PSEUDO_HOST, this.at)
     const { writableSince } = cluster ? (JSON.parse(cluster) as RecordedClusterStatus) : { writableSince: 0 }
     const gap = this.db.metadata.readGaps().find(({ from, until }) => from < this.at && this.at < until)
+    const losses = readLosses(this.db, this.at, this.at)
     return {
       markerTime: Math.min(this.at, this.db.metadata.readCheckpoint()?.until ?? 0),
       writableSince,
-      past: { at: this.at, server: this.server, ...(gap ? { gap } : {}) },
+      past: {
+        at: this.at,
+        server: this.server,
+        ...(gap ? { gap } : {}),
+        ...(losses.length > 0 && { losses }),
+      },
     }
   }
 

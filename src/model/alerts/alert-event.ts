@@ -1,5 +1,6 @@
 import { formatAge } from '../../text/format/duration.ts'
 import type { AlertDetails, Event } from '../events/notifications.ts'
+import { LOST_CHANGES_KEY } from '../events/system-events.ts'
 import type { StoredAlert } from './alert.ts'
 
 type EventWithoutId = Omit<Event, 'id'>
@@ -10,8 +11,8 @@ const MAX_NOTIFIED_CONDITIONS = 20
 const UNCOVERED_EVENT_TYPES: readonly string[] = ['Alert', 'Cluster', 'Validation', 'STP']
 
 /** Returns true if an alert notification takes the place of the event. */
-export const isCoveredByAlerts = ({ type }: Pick<Event, 'type'>): boolean =>
-  !UNCOVERED_EVENT_TYPES.includes(type)
+export const isCoveredByAlerts = ({ type, subject }: Pick<Event, 'type' | 'subject'>): boolean =>
+  !UNCOVERED_EVENT_TYPES.includes(type) && !(type === 'Agent' && subject.endsWith(` ${LOST_CHANGES_KEY}`))
 
 /** Returns the event for a change of an alert's row, if the change is a notification or its resolution. */
 export function toAlertEvent(

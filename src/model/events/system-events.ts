@@ -8,6 +8,7 @@ import type { EventDraft, Row, TableChange } from '../../tables/core/table.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { formatWriteGap } from '../../text/format/failover-write-gap.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
+import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { parseMasterChangeCause } from '../messages/failover-causes.ts'
 import { decodeStatusCode, type ServerStatus, toStatusSeverity } from '../messages/server-status.ts'
 import { BASELINE_SERIES } from '../protocol/baseline.ts'
@@ -76,6 +77,9 @@ export const UNREADABLE_TABLE_KEY_PREFIX = 'unreadable '
 /** The key of the row that records whether a host has reached a limit. It is not a valid hostname. */
 export const LIMIT_REACHED_KEY = 'limit reached'
 
+/** The key of the row with a host's latest loss of batches. */
+export const LOST_CHANGES_KEY = 'lost changes'
+
 /** The key of the row that store/lua/rename.lua writes. */
 const FORMER_NAME_KEY = 'former name'
 
@@ -90,11 +94,13 @@ const FORMER_NAME_KEY = 'former name'
  * | `unreadable <table>` | {state: 'unreadable' or 'readable', why} |
  * | `former name` | {name, at: ms since the epoch} |
  * | `limit reached` | {state: 'limited' or 'free', why} |
+ * | `lost changes` | ReportedLoss (protocol/lost-changes.ts) |
  */
 export function toAgentEvent(change: KeyedRowChange): EventDraft | undefined {
   if (change.key.startsWith(UNREADABLE_TABLE_KEY_PREFIX)) return toCollectionEvent(change)
   if (change.key === FORMER_NAME_KEY) return toRenameEvent(change)
   if (change.key === LIMIT_REACHED_KEY) return toLimitEvent(change)
+  if (change.key === LOST_CHANGES_KEY) return toLossEvent(change)
   if (change.key === LOGIN_KEY) return toLoginEvent(change.hostname, change)
   if ((change.after ?? change.before)?.device) return toReachabilityEvent(change.key, change)
   const name = truncatePrintable(change.key)
@@ -117,6 +123,17 @@ function toRenameEvent({ hostname, after }: KeyedRowChange): EventDraft | undefi
   return former
     ? buildEvent('INFO', `was renamed from ${former}, which keeps its earlier history`)
     : undefined
+}
+
+function toLossEvent({ hostname, key, before, after }: KeyedRowChange): EventDraft | undefined {
+  const [from, reportedAt] = [after?.from, after?.reportedAt]
+  if (typeof from !== 'number' || typeof reportedAt !== 'number' || reportedAt === before?.reportedAt)
+    return undefined
+  const buildEvent = createEventBuilder('Agent', `AGENT: ${truncatePrintable(hostname)}`, key)
+  const text = `changes were lost between ${formatIsoSeconds(from)} and ${formatIsoSeconds(reportedAt)}`
+  // A decommissioned host that returns has lost nothing but what the operator removed.
+  const severity = after?.isNewHost ? 'INFO' : 'WARNING'
+  return buildEvent(severity, `${text}${formatDetail(after, 'reason')}; the agent resends its current state`)
 }
 
 function toLimitEvent({ hostname, before, after }: KeyedRowChange): EventDraft | undefined {

@@ -122,6 +122,11 @@ export const queryWarnings = defineCatalog({
     (f) =>
       `PAST: this server has no history from ${f.from} to ${f.until} (${f.why}). Changes during the gap are timestamped at the end of the gap.`,
   ),
+  'changes-lost': defineMessage(
+    hostSample({ from: timestamp, until: optionalField(timestamp), why: safeTextSchema }),
+    (f) =>
+      `LOST: changes are missing, and the state of that time is unknown, for ${formatHosts(f, ({ from, until, why }) => `from ${from} to ${until ?? 'now'}: ${why}`)}.`,
+  ),
   'replay-stopped': defineMessage(
     { time: timestamp },
     (f) =>

@@ -60,6 +60,7 @@ export const GAP_REASONS = {
   'no-data': 'the agent was silent, or its data could not be evaluated',
   'agent-restart': 'the agent restarted',
   'late-data': 'changes were reported late',
+  'lost-changes': 'changes were lost',
 } as const
 
 /** The row `outage-gap <id>`: a time in which an outage may have gone unrecorded. */

@@ -5,6 +5,7 @@ import type { DeliveryRecord } from '../events/notifications.ts'
 import type { Silence } from '../events/silence.ts'
 import type { DeferredNewHostStats, QuotaViolation } from '../messages/quota-reasons.ts'
 import type { BaselineRows } from '../protocol/baseline.ts'
+import type { ChangeLoss, ReportedLoss } from '../protocol/lost-changes.ts'
 import type { PendingAgent } from '../settings/enrollment.ts'
 import type { ValidationStatus } from '../settings/scheduled-validation.ts'
 
@@ -31,6 +32,8 @@ export interface AgentRecord {
   readonly bytes?: number
   /** The limit that the host reached most recently. */
   readonly limited?: QuotaViolation
+  /** The latest losses of batches, oldest first. Undefined if there were none, and in history. */
+  readonly losses?: readonly ReportedLoss[]
   /** The node's labels: those set on the servers over those from its netq.yml. Undefined if it has none. */
   readonly labels?: Readonly<Record<string, string>>
 }
@@ -92,8 +95,13 @@ export interface StoreHealth {
   /** True if probes are off. Undefined in a history query. */
   readonly areProbesOff?: boolean
   readonly late?: DeferredNewHostStats
-  /** In a history query: the requested time in epoch milliseconds, and the gap that contains it, if any. */
-  readonly past?: { readonly at: number; readonly server: string; readonly gap?: HistoryGap }
+  /** In a history query: the requested time in epoch milliseconds, and the gap and losses that contain it. */
+  readonly past?: {
+    readonly at: number
+    readonly server: string
+    readonly gap?: HistoryGap
+    readonly losses?: readonly ChangeLoss[]
+  }
 }
 
 /** A time range for which a server has no history, in epoch milliseconds. */

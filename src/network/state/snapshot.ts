@@ -91,6 +91,7 @@ const cachedTables = new WeakMap<object, CachedTable>()
 const agentTexts = new WeakMap<AgentRecord, string>()
 const UNKNOWN_TABLE: CachedTable = { rows: undefined, indexes: new Map() }
 const NO_HISTORY: AgentLiveness = { status: 'Waiting', reason: 'no history for that time' }
+const CHANGES_LOST: AgentLiveness = { status: 'Waiting', reason: 'its changes of that time were lost' }
 /**
  * A device may have an entry that is never usable, which must not hide the faults in its other rows. In the
  * remaining tables, such as routes, a missing row would look like a fault.
@@ -410,7 +411,12 @@ export class CheckSnapshot {
     const known = livenessByHost.get(hostname)
     const agent = known ? undefined : agents.get(hostname)
     if (!agent) return known
-    const liveness = health.past?.gap ? NO_HISTORY : evaluateLiveness(agent, health, at)
+    const isLost = health.past?.losses?.some((loss) => loss.hostname === hostname)
+    const liveness = health.past?.gap
+      ? NO_HISTORY
+      : isLost
+        ? CHANGES_LOST
+        : evaluateLiveness(agent, health, at)
     livenessByHost.set(hostname, liveness)
     return liveness
   }

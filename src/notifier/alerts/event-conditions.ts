@@ -13,7 +13,11 @@ import {
   type LoggedChange,
   parseLoggedRow,
 } from '../../model/events/events.ts'
-import { SERVER_WRITTEN_TABLES, UNREADABLE_TABLE_KEY_PREFIX } from '../../model/events/system-events.ts'
+import {
+  LOST_CHANGES_KEY,
+  SERVER_WRITTEN_TABLES,
+  UNREADABLE_TABLE_KEY_PREFIX,
+} from '../../model/events/system-events.ts'
 import { formatFieldForEvent } from '../../tables/core/event-builder.ts'
 import { type Row, toListItems } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
@@ -42,10 +46,11 @@ const NETWORK_SERVICES: ReadonlySet<string> = new Set([
 export const isProblem = ({ severity, recovers }: EventWithoutId): boolean => severity !== 'INFO' && !recovers
 
 /**
- * A change of master or of the spanning tree's root is not a state, and has no recovery. A lost IS-IS
- * adjacency is left to its check, which knows when the loss was accepted or the peer decommissioned.
+ * A loss of batches, or a change of master or of the spanning tree's root, is not a state and has no recovery.
+ * A lost IS-IS adjacency is left to its check, which knows when it was accepted or the peer decommissioned.
  */
 export function isLasting({ type }: EventWithoutId, { key }: LoggedChange): boolean {
+  if (type === 'Agent' && key === LOST_CHANGES_KEY) return false
   return type !== 'STP' && type !== 'ISIS' && type !== 'Alert' && !(type === 'Cluster' && key === 'master')
 }
 

@@ -6,7 +6,7 @@ import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { EXIT_STATUS } from '../../model/messages/exit-status.ts'
 import { type QueryWarning, queryWarnings, warningsToJson } from '../../model/messages/query-warnings.ts'
 import { builtinQueries } from '../../model/queries/specs.ts'
-import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
+import { buildLossWarnings, buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
 import { getStringArgument } from '../../tables/core/filters.ts'
 import type { QueryArguments, Table } from '../../tables/core/table.ts'
 import { getTableTitle, queryableTableTitles, selectTables } from '../../tables/index.ts'
@@ -136,6 +136,7 @@ async function executeDiff(typed: QueryParams, { history }: QueryDataSources, no
   const warnings = [
     queryWarnings.create('differences', toRangeMessageDetails({ ...range, server: available.server })),
     ...gaps.flat().filter(({ code }) => code === 'past-unknown'),
+    ...buildLossWarnings(available.losses, matchesHost),
     ...buildRetentionWarnings(available, tables, matchesHost),
     ...(hosts.length > 0
       ? []
@@ -147,7 +148,13 @@ async function executeDiff(typed: QueryParams, { history }: QueryDataSources, no
     ...missing.warnings,
   ]
   const hasHosts = hosts.length > 0 || params.hostname === undefined
-  const isCertain = warnings.every(({ code }) => BENIGN_WARNING_CODES.includes(code))
+  // A loss between the two times leaves both states intact.
+  const isEndLost = available.losses.some(
+    ({ hostname, from, until }) => matchesHost(hostname) && (from <= range.from || until > range.to),
+  )
+  const isCertain = warnings.every(({ code }) =>
+    code === 'changes-lost' ? !isEndLost : BENIGN_WARNING_CODES.includes(code),
+  )
   const json = {
     ...warningsToJson(warnings),
     from: range.from / 1000,

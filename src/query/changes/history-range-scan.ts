@@ -12,7 +12,7 @@ import type { HistoryDb } from '../../history/storage/history-db.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
 import { listUnreadableTables } from '../../network/state/unreadable-tables.ts'
-import { buildStalenessWarnings } from '../../store/read/replica-staleness.ts'
+import { buildLossWarnings, buildStalenessWarnings } from '../../store/read/replica-staleness.ts'
 import type { Table } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
@@ -165,7 +165,9 @@ export function resolveChangeRange(
     ? queryWarnings.create('changes-lately', { server: available.server })
     : queryWarnings.create('changes', toRangeMessageDetails(available))
   const pruned = buildRetentionWarnings(available, tables, createHostFilter(params))
-  return { range: available, warnings: [heading, ...available.warnings, ...pruned] }
+  const gaps = available.warnings.filter(({ code }) => code !== 'changes-lost')
+  const lost = buildLossWarnings(available.losses, createHostFilter(params))
+  return { range: available, warnings: [heading, ...gaps, ...lost, ...pruned] }
 }
 
 /** Returns the message details that name a range and the server that it was read from. */

@@ -3,6 +3,7 @@ import type { AvailableHistoryRange } from '../../history/read/history-access.ts
 import { type ParsedChange, parseTransition } from '../../history/read/parsed-change.ts'
 import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import { buildLossWarnings } from '../../store/read/replica-staleness.ts'
 import type { Table } from '../../tables/core/table.ts'
 import { queryableTables } from '../../tables/index.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
@@ -97,8 +98,11 @@ export async function explainFailures(
   const oldest = hasUnknownOnset ? Math.min(searchedFrom, first) : first
   // Report only the history gaps within the searched range.
   const warnings = range.warnings.filter((warning) =>
-    warning.code === 'changes-unknown' ? Date.parse(warning.facts.until) >= oldest : first < range.from,
+    warning.code === 'changes-unknown'
+      ? Date.parse(warning.facts.until) >= oldest
+      : warning.code !== 'changes-lost' && first < range.from,
   )
+  warnings.push(...buildLossWarnings(range.losses.filter(({ until }) => until >= oldest)))
   if (onsets.size > 0)
     warnings.push(
       ...buildRetentionWarnings({ ...range, from: first }, queryableTables, (host) => endHosts.has(host)),

@@ -147,7 +147,7 @@ export interface Freshness {
 export async function readSelectedHosts(store: StoreReader, params: QueryParams, at: number) {
   const [agents, health] = await Promise.all([store.agents(createHostFilter(params)), store.health()])
   const hostWarnings = [
-    ...buildReplicaWarnings(health, at),
+    ...buildReplicaWarnings(health, at, createHostFilter(params)),
     ...buildUnknownHostWarnings(agents, params.hostname, health),
   ]
   return { agents, health, hostWarnings }

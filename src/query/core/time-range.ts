@@ -8,6 +8,7 @@ import type {
 } from '../../history/read/history-access.ts'
 import { PointInTimeReader, readPrunedHistory } from '../../history/read/point-in-time-reader.ts'
 import { HistoryDb } from '../../history/storage/history-db.ts'
+import { readLosses } from '../../history/storage/lost-changes.ts'
 import { OlderFormatError } from '../../history/storage/sqlite.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { queryWarnings } from '../../model/messages/query-warnings.ts'
@@ -15,6 +16,7 @@ import type { StoreReader } from '../../model/queries/store-reader.ts'
 import { resolveLimits } from '../../model/settings/limits.ts'
 import { formatServiceCommand, isInContainer } from '../../platform/daemon/container.ts'
 import { FORMAT_VERSIONS, NewerFormatError } from '../../platform/storage-format.ts'
+import { buildLossWarnings } from '../../store/read/replica-staleness.ts'
 import { toPrintable } from '../../text/format/table.ts'
 import { findRangeReference, formatIsoSeconds, readTime } from '../../text/parse/time.ts'
 import type { QueryParams } from './handler.ts'
@@ -94,6 +96,7 @@ export class LocalHistory implements HistoryAccess {
     const file = this.openFile()
     const since = Math.max(from, begin)
     const gaps = file.metadata.readUnknownRanges().filter((gap) => gap.from < to && gap.until > since)
+    const losses = readLosses(file, since, to)
     return {
       from: since,
       to,
@@ -101,6 +104,7 @@ export class LocalHistory implements HistoryAccess {
       server: this.server,
       store: new PointInTimeReader(file, to, this.server),
       hosts: file.agents.listHostsBetween(since, to),
+      losses,
       warnings: [
         ...(from < begin ? [queryWarnings.create('past-begins', { time: toIsoString(begin) })] : []),
         ...gaps.map(({ from, until, why }) =>
@@ -110,6 +114,7 @@ export class LocalHistory implements HistoryAccess {
             why,
           }),
         ),
+        ...buildLossWarnings(losses),
       ],
     }
   }

@@ -2,7 +2,7 @@ import { forEachTransition, type HistoryRange } from '../../history/read/change-
 import type { HistoryAccess } from '../../history/read/history-access.ts'
 import { MAX_ALERTING_STATUS_AGE_MS } from '../../model/alerts/alert.ts'
 import { ApiError } from '../../model/messages/errors.ts'
-import { hasOnlyNodes, mayIncludeNode } from '../../model/outages/node-list.ts'
+import { hasOnlyNodes, mayIncludeNode, toNodeList } from '../../model/outages/node-list.ts'
 import {
   type Boundary,
   GAP_KEY_PREFIX,
@@ -97,6 +97,14 @@ function readHistory(history: HistoryAccess, from: number, now: number) {
       toGap(0, Math.max(range.from, metadata.readRetentionStart(host)(table))),
       ...[...metadata.readGaps(), ...corrupt].map((gap) => toGap(gap.from, Math.min(gap.until, now))),
       ...(now - until > HISTORY_LAG_MS ? [toGap(until, now - HISTORY_LAG_MS)] : []),
+      ...range.losses.map(
+        ({ hostname, from, until }): RecordingGap => ({
+          start: from,
+          ...(until <= now && { end: until }),
+          reason: 'lost-changes',
+          nodes: toNodeList([hostname]),
+        }),
+      ),
     ]
     return { rows, deletions, gaps }
   } catch (error) {

@@ -1,8 +1,9 @@
 import { readHostSizes } from '../../history/maintenance/size-retention.ts'
+import { readLosses } from '../../history/storage/lost-changes.ts'
 import { queryWarnings } from '../../model/messages/query-warnings.ts'
 import { builtinQueries } from '../../model/queries/specs.ts'
 import { BYTES_PER_GB, resolveHistoryBytes, resolveHistoryDays } from '../../model/settings/limits.ts'
-import { buildStalenessWarnings } from '../../store/read/replica-staleness.ts'
+import { buildLossWarnings, buildStalenessWarnings } from '../../store/read/replica-staleness.ts'
 import { getTableTitle, queryableTableTitles } from '../../tables/index.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatBytes } from '../../text/format/units.ts'
@@ -120,6 +121,7 @@ export const historyStorageHandler = defineQuery(
           why,
         }),
       ),
+      ...buildLossWarnings(readLosses(file, begin, now), createHostFilter(params)),
       ...buildStalenessWarnings(await history.openAt(now, now).health(), now),
       ...(hosts.length > 0 ? [] : buildUnknownHostWarnings([], params.hostname)),
     ]

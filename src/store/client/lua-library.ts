@@ -18,6 +18,7 @@ import labels from '../lua/labels.lua'
 import limits from '../lua/limits.lua'
 import loginRequests from '../lua/login-requests.lua'
 import logins from '../lua/logins.lua'
+import lostChanges from '../lua/lost-changes.lua'
 import migrateHostnames from '../lua/migrate-hostnames.lua'
 import notifier from '../lua/notifier.lua'
 import pollers from '../lua/pollers.lua'
@@ -36,7 +37,8 @@ const toBlock = (source: string) => `do\n${source}\nend`
 /** Concatenated into one Lua chunk, so each module sees the locals of those before it. */
 const LUA_MODULES = [
   ...[prelude, logins, admission, limits, agents, samples, batchParse, tableState],
-  ...[toBlock(batch), toBlock(cluster), migrateHostnames, audit, toBlock(restore), notifier],
+  toBlock([lostChanges, batch].join('\n')),
+  ...[toBlock(cluster), migrateHostnames, audit, toBlock(restore), notifier],
   toBlock([baseline, labels, decommission, rename].join('\n')),
   ...[alerts, settings, devices, enrollment, loginRequests, probes, pollers].map(toBlock),
 ]

@@ -56,6 +56,9 @@ end
 
 -- Makes `session` the only one that may write for a host. `shift` is the host's previous clock correction.
 local function open_session(host, id, session, now, agent_time, shift, cluster)
+  -- Releases before 0.4.0 did not record up to when a host's changes are complete.
+  local previous = call('HMGET', agent_key(host), 'complete', 'seen')
+  if previous[2] and not previous[1] then call('HSET', agent_key(host), 'complete', previous[2]) end
   call('HSET', agent_key(host), 'id', id, 'session', session, 'seen', int(now), 'skew', int(now - agent_time),
     'shift', int(clock_correction(shift, now - agent_time)), 'connected', int(now), 'heard', cluster[7] or '')
 end
@@ -175,12 +178,16 @@ local function agent_heartbeat(_, args)
   if not host then return refused_error('invalid hostname') end
   if not agent_time or not info then return refused_error('malformed heartbeat') end
   local key = agent_key(host)
-  local fields = call('HMGET', key, 'session', 'mark', 'shift', 'address')
+  local fields = call('HMGET', key, 'session', 'mark', 'shift', 'address', 'seen', 'connected')
   if fields[1] ~= session then return foreign_error(host) end
   local now, cluster = now_ms(), read_cluster()
   call('HSET', key, 'seen', int(now), 'heard', cluster[7] or '', 'skew', int(now - agent_time),
     'shift', int(clock_correction(fields[3], now - agent_time)), 'info', args[4],
     'heartbeat', int(heartbeat_interval(info)))
+  -- The first heartbeat of a session proves nothing: it precedes the report of a gap.
+  if info.unacknowledgedBatches == 0 and fields[5] ~= fields[6] then
+    call('HSET', key, 'complete', int(now))
+  end
   local reply = build_full_reply(tonumber(fields[2] or 0), cluster)
   if args[6] then
     if fields[4] ~= args[6] then call('HSET', key, 'address', sub(args[6], 1, 45)) end

@@ -92,7 +92,8 @@ end
 -- Applies a parsed batch to the state. Returns the text to log; the previous rows, if any; the samples, if
 -- any, which are not state; the number of rows scanned at the end of a full sync; and the net number of rows
 -- added.
-local function apply_changes(writer, payload, batch, stamp)
+local function apply_changes(writer, payload, batch, changed)
+  local stamp = writer.now_text .. ' ' .. changed .. ' '
   local changes, tables, scanned = batch.changes, {}, 0
   local entry = { lines = 0, previous_bytes = 0, part_count = 0, parts = not batch.verbatim and {} }
   local t, name, rows, has_events, put_prefix, samples
@@ -103,6 +104,7 @@ local function apply_changes(writer, payload, batch, stamp)
       samples[#samples + 1] = key .. '\t' .. row
     elseif op == 'G' then
       abort_syncs(writer, tables)
+      record_loss(writer, row, tonumber(changed))
       log_line(entry, '\n', row)
     else
       if tbl ~= name then
@@ -130,6 +132,7 @@ local function apply_changes(writer, payload, batch, stamp)
         begin_sync(writer, t)
       else
         scanned = scanned + end_sync(writer, t, entry)
+        record_repair(writer)
       end
     end
   end
@@ -156,7 +159,7 @@ local function open_writer(name, session)
   local host = canonical_host(name)
   if not host then return nil, refused_error('invalid hostname') end
   local key = agent_key(host)
-  local fields = call('HMGET', key, 'session', 'mark', 'shift')
+  local fields = call('HMGET', key, 'session', 'mark', 'shift', 'complete')
   if fields[1] ~= session then return nil, foreign_error(host) end
   local cluster = read_cluster()
   local fence_error = check_fence(cluster)
@@ -168,7 +171,7 @@ local function open_writer(name, session)
   local now = now_ms()
   return { host = host, key = key, last_seq = last_seq, shift = shift, cluster = cluster, now = now,
     now_text = int(now), work = 0, applied = 0, quotas = parse_limits(cluster), usage = load_usage(host, now),
-    active_syncs = active_syncs, tables = {} }
+    active_syncs = active_syncs, tables = {}, complete = tonumber(fields[4] or '') }
 end
 
 -- Applies a batch atomically if it follows the last applied one. Returns OK; KNOWN (already applied); GAP
@@ -192,8 +195,8 @@ local function apply_batch(writer, prev_text, seq_text, time_text, payload, rese
   local now, time = writer.now, agent_time + writer.shift
   -- Clamp the change time: it cannot precede the epoch or follow the time of receipt.
   local changed = time >= now and writer.now_text or int(max(0, time))
-  local stamp = writer.now_text .. ' ' .. changed .. ' '
-  local text, previous_rows, samples, scanned, added = apply_changes(writer, payload, batch, stamp)
+  local text, previous_rows, samples, scanned, added = apply_changes(writer, payload, batch, changed)
+  writer.complete = min(now, max(writer.complete or 0, tonumber(changed)))
   charge_full_sync(writer.now, scanned, added)
   local logged = log_changes(writer.host, prev_text, seq_text, time_text, text, previous_rows, resent, changed)
   local sampled = append_samples(writer.host, samples, time, now)
@@ -206,7 +209,8 @@ end
 -- Saves the last applied sequence number.
 local function save_last_seq(writer)
   if writer.applied == 0 then return end
-  call('HSET', writer.key, 'mark', int(writer.last_seq), 'seen', writer.now_text, 'heard', writer.cluster[7] or '')
+  call('HSET', writer.key, 'mark', int(writer.last_seq), 'seen', writer.now_text, 'heard', writer.cluster[7] or '',
+    'complete', int(writer.complete))
   if writer.applied > 1 and can_count(writer.key) then
     call('INCRBY', DATA .. 'applied', int(writer.applied))
   else

@@ -18,6 +18,7 @@
 |                          |        | mark                  | the last applied sequence number
 |                          |        | seen connected        | when it was last heard, and when it last said hello
 |                          |        | initialized           | when it last began a full sync
+|                          |        | complete lost         | up to when no change is missing; lost-changes.lua
 |                          |        | heard                 | marker-n when it was last heard
 |                          |        | skew shift            | its clock's offset, and the correction to its times
 |                          |        | info heartbeat        | the JSON of its last heartbeat, and their interval

@@ -5,6 +5,7 @@ import { listLabelSources, mergeLabels, parseReportedLabels } from '../../model/
 import { parseQuotaReason } from '../../model/messages/quota-reasons.ts'
 import { BASELINE_REVISION_KEY, type BaselineRows } from '../../model/protocol/baseline.ts'
 import { parseEntryTime } from '../../model/protocol/entry-id.ts'
+import { parseReportedLosses } from '../../model/protocol/lost-changes.ts'
 import { resolveProtocolVersion } from '../../model/protocol/version.ts'
 import type {
   AgentRecord,
@@ -255,6 +256,7 @@ function parseAgentRecord(hostname: string, hash: Record<string, string>): Agent
     info,
     ...(hash.size === undefined ? {} : { bytes: Number(hash.size) }),
     ...parseQuotaState(hash.limited),
+    ...(hash.lost && { losses: parseReportedLosses(hash.lost) }),
   }
 }
 

@@ -1,14 +1,47 @@
 import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
 import { isReplicaStale, MASTER_HEARTBEAT_STALE_MS } from '../../model/protocol/heartbeat-timing.ts'
+import { type ChangeLoss, OPEN_LOSS_END } from '../../model/protocol/lost-changes.ts'
 import type { StoreHealth } from '../../model/queries/store-reader.ts'
+import { truncatePrintable } from '../../text/format/table.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 
 type ReplicaState = Pick<StoreHealth, 'isMaster' | 'markerTime' | 'past'>
 
-/** Builds the warnings about the local replica and its clock that accompany a query result. */
-export function buildReplicaWarnings(replica: ReplicaState, now: number): QueryWarning[] {
+type HostFilter = (hostname: string) => boolean
+
+const MAX_LISTED_LOSSES = 5
+
+/**
+ * Builds the warnings about the local replica and its clock that accompany a query result.
+ * @param matchesHost selects the hosts that the result is based on; the default is all
+ */
+export function buildReplicaWarnings(
+  replica: ReplicaState,
+  now: number,
+  matchesHost?: HostFilter,
+): QueryWarning[] {
   const historyWarnings = replica.past ? buildHistoryWarnings(replica.past) : []
-  return [...historyWarnings, ...buildStalenessWarnings(replica, now)]
+  return [
+    ...historyWarnings,
+    ...buildLossWarnings(replica.past?.losses ?? [], matchesHost),
+    ...buildStalenessWarnings(replica, now),
+  ]
+}
+
+/** Builds the warning, if any, that changes of the matching hosts were lost. */
+export function buildLossWarnings(
+  losses: readonly ChangeLoss[],
+  matchesHost: HostFilter = () => true,
+): QueryWarning[] {
+  const matching = losses.filter(({ hostname }) => matchesHost(hostname))
+  if (matching.length === 0) return []
+  const hosts = matching.slice(0, MAX_LISTED_LOSSES).map(({ hostname, from, until, reason }) => ({
+    hostname,
+    from: new Date(from).toISOString(),
+    ...(until !== OPEN_LOSS_END && { until: new Date(until).toISOString() }),
+    why: truncatePrintable(reason),
+  }))
+  return [queryWarnings.create('changes-lost', { hosts, more: matching.length - hosts.length })]
 }
 
 function buildHistoryWarnings({ at, server, gap }: NonNullable<ReplicaState['past']>): QueryWarning[] {

@@ -100,6 +100,8 @@ function explainIncomplete(hostname: string, from: number, { file, to, ...range 
   const end = file.metadata.readCheckpoint()?.until ?? 0
   if (end < to - HISTORY_LAG_MS) return `history ends ${formatAge(to - end)} ago`
   const gaps = file.metadata.readGaps().filter((gap) => gap.from < to)
+  const loss = range.losses.find((one) => one.hostname === hostname && one.until > from)
+  if (loss) return `changes were lost ${formatAge(to - loss.from)} ago`
   const ongoing = gaps.find(({ until }) => until > to)
   if (ongoing) return ongoing.why
   const intactStart = file.metadata.readIntactStart(hostname, to)(linkTable.name)

@@ -60,7 +60,13 @@ async function runTestQueries(snapshot: CheckSnapshot, sources: QueryDataSources
   return results
 }
 
-const HISTORY_GAP_CODES: QueryWarning['code'][] = ['past-begins', 'changes-unknown', 'forgotten', 'stale']
+const HISTORY_GAP_CODES: QueryWarning['code'][] = [
+  'past-begins',
+  'changes-unknown',
+  'changes-lost',
+  'forgotten',
+  'stale',
+]
 
 async function runTestQuery(
   sql: string,

@@ -59,7 +59,7 @@ export class BlindSpots {
   /** The times at which the cluster resumed writes. */
   private readonly resumptions: readonly number[]
 
-  constructor({ file, hosts, from, to }: AvailableHistoryRange) {
+  constructor({ file, hosts, losses, from, to }: AvailableHistoryRange) {
     const read = (host: string) => {
       const records = file.agents.readBetween(host, from, to, MAX_RECORDS_PER_HOST)
       // The next record can be hours away, if the servers were down too.
@@ -92,6 +92,8 @@ export class BlindSpots {
     for (const { host, since } of file.metadata.readHostCutoffs()) this.spots.get(host)?.push(toPruned(since))
     for (const { host, table, ...range } of file.metadata.readCorruptRanges())
       this.spots.get(host)?.push({ ...range, table: getTableTitle(table), why: 'its history is corrupt' })
+    for (const { hostname, from, until } of losses)
+      this.spots.get(hostname)?.push({ from, until, why: 'its changes were lost' })
   }
 
   /** @param polls times at which the servers are known to have watched the agents, in order */

@@ -1,0 +1,75 @@
+import { type ChangeLoss, OPEN_LOSS_END, type ReportedLoss } from '../../model/protocol/lost-changes.ts'
+import type { AgentRecord } from '../../model/queries/store-reader.ts'
+import type { HistoryDb } from './history-db.ts'
+
+/*
+ * A loss is stored in the status record of the cluster at the time of its report, and again when it ends. Those
+ * records are not compacted, and backfill and backups copy them, also between releases.
+ */
+
+const toLossId = (hostname: string, reportedAt: number) => `${hostname} ${reportedAt}`
+
+/** @param exceptMs the time of a record that is about to be replaced */
+function readAllLosses(db: HistoryDb, exceptMs = -1): Map<string, ChangeLoss> {
+  const records = db.sql.all(
+    `select record from agent where host = '' and ms != ? and instr(record, '"losses":') > 0 order by ms`,
+    exceptMs,
+  )
+  const losses = records.flatMap(
+    ({ record }) => (JSON.parse(String(record)) as { losses: ChangeLoss[] }).losses,
+  )
+  return new Map(losses.map((loss) => [toLossId(loss.hostname, loss.reportedAt), loss]))
+}
+
+/** Returns the losses that overlap a time range, however much later they were reported. Newest first. */
+export function readLosses(db: HistoryDb, from: number, to: number): ChangeLoss[] {
+  return [...readAllLosses(db).values()]
+    .filter((loss) => loss.from <= to && loss.until > from)
+    .sort((a, b) => b.from - a.from)
+}
+
+/** Returns the losses that are new to the history, or whose end has changed. */
+export function findUnrecordedLosses(
+  db: HistoryDb,
+  agents: readonly AgentRecord[],
+  now: number,
+): ChangeLoss[] {
+  const recorded = readAllLosses(db, now)
+  const changed: ChangeLoss[] = []
+  for (const { hostname, initialized, losses = [] } of agents)
+    for (const loss of losses) {
+      const { reportedAt, reason, repairedAt } = loss
+      const known = recorded.get(toLossId(hostname, reportedAt))
+      recorded.delete(toLossId(hostname, reportedAt))
+      const knownEnd = known?.until ?? OPEN_LOSS_END
+      // A master of release 0.3.0 records only the start of a full sync.
+      const until = repairedAt ?? (initialized > reportedAt ? Math.min(initialized, knownEnd) : OPEN_LOSS_END)
+      if (until === known?.until) continue
+      changed.push({
+        hostname,
+        from: known?.from ?? findStart(db, hostname, loss),
+        until,
+        reportedAt,
+        reason,
+      })
+    }
+  // A decommission or a restore can remove a loss before its repair.
+  const abandoned = [...recorded.values()].filter(({ until }) => until === OPEN_LOSS_END)
+  return [...changed, ...abandoned.map((loss) => ({ ...loss, until: now }))]
+}
+
+/** A restore or a decommission removes batches from the store, but not from a history that has seen them. */
+function findStart(
+  db: HistoryDb,
+  hostname: string,
+  { from, reportedAt, restoredAt = 0 }: ReportedLoss,
+): number {
+  const query = "select max(ms) as ms from agent where host = ? and record = '' and ms between ? and ?"
+  const removedAt = Number(db.sql.all(query, hostname, from, reportedAt)[0]?.ms ?? 0)
+  const starts = [removedAt, restoredAt].map((ms) => {
+    const record = ms <= reportedAt ? db.agents.readAt(hostname, ms - 1) : undefined
+    // A silent agent's changes did not reach the history either.
+    return record === undefined ? 0 : ((JSON.parse(record) as { seen?: number }).seen ?? ms)
+  })
+  return Math.max(from, ...starts)
+}
