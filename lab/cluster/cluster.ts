@@ -77,7 +77,7 @@ export class LabCluster {
     await stopServers(this.servers)
   }
 
-  /** Runs `netq` on the named server or, without a name, on the node. This build's CLI runs in this process. */
+  /** Runs `netq` on the named server or, without a name, on the node; in this process if it is this build. */
   async netq(on: string | undefined, ...args: string[]): Promise<CommandOutput> {
     if (on !== undefined && on !== 'node' && args[0] !== 'config') await this.getServer(on).ensureNetqd()
     const argv = this.buildArgs(on, args)
