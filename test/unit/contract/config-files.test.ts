@@ -12,6 +12,7 @@ import { listCases, readCase } from '../../fixtures/releases/config/read-corpus.
 const STATE_FILES = {
   '0.1.0': ['var/lib/netq/agent/agent.json'],
   '0.2.0': ['var/lib/netq/agent/agent.json', 'var/lib/netq/node-identity'],
+  '0.3.0': ['var/lib/netq/agent/agent.json', 'var/lib/netq/node-identity'],
 }
 type Release = keyof typeof STATE_FILES
 
@@ -32,6 +33,7 @@ const DIFFERENCES: Record<Release, Record<string, string>> = {
     'node/command-tag-unsafe': "Ansible's tag was misread as a program, and the command always failed",
     'notifier/password-tag-unsafe.yml': "Ansible's tag and the quotes were misread as part of the password",
   },
+  '0.3.0': {},
 }
 
 const parsers = {
@@ -60,6 +62,7 @@ const readRecording = (release: Release) =>
 describe.each([
   ['0.1.0', '0.2.0'],
   ['0.2.0', '0.1.0'],
+  ['0.3.0', '0.2.0'],
 ] as const)('after an upgrade from %s', (release, otherRelease) => {
   const [recorded, other] = [readRecording(release), readRecording(otherRelease)]
   const differences = DIFFERENCES[release]
@@ -82,7 +85,7 @@ describe.each([
 })
 
 it('refuses the files that every release refused', async () => {
-  const recordings = [readRecording('0.1.0'), readRecording('0.2.0')]
+  const recordings = (Object.keys(STATE_FILES) as Release[]).map(readRecording)
   const invalid = listCases().filter((name: string) =>
     recordings.every((recording) => recording[name].refused),
   )

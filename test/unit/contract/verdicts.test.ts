@@ -59,6 +59,7 @@ const DIFFERENCES: Record<string, Differences> = {
       'check reachability: 0 passed -> 1 failed': ['wrong subnet'],
     },
   },
+  '0.3.0': {},
 }
 
 const runner = {

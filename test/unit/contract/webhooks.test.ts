@@ -21,6 +21,7 @@ const DIFFERENCES: Record<string, Record<string, string>> = {
       'In 0.2.0 such a filter leaves the alert, and dropping it would silently stop pages.',
   },
   '0.2.0': {},
+  '0.3.0': {},
 }
 
 /** An alert of 0.2.0 came 7 s later, had an event as its title, and could name the far end as its host. */
@@ -34,12 +35,13 @@ const correctAlerts = (text: string) =>
     )
     .replace(/("hostname": "|Alert )spine01/g, '$1leaf01')
 
-const readRecorded = (version: string): Record<string, WebhookRequest[]> =>
-  JSON.parse(
-    correctAlerts(
-      readFileSync(join(import.meta.dirname, `../../fixtures/releases/webhooks/${version}.json`), 'utf8'),
-    ),
+function readRecorded(version: string): Record<string, WebhookRequest[]> {
+  const text = readFileSync(
+    join(import.meta.dirname, `../../fixtures/releases/webhooks/${version}.json`),
+    'utf8',
   )
+  return JSON.parse(version === '0.2.0' ? correctAlerts(text) : text)
+}
 
 /** A message is stable up to and including the new state. The explanation after that may be reworded. */
 const toStableText = (text: string) =>
