@@ -179,18 +179,21 @@ function defineTests(previous: (typeof RELEASES)[number]): void {
     await cluster.expectNoErrorsLogged()
   })
 
-  it('hardens the store once the old agents are gone, and the upgraded node logs in', async () => {
+  it('hardens the store once every agent can log in, and the upgraded node logs in', async () => {
     // The master's Redis restarts only as a replica, and a default hostname has no secret.
     await cluster.run(await cluster.findMaster(), 'netq config ts step-down')
     const name = join(cluster.set.getMachine('switch').root, 'etc/netq/config.d/name.yml')
     writeFileSync(name, 'netq-agent:\n  hostname: leaf01\n')
     await cluster.run('switch', 'netq config restart agent')
-    await cluster.waitForOutput('ts01', 'netq config ts show store-access', /login: agent1, agent2, agent3\n/)
+    const hostsWithoutLogin =
+      previous.protocol < PROTOCOL_VERSIONS.logins ? ['agent1', 'agent2', 'agent3'] : []
+    await expect.poll(() => query('ts01', 'config ts show store-access')).toMatchObject({ hostsWithoutLogin })
     const harden = 'netq config ts harden yes'
-    await cluster.waitForOutput('ts01', harden, /agent2 and agent3 cannot log in.*STILL OPEN/s)
-    for (const host of ['agent1', 'agent2', 'agent3'])
+    if (hostsWithoutLogin.length > 0)
+      await cluster.waitForOutput('ts01', harden, /agent2 and agent3 cannot log in.*STILL OPEN/s)
+    for (const host of hostsWithoutLogin)
       await cluster.waitForOutput('ts01', `netq config ts revoke agent ${host}`, /^Revoked/)
-    await cluster.waitForOutput('ts01', harden, /set store-access enrolled/)
+    await cluster.waitForOutput('ts01', harden, /(?<!Left out: )set store-access enrolled/)
     await cluster.waitForOutput('ts02', 'netq config ts show store-access', /^Store access is enrolled.*\n$/)
     expect(await cluster.run('switch', 'netq config change agent secret')).toContain('Rotated')
     await cluster.waitForOutput('switch', 'netq config show server', /connected \(master\)/)
