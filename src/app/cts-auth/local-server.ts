@@ -1,5 +1,8 @@
+import { mkdirSync } from 'node:fs'
 import { hostname } from 'node:os'
+import { dirname } from 'node:path'
 import type { DaemonDeps } from '../../platform/daemon/daemon.ts'
+import { lockDirectory } from '../../platform/lock.ts'
 import type { ServerAddresses } from '../../platform/net/server-addresses.ts'
 import { requireSupportedFileFormats } from '../../platform/versioned-files.ts'
 import { ClusterState } from '../../server/peers/cluster-state.ts'
@@ -34,7 +37,13 @@ export async function loadLocalServer({
   configuredAddress,
   bindAddress,
   log,
+  shutdownHooks,
 }: ClusterDaemonDeps): Promise<LocalServer> {
+  // First, because a second cts-auth would rewrite the keys and the state of the one that is running.
+  const runDir = dirname(paths.ctsAuthSocket)
+  mkdirSync(runDir, { recursive: true })
+  const wording = { label: 'the runtime directory', advice: 'only one cts-auth can run on a server' }
+  shutdownHooks.add('instance lock', lockDirectory(runDir, log, wording))
   requireSupportedFileFormats(paths, 'cts-auth')
   const identity = loadOrCreateTlsIdentity(paths, log.warning)
   ensureHttpsCertificate(paths, identity, log.warning, listCertificateNames(configuredAddress))

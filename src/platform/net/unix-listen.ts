@@ -1,12 +1,26 @@
 import { once } from 'node:events'
 import { chmodSync, chownSync, mkdirSync, rmSync } from 'node:fs'
-import type { Server } from 'node:net'
+import { connect, type Server } from 'node:net'
 import { dirname } from 'node:path'
 
 /** A listening socket from systemd socket activation, whose unit sets the permissions. */
 type SystemdSocket = { readonly fd: number } | undefined
 
-/** Listens on a unix socket open to all users: systemd's, or else a new one that replaces any old file. */
+/** True if a process listens on this path, even one that is stopped or has a full backlog. */
+export function isSocketInUse(path: string): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = connect({ path }, () => {
+      socket.destroy()
+      resolve(true)
+    })
+    socket.on('error', ({ code }: NodeJS.ErrnoException) => resolve(code === 'EAGAIN'))
+  })
+}
+
+/**
+ * Listens on a unix socket open to all users: systemd's, or else a new one that replaces a stale file.
+ * Rejects if another process listens there, because replacing its socket would cut off its clients.
+ */
 export function listenOnPublicSocket(server: Server, path: string, activated?: SystemdSocket): Promise<void> {
   return listen(server, path, activated, () => chmodSync(path, 0o666))
 }
@@ -33,6 +47,8 @@ async function listen(
 ): Promise<void> {
   if (activated) server.listen(activated)
   else {
+    if (await isSocketInUse(path))
+      throw new Error(`${path} is in use by another instance of this service; stop that one first`)
     mkdirSync(dirname(path), { recursive: true })
     rmSync(path, { force: true })
     // `listen` creates the socket synchronously. The umask keeps it private until its mode is set.

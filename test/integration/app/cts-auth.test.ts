@@ -1,8 +1,11 @@
+import { once } from 'node:events'
 import { existsSync, mkdtempSync, rmSync } from 'node:fs'
+import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { ClusterDaemon } from '../../../src/app/cts-auth.ts'
+import { PEER_PORT } from '../../../src/model/protocol/peer.ts'
 import { createSystemdNotifier } from '../../../src/platform/daemon/sd-notify.ts'
 import { ShutdownHooks } from '../../../src/platform/daemon/shutdown-hooks.ts'
 import { createChildProcessSupervisor } from '../../../src/platform/daemon/supervisor.ts'
@@ -70,12 +73,22 @@ test('cts-auth does nothing until started, then serves, stops and restarts while
   expect(restarts).toBe(0)
 })
 
-test('a failed start releases its resources', async () => {
+test('a second cts-auth does not start, and leaves the first one serving', async () => {
   const other = createDaemon()
   await other.start()
-  await expect(daemon.start()).rejects.toThrow()
+  await expect(daemon.start()).rejects.toThrow('only one cts-auth can run')
   await daemon.stop()
+  expect((await showServers()).servers).toHaveLength(1)
+  expect(existsSync(paths.ctsAdminSocket)).toBe(true)
   await other.stop()
+})
+
+test('a failed start releases its resources', async () => {
+  const squatter = createServer().listen(PEER_PORT, address)
+  await once(squatter, 'listening')
+  await expect(daemon.start()).rejects.toThrow('EADDRINUSE')
+  await daemon.stop()
+  await once(squatter.close(), 'close')
   daemon = createDaemon()
   await daemon.start()
 })
