@@ -1,10 +1,11 @@
 import { appendFileSync, mkdirSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { writeToStream } from '../cli/core/io.ts'
 import { writeNodeApiToken } from '../config/node-api-token.ts'
 import { AccountStore } from '../container/account-store.ts'
 import { isLocalStoreUp, readHeartbeat, writeHealthVerdict } from '../container/health.ts'
 import { LogForwarder } from '../container/log-forwarder.ts'
-import { runProgram } from '../container/run-command.ts'
+import { runProgram, stepDown } from '../container/run-command.ts'
 import { configureAgent, isServerListPending, submitServerList } from '../container/server-list.ts'
 import { runServiceCommand } from '../container/service-command.ts'
 import { ServiceMonitor } from '../container/service-monitor.ts'
@@ -14,11 +15,16 @@ import {
   listContainerServices,
   parseContainerSettings,
 } from '../container/settings.ts'
+import { findSilentServices } from '../container/socket-probes.ts'
 import { linkStateDirectories, prepareVolume, VOLUME_DIR } from '../container/state-volume.ts'
 import { applyTmpfiles } from '../container/tmpfiles.ts'
 import { EXIT_STATUS } from '../model/messages/exit-status.ts'
 import { ensureServiceLogFile } from '../platform/accounts.ts'
-import { buildContainerBackupCommand, CONTAINER_PATHS } from '../platform/daemon/container.ts'
+import {
+  buildContainerBackupCommand,
+  CONTAINER_PATHS,
+  markContainerPrepared,
+} from '../platform/daemon/container.ts'
 import { Daemon, type DaemonDeps, runDaemon, startLoop } from '../platform/daemon/daemon.ts'
 import { createSupervisor, listStartedServices } from '../platform/daemon/supervisor.ts'
 import { createLog, errorMessage } from '../platform/log.ts'
@@ -30,8 +36,6 @@ import { VERSION } from '../version.ts'
 const POLL_INTERVAL_MS = 500
 const HEALTH_INTERVAL_MS = 2000
 const SERVER_LIST_RETRY_MS = 10_000
-/** cts-auth gives up a switchover after 12 s. */
-const STEP_DOWN_TIMEOUT_MS = 20_000
 /** What only the entry point keeps in the volume. */
 const OWN_STATE_DIR = join(VOLUME_DIR, 'container')
 const LOGROTATE = [
@@ -51,7 +55,10 @@ export async function runContainerCommand([command, ...args]: readonly string[])
         (deps) => new ContainerDaemon({ ...deps, role }),
       )
     else if (command === 'link-state') linkStateDirectories()
-    else process.exitCode = await runServiceCommand(role, args, resolvePaths('/'))
+    else {
+      const print = (text: string) => writeToStream(process.stdout, text)
+      process.exitCode = await runServiceCommand(role, args, resolvePaths('/'), print)
+    }
   } catch (error) {
     process.stderr.write(`${errorMessage(error)}\n`)
     process.exitCode = EXIT_STATUS.negative
@@ -85,10 +92,7 @@ class ContainerDaemon extends Daemon<DaemonDeps & { readonly role: ContainerRole
     await super.stop()
     if (!this.logs) return
     const services = createSupervisor(paths)
-    if (await services.running('sentinel')) {
-      const stepDown = ['netq', 'config', 'ts', 'step-down']
-      log.info(`stopping: ${(await runProgram(stepDown, AbortSignal.timeout(STEP_DOWN_TIMEOUT_MS))).output}`)
-    }
+    if (await services.running('sentinel')) log.info(`stopping: ${(await stepDown()).output}`)
     for (const name of ['netq-agent' as const, ...listServicesInStopOrder()]) {
       await services.stop(name, 1000 * getServiceDeclaration(name).stopTimeoutS)
       this.logs.poll()
@@ -132,6 +136,7 @@ class ContainerDaemon extends Daemon<DaemonDeps & { readonly role: ContainerRole
     }
     for (const path of [CONTAINER_PATHS.pids, CONTAINER_PATHS.heartbeats])
       mkdirSync(path, { recursive: true })
+    markContainerPrepared()
   }
 
   private startServerLoops(settings: ContainerSettings): void {
@@ -150,6 +155,7 @@ class ContainerDaemon extends Daemon<DaemonDeps & { readonly role: ContainerRole
 
   private async checkHealth(monitor: ServiceMonitor, settings: ContainerSettings): Promise<void> {
     const { paths, role } = this.deps
+    monitor.setSilentServices(await findSilentServices(paths, listStartedServices(paths)))
     const isStoreDown = role === 'server' && !(await isLocalStoreUp(getBoundAddress(this.deps)))
     writeHealthVerdict(CONTAINER_PATHS.health, [
       ...monitor.listProblems(),

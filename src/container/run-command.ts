@@ -1,5 +1,8 @@
 import { execFile } from 'node:child_process'
 
+/** cts-auth gives up a switchover after 12 s. */
+const STEP_DOWN_TIMEOUT_MS = 20_000
+
 export interface ProgramResult {
   readonly ok: boolean
   /** Standard output and standard error on one line. */
@@ -17,4 +20,9 @@ export function runProgram(
       resolve({ ok: error === null, output: output.replace(/\s*\n\s*/g, ' ') })
     })
   })
+}
+
+/** Makes a master hand over, so that stopping its Redis causes a switchover and not a failover. */
+export function stepDown(): Promise<ProgramResult> {
+  return runProgram(['netq', 'config', 'ts', 'step-down'], AbortSignal.timeout(STEP_DOWN_TIMEOUT_MS))
 }

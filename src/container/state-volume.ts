@@ -8,6 +8,8 @@ export const VOLUME_DIR = '/data'
 const STATE_DIRECTORIES = [
   ...['/etc/cts', '/etc/netq', '/var/lib/cts', '/var/lib/netq'],
   ...['/var/log', '/var/backup', '/var/support'],
+  // The manual copies backups here to restore them.
+  '/srv/netq',
 ]
 const CONFIG_DIR = '/etc/netq'
 /** The packages' configuration files, which fill a new volume. */

@@ -3,7 +3,8 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { findEngineBlocker } from '../../lab/containers/engine.ts'
 import { findMachineBlocker } from '../../lab/machines/base-image.ts'
 import { skip } from '../setup/skip.ts'
-import { ContainerLab, expectSuccess, printContainerLogsOnFailure } from '../support/containers.ts'
+import { Container, ContainerLab, expectSuccess, printContainerLogsOnFailure } from '../support/containers.ts'
+import { readRepoFile } from '../support/markdown.ts'
 import { REDIS_USER_CHECK } from '../support/redis-user.ts'
 import { until } from '../support/until.ts'
 
@@ -17,6 +18,10 @@ else describe(TITLE, defineTests)
 
 function defineTests(): void {
   let lab: ContainerLab
+  /** A standalone server, whose entry point waits for the file /go. */
+  let single: Container
+  const findRedisPid = async (container: Container) =>
+    /^redis +running, pid (\d+)$/m.exec(await container.run('netq-service status'))?.[1]
 
   beforeAll(async () => {
     lab = new ContainerLab(3)
@@ -55,6 +60,52 @@ function defineTests(): void {
       'netq-gui',
     ])
       expect(logs).toContain(`\n${name} | `)
+  })
+
+  it('take no more memory than the manual says', async () => {
+    const allowedMiB = Number(/Allow (\d+) MiB/.exec(readRepoFile('docs/operations/containers.md'))?.[1])
+    const { engine, name } = lab.hosts[0]!
+    const usage = await expectSuccess(engine.docker('stats', '--no-stream', '--format={{.MemUsage}}', name))
+    expect(Number(/^([\d.]+)MiB/.exec(usage)?.[1]), usage).toBeLessThan(allowedMiB)
+  })
+
+  it('start one cts-auth if netq-service comes before the entry point, also after a restart', async () => {
+    const { engine } = lab.hosts[2]!
+    single = new Container(engine, 'single')
+    const script = 'until rm /go 2>/dev/null; do sleep 0.1; done; exec netq-entrypoint'
+    const options = ['--name=single', '--network=none', '--entrypoint=sh']
+    await expectSuccess(engine.docker('create', ...options, 'netq-server', '-c', script))
+    for (const start of [['start'], ['restart', '--time=0']]) {
+      await expectSuccess(engine.docker(...start, single.name))
+      await single.run('(sleep 2; touch /go) & netq-service start cts-auth && wait')
+      await single.waitForOutput('netq-health', /^healthy/)
+      expect(await single.run("pgrep --count --full '/cts-auth[.]js'")).toBe('1\n')
+      await single.run('netq config ts show server')
+    }
+  })
+
+  it('are unhealthy without the socket of cts-auth', async () => {
+    await single.run('rm /run/cts/cts-auth.sock')
+    await single.waitForOutput('netq-health', /^cts-auth does not answer on its socket/)
+    await single.run('netq-service restart cts-auth')
+    await single.waitForOutput('netq-health', /^healthy/)
+  })
+
+  it('report a stopped Redis', async () => {
+    // The last test finds it restarted, which saves waiting for a minute here.
+    await single.run(`netq-service stop netq-influxdb && kill -STOP ${await findRedisPid(single)}`)
+    await single.waitForOutput('netq-health', /redis does not answer on its socket/)
+  })
+
+  it("restart the master's Redis with netq-service, after a switchover", async () => {
+    const master = await lab.waitForCluster()
+    const pid = await findRedisPid(master)
+    const refused = await master.tryRun('netq-service stop netq-redis')
+    expect(refused).toMatchObject({ status: 1, err: expect.stringContaining('Nothing was changed') })
+    await master.run('netq-service restart netq-redis')
+    expect(await findRedisPid(master)).toMatch(new RegExp(`^(?!${pid}$)\\d+`))
+    expect(await lab.waitForCluster()).not.toBe(master)
+    expect(await master.run('netq config ts show history')).not.toContain('failover')
   })
 
   it('fail over when the master is killed', async () => {
@@ -103,7 +154,17 @@ function defineTests(): void {
     expect(await host.run('id --groups --name alice')).toBe('alice netq\n')
     expect(await host.run(REDIS_USER_CHECK)).toBe('netq-redis\nnetq-redis\n')
     await host.run('cts-backup')
+    expect(await host.run('readlink -f /srv/netq/')).toBe('/data/srv/netq\n')
   })
 
   it('have lost and duplicated no change', () => lab.expectNothingLost())
+
+  it('have restarted the stopped Redis', async () => {
+    await single.waitForOutput(
+      'cat /var/log/netq-container.log',
+      /redis has not answered .* restarting it/,
+      120_000,
+    )
+    await single.waitForOutput('netq-health', /^healthy/)
+  })
 }

@@ -1,13 +1,18 @@
-import { chmodSync, chownSync, existsSync, mkdirSync, writeFileSync } from 'node:fs'
+import { chmodSync, chownSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { buildUserPrefix, readOwner, SERVICE_USER, serviceUserCommandPrefix } from '../accounts.ts'
-import type { FileOwner } from '../files.ts'
+import { type FileOwner, readFileIfExists } from '../files.ts'
 import { BUNDLE_DIR } from '../install-location.ts'
 import type { InstallPaths } from '../paths.ts'
+import { isProcessAlive, parseProcStat } from '../process-identity.ts'
 import { getServiceDeclaration, type ServiceName } from '../service-catalog.ts'
 
 /** Not below /run/netq, which belongs to the service user: root acts on what these files say. */
 const RUN_DIR = '/run/netq-container'
+/** Part of the image, so it exists before the entry point has created anything. */
+const ENTRY_POINT_PROGRAM = '/usr/local/bin/netq-entrypoint'
+/** Identifies the entry point that prepared RUN_DIR. A restarted container may have that of its last run. */
+const ENTRY_POINT_PID_FILE = join(RUN_DIR, 'entry-point')
 
 /** Files of the container entry point. */
 export const CONTAINER_PATHS = {
@@ -22,7 +27,18 @@ export const CONTAINER_PATHS = {
 
 /** True if the entry point of a netq image runs the services. */
 export function isInContainer({ root }: Pick<InstallPaths, 'root'> = { root: '/' }): boolean {
-  return root === '/' && existsSync(RUN_DIR)
+  return root === '/' && existsSync(ENTRY_POINT_PROGRAM)
+}
+
+/** Records that this process, the entry point, has prepared the files that services need. */
+export function markContainerPrepared(): void {
+  writeFileSync(ENTRY_POINT_PID_FILE, readFileSync('/proc/self/stat'))
+}
+
+/** Until this is true, the entry point would delete the pid file of a service, and start it a second time. */
+export function isContainerPrepared(): boolean {
+  const entryPoint = parseProcStat(readFileIfExists(ENTRY_POINT_PID_FILE))
+  return entryPoint !== undefined && isProcessAlive(entryPoint)
 }
 
 /** Returns the command with which an operator starts or restarts a service here. */
@@ -40,6 +56,8 @@ export interface LaunchSettings {
 
 /** Creates the directories and the heartbeat file of a service, and returns the settings of its unit. */
 export function prepareContainerLaunch(paths: InstallPaths, name: ServiceName): LaunchSettings {
+  if (!isContainerPrepared())
+    throw new Error(`${name} was not started, because the container is still starting. Try again`)
   const { rootGroup, user = SERVICE_USER, umask = '0022', directories = {} } = getServiceDeclaration(name)
   const owner = rootGroup ? readOwner('root', rootGroup, paths) : readOwner(user, SERVICE_USER, paths)
   for (const [path, mode] of Object.entries(directories)) ensureOwnedDirectory(path, mode, owner)

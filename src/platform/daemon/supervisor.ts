@@ -78,6 +78,8 @@ export function createChildProcessSupervisor(
     const deadline = performance.now() + graceMs
     let isKilled = signal === 'SIGKILL'
     signalProcess(target, signal)
+    // As systemd does: a stopped process cannot act on SIGTERM.
+    signalProcess(target, 'SIGCONT')
     while (isProcessAlive(target)) {
       if (!isKilled && performance.now() >= deadline) {
         signalProcess(target, 'SIGKILL')

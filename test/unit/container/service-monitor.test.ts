@@ -53,3 +53,26 @@ it('reports a service until it is ready, and restarts it when its heartbeat stop
   await pass(2)
   expect(actions).toEqual(['kill netqd', 'start netqd'])
 })
+
+it('kills a Redis that has been silent for a minute without a break, and leaves its start to cts-auth', async () => {
+  const { monitor, actions, pass } = createMonitor({ redis: 7 })
+  for (const silent of [['redis'], [], ['redis']] as const) {
+    monitor.setSilentServices(silent)
+    await pass(59)
+  }
+  expect(actions).toEqual([])
+  await pass(2)
+  expect(actions).toEqual(['kill redis'])
+})
+
+it('reports a service that beats without its socket, and restarts it', async () => {
+  const { monitor, heartbeats, actions, pass } = createMonitor({ netqd: 7 })
+  monitor.setSilentServices(['netqd'])
+  for (const beat of ['1', '2']) {
+    heartbeats.netqd = beat
+    await pass(29)
+  }
+  expect([actions, monitor.listProblems()]).toEqual([[], ['netqd does not answer on its socket']])
+  await pass(3)
+  expect(actions).toEqual(['kill netqd', 'start netqd'])
+})
