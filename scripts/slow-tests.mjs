@@ -97,6 +97,7 @@ export const SLOW_TESTS_BY_SOURCE = {
   'lab/fabric/': ['system/lab/fabric', 'system/lab/outages'],
   'lab/faults/': ['system/lab/faults/'],
   'lab/verify/': ['system/lab/faults/'],
+  'packaging/container/': ['system/install/container-host'],
   'scripts/': ['system/scripts/'],
   'scripts/site/': ['system/console/manual'],
   'test/setup/': ['system/scripts/'],

@@ -99,6 +99,12 @@ const tinyproxy = ['tinyproxy', 'tinyproxy-bin']
 const ansible = ['ansible-inventory', 'ansible-core']
 
 /**
+ * Optional: tests of the manual's commands that copy backups.
+ * @type {typeof influx}
+ */
+const rsync = ['rsync', 'rsync']
+
+/**
  * Optional: tests of JUnit output.
  * @type {typeof influx}
  */
@@ -271,6 +277,7 @@ export async function ensureSystem({
   await ensureExtra(rsyslog, 'Forwarding to syslog cannot be tested.')
   await ensureExtra(tinyproxy, 'Notifications through a proxy cannot be tested.')
   await ensureExtra(ansible, 'The tests that use Ansible will fail.')
+  await ensureExtra(rsync, 'The copying of backups cannot be tested.')
   await ensureExtra(junitParser, 'JUnit output cannot be tested.')
   await ensureExtra(chromium, 'The console cannot be tested.')
   await ensureExtra(glewlwyd, 'Single sign-on cannot be tested.')

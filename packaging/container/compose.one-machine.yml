@@ -10,6 +10,7 @@ x-server: &server
   security_opt: ["no-new-privileges:true"]
   environment: &servers
     NETQ_SERVERS: 10.77.0.5 10.77.0.6 10.77.0.7
+    NETQ_TIMER_SECONDS: ${NETQ_TIMER_SECONDS:-}
 
 services:
   ts01:

@@ -13,6 +13,7 @@ services:
       NETQ_ADDRESS: ${NETQ_ADDRESS:?set it to the address of this host in the server list}
       NETQ_BIND_ADDRESS: 0.0.0.0
       NETQ_SERVERS: ${NETQ_SERVERS:-}
+      NETQ_TIMER_SECONDS: ${NETQ_TIMER_SECONDS:-}
     # Each port must be published under its own number.
     ports:
       - "6379-6380:6379-6380"

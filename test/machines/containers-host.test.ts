@@ -118,6 +118,26 @@ function defineTests(): void {
     expect(changed).toEqual([expect.stringMatching(`^${service} +running`)])
   })
 
+  it('have a unit that follows the container', async () => {
+    const [machine, host] = [machines[0]!, lab.hosts[0]!]
+    const show = async (property: string) =>
+      (await run(machine, `systemctl show --value --property=${property} netq-appliance`)).trim()
+    await run(machine, 'docker kill netq-ts')
+    await expect.poll(() => show('NRestarts')).toBe('1')
+    await expect.poll(() => show('ActiveState')).toBe('active')
+    await host.waitForOutput('netq-health', /^healthy/)
+
+    await run(machine, 'docker stop --time=90 netq-ts')
+    await expect.poll(() => show('ActiveState')).toBe('inactive')
+    await run(machine, 'sudo systemctl start netq-appliance && netq config ts show server')
+
+    await run(machine, 'sudo systemctl restart netq-appliance')
+    await host.waitForOutput('netq-service status', /^netq-notifier +running[^$]*^netq-gui +running/m)
+    await run(machine, 'sudo systemctl stop netq-appliance')
+    expect([await show('ActiveState'), await host.inspect('.State.Status')]).toEqual(['inactive', 'exited'])
+    await run(machine, 'sudo systemctl start netq-appliance')
+  })
+
   it("have the guide's files", async () => {
     const read = (path: string) => run(machines[0]!, `sudo cat ${path}`)
     expect(await read('/etc/cts/run/redis/redis_6379.conf')).toContain('replica-announce-ip')

@@ -1,5 +1,7 @@
 import { expect, it } from 'vitest'
+import { parse } from 'yaml'
 import { listContainerServices, parseContainerSettings } from '../../../src/container/settings.ts'
+import { readRepoFile } from '../../support/markdown.ts'
 
 it('reads a list with spaces or commas, and ignores empty variables', () => {
   const env = { NETQ_SERVERS: ' 10.0.0.5,10.0.0.6 10.0.0.7', NETQ_VRF: 'mgmt', NETQ_ENROLLMENT_TOKEN: '' }
@@ -36,3 +38,12 @@ it('takes an API token, and refuses anything else without printing it', () => {
     /^NETQ_API_TOKEN: expected a token(?!.*hunter2)/,
   )
 })
+
+it.each(['compose.yml', 'compose.one-machine.yml'])(
+  '%s passes NETQ_TIMER_SECONDS to every container',
+  (file) => {
+    const { services } = parse(readRepoFile(`packaging/container/${file}`), { merge: true })
+    for (const { environment } of Object.values<{ environment: NodeJS.ProcessEnv }>(services))
+      expect(environment.NETQ_TIMER_SECONDS).toMatch(/^\$\{NETQ_TIMER_SECONDS:-\}$/)
+  },
+)
