@@ -12,8 +12,9 @@ const options = process.argv.slice(2)
 process.env.PATH = [process.env.PATH, '/usr/sbin', '/sbin'].join(delimiter)
 
 try {
+  const extras = !options.some((option) => ['--ha', '--recorded', '--start'].includes(option))
   if (!options.includes('--help') && !options.includes('-h'))
-    await ensureSystem({ extras: !options.includes('--recorded'), fabric: options.includes('--fabric') })
+    await ensureSystem({ extras, fabric: options.includes('--fabric') })
 } catch (error) {
   if (!(error instanceof SetupError)) throw error
   console.error(error.message)

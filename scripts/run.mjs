@@ -77,6 +77,12 @@ const targets = {
     needs: ['system', 'fabric', 'bundles', 'site'],
     run: (args) => runs('dist/demo.js')(['--fabric', ...args]),
   },
+  'demo --ha': {
+    needs: ['store', 'bundles', 'site'],
+    run: (args) => runs('dist/demo.js')(['--ha', ...args]),
+  },
+  // The running demo has what it needs, and may have been started without the optional packages.
+  'demo --start': { needs: ['bundles'], run: (args) => runs('dist/demo.js')(['--start', ...args]) },
   'demo --recorded': {
     needs: ['store', 'bundles', 'site'],
     run: (args) => runs('dist/demo.js')(['--recorded', ...args]),

@@ -6,10 +6,10 @@ import { belongsToAnotherUser, canFitDemoSocketPaths } from '../../src/platform/
 import { errorMessage } from '../../src/platform/log.ts'
 
 /**
- * Where `--check` or `--recorded` runs: below the demo's directory, unless that is too long for the sockets
- * of a backup. No name may be longer than `check`, for the same reason.
+ * Where `--check`, `--recorded` or `--ha` runs: below the demo's directory, unless that is too long for the
+ * sockets of a backup. No name may be longer than `check`, for the same reason.
  */
-export function chooseScratchDirectory(demoDirectory: string, name: 'check' | 'rec'): string {
+export function chooseScratchDirectory(demoDirectory: string, name: 'check' | 'rec' | 'ha'): string {
   if (canFitDemoSocketPaths(demoDirectory)) return join(demoDirectory, name)
   // The name is stable, so that the next run finds the processes of one that was killed.
   const digest = createHash('sha256').update(`${process.getuid?.()}:${demoDirectory}`).digest('hex')

@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process'
-import { existsSync, rmSync } from 'node:fs'
+import { existsSync, rmSync, symlinkSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { join, relative } from 'node:path'
 import { CONSOLE_PORT } from '../../src/model/protocol/console-api.ts'
@@ -16,6 +16,7 @@ import {
   quoteForShell,
 } from '../../src/platform/install-location.ts'
 import { errorMessage } from '../../src/platform/log.ts'
+import { type InstallPaths, resolvePaths } from '../../src/platform/paths.ts'
 import {
   INFLUX_BACKUP_PORT,
   INFLUX_HTTP_PORT,
@@ -24,6 +25,7 @@ import {
 import { LabCluster } from '../cluster/cluster.ts'
 import { expectSuccess, formCluster } from '../cluster/form.ts'
 import { findPortsInUse } from '../cluster/preflight.ts'
+import type { LabServer } from '../cluster/server.ts'
 import { FabricDemo } from '../fabric/demo.ts'
 import { findFabricBlocker } from '../fabric/network.ts'
 import { runCleanups } from '../util/cleanup.ts'
@@ -32,10 +34,10 @@ import { waitForStopSignal } from '../util/wait-signal.ts'
 import { createFirstBackups, startBackupTimer } from './backups.ts'
 import { createConsoleLogin } from './console.ts'
 import { chooseScratchDirectory, createPrivateDirectory } from './directory.ts'
-import { formatHints } from './hints.ts'
+import { formatHints, type Hint } from './hints.ts'
 import { claimPidFile, findRunningDemo } from './pid-file.ts'
 import { Progress } from './progress.ts'
-import { formatRecordedHints, RECORDED_NOTICE, RecordedDemo } from './recorded/demo.ts'
+import { formatRecordedHints, RecordedDemo } from './recorded/demo.ts'
 import { runSmokeTest } from './smoke-test.ts'
 
 const ADDRESSES = ['127.0.0.5', '127.0.0.6', '127.0.0.7']
@@ -43,19 +45,26 @@ const folder = findDemoDirectory(process.env)
 const program = join(BUNDLE_DIR, 'netq.cjs')
 const pidFile = join(folder, 'demo.pid')
 const targetsFile = join(folder, 'places.json')
-const [checkFolder, recordedFolder] = [
+const [checkFolder, recordedFolder, haFolder] = [
   chooseScratchDirectory(folder, 'check'),
   chooseScratchDirectory(folder, 'rec'),
+  chooseScratchDirectory(folder, 'ha'),
 ]
-const MODES = ['--recorded', '--check', '--fabric']
+/** The path in the README. It is a symlink if `haFolder` had to be elsewhere. */
+const haLink = join(folder, 'ha')
+const REPLAY_MODES = ['--ha', '--recorded']
+const MODES = [...REPLAY_MODES, '--check', '--fabric']
+/** How long `--start` waits for a server of `--ha` to catch up. It cannot while the other two are down. */
+const REJOIN_TIMEOUT_MS = 30_000
 
 const inCheckout = INSTALLATION_KIND === 'checkout'
 /** The commands shown in hints. */
 const netq = findNetqCommand(process.env)
 const demoCommand = (options?: string) => formatDemoCommand(process.env, options)
 
-const usage = `Usage: ${demoCommand()} [${inCheckout ? '-- ' : ''}--recorded | --check | --fabric | --fresh | --start <server>]
+const usage = `Usage: ${demoCommand()} [${inCheckout ? '-- ' : ''}--ha | --recorded | --check | --fabric | --fresh | --start <server>]
   (default)   run three telemetry servers and an agent on this machine until Ctrl-C
+  --ha        run three servers, an agent and the recorded network, and show how to kill the master
   --recorded  replay a recording of a leaf-spine network, with an outage, into one server
   --fabric    monitor a 13-node leaf-spine network instead of this host (needs root)
   --fresh     delete the data of an earlier demo first
@@ -70,9 +79,10 @@ async function main(words: readonly string[]): Promise<number> {
     process.stdout.write(unknown === undefined ? usage : `demo: ${unknown} is not an option.\n${usage}`)
     return unknown === undefined ? 0 : 2
   }
-  const otherMode = words.find((word) => MODES.includes(word) && word !== '--recorded')
-  if (words.includes('--recorded') && otherMode !== undefined) {
-    process.stderr.write(`demo: --recorded cannot be combined with ${otherMode}. Nothing was started.\n`)
+  const replayMode = words.find((word) => REPLAY_MODES.includes(word))
+  const otherMode = words.find((word) => MODES.includes(word) && word !== replayMode)
+  if (replayMode !== undefined && otherMode !== undefined) {
+    process.stderr.write(`demo: ${replayMode} cannot be combined with ${otherMode}. Nothing was started.\n`)
     return 2
   }
   if (!inCheckout) createPrivateDirectory(folder)
@@ -92,15 +102,15 @@ async function main(words: readonly string[]): Promise<number> {
     return 1
   }
   const fabric = onFabric ? new FabricDemo(folder, PACKAGE_ROOT, process.pid) : undefined
-  const recorded = words.includes('--recorded') ? createRecordedDemo() : undefined
-  const clusterFolder = recorded ? recordedFolder : checking ? checkFolder : folder
+  const recorded = replayMode === undefined ? undefined : createRecordedDemo(replayMode === '--ha')
+  const clusterFolder = recorded?.cluster.folder ?? (checking ? checkFolder : folder)
   if (!clusterFolder.startsWith(folder)) createPrivateDirectory(clusterFolder)
   const cluster = (fabric ?? recorded)?.cluster ?? new LabCluster(clusterFolder, ADDRESSES, program)
   const progress = new Progress(process.stdout)
   // A killed demo leaves its servers running.
   await fabric?.cluster.stop()
   // The other modes use the same addresses.
-  for (const earlier of [folder, checkFolder, recordedFolder])
+  for (const earlier of [folder, checkFolder, recordedFolder, haFolder])
     if (earlier === clusterFolder || (existsSync(earlier) && !belongsToAnotherUser(earlier)))
       await new LabCluster(earlier, ADDRESSES, program).stop()
   // A fabric's servers run in their own namespaces.
@@ -116,6 +126,10 @@ async function main(words: readonly string[]): Promise<number> {
     return 1
   }
   if (checking || recorded || words.includes('--fresh')) removeState(cluster)
+  if (clusterFolder === haFolder && haFolder !== haLink) {
+    rmSync(haLink, { recursive: true, force: true })
+    symlinkSync(haFolder, haLink)
+  }
   const interrupted = waitForStopSignal()
   try {
     fabric?.create()
@@ -163,17 +177,11 @@ async function runInteractive(
   const warn = (error: unknown) => process.stdout.write(`${errorMessage(error)}\n`)
   await progress.step('netq config ts backup, on each server', () => createFirstBackups(cluster)).catch(warn)
   if (fabric) await progress.step('netq check all passes', () => waitForChecks(cluster)).catch(warn)
-  for (const words of [
-    ['config', 'ts', 'show', 'server'],
-    ['show', 'agents'],
-  ]) {
-    process.stdout.write(`\nts01$ netq ${words.join(' ')}\n${(await cluster.netq('ts01', ...words)).out}`)
-  }
-  const master = (await cluster.findMaster()) ?? cluster.servers[0]!
-  const replica = cluster.servers.find((server) => server !== master)!
+  for (const command of ['config ts show server', 'show agents']) await printCommand(cluster, command)
+  const { master, replica } = await findRoles(cluster)
   const failoverHints = formatHints(`Kill the master (${master.name}) and watch the failover:`, [
     [`${netq} --on ${replica.name} config ts show server --watch 1`, 'in a third terminal'],
-    [`kill -9 $(cut -d' ' -f1 ${formatPath(master.paths.pids)}/*)`, `kill every process of ${master.name}`],
+    buildKillHint(master.name, master.paths),
     [demoCommand(`--start ${master.name}`), 'restart it'],
   ])
   process.stdout.write(`
@@ -187,8 +195,24 @@ Ctrl-C stops everything; the data stays in ${formatPath(folder)} (${demoCommand(
   return runUntilInterrupted(cluster, interrupted)
 }
 
-function createRecordedDemo(): RecordedDemo {
-  const demo = new RecordedDemo(recordedFolder, ADDRESSES[0]!, program)
+async function printCommand(cluster: LabCluster, command: string): Promise<void> {
+  const { out } = await cluster.netq('ts01', ...command.split(' '))
+  process.stdout.write(`\nts01$ netq ${command}\n${out}`)
+}
+
+async function findRoles(cluster: LabCluster): Promise<{ master: LabServer; replica: LabServer }> {
+  const master = (await cluster.findMaster()) ?? cluster.servers[0]!
+  return { master, replica: cluster.servers.find((server) => server !== master)! }
+}
+
+function buildKillHint(name: string, paths: InstallPaths): Hint {
+  return [`kill -9 $(cut -d' ' -f1 ${formatPath(paths.pids)}/*)`, `kill every process of ${name}`]
+}
+
+function createRecordedDemo(isHa: boolean): RecordedDemo {
+  const demo = isHa
+    ? new RecordedDemo(haFolder, ADDRESSES, program, hostname())
+    : new RecordedDemo(recordedFolder, ADDRESSES.slice(0, 1), program)
   // bin/netq reads the targets from this path.
   demo.cluster.targetsFile = targetsFile
   return demo
@@ -202,15 +226,42 @@ async function runRecorded(
   const { cluster } = demo
   const { hasConsole, consoleHints } = await prepareConsole(cluster, cluster.addresses)
   await demo.start(progress, hasConsole)
+  const hints = [formatRecordedHints(netq)]
+  if (cluster.folder === haFolder) {
+    // After the replay, because this host's own alerts would be mistaken for those of the recording.
+    await startHostAgent(cluster, progress)
+    await printCommand(cluster, 'config ts show server')
+    if (process.getuid?.() !== 0)
+      hints.unshift(
+        "Without root, the agent cannot read this machine's firewall, and reports it as UNREADABLE.\n",
+      )
+    hints.push(formatNoLossHints(await findRoles(cluster)))
+  }
   process.stdout.write(`
 The demo is running. Use a second terminal${inCheckout ? ', in this directory' : ''}.
-${RECORDED_NOTICE}
+${demo.notice}
 
-${formatRecordedHints(netq)}
+${hints.join('\n')}
 ${consoleHints}
 Ctrl-C stops everything; the next start replays the recording again.
 `)
   return runUntilInterrupted(cluster, interrupted)
+}
+
+function formatNoLossHints({ master, replica }: { master: LabServer; replica: LabServer }): string {
+  const [onMaster, onReplica] = [master, replica].map(({ name }) => `${netq} --on ${name}`)
+  return formatHints(`Kill the master (${master.name}), and see that nothing is lost:`, [
+    [`${onMaster} config ts add snapshot before`, 'a last write to this master'],
+    buildKillHint(master.name, resolvePaths(join(haLink, master.name))),
+    [`${onReplica} config ts show server`, 'another server is the master'],
+    [`${onReplica} show agents`, 'the agents report to it'],
+    [`${onReplica} show alerts`, 'the MTU alert is still open'],
+    [`${onReplica} config ts add snapshot after`, `a write that ${master.name} misses`],
+    [demoCommand(`--start ${master.name}`), 'bring it back, as a replica'],
+    [`${onMaster} config ts show snapshot`, 'it has both writes'],
+    [`${onMaster} 'leaf*' diff before`, 'and every row of the leaves'],
+    [`${onMaster} config ts show history`, 'how long writes stopped'],
+  ])
 }
 
 async function prepareConsole(
@@ -260,23 +311,27 @@ function formatFabricHints(commands: { on: string; fault: string }): string {
   ].join('\n')
 }
 
-/** Starts an agent for this host. @returns further hints for the user */
-async function startOnHost(cluster: LabCluster, progress: Progress): Promise<string> {
-  await progress.step('an agent collects the state of this host', async () => {
+function startHostAgent(cluster: LabCluster, progress: Progress, { hasStats = false } = {}): Promise<void> {
+  return progress.step('an agent collects the state of this host', async () => {
     await cluster.nodeServices.start('netqd')
     await expectSuccess(cluster.netq(undefined, 'config', 'add', 'server', ...ADDRESSES))
-    await expectSuccess(cluster.netq(undefined, 'config', 'add', 'stats'))
+    if (hasStats) await expectSuccess(cluster.netq(undefined, 'config', 'add', 'stats'))
     await expectSuccess(cluster.netq(undefined, 'config', 'restart', 'agent'))
     await until('the agent is fresh', async () => {
       const { out } = await cluster.netq('ts01', hostname(), 'show', 'agents')
       return (
         /Fresh/.test(out) &&
         /Count of matching link records: [1-9]/.test(
-          (await cluster.netq('ts01', 'show', 'interfaces', 'count')).out,
+          (await cluster.netq('ts01', hostname(), 'show', 'interfaces', 'count')).out,
         )
       )
     })
   })
+}
+
+/** Starts an agent for this host. @returns further hints for the user */
+async function startOnHost(cluster: LabCluster, progress: Progress): Promise<string> {
+  await startHostAgent(cluster, progress, { hasStats: true })
   const hints = formatHints('Look around:', [
     [`${netq} show interfaces`, 'state collected by the agent'],
     [`${netq} show interface-stats`, 'interface counters, sampled every 15 s'],
@@ -310,15 +365,26 @@ async function restartServer(words: readonly string[]): Promise<number> {
   }
   await server.restart()
   await cluster.waitUntilResponsive(server.name)
+  // The next printed step reads from this server. The suggested check reports one that has not caught up.
+  if (cluster.folder === haFolder) await waitUntilRejoined(cluster, server).catch(() => {})
   process.stdout.write(
     `${server.name} started. Check it with: ${netq} --on ${server.name} config ts show server\n`,
   )
   return 0
 }
 
+function waitUntilRejoined(cluster: LabCluster, server: LabServer): Promise<void> {
+  const hasRejoined = async () =>
+    (await cluster.allOk(server)) && (await cluster.netq(server.name, 'show', 'agents')).status === 0
+  return until(`${server.name} has caught up`, hasRejoined, REJOIN_TIMEOUT_MS)
+}
+
 /** Returns the running demo's cluster, which may be on a fabric network or hold the recording. */
 function findRunningCluster(): LabCluster {
-  if (readFileIfExists(targetsFile)?.includes(`${recordedFolder}/`)) return createRecordedDemo().cluster
+  const replayFolder = [haFolder, recordedFolder].find((one) =>
+    readFileIfExists(targetsFile)?.includes(`${one}/`),
+  )
+  if (replayFolder !== undefined) return createRecordedDemo(replayFolder === haFolder).cluster
   const pid = findRunningDemo(pidFile)
   const fabric = pid === undefined ? undefined : new FabricDemo(folder, PACKAGE_ROOT, pid).cluster
   const isFabric = fabric && readFileIfExists(fabric.targetsFile)?.includes(fabric.addresses[0]!)

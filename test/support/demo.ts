@@ -1,6 +1,6 @@
-import { spawn } from 'node:child_process'
+import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { cpSync, mkdtempSync, symlinkSync } from 'node:fs'
+import { cpSync, existsSync, mkdtempSync, realpathSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { expect, onTestFinished } from 'vitest'
@@ -9,6 +9,7 @@ import { forwardPorts } from '../../lab/fabric/port-forward.ts'
 import { findProcessesUnder, killProcessesUnder, removeFolder } from '../../lab/util/cleanup.ts'
 import { CONSOLE_PORT } from '../../src/model/protocol/console-api.ts'
 import { until } from './until.ts'
+import { asUser, type User } from './user.ts'
 
 const checkout = join(import.meta.dirname, '../..')
 
@@ -40,18 +41,27 @@ export interface RunningDemo {
 const skipBuild = (command: string): string =>
   command.replace(/^npm run demo( --)?/, `${process.execPath} dist/demo.js`)
 
-/** Starts a demo in its own network namespace, because its addresses are fixed and another may be running. */
+/**
+ * Starts a demo in its own network namespace, because its addresses are fixed and another may be running.
+ * @param owner the user of both terminals, if not root
+ */
 export async function startDemo(
   command: string,
   onCleanup: (clean: () => Promise<void>) => void = onTestFinished,
+  owner?: User,
 ): Promise<RunningDemo> {
   const cwd = clone()
-  const line = `ip link set lo up && exec ${skipBuild(command)} 2>&1`
+  const asOwner = owner ? asUser(owner, []) : []
+  if (owner) execFileSync('chown', ['--recursive', '--no-dereference', String(owner.uid), cwd])
+  const line = `ip link set lo up && exec ${asOwner.join(' ')} ${skipBuild(command)} 2>&1`
   const demo = spawn('unshare', ['--net', 'sh', '-c', line], { cwd, stdio: ['ignore', 'pipe', 'ignore'] })
   const ended = once(demo, 'close')
   onCleanup(async () => {
     demo.kill('SIGKILL')
     await killProcessesUnder(cwd)
+    // If this clone's path is too long for sockets, `--ha` runs elsewhere, behind this link.
+    const haLink = join(cwd, '.demo/ha')
+    if (existsSync(haLink)) await removeFolder(realpathSync(haLink))
     await removeFolder(cwd)
   })
   let output = ''
@@ -74,7 +84,8 @@ export async function startDemo(
       )
       return `https://${host}:${CONSOLE_PORT}`
     },
-    type: (typed) => spawnCommand([...enter, '--wd', 'sh', '-c', skipBuild(typed)], process.env).done,
+    type: (typed) =>
+      spawnCommand([...enter, '--wd', ...asOwner, 'sh', '-c', skipBuild(typed)], process.env).done,
     async stop() {
       demo.kill('SIGINT')
       await ended

@@ -12,13 +12,14 @@ interface DocumentedCommand {
   readonly lines: readonly string[]
 }
 
-/** Masks what varies between runs: ages, times, prefix counts, the order of paths, and column widths. */
+/** Masks what varies between runs: ages, times, prefix counts, path order, the new master and widths. */
 const normalizeLines = (text: string): string[] =>
   text
     .replace(/\b(\d+[hm]:)*[\d.]+m?s\b/g, '<age>')
     .replace(/\b\d{4}-\d\d-\d\dT[\d:.]+Z/g, '<time>')
     .replace(/ \d+\/\d+\/\d+ /g, ' <prefixes> ')
     .replace(/^\d+ (?=.* -- )/gm, '')
+    .replace(/127\.0\.0\.[67]\b/g, '<other server>')
     .split('\n')
     .map((line) => line.replace(/\s+/g, ' ').trim())
     .filter((line) => !/^[-. ]*$/.test(line))
@@ -37,10 +38,10 @@ export function readDocumentedCommands(page: string): DocumentedCommand[] {
 }
 
 /** Returns the quickstart's command that starts a demo with this option, and those that run in that demo. */
-export function readQuickstartTour(option: '--recorded' | '--fabric'): DocumentedCommand[] {
+export function readQuickstartTour(option: '--ha' | '--fabric'): DocumentedCommand[] {
   const commands = readDocumentedCommands('docs/quickstart.md')
   const find = (name: string) => commands.findIndex(({ command }) => command === `npm run demo -- ${name}`)
-  return commands.slice(find(option), option === '--recorded' ? find('--fabric') : undefined)
+  return commands.slice(find(option), option === '--ha' ? find('--fabric') : undefined)
 }
 
 export async function expectDocumentedOutput(

@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { OutageJson } from '../../../src/model/outages/outage-json.ts'
 import { LabCluster } from '../../cluster/cluster.ts'
-import { expectSuccess } from '../../cluster/form.ts'
+import { expectSuccess, formCluster } from '../../cluster/form.ts'
 import { until } from '../../util/until.ts'
 import { createFirstBackups } from '../backups.ts'
 import { formatHints } from '../hints.ts'
@@ -10,7 +10,7 @@ import type { Progress } from '../progress.ts'
 import { RecordingPlayer } from './player.ts'
 import { readRecording } from './recording.ts'
 
-export const RECORDED_NOTICE =
+const RECORDED_NOTICE =
   'Recorded data: this demo replayed a recording of a lab network. Its nodes do not change any more.'
 
 /** Keeps the steps apart in the history, by more than the uncertainty of an outage's times. */
@@ -21,32 +21,37 @@ interface AlertJson {
   readonly cause: object | null
 }
 
-/** `demo --recorded`: one standalone server, which draws its own conclusions from a recording. */
+/** The servers of `demo --recorded` (one) or `--ha` (three), which draw conclusions from a recording. */
 export class RecordedDemo {
   readonly cluster: LabCluster
+  /** Says which data is not live. The console shows it above every page. */
+  readonly notice: string
+  private readonly liveHost: string | undefined
   private player: RecordingPlayer | undefined
 
-  constructor(folder: string, address: string, program: string) {
-    const environment = () => ({ NETQ_CONSOLE_NOTICE: RECORDED_NOTICE })
-    this.cluster = new LabCluster(folder, [address], program, undefined, environment)
+  /** @param liveHost the hostname of an agent that the caller starts after the replay */
+  constructor(folder: string, addresses: readonly string[], program: string, liveHost?: string) {
+    this.liveHost = liveHost
+    this.notice = liveHost === undefined ? RECORDED_NOTICE : `${RECORDED_NOTICE} Only ${liveHost} is live.`
+    const environment = () => ({ NETQ_CONSOLE_NOTICE: this.notice })
+    this.cluster = new LabCluster(folder, addresses, program, undefined, environment)
   }
 
   /**
-   * Starts the server and plays the recording. The history and the outages are dated by the server's clock,
+   * Starts the servers and plays the recording. The history and the outages are dated by the master's clock,
    * so this takes real time. Each step waits for the server's conclusion, which a slow machine cannot skip.
    */
   async start(progress: Progress, hasConsole: boolean): Promise<void> {
     const { cluster } = this
-    const server = cluster.servers[0]!
     const recording = readRecording()
     const [healthy, change, outage, repair, fault] = recording
+    if (healthy!.changes.some(({ host }) => host === this.liveHost))
+      throw new Error(
+        `this machine is named ${this.liveHost}, like a recorded node. Nothing was started. Use --recorded, or no option.`,
+      )
     const player = new RecordingPlayer(recording, join(cluster.folder, 'agents'), cluster.addresses)
     this.player = player
-    await progress.step(`a telemetry server starts on ${server.address}`, async () => {
-      server.extras = ['netq-history', 'netq-notifier', ...(hasConsole ? (['netq-gui'] as const) : [])]
-      await cluster.start()
-      await until('the server answers', async () => Boolean(await this.run('show agents')))
-    })
+    await this.startServers(progress, hasConsole)
     process.stdout.write(`Replaying a recording of ${player.nodeCount} nodes:\n`)
     await progress.step(healthy!.title, async () => {
       await player.start()
@@ -83,6 +88,19 @@ export class RecordedDemo {
 
   async stop(): Promise<void> {
     await this.player?.stop()
+  }
+
+  private async startServers(progress: Progress, hasConsole: boolean): Promise<void> {
+    const { cluster } = this
+    const isStandalone = cluster.servers.length === 1
+    const subject = isStandalone ? 'a telemetry server starts' : 'three telemetry servers start'
+    for (const server of cluster.servers)
+      server.extras = ['netq-history', 'netq-notifier', ...(hasConsole ? (['netq-gui'] as const) : [])]
+    await progress.step(`${subject} on ${cluster.addresses.join(', ')}`, async () => {
+      await cluster.start()
+      await until('the server answers', async () => Boolean(await this.run('show agents')))
+    })
+    if (!isStandalone) await formCluster(cluster, progress)
   }
 
   private waitUntilRecorded(time: number): Promise<void> {

@@ -10,9 +10,9 @@ export const hasDemo = INSTALLATION_KIND !== 'debian'
 
 export const demoCommand: CliCommand = {
   usage: 'demo',
-  displayUsage: ['demo [--check|--fabric|--fresh|--recorded]', 'demo --start <server>'],
+  displayUsage: ['demo [--check|--fabric|--fresh|--ha|--recorded]', 'demo --start <server>'],
   summary:
-    'Run three telemetry servers and an agent on this machine; --recorded replays a network with an outage; --check tests failover and restore',
+    'Run three telemetry servers and an agent on this machine; --recorded replays a network with an outage; --ha does both; --check tests failover and restore',
   handledBy: 'here',
   async run() {
     throw new Error(

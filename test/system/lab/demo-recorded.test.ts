@@ -1,15 +1,16 @@
-import { expect, test } from 'vitest'
+import { hostname } from 'node:os'
+import { expect, onTestFinished, test } from 'vitest'
 import { findNetworkBlocker } from '../../../lab/cluster/netns.ts'
 import { skip } from '../../setup/skip.ts'
 import { startDemo } from '../../support/demo.ts'
 import { expectDocumentedOutput, readQuickstartTour } from '../../support/documented-commands.ts'
 import { until } from '../../support/until.ts'
+import { needsUsers } from '../../support/user.ts'
 
 test('the server derives the alerts, their causes and the outage from the recording', async () => {
   const blocker = findNetworkBlocker()
   if (blocker) skip(blocker)
-  const [start, ...steps] = readQuickstartTour('--recorded')
-  const demo = await startDemo(start!.command)
+  const demo = await startDemo('npm run demo -- --recorded')
   const read = async (words: string) => JSON.parse((await demo.type(`bin/netq ${words} json`)).out)
   expect(demo.output).toContain('Recorded data')
 
@@ -33,7 +34,6 @@ test('the server derives the alerts, their causes and the outage from the record
   // Unshifted, a service would have been up since the recording was made.
   expect((await demo.type('bin/netq leaf01 show services bgpd')).out).toMatch(/ ok +\dm:\d+s /)
 
-  await expectDocumentedOutput(demo, steps)
   const suggested = demo.output.match(/(?<=^ {2})bin\/netq .*?(?= +# )/gm)!
   const results = await Promise.all(suggested.map((command) => demo.type(command)))
   for (const [i, { status, out }] of results.entries()) {
@@ -53,5 +53,36 @@ test('the server derives the alerts, their causes and the outage from the record
     err: 'demo: --recorded cannot be combined with --fabric. Nothing was started.\n',
   })
   expect((await demo.type('npm run demo -- --start ts01')).out).toBe('ts01 is already running.\n')
+  await demo.stop()
+})
+
+test('without root, the printed steps of --ha kill the master, bring it back, and find nothing lost', async () => {
+  const blocker = findNetworkBlocker()
+  if (blocker) skip(blocker)
+  const nobody = { uid: 65_534 }
+  needsUsers(nobody, process.execPath)
+  const [start, ...steps] = readQuickstartTour('--ha')
+  const demo = await startDemo(start!.command, onTestFinished, nobody)
+  const read = async (words: string) => JSON.parse((await demo.type(`bin/netq ${words} json`)).out)
+  expect(demo.output).not.toContain('FAILED')
+  const printed = demo.output
+    .slice(demo.output.indexOf('Kill the master'))
+    .match(/(?<=^ {2})\S.*?(?= +# )/gm)!
+  expect(steps.slice(-printed.length).map(({ command }) => command)).toEqual(printed)
+
+  await expectDocumentedOutput(demo, steps)
+  const { servers } = await read('--on ts01 config ts show server')
+  expect(servers).toMatchObject([{ role: 'replica', status: 'ok' }, { status: 'ok' }, { status: 'ok' }])
+  expect((await demo.type('bin/netq --on ts01 config ts show snapshot')).out).toMatch(/^before .*\nafter /m)
+  const { agents } = await read('--on ts01 show agents')
+  expect(agents).toMatchObject(Array(12).fill({ status: 'Fresh' }))
+  expect(agents).toContainEqual(expect.objectContaining({ hostname: hostname() }))
+  expect((await read('--on ts01 show alerts firing')).alerts).toContainEqual(
+    expect.objectContaining({ hostname: 'leaf01' }),
+  )
+  expect(await demo.type('npm run demo -- --ha --recorded')).toMatchObject({
+    status: 2,
+    err: 'demo: --ha cannot be combined with --recorded. Nothing was started.\n',
+  })
   await demo.stop()
 })
