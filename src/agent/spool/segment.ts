@@ -65,7 +65,7 @@ function decodeRecord(bytes: Buffer, offset: number): { record: SpoolRecord; end
 }
 
 /**
- * Returns the highest batch number, before any shift, that damaged data shows to have been written; 0 if none.
+ * Returns the highest batch number, before any shift, of which damaged data has a trace; 0 if none.
  * @param nextSeq the number of the batch that belongs at `offset`
  */
 export function findLastDamagedSeq(bytes: Buffer, offset: number, nextSeq: number): number {

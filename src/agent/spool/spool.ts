@@ -90,7 +90,7 @@ export class Spool {
   private writtenSeq: number
   private trimmedSeq = 0
   private isDiskFailing = false
-  /** The last gap without a recorded reason that was logged. It is built again for each attempt to send it. */
+  /** The last logged gap without a recorded reason. Such a gap is built for each attempt to send it. */
   private loggedGap = ''
 
   private constructor(directory: string, options: SpoolOptions, log: Logger, unlock: () => void) {

@@ -3,8 +3,8 @@ import type { AgentRecord } from '../../model/queries/store-reader.ts'
 import type { HistoryDb } from './history-db.ts'
 
 /*
- * A loss is stored in the status record of the cluster at the time of its report, and again when it ends. Those
- * records are not compacted, and backfill and backups copy them, also between releases.
+ * A loss is stored in the status record of the cluster at the time of its report, and again when it ends.
+ * Those records are not compacted, and backfill and backups copy them, also between releases.
  */
 
 const toLossId = (hostname: string, reportedAt: number) => `${hostname} ${reportedAt}`

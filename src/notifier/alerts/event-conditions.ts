@@ -46,7 +46,7 @@ const NETWORK_SERVICES: ReadonlySet<string> = new Set([
 export const isProblem = ({ severity, recovers }: EventWithoutId): boolean => severity !== 'INFO' && !recovers
 
 /**
- * A loss of batches, or a change of master or of the spanning tree's root, is not a state and has no recovery.
+ * A loss of batches, or a change of master or of the spanning tree's root, is an event without a recovery.
  * A lost IS-IS adjacency is left to its check, which knows when it was accepted or the peer decommissioned.
  */
 export function isLasting({ type }: EventWithoutId, { key }: LoggedChange): boolean {

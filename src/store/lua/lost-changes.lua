@@ -1,9 +1,9 @@
--- Dates the batches that an agent reports as lost. A gap line has only their numbers, so the period begins when
--- the store last had all of the host's changes, and ends with the full sync that restores its state.
+-- Dates the batches that an agent reports as lost. A gap line has only their numbers, so the period begins
+-- when the store last had all of the host's changes, and ends with the full sync that restores its state.
 
 -- The histories copy each loss within seconds, so a host needs only its latest ones.
 local MAX_LOSSES, MAX_LOSS_REASON_BYTES = 4, 200
--- An agent syncs table by table. A sync that ends this soon after the previous one belongs to the same repair.
+-- An agent syncs table by table. Syncs that end within this time of each other are one repair.
 local SYNC_PAUSE_MS = 10000
 
 -- Returns the start of a loss. A host that is new to the store may have reported since its agent started.
