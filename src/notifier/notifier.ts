@@ -1,37 +1,47 @@
 import { clusterViewSchema } from '../model/cluster/cluster-view-schema.ts'
 import type { ClusterView } from '../model/protocol/local-api.ts'
-import type { AgentRecord } from '../model/queries/store-reader.ts'
+import type { AgentRecord, StoreHealth } from '../model/queries/store-reader.ts'
 import { BackgroundLoop } from '../platform/daemon/background-loop.ts'
-import { readFileIfExists, replaceFile } from '../platform/files.ts'
+import { replaceStatusFile } from '../platform/files.ts'
 import { errorMessage, type Logger, type LogLevel } from '../platform/log.ts'
 import { callDaemon } from '../platform/net/rpc-client.ts'
 import type { InstallPaths } from '../platform/paths.ts'
+import type { LocalStoreReader } from '../store/read/reader.ts'
 import { AlertEngine } from './alerts/engine.ts'
 import { CheckScheduler } from './check-scheduler.ts'
 import { CheckSource } from './checks/check-source.ts'
 import { formatOwnConsoleUrl } from './dispatch/console-link.ts'
 import { DeliveryRecordBuffer } from './dispatch/delivery-record-buffer.ts'
 import { NotificationDispatcher } from './dispatch/dispatcher.ts'
+import { NotifierStateFile } from './state-file.ts'
 import {
   type AgentStatusGetter,
   StatusChangeObserver,
   type UnreadableTableLister,
 } from './status-change-observer.ts'
 import type { NotifierStatus } from './status-file.ts'
-import { NotifierRedisConnections, type NotifierStore } from './store/notifier-store.ts'
+import {
+  NotifierRedisConnections,
+  type NotifierStore,
+  type VersionedSettings,
+} from './store/notifier-store.ts'
 import { SettingsCache } from './store/settings-cache.ts'
 import { ThresholdSource } from './thresholds/threshold-source.ts'
-import {
-  findLiveMaster,
-  getWriteOutageReason,
-  type WriteOutage,
-  WriteOutageAlarm,
-} from './write-outage-alarm.ts'
+import { type WriteOutage, WriteOutageAlarm } from './write-outage-alarm.ts'
+import { findWriteProblem, getWriteOutageReason, readWriteRefusal } from './write-state.ts'
 
 /** The interval for polling the servers, the agents and the settings. */
 const POLL_INTERVAL_MS = 2000
 /** The longest that a slow disk may delay a notification. */
 const FLUSH_TIMEOUT_MS = 1000
+const NO_SETTINGS: VersionedSettings = { version: 0, text: '' }
+
+interface LocalState {
+  readonly store: NotifierStore
+  readonly reader: LocalStoreReader
+  readonly health: StoreHealth
+  readonly master: boolean
+}
 
 export interface NotifierDeps {
   readonly paths: InstallPaths
@@ -58,6 +68,12 @@ export class Notifier {
   private readonly pendingRecords: DeliveryRecordBuffer
   private readonly alerts: AlertEngine
   private readonly settings = new SettingsCache()
+  private readonly fallbackSettings = new SettingsCache()
+  private readonly savedSettings: NotifierStateFile<VersionedSettings>
+  private readonly savedAlarm: NotifierStateFile<WriteOutage>
+  private hasReceivers = false
+  /** False while the cluster may still be starting. */
+  private hasSeenWrites = false
   private labelsByHost: ReadonlyMap<string, AgentRecord['labels']> = new Map()
   private polledHosts: ReadonlySet<string> = new Set()
   private loops: readonly BackgroundLoop[] = []
@@ -70,6 +86,8 @@ export class Notifier {
     this.local = new NotifierRedisConnections(deps.paths)
     this.observer = new StatusChangeObserver(deps.getAgentStatus, deps.listUnreadableTables)
     this.pendingRecords = new DeliveryRecordBuffer(deps.paths.notifierUnrecorded, deps.log)
+    this.savedSettings = new NotifierStateFile(deps.paths.notifierSettings, deps.log)
+    this.savedAlarm = new NotifierStateFile(deps.paths.notifierAlarm, deps.log)
     const refreshSettings = (store: NotifierStore) =>
       this.settings.refresh(store, () => this.local.reader().agents())
     this.dispatcher = new NotificationDispatcher(this.local, deps.log, deps.paths.notifierLog, {
@@ -77,7 +95,7 @@ export class Notifier {
       record: (records) => this.pendingRecords.add(records),
       flushStore: () => this.flushStore(),
       refreshSettings,
-      getSettings: () => this.settings.current!,
+      getSettings: () => this.settings.current ?? this.fallbackSettings.current!,
     })
     const checks = new CheckSource(deps.paths, deps.log, () => this.local.connectForAlerts())
     this.alerts = new AlertEngine({
@@ -100,7 +118,7 @@ export class Notifier {
   }
 
   start(): void {
-    this.alarm = new WriteOutageAlarm(this.readReportedOutage())
+    this.alarm = new WriteOutageAlarm(this.savedAlarm.read())
     this.pendingRecords.load()
     const { paths, log } = this.deps
     const checks = new CheckScheduler(paths, this.local, log)
@@ -119,37 +137,26 @@ export class Notifier {
     await Promise.all(this.loops.map((loop) => loop.stop()))
     await Promise.all([this.alerts.stop(), this.dispatcher.close()])
     this.local.close()
+    await Promise.all([this.savedSettings.written, this.savedAlarm.written, this.pendingRecords.written])
   }
 
-  /** Polls the state that is not in the change log. */
+  /** Polls the state that is not in the change log. The alarm needs neither cts-auth nor Redis. */
   private async poll(): Promise<void> {
     const options = { schema: clusterViewSchema }
-    const view = await callDaemon(this.deps.paths.ctsAuthSocket, '/v1/view', {}, undefined, options)
-    const { store, reader, health, master } = await this.readLocalState().catch((error: unknown) => {
-      // Without local Redis, this server is not the master, but it may still have to report that there is
-      // none. That needs receivers from an earlier poll.
-      if (Object.keys(this.dispatcher.status()).length > 0) this.checkWriteOutage(view, false)
-      throw error
-    })
-    this.ownConsoleUrl = formatOwnConsoleUrl(view.self)
-    this.lastHeartbeatMs = health.markerTime
-    this.writeStatus(master)
+    const viewCall = callDaemon(this.deps.paths.ctsAuthSocket, '/v1/view', {}, undefined, options)
+    const localRead = this.readLocalState()
+    const [seen, local] = await Promise.all([viewCall.catch(() => {}), localRead.catch(() => {})])
     let agents: Promise<AgentRecord[]> | undefined
-    const readAgents = () => (agents ??= reader.agents())
-    // Also on a replica, whose first events as the master must not pass a silence.
-    const settings = await this.settings.load(store, readAgents)
-    if (master) {
-      const nodes = await readAgents()
-      this.labelsByHost = new Map(nodes.map(({ hostname, labels }) => [hostname, labels]))
-      this.polledHosts = new Set(nodes.flatMap(({ hostname, info }) => (info.device ? hostname : [])))
+    const readAgents = () => (agents ??= this.local.reader().agents())
+    try {
+      if (local) await this.applyStoredSettings(local, readAgents)
+    } finally {
+      if (!this.hasReceivers) await this.applySavedSettings()
+      await this.checkWriteOutage(seen ?? undefined, local ?? undefined)
     }
-    this.deps.logLevel(settings.logLevel)
-    // If nothing evaluates alerts, the events are better than silence.
-    const prefersAlerts =
-      (await store.hasAlertNotifications()) &&
-      (await store.isEvaluatingAlerts(health.writableSince, Date.now()))
-    await this.dispatcher.applySettings(settings, prefersAlerts)
-    this.checkWriteOutage(view, master)
+    const [view, { store, reader, health, master }] = [await viewCall, await localRead]
+    this.ownConsoleUrl = formatOwnConsoleUrl(view.self)
+    this.writeStatus(master)
     if (getWriteOutageReason(view) !== undefined) return
     await this.pendingRecords.flush((records) =>
       callDaemon(this.deps.paths.ctsAuthSocket, '/v1/notifier/record', { do: 'record', records }),
@@ -168,39 +175,72 @@ export class Notifier {
     )
   }
 
-  private async readLocalState() {
+  private async readLocalState(): Promise<LocalState> {
     const store = await this.local.store()
     const reader = this.local.reader()
     return { store, reader, health: await reader.health(), master: await store.isMaster() }
   }
 
-  /** Reports a write outage or its end. The master does so if it responds; otherwise every server does. */
-  private checkWriteOutage(view: ClusterView, master: boolean): void {
-    const reason = master || !findLiveMaster(view) ? getWriteOutageReason(view) : undefined
-    const event = this.alarm.evaluate(reason, this.lastHeartbeatMs, Date.now())
+  /** Also on a replica, whose first events as the master must not pass a silence. */
+  private async applyStoredSettings(
+    { store, health, master }: LocalState,
+    readAgents: () => Promise<AgentRecord[]>,
+  ): Promise<void> {
+    const stored = await store.settings()
+    // An empty replica has yet to copy the settings.
+    if (!master && health.markerTime === 0) return
+    const settings = await this.settings.load(store, readAgents)
+    this.savedSettings.write(stored)
+    if (master) {
+      const nodes = await readAgents()
+      this.labelsByHost = new Map(nodes.map(({ hostname, labels }) => [hostname, labels]))
+      this.polledHosts = new Set(nodes.flatMap(({ hostname, info }) => (info.device ? hostname : [])))
+    }
+    this.deps.logLevel(settings.logLevel)
+    // If nothing evaluates alerts, the events are better than silence.
+    const prefersAlerts =
+      (await store.hasAlertNotifications()) &&
+      (await store.isEvaluatingAlerts(health.writableSince, Date.now()))
+    await this.dispatcher.applySettings(settings, prefersAlerts)
+    this.hasReceivers = true
+  }
+
+  /** Uses the settings that the previous process saw last, or else the defaults, until the store responds. */
+  private async applySavedSettings(): Promise<void> {
+    const load = (stored = NO_SETTINGS) =>
+      this.fallbackSettings.load({ settings: async () => stored }, async () => [])
+    const settings = await load(this.savedSettings.read()).catch(() => load())
+    await this.dispatcher.applySettings(settings, false, true)
+    this.hasReceivers = true
+  }
+
+  /** Reports a write outage or its end. A master that responds goes first, and then every server does. */
+  private async checkWriteOutage(
+    view: ClusterView | undefined,
+    local: LocalState | undefined,
+  ): Promise<void> {
+    const heartbeatMs = local?.health.markerTime || this.lastHeartbeatMs
+    const hasNewHeartbeat = this.lastHeartbeatMs !== 0 && heartbeatMs !== this.lastHeartbeatMs
+    this.lastHeartbeatMs = heartbeatMs
+    const refusal =
+      local?.master && !view
+        ? await this.local.connectForAlerts().then(readWriteRefusal).catch(errorMessage)
+        : undefined
+    const problem = findWriteProblem(view, local && { isMaster: local.master, hasNewHeartbeat, refusal })
+    this.hasSeenWrites ||= problem === undefined
+    const isCertain = problem?.isCertain === true && this.hasSeenWrites
+    const event = this.alarm.evaluate(problem?.reason, heartbeatMs, Date.now(), isCertain)
     if (event) this.dispatcher.sendDirect(event)
-    const isOpen = this.dispatcher.releaseDirect(Date.now(), getWriteOutageReason(view) === undefined)
-    const isOver = !isOpen && this.alarm.ended !== undefined
-    if (isOver) this.alarm.ended = undefined
-    if (event || isOver)
-      replaceFile(
-        this.deps.paths.notifierAlarm,
-        JSON.stringify(this.alarm.reported ?? this.alarm.ended ?? null),
-      )
+    if (!this.dispatcher.releaseDirect(Date.now(), problem === undefined)) this.alarm.ended = undefined
+    const { reported, ended } = this.alarm
+    const unsent = this.dispatcher.hasUnsentDirect && ({ isUnsent: true } as const)
+    this.savedAlarm.write(reported ? { ...reported, ...unsent } : ended)
   }
 
   private writeStatus(sends: boolean): void {
     const lanes = this.dispatcher.status()
     const status: NotifierStatus = { pid: process.pid, updated: Date.now(), sends, lanes }
-    replaceFile(this.deps.paths.notifierStatus, JSON.stringify(status))
-  }
-
-  private readReportedOutage(): WriteOutage | undefined {
-    try {
-      return JSON.parse(readFileIfExists(this.deps.paths.notifierAlarm) ?? 'null') ?? undefined
-    } catch {
-      return undefined
-    }
+    replaceStatusFile(this.deps.paths.notifierStatus, JSON.stringify(status))
   }
 }
 

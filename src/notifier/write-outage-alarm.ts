@@ -1,7 +1,5 @@
 import { draftToEvent } from '../model/events/events.ts'
 import { clusterChangeToEvent } from '../model/events/system-events.ts'
-import { isRedisUnresponsive, isWriteOutage, serverStatuses } from '../model/messages/server-status.ts'
-import type { ClusterView } from '../model/protocol/local-api.ts'
 import type { Event } from './channels/types.ts'
 import { CLUSTER_PSEUDO_HOST } from './status-change-observer.ts'
 
@@ -10,10 +8,14 @@ export interface WriteOutage {
   readonly since: number
   readonly reason: string
   readonly until?: number
+  /** Saved while a receiver still lacks the alarm, so that a restart sends it again. */
+  readonly isUnsent?: true
 }
 
 /** Longer than a normal failover, which should not raise the alarm. */
 const ALARM_DELAY_MS = 8000
+/** Longer than a cold start or a restart of cts-auth, and short enough to page within 30 s on slow polls. */
+const DOUBTFUL_ALARM_DELAY_MS = 15_000
 
 /**
  * Raises one alarm per write outage, and its recovery. These events cannot pass through the store. The event
@@ -37,45 +39,37 @@ export class WriteOutageAlarm {
   /**
    * @param reason the reason that writes fail, or undefined if they succeed
    * @param lastHeartbeatMs the time of the last master heartbeat, in milliseconds since the epoch
+   * @param isCertain false to wait longer; see WriteProblem
    * @returns an event to send immediately, if any
    */
-  evaluate(reason: string | undefined, lastHeartbeatMs: number, now: number): Event | undefined {
+  evaluate(
+    reason: string | undefined,
+    lastHeartbeatMs: number,
+    now: number,
+    isCertain = true,
+  ): Event | undefined {
     if (reason === undefined) {
       const { reported } = this
       this.since = undefined
       this.heartbeatAtStart = 0
       this.reported = undefined
       if (!reported) return undefined
-      const { until = now } = reported
-      this.ended = { ...reported, until }
+      const { since, reason: cause, until = now } = reported
+      this.ended = { since, reason: cause, until }
       const resumed = { taken: true, reason: null, since: until }
-      return toWriteStateEvent({ taken: false, ...reported }, resumed, reported.since, now)
+      return toWriteStateEvent({ taken: false, reason: cause, since }, resumed, since, now)
     }
-    this.since ??= now
+    // A clock that is set back must not postpone the alarm.
+    this.since = Math.min(this.since ?? now, now)
     this.heartbeatAtStart ||= lastHeartbeatMs
-    const isReported = this.reported && this.reported.until === undefined
-    if (isReported || now - this.since < ALARM_DELAY_MS) return undefined
-    const since = this.heartbeatAtStart || this.since
+    const open = this.reported?.until === undefined ? this.reported : undefined
+    const delayMs = isCertain ? ALARM_DELAY_MS : DOUBTFUL_ALARM_DELAY_MS
+    if ((open && !open.isUnsent) || now - this.since < delayMs) return undefined
+    const since = open?.since ?? (this.heartbeatAtStart || this.since)
     this.reported = { since, reason }
     const writable = { taken: true, reason: null, since: 0 }
     return toWriteStateEvent(writable, { taken: false, reason, since }, since, now)
   }
-}
-
-export function findLiveMaster(view: ClusterView): ClusterView['servers'][number] | undefined {
-  const { servers, formed, self } = view
-  // Before the cluster is formed, or with HA off, agents write to this server.
-  const members = formed ? servers : servers.filter(({ server }) => server === self)
-  return members.find(({ role, status }) => role === 'master' && !isRedisUnresponsive(status))
-}
-
-/** Returns undefined if the view has a master that accepts writes. */
-export function getWriteOutageReason(view: ClusterView): string | undefined {
-  const master = findLiveMaster(view)
-  if (!master) return 'the cluster has no master, or the master is not responding'
-  return isWriteOutage(master.status)
-    ? `${master.server}: ${serverStatuses.format(master.status)}`
-    : undefined
 }
 
 type WriteState = { readonly taken: boolean; readonly reason: string | null; readonly since: number }

@@ -47,6 +47,8 @@ export function resolvePaths(root: string) {
     redisSocket: under('run/cts/redis/redis.sock'),
     sentinelSocket: under('run/cts/sentinel/sentinel.sock'),
     redisData: under('var/lib/cts/redis'),
+    /** The version of the confirmed data that this server gave up as damaged, until it has a copy again. */
+    redisOwed: under('var/lib/cts/redis-owed.json'),
     archive: under('var/lib/cts/archive'),
     /** Directory of the latest backup. */
     backup: under('var/log/backup'),
@@ -73,6 +75,8 @@ export function resolvePaths(root: string) {
     auditSpool: under('var/lib/cts/audit-spool.json'),
     /** The write outage that the notifier has already reported. */
     notifierAlarm: under('var/lib/cts/notifier/alarm.json'),
+    /** A copy of the notifier's settings, for alarms while no Redis runs. */
+    notifierSettings: under('var/lib/cts/notifier/settings.json'),
     notifierUnrecorded: under('var/lib/cts/notifier/unrecorded.json'),
     /** Written by netq-history, read by netqd. */
     history: under('var/lib/cts/history/history.db'),

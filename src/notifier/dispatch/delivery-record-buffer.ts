@@ -1,29 +1,25 @@
 import type { DeliveryRecord } from '../../model/events/notifications.ts'
 import { MAX_RECORDS_PER_REQUEST } from '../../model/protocol/peer.ts'
-import { readFileIfExists, replaceFile } from '../../platform/files.ts'
 import { describeError, type Logger } from '../../platform/log.ts'
+import { NotifierStateFile } from '../state-file.ts'
 
 /** An outage and its recovery each produce one record per receiver. */
 const MAX_PENDING_RECORDS = 1000
 
 /** Buffers delivery records on local disk during a write outage, until the master can store them. */
 export class DeliveryRecordBuffer {
-  private readonly path: string
+  private readonly file: NotifierStateFile<readonly DeliveryRecord[]>
   private readonly log: Logger
   private records: readonly DeliveryRecord[] = []
 
   constructor(path: string, log: Logger) {
-    this.path = path
+    this.file = new NotifierStateFile(path, log)
     this.log = log
   }
 
   /** Loads the records left by the previous process. */
   load(): void {
-    try {
-      this.records = JSON.parse(readFileIfExists(this.path) ?? '[]') as DeliveryRecord[]
-    } catch {
-      this.records = []
-    }
+    this.records = this.file.read() ?? []
   }
 
   add(records: readonly DeliveryRecord[]): void {
@@ -49,15 +45,13 @@ export class DeliveryRecordBuffer {
     }
   }
 
-  /** A full disk must not stop notifications, so a write error is only logged. */
+  /** Resolves once the file is up to date, or could not be written. */
+  get written(): Promise<void> {
+    return this.file.written
+  }
+
   private save(records: readonly DeliveryRecord[]): void {
     this.records = records
-    try {
-      replaceFile(this.path, JSON.stringify(records))
-    } catch (error) {
-      this.log.warning(
-        `cannot save pending delivery records; keeping them in memory: ${describeError(error)}`,
-      )
-    }
+    this.file.write(records)
   }
 }

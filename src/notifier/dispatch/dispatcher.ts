@@ -30,6 +30,7 @@ export class NotificationDispatcher {
   private readonly logFile: string
   private readonly running = new Map<string, RunningQueue>()
   private prefersAlerts = false
+  private isDirectOnly = false
   private readonly hooks: QueueHooks
   /** For direct events, by receiver. They outlive a restart of its queue. */
   private readonly dampers = new Map<string, ClusterDamper>()
@@ -44,9 +45,15 @@ export class NotificationDispatcher {
   /**
    * Restarts the queues of changed receivers. The other queues keep running.
    * @param prefersAlerts see `routeEvent`
+   * @param isDirectOnly the settings may be outdated, so the change log waits
    */
-  async applySettings(settings: NotifierSettings, prefersAlerts = false): Promise<void> {
+  async applySettings(
+    settings: NotifierSettings,
+    prefersAlerts = false,
+    isDirectOnly = false,
+  ): Promise<void> {
     this.prefersAlerts = prefersAlerts
+    this.isDirectOnly = isDirectOnly
     const wanted = new Map(listReceivers(settings).map((receiver) => [receiver.name, receiver]))
     for (const [name, { settingsJson, stop }] of this.running) {
       if (JSON.stringify(wanted.get(name)) === settingsJson) continue
@@ -67,6 +74,10 @@ export class NotificationDispatcher {
       const isIgnored = !event.recovers && !route
       if (isIgnored || damper.admit(event, this.isDamping(name), route?.silenced)) queue.enqueueDirect(event)
     }
+  }
+
+  get hasUnsentDirect(): boolean {
+    return this.running.values().some(({ queue }) => queue.hasUnsentDirect)
   }
 
   /**
@@ -110,6 +121,7 @@ export class NotificationDispatcher {
     })
     const loop = new BackgroundLoop(receiver.name, log, async (signal) => {
       await queue.flushDirect(signal)
+      if (this.isDirectOnly) return IDLE_POLL_MS
       const store = await this.local.store()
       if (!(await store.isMaster())) {
         queue.resetCursor()

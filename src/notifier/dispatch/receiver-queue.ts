@@ -112,6 +112,10 @@ export class ReceiverQueue {
     else this.direct.push({ event, filter })
   }
 
+  get hasUnsentDirect(): boolean {
+    return this.direct.length > 0 || this.directBacklog?.problem !== undefined
+  }
+
   route(event: Event): ReceiverRoute | undefined {
     return this.deps.route(event)
   }

@@ -43,6 +43,12 @@ export class RedisInfo {
     return Number(text)
   }
 
+  /** Mirrors Redis's check before each command (getMaxmemoryState), which excludes replica buffers. */
+  isMemoryFull(): boolean {
+    const maxBytes = this.number('maxmemory')
+    return maxBytes > 0 && this.number('used_memory') - this.number('mem_not_counted_for_evict') > maxBytes
+  }
+
   /** Valkey reports a fixed `redis_version` for old clients, and its real version under its own name. */
   identifyEngine(): { name: string; version: string } {
     const name = this.fields.get('server_name') ?? 'redis'

@@ -8,7 +8,8 @@ import {
   type ObservedClusterState,
   StatusChangeObserver,
 } from '../../../src/notifier/status-change-observer.ts'
-import { getWriteOutageReason, WriteOutageAlarm } from '../../../src/notifier/write-outage-alarm.ts'
+import { WriteOutageAlarm } from '../../../src/notifier/write-outage-alarm.ts'
+import { findWriteProblem, getWriteOutageReason } from '../../../src/notifier/write-state.ts'
 import { agent, healthy, NOW, polledDevice, SECOND } from '../../support/query/fake-reader.ts'
 
 const room = { memoryUsed: 10, memoryMax: 100, diskFree: 50, diskTotal: 100 }
@@ -224,6 +225,46 @@ describe('write outage alarm', () => {
       '10.0.0.5: no writes: disk full or failing',
     )
     expect(getWriteOutageReason(alone('Redis does not answer'))).toContain('the master is not responding')
+  })
+
+  test('a former master does not hide the new one, and a reinstalled server does not stand in for one', () => {
+    const former = server('10.0.0.5', 'master', 'no writes: no replica')
+    expect(getWriteOutageReason(view(former, server('10.0.0.6', 'master')))).toBeUndefined()
+    for (const status of ['not configured', 'waiting'])
+      expect(getWriteOutageReason(view(server('10.0.0.6', 'master', status)))).toContain('no master')
+  })
+
+  const full = view(server('10.0.0.5', 'master', 'no writes: memory full'))
+  const unreachable = view(server('10.0.0.5', 'master', 'unreachable: no route'))
+  const master = { isMaster: true, hasNewHeartbeat: false }
+  const [replica, cutOff] = [true, false].map((hasNewHeartbeat) => ({ isMaster: false, hasNewHeartbeat }))
+  test.each([
+    ['the master of a full store', full, master, true],
+    ['its replica, in case the master has no notifier', full, replica, false],
+    ['the last server, without Redis', unreachable, undefined, true],
+    ['a replica that lacks only the status of the master', unreachable, replica, undefined],
+    ['a replica without cts-auth that receives heartbeats', undefined, replica, undefined],
+    ['a replica without cts-auth that receives none', undefined, cutOff, false],
+    ['a writable master without cts-auth', undefined, master, undefined],
+    ['a master without cts-auth that refuses writes', undefined, { ...master, refusal: 'full' }, true],
+    ['a server without cts-auth and Redis', undefined, undefined, false],
+  ])('judges the writes as %s', (_, seen, local, isCertain) => {
+    expect(findWriteProblem(seen, local)?.isCertain).toBe(isCertain)
+  })
+
+  test('waits longer on doubtful evidence, and no longer for a clock that is set back', () => {
+    const alarm = new WriteOutageAlarm()
+    alarm.evaluate(outageReason, NOW, NOW + 3_600_000, false)
+    alarm.evaluate(outageReason, NOW, NOW, false)
+    expect(alarm.evaluate(outageReason, NOW, NOW + 14_000, false)).toBeUndefined()
+    expect(alarm.evaluate(outageReason, NOW, NOW + 15_000, false)).toMatchObject({ severity: 'CRITICAL' })
+  })
+
+  test('after a restart, repeats an alarm that a receiver never got', () => {
+    const alarm = new WriteOutageAlarm({ since: NOW, reason: outageReason!, isUnsent: true })
+    alarm.evaluate(outageReason, 0, NOW + 60_000)
+    expect(alarm.evaluate(outageReason, 0, NOW + 70_000)).toMatchObject({ id: `writes-${NOW}` })
+    expect(alarm.evaluate(outageReason, 0, NOW + 80_000)).toBeUndefined()
   })
 
   test('ignores a failover, and reports a lasting outage and its recovery once', () => {

@@ -14,7 +14,10 @@ export async function fetchClusterView(
   const { mine: localReport, peers, reports } = await pollCluster({ controller })
   const rows = buildServerStatusRows({ mine: localReport, peers, roles: new Map(), now: Date.now() })
   const { prefix } = controller.secrets
-  const [lastChange] = await readMasterChanges(await local.redis(), prefix, 1).catch(() => [])
+  // The view matters most when Redis is down or hangs, so it neither needs nor waits for it.
+  const readLastChange = async () =>
+    localReport.redis ? readMasterChanges(await local.redis(), prefix, 1) : []
+  const [lastChange] = await readLastChange().catch(() => [])
   return {
     self,
     formed: localReport.desired?.formed === true,

@@ -418,6 +418,7 @@ test('notifications sent during a write outage are recorded once, even after a r
   await pendingRecords.flush(gone)
   expect(await records()).toEqual([])
   const written = (records: readonly DeliveryRecord[]) => store.record(records)
+  await pendingRecords.written
   const next = new DeliveryRecordBuffer(join(directory, 'unrecorded.json'), createLog('test', 'error'))
   next.load()
   await next.flush(written)

@@ -1,0 +1,76 @@
+import { isRedisUnresponsive, isWriteOutage, serverStatuses } from '../model/messages/server-status.ts'
+import type { ClusterView } from '../model/protocol/local-api.ts'
+import type { StoreHandle } from '../store/client/local-connection.ts'
+import { RedisInfo } from '../store/client/redis-info.ts'
+import { filterResponsiveReplicas } from '../store/client/replication.ts'
+
+/** What the local Redis shows about the cluster's writes. */
+export interface LocalWriteState {
+  readonly isMaster: boolean
+  /** True if a heartbeat of the master has arrived since the previous poll. */
+  readonly hasNewHeartbeat: boolean
+  /** Why this master refuses writes. Read only if there is no view. */
+  readonly refusal?: string | undefined
+}
+
+/** Why writes fail. Without `isCertain`, another server reports it first, or the evidence is incomplete. */
+export interface WriteProblem {
+  readonly reason: string
+  readonly isCertain: boolean
+}
+
+/**
+ * Judges the cluster's writes by whichever sources respond. Returns undefined only on evidence that writes
+ * succeed: this may be the last notifier that runs.
+ * @param view undefined if cts-auth does not respond
+ * @param local undefined if the local Redis does not respond
+ */
+export function findWriteProblem(
+  view: ClusterView | undefined,
+  local: LocalWriteState | undefined,
+): WriteProblem | undefined {
+  const hasMaster = view !== undefined && listLiveMasters(view).length > 0
+  // Only a master that accepts writes has heartbeats, even if its status is out of reach.
+  if (!hasMaster && local?.hasNewHeartbeat && !local.isMaster) return undefined
+  if (view) {
+    const reason = getWriteOutageReason(view)
+    return reason === undefined ? undefined : { reason, isCertain: !hasMaster || local?.isMaster === true }
+  }
+  if (local?.isMaster)
+    return local.refusal === undefined ? undefined : { reason: local.refusal, isCertain: true }
+  const evidence = local ? 'its Redis receives nothing from a master' : 'neither does its Redis'
+  const reason = `no master can be found from this server: its cts-auth does not respond, and ${evidence}`
+  return { reason, isCertain: false }
+}
+
+function listLiveMasters({ servers, formed, self }: ClusterView): ClusterView['servers'] {
+  // Before the cluster is formed, or with HA off, agents write to this server. A reinstalled member is the
+  // master of a store that is not the cluster's.
+  const members = servers.filter(({ server, status }) =>
+    formed ? status.code !== 'not-configured' && status.code !== 'waiting' : server === self,
+  )
+  return members.filter(({ role, status }) => role === 'master' && !isRedisUnresponsive(status))
+}
+
+/** Returns undefined if the view has a master that accepts writes. */
+export function getWriteOutageReason(view: ClusterView): string | undefined {
+  const masters = listLiveMasters(view)
+  if (masters.some(({ status }) => !isWriteOutage(status))) return undefined
+  if (masters[0]) return `${masters[0].server}: ${serverStatuses.format(masters[0].status)}`
+  return 'the cluster has no master, or the master is not responding'
+}
+
+/** Returns why the local master refuses writes, if it does. */
+export async function readWriteRefusal({ redis, keys }: StoreHandle): Promise<string | undefined> {
+  const [reply, servers] = await Promise.all([
+    redis.info('replication', 'persistence', 'memory'),
+    redis.hget(keys.cluster, 'servers'),
+  ])
+  const info = new RedisInfo(reply)
+  const hasReplica = filterResponsiveReplicas(info.listOnlineReplicas()).length > 0
+  const code =
+    (info.text('aof_last_write_status') === 'err' && 'no-writes-disk') ||
+    (servers?.includes(' ') && !hasReplica && 'no-writes-replica') ||
+    (info.isMemoryFull() && 'no-writes-memory')
+  return code ? serverStatuses.format(serverStatuses.create(code)) : undefined
+}
