@@ -4,6 +4,7 @@ import {
   constants,
   existsSync,
   linkSync,
+  lstatSync,
   mkdirSync,
   openSync,
   readdirSync,
@@ -24,7 +25,8 @@ import {
   parseAofManifest,
   readAofManifest,
 } from '../../store/aof/format.ts'
-import { findAofHoles } from '../../store/aof/repair.ts'
+import { type AofCut, findAofHoles } from '../../store/aof/repair.ts'
+import { createSyncedPosition, SYNCED_POSITION_FILE } from '../../store/aof/synced-position.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
 
 /** Why the installed engine cannot load the data. Data in a newer format is intact. */
@@ -42,11 +44,14 @@ export const AOF_PROBLEM_TEXTS: Readonly<Record<AofProblem, string>> = {
 export async function findAofProblem(paths: InstallPaths): Promise<AofProblem | undefined> {
   const directory = join(paths.redisData, AOF_DIRECTORY)
   for (const file of listFilesToCheck(directory)) {
-    const result = await checkAofFile(file, buildUserPrefix(readRedisAccount(paths)))
+    const result = await checkAsRedisUser(paths, file)
     if (result === 'corrupt' || result === 'newer-format') return result
   }
   return undefined
 }
+
+export const checkAsRedisUser = (paths: InstallPaths, file: string): ReturnType<typeof checkAofFile> =>
+  checkAofFile(file, buildUserPrefix(readRedisAccount(paths)))
 
 /** Returns the manifest, which stands for all files; on Valkey, whose checker rejects it, each file. */
 function listFilesToCheck(directory: string): string[] {
@@ -60,31 +65,44 @@ function listFilesToCheck(directory: string): string[] {
   }
 }
 
-/**
- * Creates the data directory if it is missing, and repairs holes in the append-only file. The repair runs as
- * the user of Redis, who owns the directory: root could be tricked into writing elsewhere.
- */
+/** Creates the directories that are missing, and repairs holes in the append-only file. */
 export async function prepareDataDirectory(paths: InstallPaths, log: Logger): Promise<void> {
   const { redisData } = paths
+  const directory = join(redisData, AOF_DIRECTORY)
   mkdirSync(redisData, { recursive: true, mode: 0o750 })
+  if (!lstatSync(directory, { throwIfNoEntry: false })) {
+    await runAsRedisUser(paths, 'mkdir', '-m', '750', directory)
+    createSyncedPosition(directory)
+    for (const parent of [redisData, dirname(redisData)]) syncDirectory(parent)
+  }
   for await (const _ of findAofHoles(redisData)) {
-    const repair = [process.execPath, join(BUNDLE_DIR, 'netq-aof-repair.js'), redisData]
-    const [command = '', ...rest] = [...buildUserPrefix(readRedisAccount(paths)), ...repair]
-    const { stdout } = await promisify(execFile)(command, rest)
     log.warning(
-      `repaired the Redis append-only file: removed ${pluralize(Number(stdout), 'zero byte')} left by a full disk; no data was lost`,
+      `repaired the Redis append-only file: removed ${pluralize(Number(await runAofRepair(paths)), 'zero byte')} left by a full disk; no data was lost`,
     )
     return
   }
+}
+
+/** Applies a cut, or else removes holes. @returns the output of netq-aof-repair */
+export function runAofRepair(paths: InstallPaths, cut?: AofCut): Promise<string> {
+  const args = cut ? [paths.redisData, JSON.stringify(cut)] : [paths.redisData]
+  return runAsRedisUser(paths, process.execPath, join(BUNDLE_DIR, 'netq-aof-repair.js'), ...args)
+}
+
+/** That user owns the data directory, so root could be tricked into writing elsewhere. */
+async function runAsRedisUser(paths: InstallPaths, ...argv: string[]): Promise<string> {
+  const [command = '', ...args] = [...buildUserPrefix(readRedisAccount(paths)), ...argv]
+  return (await promisify(execFile)(command, args)).stdout
 }
 
 const { O_DIRECTORY, O_NOFOLLOW } = constants
 
 /**
  * Number of archives kept per kind, so that they cannot fill the disk. `redis` is data that was replaced;
- * `damaged` is corrupt data that is about to be resynced.
+ * `damaged` is corrupt data that was restored whole; `torn` had an unconfirmed end cut off; `salvaged` is data
+ * of which an operator gave up a part.
  */
-const MAX_ARCHIVES = { redis: 5, damaged: 1 }
+const MAX_ARCHIVES = { redis: 5, damaged: 1, torn: 2, salvaged: 5 }
 type ArchiveKind = keyof typeof MAX_ARCHIVES
 
 /** Archives the data of a stopped Redis, so that it starts empty. @returns the archive's path */
@@ -98,18 +116,19 @@ export function moveDataToArchive(paths: InstallPaths, kind: ArchiveKind = 'redi
 }
 
 /**
- * Archives the data of a running Redis before a full sync replaces it. Hard links cost no time or space, and
- * are safe because Redis writes its next files under new names.
+ * Archives the data before a full sync or a repair replaces it. Hard links cost no time or space, and are
+ * safe because both write new files. Only the synced position changes in place, so it is left out.
  * @returns the archive's path
  */
-export function hardLinkDataToArchive(paths: InstallPaths): string {
-  const directory = allocateArchivePath(paths)
+export function hardLinkDataToArchive(paths: InstallPaths, kind: ArchiveKind = 'redis'): string {
+  const directory = allocateArchivePath(paths, kind)
   // Keep the directory open, so that replacing it with a symlink has no effect.
   const dir = openSync(join(paths.redisData, AOF_DIRECTORY), O_DIRECTORY | O_NOFOLLOW)
   try {
     const from = `/proc/self/fd/${dir}`
     mkdirSync(directory, { mode: 0o750 })
-    for (const name of readdirSync(from)) linkSync(join(from, name), join(directory, name))
+    for (const name of readdirSync(from))
+      if (name !== SYNCED_POSITION_FILE) linkSync(join(from, name), join(directory, name))
   } finally {
     closeSync(dir)
   }

@@ -22,6 +22,8 @@ interface DiskFlusherDeps {
   /** Returns the control loop's last report of a server, which may be this one. */
   findReport(ip: string): ServerReport | undefined
   flushPeer(ip: string, position: ReplicationPosition): Promise<void>
+  /** Called when this server has on disk what the master had. */
+  onFlushed?(): void
 }
 
 /**
@@ -38,8 +40,13 @@ export class DiskFlusher {
 
   /** Resolves once this server has everything up to `position` on disk. */
   async flushLocal(position: ReplicationPosition): Promise<void> {
-    const { local } = this.deps
-    await flushAof(await local.redisWithLongTimeout(), local.paths.redisData, position, WRITE_TIMEOUT_MS)
+    const { local, prefix, onFlushed } = this.deps
+    const redis = await local.redisWithLongTimeout()
+    await flushAof(redis, local.paths.redisData, position, WRITE_TIMEOUT_MS, async () => {
+      const [epoch = 0, marker = 0] = (await readHeartbeat(redis, prefix()))?.map(Number) ?? []
+      return { epoch, marker }
+    })
+    onFlushed?.()
   }
 
   /** Resolves once a majority has on disk everything that the local Redis has applied. */

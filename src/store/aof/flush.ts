@@ -1,12 +1,12 @@
-import { closeSync, existsSync, fdatasync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { promisify } from 'node:util'
 import type { Redis } from 'ioredis'
+import type { DataVersion } from '../../model/cluster/data-version.ts'
 import type { ReplicationPosition } from '../../model/protocol/peer.ts'
-import { openUntrustedFile } from '../../platform/files.ts'
 import { RedisInfo } from '../client/redis-info.ts'
-import { AOF_DIRECTORY, parseAofManifest, readAofManifest } from './format.ts'
+import { AOF_DIRECTORY, readAofManifest } from './format.ts'
+import { NO_DATA_VERSION, syncAndRecord } from './synced-position.ts'
 
 /**
  * After a full sync, a replica appends to this file, which it does not load until it has rewritten its base.
@@ -14,8 +14,6 @@ import { AOF_DIRECTORY, parseAofManifest, readAofManifest } from './format.ts'
 const UNLISTED_INCREMENT = 'temp-appendonly.aof.incr'
 const FIRST_POLL_MS = 2
 const MAX_POLL_MS = 100
-
-const syncFile = promisify(fdatasync)
 
 const readInfo = async (redis: Redis) => new RedisInfo(await redis.info('replication', 'persistence'))
 
@@ -30,12 +28,14 @@ export async function readReplicationPosition(redis: Redis): Promise<Replication
  * report what it has synced, so this waits until Redis has written the data, and then syncs the files itself.
  * @param dataDirectory Redis' `dir` setting
  * @param timeoutMs rejects if Redis has not written the data by then; the sync itself has no deadline
+ * @param readVersion returns the version of the data in Redis, which is recorded with the synced position
  */
 export async function flushAof(
   redis: Redis,
   dataDirectory: string,
   position: ReplicationPosition,
   timeoutMs: number,
+  readVersion: () => Promise<DataVersion> = async () => NO_DATA_VERSION,
 ): Promise<void> {
   const directory = join(dataDirectory, AOF_DIRECTORY)
   const deadline = performance.now() + timeoutMs
@@ -47,10 +47,11 @@ export async function flushAof(
   }
   for (;;) {
     const manifest = readAofManifest(directory)
-    const first = await readInfo(redis)
+    // The version follows the INFO, so that it is at least that of `position`.
+    const [first, version] = await Promise.all([readInfo(redis), readVersion().catch(() => undefined)])
     const problem = findObstacle(first, position, directory)
-    if (problem !== undefined) {
-      await waitOrThrow(problem)
+    if (problem !== undefined || !version) {
+      await waitOrThrow(problem ?? 'Redis is loading its data')
       continue
     }
     // Redis postpones writes for up to 2 s while a sync is running. A busy Redis rarely has an empty buffer,
@@ -62,7 +63,7 @@ export async function flushAof(
       // directory was examined, so it cannot be halfway through replacing the files.
       if (readAofManifest(directory) !== manifest) break
       if (info.requireNumber('aof_current_size') >= neededBytes) {
-        if (await syncFiles(directory, manifest)) return
+        if (await syncAndRecord(directory, manifest, version)) return
         break
       }
       await waitOrThrow('Redis has not written its buffer to the append-only file')
@@ -93,22 +94,4 @@ export function isRewritingAfterSync(info: RedisInfo, directory: string): boolea
 function hasApplied(info: RedisInfo, { replid, offset }: ReplicationPosition): boolean {
   if (info.text('master_replid') === replid) return info.requireNumber('master_repl_offset') >= offset
   return info.text('master_replid2') === replid && info.requireNumber('second_repl_offset') > offset
-}
-
-/**
- * Syncs the increments. Redis syncs a base and the manifest before it uses them.
- * @returns false if a rewrite has deleted one of them
- */
-async function syncFiles(directory: string, manifest: string): Promise<boolean> {
-  for (const name of parseAofManifest(manifest).filter((file) => file.endsWith('.incr.aof'))) {
-    let file: number
-    try {
-      file = openUntrustedFile(join(directory, name), true)
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return false
-      throw error
-    }
-    await syncFile(file).finally(() => closeSync(file))
-  }
-  return true
 }

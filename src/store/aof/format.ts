@@ -1,7 +1,8 @@
 /** The on-disk format of the append-only file (AOF), as Redis 7, Redis 8 and Valkey write it. */
 import { execFile } from 'node:child_process'
-import { closeSync, readSync } from 'node:fs'
+import { closeSync, read, readSync } from 'node:fs'
 import { join } from 'node:path'
+import { promisify } from 'node:util'
 import { openUntrustedFile } from '../../platform/files.ts'
 import { findEngineProgram } from '../../platform/store-engine.ts'
 
@@ -10,6 +11,18 @@ export const AOF_MANIFEST = 'appendonly.aof.manifest'
 const HEADER_BYTES = 6
 const MAX_MANIFEST_BYTES = 2 ** 20
 const MAX_CHECKER_OUTPUT_BYTES = 2 ** 24
+const CHUNK_BYTES = 2 ** 20
+
+export const isIncrement = (name: string): boolean => /^appendonly\.aof\.\d+\.incr\.aof$/.test(name)
+export const formatIncrementName = (sequence: number): string => `appendonly.aof.${sequence}.incr.aof`
+/** Returns the number in the name of a base or an increment, which Redis never reuses. */
+export const parseSequence = (name: string): number => Number(/\.(\d+)\./.exec(name)?.[1] ?? 0)
+
+export function formatAofManifest(files: readonly string[]): string {
+  const toLine = (name: string) =>
+    `file ${name} seq ${parseSequence(name) || 1} type ${isIncrement(name) ? 'i' : 'b'}\n`
+  return files.map(toLine).join('')
+}
 
 /**
  * Returns the files of a manifest in load order: the base, then the increments. A line is a list of keys and
@@ -54,6 +67,23 @@ function readStart(path: string, maxBytes: number): string {
     return buffer.toString('latin1', 0, readSync(file, buffer))
   } finally {
     closeSync(file)
+  }
+}
+
+const readAt = promisify(read)
+
+/** Yields the bytes of an open file between two offsets. */
+export async function* readChunks(
+  file: number,
+  startOffset = 0,
+  endOffset = Number.POSITIVE_INFINITY,
+): AsyncGenerator<Buffer> {
+  for (let offset = startOffset; offset < endOffset; ) {
+    const buffer = Buffer.allocUnsafe(Math.min(CHUNK_BYTES, endOffset - offset))
+    const { bytesRead } = await readAt(file, buffer, 0, buffer.length, offset)
+    if (bytesRead === 0) return
+    offset += bytesRead
+    yield buffer.subarray(0, bytesRead)
   }
 }
 

@@ -7,11 +7,12 @@ import {
   readdirSync,
   readSync,
 } from 'node:fs'
-import { rm, stat } from 'node:fs/promises'
+import { rm, truncate } from 'node:fs/promises'
 import { join } from 'node:path'
+import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
-import { commitTempFile, openUntrustedFile } from '../../platform/files.ts'
-import { AOF_DIRECTORY } from './format.ts'
+import { commitTempFile, openUntrustedFile, replaceFile } from '../../platform/files.ts'
+import { AOF_DIRECTORY, AOF_MANIFEST, formatAofManifest } from './format.ts'
 
 /**
  * Repairs zero-filled gaps (holes) in Redis' append-only file (AOF). When the disk is full, Redis (7.0.15,
@@ -21,6 +22,8 @@ import { AOF_DIRECTORY } from './format.ts'
  */
 
 const CHUNK_BYTES = 1 << 20
+/** Backups read the files through the group. */
+const FILE_MODE = 0o640
 const [ARRAY_PREFIX, ANNOTATION_PREFIX, BULK_PREFIX, NEWLINE] = [42, 35, 36, 10]
 /** Upper bound for a protocol header line: `$<length>`, `*<count>` or `#TS:<seconds>`. */
 const MAX_HEADER_LINE_BYTES = 64
@@ -33,20 +36,48 @@ const MAX_HEADER_LINE_BYTES = 64
 export async function repairAof(dataDirectory: string): Promise<number> {
   let removedBytes = 0
   for await (const { path, holeBytes } of findAofHoles(dataDirectory)) {
-    const { mode } = await stat(path)
-    const tempPath = `${path}.mended`
-    try {
-      await rm(tempPath, { force: true })
-      const target = createWriteStream(tempPath, { flags: 'wx', mode, flush: true })
-      await pipeline(stripAofHoles(createReadStream(path)), target)
-      commitTempFile(tempPath, path)
-    } catch (error) {
-      await rm(tempPath, { force: true })
-      throw error
-    }
+    await replaceWith(path, stripAofHoles(createReadStream(path)))
     removedBytes += holeBytes
   }
   return removedBytes
+}
+
+/** The changes that leave only the intact part of an AOF. */
+export interface AofCut {
+  /** The new lengths of increments, in load order. */
+  readonly lengths: Readonly<Record<string, number>>
+  /** The files for a new manifest. */
+  readonly files?: readonly string[]
+}
+
+/** Applies a cut. It replaces the files, so a hard link keeps the original. Redis must not be running. */
+export async function cutAof(dataDirectory: string, { lengths, files }: AofCut): Promise<void> {
+  const directory = join(dataDirectory, AOF_DIRECTORY)
+  // The last file comes first, so that an interruption leaves no gap between two.
+  for (const [name, bytes] of Object.entries(lengths).reverse()) {
+    const path = join(directory, name)
+    try {
+      await replaceWith(path, bytes === 0 ? Readable.from([]) : createReadStream(path, { end: bytes - 1 }))
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'ENOSPC') throw error
+      // Without room for a copy, the original survives in two parts.
+      await replaceWith(`${path}.tail`, createReadStream(path, { start: bytes }))
+      await truncate(path, bytes)
+    }
+  }
+  if (files) replaceFile(join(directory, AOF_MANIFEST), formatAofManifest(files), FILE_MODE)
+}
+
+async function replaceWith(path: string, content: AsyncIterable<Buffer>): Promise<void> {
+  const tempPath = `${path}.mended`
+  try {
+    await rm(tempPath, { force: true })
+    await pipeline(content, createWriteStream(tempPath, { flags: 'wx', mode: FILE_MODE, flush: true }))
+    commitTempFile(tempPath, path)
+  } catch (error) {
+    await rm(tempPath, { force: true })
+    throw error
+  }
 }
 
 /** Yields the incremental AOF files that have holes. */
