@@ -1,6 +1,6 @@
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { cpSync, existsSync, mkdtempSync, realpathSync, symlinkSync } from 'node:fs'
+import { chmodSync, cpSync, existsSync, mkdtempSync, realpathSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { expect, onTestFinished } from 'vitest'
@@ -52,7 +52,10 @@ export async function startDemo(
 ): Promise<RunningDemo> {
   const cwd = clone()
   const asOwner = owner ? asUser(owner, []) : []
-  if (owner) execFileSync('chown', ['--recursive', '--no-dereference', String(owner.uid), cwd])
+  if (owner) {
+    chmodSync(tmpdir(), 0o711)
+    execFileSync('chown', ['--recursive', '--no-dereference', String(owner.uid), cwd])
+  }
   const line = `ip link set lo up && exec ${asOwner.join(' ')} ${skipBuild(command)} 2>&1`
   const demo = spawn('unshare', ['--net', 'sh', '-c', line], { cwd, stdio: ['ignore', 'pipe', 'ignore'] })
   const ended = once(demo, 'close')
