@@ -49,15 +49,15 @@ export async function readOutages(
   for (const [id, outage] of stored.outages)
     if (!recent.outages.has(id))
       outages.push({ end: { time: getDeletion(OUTAGE_KEY_PREFIX + id) }, ...outage })
-  const widen = createBoundaryWidener(gaps)
+  const widen = createBoundaryWidener(gaps, past.writes)
   return {
     outages: outages
       .filter(({ start, end }) => !end || end.time - start.time >= MIN_OUTAGE_MS)
       .filter(({ start, end }) => start.time <= to && (end?.time ?? to) >= from)
       .map((outage) => ({
         ...outage,
-        start: widen(outage.start),
-        ...(outage.end && { end: widen(outage.end) }),
+        start: widen(outage.start, outage.id),
+        ...(outage.end && { end: widen(outage.end, outage.id) }),
       }))
       .sort((a, b) => b.start.time - a.start.time),
     gaps: selectGaps(gaps, { from, to }, now),
@@ -82,6 +82,7 @@ export function involvesNode(outage: Outage, matches: (hostname: string) => bool
 /** Reads on to the present, because a row is complete only when it leaves the store. */
 function readHistory(history: HistoryAccess, from: number, now: number) {
   const [rows, deletions] = [new Map<string, string>(), new Map<string, number>()]
+  const writes = new Map<string, number>()
   const toGap = (start: number, end: number): RecordingGap => ({ start, end, reason: 'no-history' })
   const { host, table } = OUTAGE_SERIES
   try {
@@ -89,6 +90,7 @@ function readHistory(history: HistoryAccess, from: number, now: number) {
     forEachTransition(range.file, host, [table], range, ({ key, at, before, after }) => {
       rows.set(key, (after ?? before)!)
       if (after === undefined) deletions.set(key, at)
+      else writes.set(key, at)
     })
     const { metadata } = range.file
     const corrupt = metadata.readCorruptRanges().filter((one) => one.host === host)
@@ -106,23 +108,31 @@ function readHistory(history: HistoryAccess, from: number, now: number) {
         }),
       ),
     ]
-    return { rows, deletions, gaps }
+    return { rows, deletions, writes, gaps }
   } catch (error) {
     if (!(error instanceof ApiError)) throw error
-    return { rows, deletions, gaps: [toGap(0, now - HISTORY_LAG_MS)] }
+    return { rows, deletions, writes, gaps: [toGap(0, now - HISTORY_LAG_MS)] }
   }
 }
 
-/** What was noticed at the end of a gap may have happened at any time within it. */
-function createBoundaryWidener(gaps: readonly RecordingGap[]): (boundary: Boundary) => Boundary {
+/**
+ * What was noticed at the end of a gap may have happened at any time within it.
+ * @param writes when each row was last written
+ */
+function createBoundaryWidener(
+  gaps: readonly RecordingGap[],
+  writes: ReadonlyMap<string, number>,
+): (boundary: Boundary, outageId: string) => Boundary {
   // Late changes carry their own times.
   const blind = gaps.filter(
     ({ reason, end }) => end !== undefined && reason !== 'no-history' && reason !== 'late-data',
   )
-  return (boundary) => {
+  return (boundary, outageId) => {
     const { time, uncertaintyMs = 0 } = boundary
     let earliest = time
-    for (const { start, end, nodes } of blind)
+    // An outage from before this cluster's first record was restored, and another cluster has timed it.
+    const writtenAt = writes.get(OUTAGE_KEY_PREFIX + outageId) ?? Number.POSITIVE_INFINITY
+    for (const { start, end, nodes } of blind.filter((gap) => gap.start > 0 || writtenAt >= gap.end!))
       if (time >= (nodes ? end! - NOTICE_MS : start) && time <= end! + NOTICE_MS)
         earliest = Math.min(earliest, start)
     if (earliest === time) return boundary

@@ -119,6 +119,17 @@ test.each([
   ])
 })
 
+test("an outage that was restored keeps its uncertainty, unlike one that the cluster's first record found", async () => {
+  const firstRecord = START + HOUR
+  addOutage('before', START, START + 8100)
+  archive('outage-gap first', { start: 0, end: firstRecord, reason: 'not-recorded' }, firstRecord)
+  addOutage('across', firstRecord - 500, firstRecord + 20_000)
+  expect((await queryJson()).outages).toMatchObject([
+    { id: 'across', startUncertaintySeconds: null, endUncertaintySeconds: 1 },
+    { id: 'before', startUncertaintySeconds: 1, endUncertaintySeconds: 1 },
+  ])
+})
+
 test('an outage that an older master deleted has no certain end', async () => {
   addOutage('older1', START, undefined)
   expect((await queryJson()).outages).toMatchObject([{ state: 'ended', endUncertaintySeconds: null }])
