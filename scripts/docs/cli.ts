@@ -129,7 +129,7 @@ const SECTIONS: readonly Section[] = [
   },
   {
     title: 'Backups, limits and retention',
-    pattern: /^config ts (\w+ )?(backups?|backup-recipient|restore|limits?|retention) /,
+    pattern: /^config ts (\w+ )?(backups?|backup-recipient|restore|drill|limits?|retention) /,
     intro: `See [backup and restore](../operations/backup-restore.md), [limits](../operations/limits.md) and
       [retention](../operations/retention.md).`,
   },

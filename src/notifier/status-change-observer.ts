@@ -90,8 +90,11 @@ export class StatusChangeObserver {
       : []
     for (const agent of snapshot.agents) {
       const liveness = this.getAgentStatus(agent, snapshot.health, snapshot.now)
+      // The wait after a restore says nothing about the agent, so a known status stays.
+      const isAwaited =
+        agent.isRestored && liveness.status === 'Waiting' && getRow('agent', agent.hostname, agent.hostname)
       if (liveness.deviceState) polled.push(...observeDevice(agent, liveness, getRow))
-      else put('agent', agent.hostname, agent.hostname, { status: liveness.status })
+      else if (!isAwaited) put('agent', agent.hostname, agent.hostname, { status: liveness.status })
     }
     for (const { table, host, key, row } of polled) put(table, host, key, row)
     for (const { hostname, limited, losses } of snapshot.agents) {

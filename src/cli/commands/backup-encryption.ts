@@ -1,15 +1,4 @@
 import type { AdminCommandSpecs } from '../core/command.ts'
-import { readKeyFile } from '../core/key-files.ts'
-
-/** A confirmed restore sends its request twice, and a pipe can be read only once. */
-const identityCache = new Map<string, string>()
-
-function readIdentityOnce(path: string, isConfirmed: boolean): string {
-  const text = (isConfirmed && identityCache.get(path)) || readKeyFile(path)
-  if (isConfirmed) identityCache.delete(path)
-  else identityCache.set(path, text)
-  return text
-}
 
 /** Commands for encrypted backups. */
 export const backupEncryptionCommands: AdminCommandSpecs = {
@@ -34,18 +23,5 @@ export const backupEncryptionCommands: AdminCommandSpecs = {
     values: { name: { description: 'recipient name', completeFrom: 'recipients' } },
     path: '/v1/recipients/delete',
     body: ({ name }) => ({ name }),
-  },
-  'config ts restore <file> identity <identity-file> [yes]': {
-    summary: 'Replace the stored data with an encrypted backup',
-    values: {
-      file: { description: 'path, or backup name from `show backups`', completeFrom: 'backups' },
-      'identity-file': 'path of a file with the private key, as written by age-keygen',
-    },
-    readsFile: true,
-    path: '/v1/restore',
-    body: (args) => ({
-      file: args.file,
-      privateKey: readIdentityOnce(String(args['identity-file']), args.yes === true),
-    }),
   },
 }

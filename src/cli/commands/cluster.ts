@@ -7,6 +7,7 @@ import type {
 import * as limits from '../../model/settings/limits.ts'
 import { selectsSeveral } from '../../text/net/node-selector.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
+import { restoreCommands } from './restore.ts'
 
 /** cts-auth serves the health check from local state, so a slower response means that health is unknown. */
 const CHECK_TIMEOUT_MS = 2000
@@ -138,12 +139,7 @@ export const clusterCommands: AdminCommandSpecs = {
     summary: "Create an on-demand backup of this server's data store",
     path: '/v1/backup',
   },
-  'config ts restore <file> [yes]': {
-    summary: 'Replace the stored data with a backup, without stopping the cluster',
-    values: { file: { description: 'path, or backup name from `show backups`', completeFrom: 'backups' } },
-    path: '/v1/restore',
-    body: ({ file }) => ({ file }),
-  },
+  ...restoreCommands,
   'config ts del server [yes]': {
     summary: 'Disable high availability. The master continues standalone and keeps all data',
     path: '/v1/servers/delete',

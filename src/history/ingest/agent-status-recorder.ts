@@ -75,7 +75,7 @@ export async function recordAgentStatuses(store: StoreReader, db: HistoryDb, now
 }
 
 function toStoredAgent(
-  { seen, skew, initialized, info, labels, formerName, isAwaitingPoll }: AgentRecord,
+  { seen, skew, initialized, info, labels, formerName, isAwaitingPoll, isRestored }: AgentRecord,
   now: number,
 ): RecordedAgentStatus {
   // Record silence at half the Rotten threshold, so that queries for later times report Rotten on time.
@@ -92,6 +92,7 @@ function toStoredAgent(
       ...(info.device && { device: toStoredDevice(info.device) }),
     },
     ...(isAwaitingPoll && { isAwaitingPoll }),
+    ...(isRestored && { isRestored }),
     ...(labels && { labels }),
     ...(formerName && { formerName }),
     ...(isSilent ? { seen } : {}),

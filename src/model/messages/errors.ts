@@ -626,6 +626,15 @@ const conflicts = {
   'restore-under-way': fixedMessage(
     'Another restore is in progress. Nothing was changed. Run the command again when it has finished',
   ),
+  'drill-needs-spare': defineMessage(
+    { uses: textListSchema },
+    (f) =>
+      `A drill would silence this server, which is in use: it has ${f.uses.join(', ')}. Nothing was changed. Run the drill on a newly installed standalone server`,
+  ),
+  'drill-held': fixedMessage(
+    'This server holds a restore drill, and must contact nothing. Nothing was changed. To end the drill first: netq config ts del drill',
+  ),
+  'no-drill': fixedMessage('This server holds no restore drill. Nothing was changed'),
   'in-no-cluster': fixedMessage('the server is not a member of a cluster'),
   'not-taken-over': defineMessage({ problem: safeTextSchema }, (f) => f.problem),
   'key-needs-upgrade': defineMessage(

@@ -17,6 +17,7 @@ import { changeBlockers } from './change-blockers.ts'
 import { controllerReasons } from './controller-reasons.ts'
 import { deviceSteps } from './device-steps.ts'
 import { apiErrors, noMasterMessage } from './errors.ts'
+import { restoreSteps } from './restore-steps.ts'
 import { unreachableReasons } from './unreachable-reasons.ts'
 
 const server = { server: safeNameSchema }
@@ -462,9 +463,7 @@ export const progressSteps = defineCatalog({
   'agents-wait': fixedMessage(
     'Agents pause during the restore, then resend their spooled changes and their full state. Changes that are no longer spooled are recorded as a gap.',
   ),
-  'rest-stays': fixedMessage(
-    'The server list, server roles, failover history and notifier settings are not affected.',
-  ),
+  'rest-stays': fixedMessage('The server list, server roles and failover history are not affected.'),
   'history-found': defineMessage(
     { path: safeTextSchema, from: numberFactSchema, until: numberFactSchema },
     (f) =>
@@ -591,6 +590,7 @@ export const progressSteps = defineCatalog({
   ),
 
   ...deviceSteps,
+  ...restoreSteps,
 })
 
 export type ProgressStep = CatalogValue<typeof progressSteps>

@@ -62,6 +62,9 @@ export const queryWarnings = defineCatalog({
       ? `STALE: history on this server ends ${formatSeconds(f.seconds)} before the requested time. Its netq-history is stopped or lagging, or replication from the master has stalled.`
       : `STALE: this data is ${formatSeconds(f.seconds)} old. Replication from the master has stalled, or this server's clock is ahead.`,
   ),
+  drill: fixedMessage(
+    'DRILL: this server holds a restore drill. It sends no notifications, and polls and probes nothing. To end it: netq config ts del drill',
+  ),
   'clock-behind': defineMessage(
     { seconds: numberFactSchema },
     (f) =>

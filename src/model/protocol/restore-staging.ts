@@ -1,3 +1,11 @@
+/**
+ * - `data`: the cluster keeps the settings that it has.
+ * - `settings`: the backup's settings replace them.
+ * - `drill`: likewise, and the server contacts nothing from then on.
+ * - `end-drill`: there is no backup, and the drill is deleted.
+ */
+export type RestoreMode = 'data' | 'settings' | 'drill' | 'end-drill'
+
 export const RESTORE_STAGING_STEPS = ['begin', 'stage', 'ready'] as const
 /** A phase of staging a backup in the store before it is restored. */
 export type RestoreStagingStep = (typeof RESTORE_STAGING_STEPS)[number]

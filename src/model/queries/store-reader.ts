@@ -20,6 +20,8 @@ export interface AgentRecord {
   readonly seen: number
   /** The master's heartbeat count at that time. */
   readonly heardAt?: number
+  /** Set if the record comes from a backup, and the node has given no sign of life since the restore. */
+  readonly isRestored?: true
   /** The master's clock minus the agent's at the last heartbeat, in milliseconds. */
   readonly skew: number
   /** The start of the agent's last full sync, by the master's clock ("Reinitialize Time"). */
@@ -94,6 +96,8 @@ export interface StoreHealth {
   readonly isMaster?: boolean
   /** True if probes are off. Undefined in a history query. */
   readonly areProbesOff?: boolean
+  /** Set while the store holds a restore drill. */
+  readonly isDrill?: true | undefined
   readonly late?: DeferredNewHostStats
   /** In a history query: the requested time in epoch milliseconds, and the gap and losses that contain it. */
   readonly past?: {

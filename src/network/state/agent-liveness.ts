@@ -104,6 +104,8 @@ function evaluateHeartbeats(agent: AgentRecord, health: StoreHealth, at: number)
   const { seen, info } = agent
   const { writableSince } = health
   const rottenAfterMs = computeHeartbeatTimeoutMs(info.heartbeatMs)
+  if (agent.isRestored && at - Math.max(seen, writableSince) < rottenAfterMs)
+    return { status: 'Waiting', reason: 'not heard from since a backup was restored' }
   if (at - seen < rottenAfterMs)
     return { status: 'Fresh', reason: `last heartbeat ${formatAge(at - seen)} ago` }
   // Count master heartbeats as well, which is independent of clocks. Otherwise setting the master's clock

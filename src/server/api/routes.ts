@@ -40,8 +40,9 @@ import { applyServerList, type ServerListChange, waitForPendingLeave } from './c
 import { createBackupNow } from './cluster/backup.ts'
 import { cancelPendingChanges } from './cluster/cancel-changes.ts'
 import { disableHa } from './cluster/disable-ha.ts'
+import { refuseContactDuringDrill } from './cluster/drill.ts'
 import { resetClusterSentinels } from './cluster/reset-cluster.ts'
-import { restoreBackup } from './cluster/restore.ts'
+import { endDrill, restoreBackup } from './cluster/restore.ts'
 import { rotateClusterKey } from './cluster/rotate-key.ts'
 import { stepDownAsMaster } from './cluster/step-down.ts'
 import { parseTrustRequest, trustServer } from './cluster/trust-server.ts'
@@ -76,6 +77,12 @@ export interface AdminApiDeps extends ServerStatusDeps {
   refreshBackupStatus(): Promise<unknown>
 }
 
+const RESTORE_MODE_BY_ROUTE = {
+  '/v1/restore': 'data',
+  '/v1/restore/settings': 'settings',
+  '/v1/restore/drill': 'drill',
+} as const
+
 /** Creates the HTTP API behind `netq config ts ...`, which cts-auth serves on its unix socket. */
 export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
   const server = fastify({ ...FASTIFY_NO_SCHEMA_OPTIONS, bodyLimit: 64 * 1024, forceCloseConnections: true })
@@ -95,6 +102,7 @@ export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
   )
   // Polling peers can take seconds; 102 Processing keeps the client waiting (cli/core/http-client.ts).
   server.addHook('preHandler', async (_request, reply) => reply.raw.writeProcessing())
+  refuseContactDuringDrill(server, deps)
   /** Registers a streaming command. `prepare` runs first, so that its errors still get an HTTP status. */
   const postCommand = <Body extends JsonFlagRequest>(
     path: string,
@@ -141,14 +149,19 @@ export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
     '/v1/backup',
     () => (emit) => createBackupNow(deps.paths, emit).finally(() => deps.refreshBackupStatus()),
   )
-  postCommand<RestoreRequest>('/v1/restore', ({ file, yes, privateKey }, { request }) => {
-    if (typeof file !== 'string' || file === '') throw new ApiError(apiErrors.create('file-missing'))
-    // This process is root, so console users may only restore listed backups, not arbitrary paths.
-    if (request.headers.authorization !== undefined && !isListedBackup(deps.paths, file))
-      throw new ApiError(apiErrors.create('not-listed'))
-    const restore = { file, yes: yes === true, ...(typeof privateKey === 'string' && { privateKey }) }
-    return (emit, isConnected) => restoreBackup(deps, restore, emit, isConnected)
-  })
+  postCommand<ConfirmableRequest>(
+    '/v1/drill/delete',
+    (body) => (emit) => endDrill(deps, body.yes === true, emit),
+  )
+  for (const [path, mode] of Object.entries(RESTORE_MODE_BY_ROUTE))
+    postCommand<RestoreRequest>(path, ({ file, yes, privateKey }, { request }) => {
+      if (typeof file !== 'string' || file === '') throw new ApiError(apiErrors.create('file-missing'))
+      // This process is root, so console users may only restore listed backups, not arbitrary paths.
+      if (request.headers.authorization !== undefined && !isListedBackup(deps.paths, file))
+        throw new ApiError(apiErrors.create('not-listed'))
+      const restore = { file, mode, yes: yes === true, ...(typeof privateKey === 'string' && { privateKey }) }
+      return (emit, isConnected) => restoreBackup(deps, restore, emit, isConnected)
+    })
   server.post<{ Body: JsonFlagRequest }>('/v1/backups/show', async (request, reply) => {
     const restored = (await deps.controller.report()).redis?.restored
     const { paths } = deps

@@ -1,11 +1,14 @@
 import type { Redis } from 'ioredis'
 import type {
+  RestoreMode,
   RestoreStagingStep,
   RestoreStagingTarget,
   StagedRedisWrite,
 } from '../../model/protocol/restore-staging.ts'
+import { listRestoreItems } from '../../model/settings/restore-rules.ts'
 import { buildStoreKeys } from '../../store/client/keys.ts'
 import { readAlertNotifications } from '../../store/read/alerts.ts'
+import { readScalarSetting } from '../../store/settings/scalar.ts'
 import { scanKeys } from './store-summary.ts'
 
 /** Entries per read and write: few enough not to block either Redis. */
@@ -55,6 +58,8 @@ export interface RestoreStagingRequest {
   readonly prefix: string
   readonly to: RestoreStagingTarget
   readonly id: string
+  /** The default is `data`. */
+  readonly mode?: RestoreMode
 }
 
 /**
@@ -77,11 +82,23 @@ export async function stageBackupForRestore(staging: RestoreStagingRequest): Pro
     for (let i = 0; i < newKeys.length; i += MAX_CONCURRENT_KEYS)
       await Promise.all(newKeys.slice(i, i + MAX_CONCURRENT_KEYS).map((key) => stager.copy(key)))
   }
-  // This is the only field of the cluster hash that a restore applies.
-  if (await readAlertNotifications({ redis: from, keys: backupKeys }))
-    await staging.to.write([['SET', 'c:alert-notifications', 'on']])
+  const backup = { redis: from, keys: backupKeys }
+  const writes: StagedRedisWrite[] = [['HSET', 'c:cluster', 'mode', staging.mode ?? 'data']]
+  for (const { rule, key, field, scalar } of listRestoreItems())
+    if (scalar && rule === 'adopt')
+      writes.push(['HSET', key, field!, await readScalarSetting(backup, scalar)])
+  // A master of release 0.3.0 looks for this setting here.
+  if (await readAlertNotifications(backup)) writes.push(['SET', 'c:alert-notifications', 'on'])
+  await staging.to.write(writes)
   await stager.step('ready')
   return done.size - excludedCount
+}
+
+/** Stages the end of a drill, which is the restore of an empty store. */
+export async function stageDrillEnd(to: RestoreStagingTarget, id: string): Promise<void> {
+  await to.step('begin', id)
+  await to.write([['HSET', 'c:cluster', 'mode', 'end-drill']])
+  await to.step('ready', id)
 }
 
 class Stager {

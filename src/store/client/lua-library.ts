@@ -1,6 +1,11 @@
 import type { Redis } from 'ioredis'
 import { MAX_DOCUMENT_BYTES } from '../../model/protocol/samples.ts'
 import { PROTOCOL_VERSION } from '../../model/protocol/version.ts'
+import {
+  isChoiceAlwaysMarked,
+  listRestoreItems,
+  type RestoreItem,
+} from '../../model/settings/restore-rules.ts'
 import { SCALAR_SETTINGS } from '../../model/settings/scalar-settings.ts'
 import { tables } from '../../tables/index.ts'
 import admission from '../lua/admission.lua'
@@ -26,6 +31,7 @@ import prelude from '../lua/prelude.lua'
 import probes from '../lua/probes.lua'
 import rename from '../lua/rename.lua'
 import restore from '../lua/restore.lua'
+import restoreSettings from '../lua/restore-settings.lua'
 import samples from '../lua/samples.lua'
 import settings from '../lua/settings.lua'
 import tableState from '../lua/table-state.lua'
@@ -38,10 +44,18 @@ const toBlock = (source: string) => `do\n${source}\nend`
 const LUA_MODULES = [
   ...[prelude, logins, admission, limits, agents, samples, batchParse, tableState],
   toBlock([lostChanges, batch].join('\n')),
-  ...[toBlock(cluster), migrateHostnames, audit, toBlock(restore), notifier],
+  ...[toBlock(cluster), migrateHostnames, audit, toBlock(`${restoreSettings}\n${restore}`), notifier],
   toBlock([baseline, labels, decommission, rename].join('\n')),
   ...[alerts, settings, devices, enrollment, loginRequests, probes, pollers].map(toBlock),
 ]
+
+function formatRestoreItem({ key, rule, field, scalar }: RestoreItem): string {
+  const texts = { key, rule, field, default: scalar?.default, initial: scalar && (scalar.initial ?? '') }
+  const fields = Object.entries(texts).flatMap(([name, text]) =>
+    text === undefined ? [] : `${name} = '${text}'`,
+  )
+  return `{ ${fields.join(', ')}${scalar && isChoiceAlwaysMarked(scalar) ? ', is_marked = true' : ''} }`
+}
 
 /** Builds the source of the Redis function library for a cluster's key prefix. */
 export function buildLuaLibrary(prefix: string): string {
@@ -59,6 +73,7 @@ export function buildLuaLibrary(prefix: string): string {
     .replace('@EVENTS@', eventTables.join(', '))
     .replace('@DOCUMENT_BYTES@', documentLimits.join(', '))
     .replace('@SCALAR_SETTINGS@', scalarSettings.join(', '))
+    .replace('@RESTORE_ITEMS@', listRestoreItems().map(formatRestoreItem).join(', '))
     .replace('@TABLES@', tableNames.join(', '))
 }
 

@@ -163,7 +163,8 @@ end
 
 -- Returns a host's probe assignment (model/protocol/probe-assignment.ts), or '' if it has this version.
 local function read_probe_assignment(host, version, cluster)
-  local text = cluster[9] ~= 'on' and 'off' or call('HGET', CONTROL .. 'probes', host) or 'none []'
+  local is_off = cluster[9] ~= 'on' or call('HGET', CONTROL .. 'cluster', 'drill')
+  local text = is_off and 'off' or call('HGET', CONTROL .. 'probes', host) or 'none []'
   return match(text, '^%S+') == version and '' or text
 end
 

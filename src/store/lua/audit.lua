@@ -76,8 +76,6 @@ local function merge_staged_audit()
       call('RENAME', staged, stream)
     end
   end
-  -- Where the log is sent is a matter of access control, which is never restored.
-  call('UNLINK', STAGED .. 'c:audit-state')
 end
 
 register_for_servers('netq_audit', append_audit, 'allow-oom')

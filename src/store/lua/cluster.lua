@@ -121,8 +121,6 @@ end
 
 -- What else changes with a setting.
 local SIDE_EFFECTS = {
-  -- A restore keeps an operator's choice.
-  netq_alert_notifications = function() call('HSET', CONTROL .. 'cluster', 'alert-notifications-chosen', '1') end,
   netq_probes = function(value) if value ~= 'on' then call('UNLINK', CONTROL .. 'probes') end end,
 }
 
@@ -131,7 +129,8 @@ local SIDE_EFFECTS = {
 for i = 1, #SCALAR_SETTINGS do
   local setting = SCALAR_SETTINGS[i]
   register_for_servers(setting.name, function(_, args)
-    call('HSET', CONTROL .. setting.hash, setting.field, args[1])
+    -- A restore keeps an operator's choice.
+    call('HSET', CONTROL .. setting.hash, setting.field, args[1], setting.field .. '-chosen', '1')
     if SIDE_EFFECTS[setting.name] then SIDE_EFFECTS[setting.name](args[1]) end
     return 'OK'
   end, 'allow-oom')

@@ -15,8 +15,9 @@ end
 -- netq_assign_devices [host server]...
 -- Moves each device to a server's poller under a new epoch, and ends the previous poller's session. An empty
 -- server only ends the assignment. A hostname that an agent holds is skipped. Called by cts-auth on the
--- master.
+-- master. During a drill no device is assigned, and so none is polled.
 local function assign_devices(_, args)
+  if call('HEXISTS', CONTROL .. 'cluster', 'drill') == 1 then return 'OK' end
   for i = 1, #args, 2 do
     local host, server = args[i], args[i + 1]
     local owner = call('HGET', OWNERS, host)

@@ -20,6 +20,7 @@
 |                          |        | initialized           | when it last began a full sync
 |                          |        | complete lost         | up to when no change is missing; lost-changes.lua
 |                          |        | heard                 | marker-n when it was last heard
+|                          |        | restored              | set by a restore: a polled device's last answer, or 0
 |                          |        | skew shift            | its clock's offset, and the correction to its times
 |                          |        | info heartbeat        | the JSON of its last heartbeat, and their interval
 |                          |        | address               | its source address, if it can probe
@@ -65,8 +66,9 @@
 |                          |        | limits                | the limits in effect (netq_tend)
 |                          |        | staged staged-at      | the restore that is being staged, and its last step
 |                          |        | ready fence restored  | its later steps, and the last restore (netq_restore)
+|                          |        | drill                 | 1 while the store holds a restore drill
 |                          |        | <setting>             | a scalar setting (model/settings/scalar-settings.ts)
-|                          |        | <setting>-chosen      | 1 once an operator has set alert-notifications
+|                          |        | <setting>-chosen      | 1 once an operator has set it
 | CONTROL events           | STREAM | from to epoch why     | a change of master
 |                          |        | last                  | the heartbeat before it
 | CONTROL roles            | HASH   | <ip>                  | "<role> <since>"

@@ -1,4 +1,5 @@
--- Restores a backup. Called by cts-auth.
+-- Restores a backup. Called by cts-auth. model/settings/restore-rules.ts declares what happens to each key,
+-- and server/backup/restore-plan.ts predicts it for the operator.
 
 local function last_id(stream)
   if call('EXISTS', stream) == 0 then return '0-0' end
@@ -21,38 +22,81 @@ local function unlink_all(pattern)
 end
 
 -- Puts the current alerts in place of the staged ones, because receivers are waiting for their resolution.
--- The outages stay with their alerts.
+-- The outages stay with their alerts. So does the status of each restored node: the backup's would resolve
+-- the alert of a node that has died since, or hide from a new cluster that one was dead already.
 local function keep_alerts()
   local staged = STAGED .. 'c:observed'
   local function is_alert(field)
     return match(field, '^cluster\tcluster\talert[ %-]') or match(field, '^cluster\tcluster%-outages\t')
   end
+  local function status_host(field)
+    local host, key = match(field, '^agent\t([^\t]*)\t(.*)$')
+    return (key == host or key == 'device login') and host
+  end
   for _, field in ipairs(call('HKEYS', staged)) do
-    if is_alert(field) then call('HDEL', staged, field) end
+    if is_alert(field) or status_host(field) then call('HDEL', staged, field) end
   end
   local current = call('HGETALL', CONTROL .. 'observed')
   for i = 1, #current, 2 do
-    if is_alert(current[i]) then call('HSET', staged, current[i], current[i + 1]) end
+    local host = status_host(current[i])
+    if is_alert(current[i]) or host and call('SISMEMBER', STAGED .. 'd:hosts', host) == 1 then
+      call('HSET', staged, current[i], current[i + 1])
+    end
   end
-  call('UNLINK', STAGED .. 'c:alerting', STAGED .. 'c:alert-conditions')
+  call('UNLINK', CONTROL .. 'observed')
 end
 
--- Like other settings, the backup's devices are used only if the store has none. They then need their
--- credentials, and must not take the hostname of a current agent. The poller key is never restored.
-local function prepare_devices()
-  local has_devices = call('EXISTS', CONTROL .. 'devices') == 1
-  local has_credentials = call('EXISTS', CONTROL .. 'credentials') == 1
+-- New alerts must not take the IDs of those in the restored history. The revision makes the engine reload.
+local function advance_alert_ids(id)
+  local alerting = CONTROL .. 'alerting'
+  local next_id = tonumber(call('HGET', STAGED .. 'c:alerting', 'next-id') or 0)
+  if next_id > tonumber(call('HGET', alerting, 'next-id') or 1) then
+    call('HSET', alerting, 'next-id', int(next_id), 'revision', id)
+  end
+end
+
+-- The backup's devices must not take the hostname of a current agent. If they are adopted by a cluster that
+-- keeps its own credentials, they bring theirs.
+local function prepare_devices(replaces_settings)
+  local needs_credentials = not replaces_settings and call('EXISTS', CONTROL .. 'devices') == 0
+    and call('EXISTS', CONTROL .. 'credentials') == 1
   local devices = STAGED .. 'c:devices'
-  call('UNLINK', STAGED .. 'c:poller-key', STAGED .. 'd:pollers', STAGED .. 'd:triggers')
   for _, name in ipairs(call('HKEYS', devices)) do
     if is_agent_name(name) then
       call('HDEL', devices, name)
       call('HDEL', STAGED .. 'd:assignments', name)
-    elseif has_credentials and not has_devices then
+    elseif needs_credentials then
       local credential = decode(call('HGET', devices, name)).credential
       local record = call('HGET', STAGED .. 'c:credentials', credential)
       if record then call('HSETNX', CONTROL .. 'credentials', credential, record) end
     end
+  end
+end
+
+-- Frees the names of the devices that the restore has removed, and keeps new epochs above the restored ones.
+local function reconcile_devices()
+  local owners, assignments = call('HGETALL', OWNERS), DATA .. 'assignments'
+  for i = 1, #owners, 2 do
+    local name = owners[i]
+    if owners[i + 1] == POLLED_OWNER and call('HEXISTS', CONTROL .. 'devices', name) == 0
+      and call('SISMEMBER', DATA .. 'hosts', name) == 0 then
+      call('HDEL', OWNERS, name)
+    end
+  end
+  local epoch = tonumber(call('HGET', CONTROL .. 'cluster', 'poller-epoch') or 0)
+  for _, assignment in ipairs(call('HVALS', assignments)) do epoch = max(epoch, tonumber(match(assignment, '^%d+'))) end
+  if epoch > 0 then call('HSET', CONTROL .. 'cluster', 'poller-epoch', int(epoch)) end
+end
+
+-- A backup is no sign of life, and its heartbeat counts and times may be those of another cluster. A node
+-- counts as restored until it is heard, and a polled device until it answers at another time than this.
+local function mark_hosts_restored(now)
+  for _, host in ipairs(call('SMEMBERS', DATA .. 'hosts')) do
+    local key = agent_key(host)
+    local fields = call('HMGET', key, 'seen', 'info')
+    call('HDEL', key, 'heard')
+    call('HSET', key, 'restored', match(fields[2] or '', '"answered":(%d+)') or '0')
+    if tonumber(fields[1] or 0) > now then call('HSET', key, 'seen', int(now)) end
   end
 end
 
@@ -71,57 +115,52 @@ local function reconcile_revocations()
   end
 end
 
--- Replaces the agents' data and the servers' observations with the staged keys. Existing membership, failover
--- history, settings and notifier cursors are kept; the backup's are used only where none exist. The same goes
--- for the statistics, which the InfluxDBs have already consumed. Access control is never restored: tokens,
--- logins, the enrollment mode, and the owners of currently known hosts. Counters and log IDs never move
--- backward.
+-- Replaces the agents' data and the servers' observations with the staged keys, and treats every other key by
+-- its rule. The owners of currently known hosts stay. Counters and log IDs never move backward. A drill begins
+-- in the same call that brings its settings, so nothing can act on them first.
 local function swap(id, name)
+  local cluster = CONTROL .. 'cluster'
+  local mode = call('HGET', STAGED .. 'c:cluster', 'mode') or 'data'
+  if mode == 'end-drill' then discard_drill(id) end
   local log = last_id(DATA .. 'log')
   local applied = tonumber(call('GET', DATA .. 'applied') or 0)
-  local has_stats = call('EXISTS', DATA .. 'stats') == 1
   local hosts, owners = call('SMEMBERS', DATA .. 'hosts'), call('HGETALL', OWNERS)
-  prepare_devices()
+  local rules = index_rules()
+  prepare_devices(mode ~= 'data')
   reset_usage()
   for _, key in ipairs(call('KEYS', DATA .. '*')) do
-    if key ~= DATA .. 'stats' and key ~= LOGINS then call('UNLINK', key) end
+    if key == OWNERS or not rules['d:' .. sub(key, #DATA + 1)] then call('UNLINK', key) end
   end
   keep_alerts()
-  call('UNLINK', CONTROL .. 'observed')
+  advance_alert_ids(id)
   -- A backup without a baseline keeps the current one: learning anew would accept every loss.
   if call('EXISTS', STAGED .. 'c:baseline') == 1 then call('UNLINK', CONTROL .. 'baseline') end
-  -- Restoring a token or a provider that has since been deleted would grant access again. Pending agents
-  -- retry.
-  for _, name in ipairs({ 'c:tokens', 'c:sso', 'c:enrolment', 'c:enrolment-tokens', 'd:asking', 'd:asking-n', 'd:logins' }) do
-    call('UNLINK', STAGED .. name)
-  end
-  -- Existing backups would be encrypted to keys that this cluster's operator may not hold.
-  call('UNLINK', STAGED .. 'c:recipients')
-  -- A site that has since been deleted would be readable again.
-  call('UNLINK', STAGED .. 'c:sites')
-  -- An operator may since have revoked the agent of a former member for good.
-  call('UNLINK', STAGED .. 'c:departed')
   merge_staged_audit()
-  -- The receivers in a backup expect what they got then, which is events for a backup of an older release.
-  local alert_notifications = call('GETDEL', STAGED .. 'c:alert-notifications') or 'off'
-  if call('HEXISTS', CONTROL .. 'cluster', 'alert-notifications-chosen') == 0 then
-    call('HSET', CONTROL .. 'cluster', 'alert-notifications', alert_notifications)
-  end
+  prepare_settings(mode ~= 'data')
   for _, key in ipairs(call('KEYS', STAGED .. '*')) do
-    local target = '@PREFIX@' .. sub(key, #STAGED + 1)
-    if call('EXISTS', target) == 1 then call('UNLINK', key) else call('RENAME', key, target) end
+    local target = sub(key, #STAGED + 1)
+    local rule = rules[target]
+    local is_dropped = rule == 'keep' or rule == 'never' or rule == 'fill' and mode == 'drill'
+    target = '@PREFIX@' .. target
+    if is_dropped or call('EXISTS', target) == 1 then call('UNLINK', key) else call('RENAME', key, target) end
+  end
+  if mode == 'drill' then
+    call('HSET', cluster, 'drill', '1')
+    call('UNLINK', DATA .. 'assignments')
   end
   migrate_hostnames()
   for _, host in ipairs(hosts) do call('HDEL', OWNERS, host) end
   for i = 1, #owners, 2 do call('HSET', OWNERS, owners[i], owners[i + 1]) end
   reconcile_revocations()
+  reconcile_devices()
   if call('EXISTS', DATA .. 'log') == 1 and is_after(log, last_id(DATA .. 'log')) then
     call('XSETID', DATA .. 'log', log)
   end
   call('SET', DATA .. 'applied', int(max(applied, tonumber(call('GET', DATA .. 'applied') or 0))))
-  local now = int(now_ms())
-  call('HSET', CONTROL .. 'cluster', 'restored', id .. ' ' .. now .. ' ' .. name, 'writable-since', now)
-  call('HINCRBY', CONTROL .. 'cluster', 'marker-n', 1)
+  local now = now_ms()
+  mark_hosts_restored(now)
+  call('HSET', cluster, 'restored', id .. ' ' .. int(now) .. ' ' .. name, 'writable-since', int(now))
+  call('HINCRBY', cluster, 'marker-n', 1)
 end
 
 -- netq_restore begin|stage|ready|fence|drop|swap id [name]

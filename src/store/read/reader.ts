@@ -129,11 +129,13 @@ export class LocalStoreReader implements StoreReader {
 
   async health(): Promise<StoreHealth> {
     const { redis, keys } = await this.getHandle()
-    const [[time, since, heartbeatCount, format, probes], [role], [refused, late]] = await Promise.all([
-      redis.hmget(keys.cluster, 'marker-time', 'writable-since', 'marker-n', 'format', 'probes'),
-      redis.call('ROLE') as Promise<[string]>,
-      redis.hmget(keys.totals, 'refused', 'late'),
-    ])
+    const [[time, since, heartbeatCount, format, probes, drill], [role], [refused, late]] = await Promise.all(
+      [
+        redis.hmget(keys.cluster, 'marker-time', 'writable-since', 'marker-n', 'format', 'probes', 'drill'),
+        redis.call('ROLE') as Promise<[string]>,
+        redis.hmget(keys.totals, 'refused', 'late'),
+      ],
+    )
     requireSupportedStoreFormat(format)
     return {
       markerTime: Number(time ?? 0),
@@ -141,6 +143,7 @@ export class LocalStoreReader implements StoreReader {
       marks: Number(heartbeatCount ?? 0),
       isMaster: role === 'master',
       areProbesOff: probes !== 'on',
+      ...(drill !== null && { isDrill: true }),
       ...(late ? { late: { refused: Number(refused), last: Number(late.split(' ')[1]) } } : {}),
     }
   }
@@ -251,6 +254,7 @@ function parseAgentRecord(hostname: string, hash: Record<string, string>): Agent
     mark: Number(hash.mark ?? 0),
     seen: Number(hash.seen ?? 0),
     ...(hash.heard ? { heardAt: Number(hash.heard) } : {}),
+    ...(isUnheardSinceRestore(hash, info) && { isRestored: true }),
     skew: Number(hash.skew ?? 0),
     initialized: Number(hash.initialized ?? 0),
     info,
@@ -258,6 +262,17 @@ function parseAgentRecord(hostname: string, hash: Record<string, string>): Agent
     ...parseQuotaState(hash.limited),
     ...(hash.lost && { losses: parseReportedLosses(hash.lost) }),
   }
+}
+
+/** A poller continues from the state in the backup, so a device that it calls `ok` must also have answered. */
+function isUnheardSinceRestore(
+  { restored, heard }: Record<string, string>,
+  { device }: AgentReportedInfo,
+): boolean {
+  if (restored === undefined) return false
+  return (
+    heard === undefined || (device?.state === 'ok' && [undefined, Number(restored)].includes(device.answered))
+  )
 }
 
 function parseDeviceInfo(

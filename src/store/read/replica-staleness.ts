@@ -5,7 +5,7 @@ import type { StoreHealth } from '../../model/queries/store-reader.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 
-type ReplicaState = Pick<StoreHealth, 'isMaster' | 'markerTime' | 'past'>
+type ReplicaState = Pick<StoreHealth, 'isMaster' | 'markerTime' | 'past' | 'isDrill'>
 
 type HostFilter = (hostname: string) => boolean
 
@@ -22,6 +22,7 @@ export function buildReplicaWarnings(
 ): QueryWarning[] {
   const historyWarnings = replica.past ? buildHistoryWarnings(replica.past) : []
   return [
+    ...(replica.isDrill ? [queryWarnings.create('drill')] : []),
     ...historyWarnings,
     ...buildLossWarnings(replica.past?.losses ?? [], matchesHost),
     ...buildStalenessWarnings(replica, now),

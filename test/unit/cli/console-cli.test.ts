@@ -73,10 +73,12 @@ it('no console command reads a file on the server', () => {
       .filter(reads)
       .map(({ usage }) => usage),
   ).toEqual([
+    'config ts restore <file> identity <identity-file> [yes] [json]',
+    'config ts restore <file> replace-settings [identity <identity-file>] [yes] [json]',
+    'config ts restore <file> drill [identity <identity-file>] [yes] [json]',
     'config ts add blueprint <file> [json]',
     'config ts add intent <file> [json]',
     'config ts add certificate <file> key <key-file> [json]',
-    'config ts restore <file> identity <identity-file> [yes] [json]',
     expect.stringMatching(/^config ts add notifier slack .* \[ca <file>\] \[json\]$/),
     expect.stringMatching(/^config ts add notifier pagerduty .* \[ca <file>\] \[json\]$/),
     expect.stringMatching(/^config ts add notifier webhook .* \[ca <file>\] \[json\]$/),

@@ -7,8 +7,9 @@ import { RESTORE_REASON_CODES } from '../../../model/messages/controller-reasons
 import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
 import { EXIT_STATUS } from '../../../model/messages/exit-status.ts'
 import { type EmitProgress, type ProgressStep, progressSteps } from '../../../model/messages/progress.ts'
+import { RESTORE_ACTIONS } from '../../../model/messages/restore-steps.ts'
 import { EXIT_NEEDS_CONFIRMATION, type RestoreRequest } from '../../../model/protocol/local-api.ts'
-import type { RestoreStagingTarget } from '../../../model/protocol/restore-staging.ts'
+import type { RestoreMode, RestoreStagingTarget } from '../../../model/protocol/restore-staging.ts'
 import { PROTOCOL_VERSIONS } from '../../../model/protocol/version.ts'
 import { backupRecipientSetting } from '../../../model/settings/backup-recipient.ts'
 import { READ_ACCESS_MODES } from '../../../model/settings/read-access.ts'
@@ -22,7 +23,8 @@ import { readReadAccess } from '../../../store/settings/scalar.ts'
 import { formatSiUnits } from '../../../text/format/units.ts'
 import { parseIdentityFile } from '../../backup/encryption.ts'
 import { resolveBackupPath } from '../../backup/files.ts'
-import { LocalRestoreStaging, stageBackupForRestore } from '../../backup/restore-staging.ts'
+import { planRestore } from '../../backup/restore-plan.ts'
+import { LocalRestoreStaging, stageBackupForRestore, stageDrillEnd } from '../../backup/restore-staging.ts'
 import { readAvailableMemoryBytes } from '../../backup/retention.ts'
 import { readBackupSummary, type StoreSummary } from '../../backup/store-summary.ts'
 import { TempRedis } from '../../backup/temp-redis.ts'
@@ -37,6 +39,8 @@ import {
 import type { AdminCommandDeps, ClientConnectedCheck } from '../core/deps.ts'
 import { openLocalStore } from '../core/forward-to-master.ts'
 import { awaitChangeOutcome, ProgressReporter } from '../core/progress.ts'
+import { listOlderServers, requireProtocol } from '../core/require-protocol.ts'
+import { requireDrillState } from './drill.ts'
 import { RemoteRestoreStaging } from './remote-restore-staging.ts'
 import { HistoryRestore } from './restore-history.ts'
 
@@ -50,6 +54,8 @@ const STAGING_ACTIVE_MS = 3000
 const MEMORY_PER_UNPACKED_BYTE = 3
 /** The fraction of maxmemory that the current and the staged data may use together. */
 const MAX_MEMORY_FRACTION = 0.95
+/** The settings that make a cluster contact other systems. */
+const CONTACTING_SETTINGS = ['notifier', 'devices', 'probes']
 
 interface RestoreDeps extends AdminCommandDeps {
   readonly paths: InstallPaths
@@ -61,16 +67,19 @@ interface RestoreDeps extends AdminCommandDeps {
  */
 export async function restoreBackup(
   deps: RestoreDeps,
-  request: RestoreRequest,
+  request: RestoreRequest & { readonly mode: RestoreMode },
   emit: EmitProgress,
   isClientConnected: ClientConnectedCheck,
 ): Promise<number> {
+  const { mode } = request
   const path = resolveBackupPath(deps.paths, request.file)
   if (path === undefined) throw new ApiError(apiErrors.create('no-backup', { file: request.file }))
   const identities = request.privateKey === undefined ? [] : await parseIdentityFile(request.privateKey)
   const name = basename(path)
   emit(progressSteps.create('reading', { path }))
   const master = await requireIdleMaster(deps)
+  await requireDrillState(deps, mode)
+  if (mode !== 'data') await requireProtocol(deps, PROTOCOL_VERSIONS.recovery)
   const tempRedis = TempRedis.create(deps.paths)
   const id = `${deps.self}-${randomUUID()}`
   const history = new HistoryRestore(deps.paths, id, emit)
@@ -78,11 +87,12 @@ export async function restoreBackup(
     const backup = await loadBackup(tempRedis, path, identities)
     const contents = await readBackupSummary(backup, path)
     for (const step of buildPlan(deps, contents, master)) emit(step)
+    for (const step of await describeItems(deps, backup, contents, mode)) emit(step)
     for (const step of await compareSecuritySettings(deps, backup, contents)) emit(step)
     await history.plan(path, contents.prefix, identities)
     if (!request.yes) return EXIT_NEEDS_CONFIRMATION
     await history.stage(identities)
-    await stageAndPropose(deps, { backup, contents, master, id, name }, emit, isClientConnected)
+    await stageAndPropose(deps, { backup, contents, master, id, name, mode }, emit, isClientConnected)
   } catch (error) {
     history.discard()
     const problem = errorMessage(error)
@@ -90,7 +100,28 @@ export async function restoreBackup(
   } finally {
     await tempRedis.close()
   }
-  return trackRestore(deps, id, name, history, emit)
+  const exitStatus = await trackRestore(deps, id, emit)
+  if (exitStatus === EXIT_STATUS.negative) history.discard()
+  if (exitStatus !== EXIT_STATUS.success) return exitStatus
+  const importExit = await history.awaitImport(deps.self)
+  await awaitReplication(deps, id, name, emit)
+  return importExit
+}
+
+/** Runs `netq config ts del drill [yes]`. If it throws ApiError, nothing was changed. */
+export async function endDrill(deps: RestoreDeps, isConfirmed: boolean, emit: EmitProgress): Promise<number> {
+  await requireDrillState(deps, 'end-drill')
+  const master = await requireIdleMaster(deps)
+  emit(progressSteps.create('drill-end-plan'))
+  if (!isConfirmed) return EXIT_NEEDS_CONFIRMATION
+  const id = `${deps.self}-${randomUUID()}`
+  await stageDrillEnd(await openStage(deps, master), id)
+  proposeRestore(deps, master, id, 'an empty store, to end a drill')
+  const exitStatus = await trackRestore(deps, id, emit)
+  if (exitStatus !== EXIT_STATUS.success) return exitStatus
+  await deps.flusher.flushMajority()
+  emit(progressSteps.create('drill-ended'))
+  return exitStatus
 }
 
 /** Returns the master's report. Throws ApiError if there is none, or a change or restore is in progress. */
@@ -168,27 +199,66 @@ function buildPlan(
   ]
 }
 
+/** Lists what the restore does with each part of the store, and what follows from that. */
+async function describeItems(
+  deps: RestoreDeps,
+  backup: Redis,
+  { prefix }: StoreSummary,
+  mode: RestoreMode,
+): Promise<ProgressStep[]> {
+  const servers = listOlderServers((await pollCluster(deps)).reports, PROTOCOL_VERSIONS.recovery)
+  const current = { redis: await deps.local.redis(), prefix: deps.controller.secrets.prefix }
+  const hasOlderServer = servers.length > 0
+  const plan = await planRestore({ current, backup: { redis: backup, prefix }, mode, hasOlderServer })
+  const steps: ProgressStep[] = RESTORE_ACTIONS.flatMap((action) => {
+    const items = plan
+      .filter((entry) => entry.action === action)
+      .map(({ name, detail }) => ({ name, ...(detail !== '' && { detail }) }))
+    return items.length > 0 ? progressSteps.create('restore-plan', { action, items }) : []
+  })
+  if (hasOlderServer) steps.push(progressSteps.create('settings-need-upgrade', { servers }))
+  else if (plan.some(({ isPassedOver }) => isPassedOver))
+    steps.push(progressSteps.create('settings-passed-over'))
+  const goesLive = plan.some(
+    ({ name, action }) =>
+      CONTACTING_SETTINGS.includes(name) && (action === 'adopted' || action === 'replaced'),
+  )
+  if (mode === 'drill') steps.push(progressSteps.create('drill-plan'))
+  else if (goesLive) steps.push(progressSteps.create('restore-goes-live'))
+  return steps
+}
+
 interface StagingJob {
   readonly backup: Redis
   readonly contents: StoreSummary
   readonly master: ServerReport
   readonly id: string
   readonly name: string
+  readonly mode: RestoreMode
 }
 
 async function stageAndPropose(
   deps: RestoreDeps,
-  { backup, contents, master, id, name }: StagingJob,
+  { backup, contents, master, id, name, mode }: StagingJob,
   emit: EmitProgress,
   isClientConnected: ClientConnectedCheck,
 ): Promise<void> {
-  const { controller, state } = deps
   requireMemory(new RedisInfo(await backup.info('memory')).requireNumber('used_memory'), master)
   const stage = await openStage(deps, master)
-  const keys = await stageBackupForRestore({ from: backup, prefix: contents.prefix, to: stage, id })
+  const keys = await stageBackupForRestore({ from: backup, prefix: contents.prefix, to: stage, id, mode })
   emit(progressSteps.create('brought', { keys, server: master.ip }))
   // Loading and staging can take 25 s on a busy machine, and the operator may have given up meanwhile.
   if (!isClientConnected()) throw new Error(changeBlockers.format(changeBlockers.create('asker-left')))
+  await requireDrillState(deps, mode)
+  proposeRestore(deps, master, id, name)
+}
+
+function proposeRestore(
+  { state, controller }: RestoreDeps,
+  master: ServerReport,
+  id: string,
+  name: string,
+): void {
   const { order, generation } = state.desired?.formed ? state.desired : { order: [master.ip], generation: 0 }
   state.propose({ id, order, base: generation, at: Date.now(), restore: name })
   controller.wakeUp()
@@ -218,13 +288,7 @@ function requireMemory(backupBytes: number, { ip, redis }: ServerReport): void {
   )
 }
 
-async function trackRestore(
-  deps: RestoreDeps,
-  id: string,
-  name: string,
-  history: HistoryRestore,
-  emit: EmitProgress,
-): Promise<number> {
+async function trackRestore(deps: RestoreDeps, id: string, emit: EmitProgress): Promise<number> {
   const { controller } = deps
   const progress = new ProgressReporter(emit)
   const onPoll = ({ reports }: ClusterPollResult, isApplied: boolean) => {
@@ -236,12 +300,6 @@ async function trackRestore(
   }
   const isInTime = createDeadlineCheck(RESTORE_TIMEOUT_MS)
   const exitStatus = await awaitChangeOutcome(controller, id, progress, onPoll, isInTime)
-  if (exitStatus === EXIT_STATUS.success) {
-    const importExit = await history.awaitImport(deps.self)
-    await awaitReplication(deps, id, name, emit)
-    return importExit
-  }
-  if (exitStatus === EXIT_STATUS.negative) history.discard()
   if (exitStatus !== undefined) return exitStatus
   emit(progressSteps.create('not-done-yet', { reason: controller.activity }))
   emit(progressSteps.create('look-at-backups'))

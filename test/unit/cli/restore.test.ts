@@ -2,10 +2,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { backupEncryptionCommands } from '../../../src/cli/commands/backup-encryption.ts'
+import { restoreCommands } from '../../../src/cli/commands/restore.ts'
 
 test('a restore reads its identity file once for the plan and the confirmation, because it may be a pipe', () => {
-  const command = backupEncryptionCommands['config ts restore <file> identity <identity-file> [yes]']!
+  const command = restoreCommands['config ts restore <file> identity <identity-file> [yes]']!
   const directory = mkdtempSync(join(tmpdir(), 'id-'))
   const args = { file: 'backup', 'identity-file': join(directory, 'key') }
   writeFileSync(args['identity-file'], 'key')

@@ -1,0 +1,47 @@
+import { z } from 'zod'
+import { nameListSchema, optionalField, safeNameSchema, safeTextSchema } from '../schemas.ts'
+import { defineMessage, fixedMessage } from './catalog.ts'
+
+/** In the order of the plan. */
+const ACTION_LABELS = {
+  restored: 'Restored',
+  merged: 'Merged with the backup',
+  adopted: 'Adopted from the backup',
+  replaced: "Replaced by the backup's",
+  deleted: 'Deleted, because the backup has none',
+  kept: 'Kept',
+  never: 'Never restored',
+} as const
+
+export type RestoreAction = keyof typeof ACTION_LABELS
+export const RESTORE_ACTIONS = Object.keys(ACTION_LABELS) as RestoreAction[]
+
+/** The plan of `netq config ts restore`, and the output about drills. These are part of `progressSteps`. */
+export const restoreSteps = {
+  'restore-plan': defineMessage(
+    {
+      action: z.enum(RESTORE_ACTIONS),
+      items: z.array(z.object({ name: safeNameSchema, detail: optionalField(safeTextSchema) })).readonly(),
+    },
+    (f) =>
+      `${ACTION_LABELS[f.action]}: ${f.items.map(({ name, detail }) => (detail ? `${name} (${detail})` : name)).join(', ')}.`,
+  ),
+  'settings-passed-over': fixedMessage(
+    "To take the backup's settings in place of the kept ones, including deleted ones, add replace-settings after the file.",
+  ),
+  'settings-need-upgrade': defineMessage(
+    { servers: nameListSchema },
+    (f) =>
+      `Warning: the release on ${f.servers.join(', ')} cannot restore every setting. Upgrade all servers first, or set the kept ones by hand.`,
+  ),
+  'restore-goes-live': fixedMessage(
+    'Warning: this cluster will notify the channels, poll the devices and run the probes that it takes from the backup. To practice on a spare server, add drill after the file.',
+  ),
+  'drill-plan': fixedMessage(
+    'This is a drill: this server will not notify, poll, probe or contact anything else until you run: netq config ts del drill',
+  ),
+  'drill-end-plan': fixedMessage(
+    "Ending the drill deletes this server's current state, baseline, alerts and the settings that a restore brings. The history, the audit log and the backups stay.",
+  ),
+  'drill-ended': fixedMessage('The drill has ended.'),
+}

@@ -1,0 +1,84 @@
+import { hash } from 'node:crypto'
+import { hostname } from 'node:os'
+import type { FastifyInstance } from 'fastify'
+import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
+import type { RestoreMode } from '../../../model/protocol/restore-staging.ts'
+import { ssoSetting } from '../../../model/settings/sso.ts'
+import { siteSetting } from '../../../model/sites/site.ts'
+import { readIfRegularFile } from '../../../platform/files.ts'
+import type { InstallPaths } from '../../../platform/paths.ts'
+import type { StoreHandle } from '../../../store/client/local-connection.ts'
+import { readAuditState } from '../../../store/read/audit-log.ts'
+import { holdsDrill } from '../../../store/settings/drill.ts'
+import { formatShortList } from '../../../text/format/short-list.ts'
+import type { AdminCommandDeps } from '../core/deps.ts'
+import { type LocalStoreDeps, openLocalStore } from '../core/forward-to-master.ts'
+
+/** The commands that contact another system, or store a setting that would. */
+const CONTACTING_ROUTES: ReadonlySet<string> = new Set([
+  ...['/v1/servers', '/v1/servers/trust', '/v1/notifier/test', '/v1/audit-syslog/set', '/v1/sso/set'],
+  ...['/v1/devices/add', '/v1/devices/import', '/v1/devices/accept', '/v1/devices/record'],
+  ...['/v1/sites/add', '/v1/sites/set'],
+])
+
+type DrillDeps = AdminCommandDeps & { readonly paths: InstallPaths }
+
+/** Refuses the commands that would break the silence of a drill, from the moment that it is staged. */
+export function refuseContactDuringDrill(api: FastifyInstance, deps: LocalStoreDeps): void {
+  api.addHook('preHandler', async ({ routeOptions: { url = '' } }) => {
+    if (!CONTACTING_ROUTES.has(url)) return
+    // A server whose Redis is down must still be able to join a cluster. The other commands need the store.
+    if (
+      await openLocalStore(deps)
+        .then(isInDrill)
+        .catch(() => false)
+    )
+      throw new ApiError(apiErrors.create('drill-held'))
+  })
+}
+
+async function isInDrill(store: StoreHandle): Promise<boolean> {
+  // In this order, a swap between the two reads is not missed.
+  const stagedMode = await store.redis.hget(`${store.keys.staged}c:cluster`, 'mode')
+  return stagedMode === 'drill' || holdsDrill(store)
+}
+
+/**
+ * Throws ApiError unless this server may run a restore of this mode. A drill starts only where it has nothing
+ * to silence, and only its end lets the server contact anything again.
+ */
+export async function requireDrillState(deps: DrillDeps, mode: RestoreMode): Promise<void> {
+  const store = await openLocalStore(deps)
+  const isHeld = await holdsDrill(store)
+  if (isHeld && mode !== 'drill' && mode !== 'end-drill') throw new ApiError(apiErrors.create('drill-held'))
+  if (!isHeld && mode === 'end-drill') throw new ApiError(apiErrors.create('no-drill'))
+  const uses = mode === 'drill' && !isHeld ? await listUses(deps, store) : []
+  if (uses.length > 0) throw new ApiError(apiErrors.create('drill-needs-spare', { uses }))
+}
+
+/** Lists the signs that somebody relies on this server. */
+async function listUses({ state, paths }: DrillDeps, store: StoreHandle): Promise<string[]> {
+  const { redis, keys } = store
+  const nodes = await listOtherNodes(store, paths)
+  const notifier = JSON.parse((await redis.hget(keys.settings, 'text')) || '{}') as {
+    'notifier-integrations'?: unknown[]
+    'netq-notifier'?: { syslog_server?: unknown }
+  }
+  const uses = {
+    'a server list': state.desired,
+    [`nodes (${formatShortList(nodes)})`]: nodes.length,
+    'polled devices': await redis.exists(keys.devices),
+    'notification channels': notifier['notifier-integrations']?.length,
+    'a syslog server': notifier['netq-notifier']?.syslog_server ?? (await readAuditState(store)).syslog,
+    sites: await redis.exists(keys.namedSetting(siteSetting)),
+    'single sign-on': await redis.exists(keys.namedSetting(ssoSetting)),
+  }
+  return Object.entries(uses).flatMap(([use, isPresent]) => (isPresent ? use : []))
+}
+
+/** Lists the nodes except this server, whose own agent reports to it once it is installed. */
+async function listOtherNodes({ redis, keys }: StoreHandle, paths: InstallPaths): Promise<string[]> {
+  const [hosts, owners] = await Promise.all([redis.smembers(keys.hosts), redis.hgetall(keys.owners)])
+  const ownDigest = hash('sha1', readIfRegularFile(paths.agentSecret)?.trim() ?? '')
+  return hosts.filter((host) => owners[host] !== ownDigest && host !== hostname().toLowerCase()).sort()
+}

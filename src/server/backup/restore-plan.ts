@@ -1,0 +1,128 @@
+import type { Redis } from 'ioredis'
+import { POLLED_OWNER } from '../../model/devices/poll-status.ts'
+import type { RestoreAction } from '../../model/messages/restore-steps.ts'
+import type { RestoreMode } from '../../model/protocol/restore-staging.ts'
+import {
+  isChoiceAlwaysMarked,
+  listRestoreItems,
+  type RestoreItem,
+} from '../../model/settings/restore-rules.ts'
+import type { ScalarSetting } from '../../model/settings/scalar-setting.ts'
+import { buildStoreKeys } from '../../store/client/keys.ts'
+import { readScalarSetting } from '../../store/settings/scalar.ts'
+import { compareRecords, formatRecordNames, toSettingRecords } from './setting-records.ts'
+
+/** A store, or a loaded backup. */
+export interface PrefixedStore {
+  readonly redis: Redis
+  readonly prefix: string
+}
+
+export interface PlanRequest {
+  readonly current: PrefixedStore
+  readonly backup: PrefixedStore
+  readonly mode: RestoreMode
+  /** True if a server of release 0.3.0 or earlier may do the swap. */
+  readonly hasOlderServer: boolean
+}
+
+export interface PlanEntry {
+  readonly name: string
+  readonly action: RestoreAction
+  /** The value or the records that the action concerns, or ''. */
+  readonly detail: string
+  /** True if `replace-settings` would take something from the backup that this restore leaves out. */
+  readonly isPassedOver?: boolean
+}
+
+type Outcome = Omit<PlanEntry, 'name'>
+type StoredHash = Readonly<Record<string, string>>
+
+const FIXED_ACTIONS = { replace: 'restored', merge: 'merged', keep: 'kept', never: 'never' } as const
+
+/** Predicts what store/lua/restore.lua does with each item. It omits those that neither side has. */
+export async function planRestore(request: PlanRequest): Promise<PlanEntry[]> {
+  const entries = new Map<string, PlanEntry>()
+  for (const item of listRestoreItems()) {
+    const outcome = await planItem(request, item)
+    if (outcome) entries.set(item.name, { name: item.name, ...outcome })
+  }
+  return [...entries.values()]
+}
+
+async function planItem(request: PlanRequest, item: RestoreItem): Promise<Outcome | undefined> {
+  const { rule, key, scalar } = item
+  if (rule === 'adopt') return scalar ? planScalar(request, scalar) : planSetting(request, item)
+  if (rule !== 'fill' && key !== 'c:baseline') return { action: FIXED_ACTIONS[rule], detail: '' }
+  const [isHere, isSaved] = await Promise.all([hasKey(request.current, key), hasKey(request.backup, key)])
+  if (rule === 'replace' && isSaved) return { action: 'restored', detail: '' }
+  if (isHere) return { action: 'kept', detail: '' }
+  return isSaved && request.mode !== 'drill' ? { action: 'adopted', detail: '' } : undefined
+}
+
+async function planScalar(request: PlanRequest, setting: ScalarSetting): Promise<Outcome> {
+  const { current, backup, mode, hasOlderServer } = request
+  const read = ({ redis, prefix }: PrefixedStore) =>
+    readScalarSetting({ redis, keys: buildStoreKeys(prefix) }, setting)
+  const [here, saved] = await Promise.all([read(current), read(backup)])
+  if (here === saved) return { action: 'kept', detail: here }
+  if (mode !== 'data') return { action: 'replaced', detail: `${saved}, now ${here}` }
+  const { field, hash } = setting.wire
+  const [stored, mark] = await current.redis.hmget(`${current.prefix}c:${hash}`, field, `${field}-chosen`)
+  const isUnmarkedChoice = stored !== null && stored !== setting.initial
+  const isKept = mark !== null || (!isChoiceAlwaysMarked(setting) && (isUnmarkedChoice || hasOlderServer))
+  return isKept
+    ? { action: 'kept', detail: `${here}; the backup has ${saved}`, isPassedOver: true }
+    : { action: 'adopted', detail: `${saved}, now ${here}` }
+}
+
+async function planSetting(request: PlanRequest, item: RestoreItem): Promise<Outcome | undefined> {
+  const { current, backup, mode } = request
+  const hash = await readHash(current, item)
+  const savedHash = item.key === 'c:devices' ? await readUsableDevices(request) : await readHash(backup, item)
+  const [here, saved] = [toSettingRecords(item, hash), toSettingRecords(item, savedHash)]
+  const { added, changed, removed } = compareRecords(here, saved)
+  // The only record of a field has the name of the setting.
+  const describe: typeof formatRecordNames = (lists) => (item.field ? '' : formatRecordNames(lists))
+  if (here.size + saved.size === 0) return undefined
+  if (Object.keys(hash).length === 0) return { action: 'adopted', detail: describe({ '': added }) }
+  if (mode !== 'data' && saved.size === 0) return { action: 'deleted', detail: describe({ '': removed }) }
+  if (mode !== 'data' && added.length + changed.length + removed.length > 0)
+    return { action: 'replaced', detail: describe({ adds: added, changes: changed, deletes: removed }) }
+  const needed = item.key === 'c:credentials' ? await listAdoptedCredentials(request) : []
+  const merged = added.filter((name) => needed.includes(name))
+  const missing = added.filter((name) => !merged.includes(name))
+  return {
+    action: merged.length > 0 ? 'merged' : 'kept',
+    detail: describe({ adds: merged, 'the backup also has': missing, 'the backup differs in': changed }),
+    isPassedOver: missing.length + changed.length > 0,
+  }
+}
+
+/** Reads the backup's devices, without those whose name belongs to an agent here. */
+async function readUsableDevices({ current, backup }: PlanRequest): Promise<StoredHash> {
+  const keys = buildStoreKeys(current.prefix)
+  const [devices, owners, hosts] = await Promise.all([
+    backup.redis.hgetall(buildStoreKeys(backup.prefix).devices),
+    current.redis.hgetall(keys.owners),
+    current.redis.smembers(keys.hosts),
+  ])
+  const agents = new Set([...hosts, ...Object.keys(owners)].filter((name) => owners[name] !== POLLED_OWNER))
+  return Object.fromEntries(Object.entries(devices).filter(([name]) => !agents.has(name)))
+}
+
+/** Lists the credentials of the devices that the restore adopts. */
+async function listAdoptedCredentials(request: PlanRequest): Promise<string[]> {
+  if (await hasKey(request.current, 'c:devices')) return []
+  const devices = Object.values(await readUsableDevices(request))
+  return devices.map((text) => (JSON.parse(text) as { credential: string }).credential)
+}
+
+async function readHash({ redis, prefix }: PrefixedStore, { key, field }: RestoreItem): Promise<StoredHash> {
+  if (field === undefined) return redis.hgetall(prefix + key)
+  const text = await redis.hget(prefix + key, field)
+  return text === null ? {} : { [field]: text }
+}
+
+const hasKey = async ({ redis, prefix }: PrefixedStore, key: string) =>
+  (await redis.exists(prefix + key)) === 1

@@ -1,0 +1,85 @@
+-- What a restore (restore.lua) does with the settings.
+
+-- The key, field and rule of each item in model/settings/restore-rules.ts. A scalar setting also has the
+-- value of a new cluster, which is empty for none.
+local RESTORE_ITEMS = { @RESTORE_ITEMS@ }
+
+-- Returns the rules of whole keys. The agents' data has none, and neither has a key of a later release.
+local function index_rules()
+  local rules = {}
+  for _, item in ipairs(RESTORE_ITEMS) do
+    if not item.field then rules[item.key] = item.rule end
+  end
+  return rules
+end
+
+local function restore_scalar(item, replaces)
+  local key, mark = '@PREFIX@' .. item.key, item.field .. '-chosen'
+  local saved, current = call('HGET', STAGED .. item.key, item.field), call('HGET', key, item.field)
+  if not saved or saved == (current or item.default) then return end
+  local is_chosen = call('HEXISTS', key, mark) == 1 or not item.is_marked and current and current ~= item.initial
+  if replaces or not is_chosen then call('HSET', key, item.field, saved) end
+  if replaces then call('HSET', key, mark, '1') end
+end
+
+local function restore_field(item, replaces)
+  local key, saved = '@PREFIX@' .. item.key, call('HGET', STAGED .. item.key, item.field)
+  if replaces then call('HDEL', key, item.field) end
+  if saved then call('HSETNX', key, item.field, saved) end
+end
+
+-- The replacement is a new version, even if it is empty: otherwise each server would publish its netq.yml
+-- again. A receiver that is gone loses its cursor, or it would get old events if it came back.
+local function replace_notifier_settings()
+  local staged, cursors = STAGED .. 'c:settings', CONTROL .. 'cursors'
+  local version = call('HGET', CONTROL .. 'settings', 'version')
+  if not version then return end
+  call('HSET', staged, 'version', int(version + 1))
+  call('HSETNX', staged, 'text', '')
+  local text = call('HGET', staged, 'text')
+  for _, field in ipairs(call('HKEYS', cursors)) do
+    local name = match(field, '^[^ ]*')
+    local entry = name == 'syslog-server' and '"syslog_server":' or '"name":"' .. name .. '"'
+    if name ~= 'syslog' and not find(text, entry, 1, true) then call('HDEL', cursors, field) end
+  end
+end
+
+-- Applies the settings that are fields. If `replaces`, it also makes room for those that are keys.
+local function prepare_settings(replaces)
+  -- Release 0.3.0 stages only this scalar setting, and only if it is on.
+  call('HSETNX', STAGED .. 'c:cluster', 'alert-notifications', call('GETDEL', STAGED .. 'c:alert-notifications') or 'off')
+  if replaces then replace_notifier_settings() end
+  for _, item in ipairs(RESTORE_ITEMS) do
+    if item.rule == 'adopt' then
+      if item.initial then
+        restore_scalar(item, replaces)
+      elseif item.field then
+        restore_field(item, replaces)
+      elseif replaces then
+        call('UNLINK', '@PREFIX@' .. item.key)
+      end
+    end
+  end
+end
+
+-- Deletes what the restore of an empty store would leave of a drill, so that a real restore adopts everything
+-- and raises its own alerts. The revision makes the alert engine reload.
+local function discard_drill(id)
+  local cluster = CONTROL .. 'cluster'
+  for _, item in ipairs(RESTORE_ITEMS) do
+    if item.rule == 'adopt' and item.initial then
+      local key = '@PREFIX@' .. item.key
+      call('HDEL', key, item.field, item.field .. '-chosen')
+      if item.initial ~= '' then call('HSET', key, item.field, item.initial) end
+      call('HSET', STAGED .. item.key, item.field, item.initial ~= '' and item.initial or item.default)
+    end
+  end
+  for _, host in ipairs(call('HKEYS', OWNERS)) do
+    if call('HEXISTS', agent_key(host), 'heard') == 0 then call('HDEL', OWNERS, host) end
+  end
+  for _, name in ipairs({ 'settings', 'baseline', 'observed', 'alert-conditions', 'probes' }) do
+    call('UNLINK', CONTROL .. name)
+  end
+  call('HSET', CONTROL .. 'alerting', 'revision', id)
+  call('HDEL', cluster, 'drill')
+end
