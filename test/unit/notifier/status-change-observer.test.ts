@@ -60,6 +60,13 @@ describe('StatusChangeObserver', () => {
     expect(of(poll({ agents: [agent('leaf01', { seen: NOW - 92 * SECOND })] }))).toEqual([])
   })
 
+  test('leaves a known status alone while it waits for an agent after a restore', () => {
+    const poll = createPoller()
+    poll({ agents: [agent('leaf01', { seen: NOW - 91 * SECOND })] })
+    const agents = ['leaf01', 'leaf02'].map((name) => agent(name, { isRestored: true }))
+    expect(poll({ agents }).filter((row) => row.startsWith('leaf'))).toEqual(['leaf02 {"status":"Waiting"}'])
+  })
+
   test('records pending agents in one row per kind', () => {
     const poll = createPoller()
     const agents = [agent('leaf01')]
