@@ -76,6 +76,8 @@ export class PinnedHttpsClient {
       incoming = response
       resolve(response)
     })
+    // The caller takes the connection over, as `response.socket`.
+    if (options.headers?.upgrade !== undefined) outgoing.on('upgrade', resolve)
     outgoing.end(body)
     return { response: promise, abort }
   }

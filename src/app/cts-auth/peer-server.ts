@@ -1,3 +1,4 @@
+import { createConnection } from 'node:net'
 import { logThrottledClients } from '../../http/connection-limiter.ts'
 import { MAX_HISTORY_BODY_BYTES, PEER_PORT } from '../../model/protocol/peer.ts'
 import { handleNotifierRequest } from '../../notifier/store/master-proxy.ts'
@@ -11,6 +12,8 @@ import { removeHostsLocally } from '../../server/api/settings/decommission.ts'
 import { createPeerServer } from '../../server/peers/server.ts'
 import { openStatsStore } from '../../stats/backend.ts'
 import { handleStatsPeerRequest } from '../../stats/peer-client.ts'
+import { isRedisTlsOnly } from '../../store/client/admin-connection.ts'
+import { REDIS_PORT } from '../../store/client/constants.ts'
 import type { ControlLoop } from './control-loop.ts'
 import type { ClusterDaemonDeps } from './local-server.ts'
 import type { NotifierSettings } from './notifier.ts'
@@ -46,6 +49,11 @@ export async function servePeers(
       log.info(`trusting certificate ${fingerprint} of ${server}, as requested by an operator on ${ip}`)
       controller.wakeUp()
     },
+    // A firewall cannot block the unix socket, but it has no TLS, which the replica may require.
+    connectToRedis: () =>
+      isRedisTlsOnly(paths)
+        ? createConnection({ host: local.boundAddress ?? '127.0.0.1', port: REDIS_PORT, noDelay: true })
+        : createConnection(paths.redisSocket),
     candidates: () => controller.candidates(),
     sources: peerSources,
     flush: (position) => flusher.flushLocal(position),

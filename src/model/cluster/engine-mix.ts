@@ -1,5 +1,6 @@
 import { type HealthReason, healthReasons } from '../messages/health-reasons.ts'
 import type { ServerStatus } from '../messages/server-status.ts'
+import type { BlockedPath } from './blocked-paths.ts'
 import { canLoadFrom, type EngineReport, isSyncIncompatible } from './engine.ts'
 
 /** One row of `netq config ts show server`. */
@@ -8,6 +9,8 @@ export interface ServerSummary {
   readonly role: string
   readonly master: string
   readonly status: ServerStatus
+  /** The servers that cannot use one of its ports. Absent if there are none. */
+  readonly blockedPaths?: readonly BlockedPath[]
 }
 
 /**

@@ -14,6 +14,7 @@ import {
   serverListSchema,
   serverOrderSchema,
 } from '../schemas.ts'
+import { blockedPathsSchema } from './blocked-paths.ts'
 import { clusterKeyReportSchema } from './cluster-key.ts'
 import { type ClientThrottlingStatus, MAX_THROTTLED_ADDRESSES } from './connection-stats.ts'
 import { storeEngineSchema } from './engine.ts'
@@ -90,6 +91,8 @@ const redisReport = z.object({
   engine: optionalField(storeEngineSchema),
   /** The address of this replica's master. Undefined for a master and for a fenced replica. */
   follows: optionalField(safeNameSchema),
+  /** True if it follows that master through the two servers' cts-auth (server/peers/replication-relay.ts). */
+  isRelayed: optionalField(z.boolean()),
   linkUp: z.boolean(),
   /**
    * True once the replica has connected to its master. Until then it has only its on-disk data. False again
@@ -105,8 +108,15 @@ const redisReport = z.object({
   closed: optionalField(z.boolean()),
   /** True if the legacy login is enabled, which a master of protocol 1 needs to switch over. */
   letsFormerIn: optionalField(z.boolean()),
-  /** Progress of a full sync, in percent. */
+  /** Progress of a full sync, in percent. It stays 0 if the master does not announce the size. */
   syncing: optionalField(z.number()),
+  /** The bytes that the running full sync has received, and all bytes from masters since Redis started. */
+  syncedBytes: optionalField(z.number()),
+  receivedBytes: optionalField(z.number()),
+  /** Set from the second full sync in a row that failed until one succeeds, with the cause. */
+  syncFailure: optionalField(lenientEnum('disk', 'unknown')),
+  /** True while cts-auth keeps this replica from starting another full sync. */
+  isSyncPaused: optionalField(z.boolean()),
   /**
    * True from a full sync that could not be loaded until one succeeds or Redis restarts. Redis empties its
    * memory before it loads, so such a replica must not become master. Its files keep the previous data.
@@ -145,6 +155,8 @@ const redisReport = z.object({
   restored: optionalField(z.object({ id: idSchema, time: z.number(), name: safeTextSchema })),
   /** False if the last disk write failed. A master with a full disk rejects writes. */
   diskOk: z.boolean(),
+  /** True if the last rewrite of the append-only file failed, so that the file keeps growing. */
+  rewriteFailed: optionalField(z.boolean()),
   /** True at the memory limit, where a master rejects rows until memory is freed. */
   memoryFull: optionalField(z.boolean()),
   filled: optionalField(memoryBreakdown),
@@ -159,6 +171,8 @@ const sentinelReport = z.object({
   others: z.number(),
   /** The addresses of all replicas and Sentinels that it tracks, including dead ones. */
   knows: z.array(safeNameSchema).max(100),
+  /** The replicas and Sentinels that it considers down, if any. */
+  down: optionalField(z.array(z.object({ server: safeNameSchema, port: z.number() })).max(100)),
   quorum: z.boolean(),
   /** Time without a quorum. A Sentinel briefly has none after it starts or stalls. */
   noQuorumMs: z.number(),
@@ -245,6 +259,10 @@ export const reportFieldsSchema = z.object({
   /** Absent if Redis is stopped or unresponsive; `redisProblem` is set in the second case. */
   redis: optionalField(redisReport),
   redisProblem: optionalField(safeTextSchema),
+  /** True if the file system of the store has no space left, whether or not Redis runs. */
+  isDiskFull: optionalField(z.boolean()),
+  /** The other members' ports that this server cannot use. Absent before protocol 15, which tests none. */
+  blockedPaths: optionalField(blockedPathsSchema),
   sentinel: optionalField(sentinelReport),
   sentinelProblem: optionalField(safeTextSchema),
   /** Processes with the configuration of another netq version. They are restarted when that is safe. */

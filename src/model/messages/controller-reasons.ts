@@ -168,6 +168,27 @@ export const controllerReasons = defineCatalog({
     (f) =>
       `no replica could load a full sync from this server's Redis version; switching over to ${f.server}`,
   ),
+  'sync-paused': fixedMessage('full syncs keep failing; waiting before the next attempt'),
+  'sync-resumed': fixedMessage('trying the full sync again'),
+  'rewrite-retried': fixedMessage('the last rewrite of the append-only file failed; trying again'),
+  'sentinel-bypassed': fixedMessage(
+    'a path between the servers is blocked; they will choose the next master without Sentinel',
+  ),
+  relaying: serverMessage(
+    (f) => `cannot connect to the Redis of the master ${f.server}; copying its data through cts-auth`,
+  ),
+  'relay-syncing': fixedMessage('stopping Sentinel while a replica copies the data through cts-auth'),
+  'master-unreachable': serverMessage(
+    (f) => `no other server can connect to this server's Redis; handing the master role to ${f.server}`,
+  ),
+  'successor-behind': serverMessage(
+    (f) =>
+      `${f.server} cannot connect to this server on port 6379 or 9001, and lacks acknowledged changes; open one of these ports`,
+  ),
+  'successor-blocked': defineMessage(
+    { ...server, from: safeNameSchema },
+    (f) => `waiting until ${f.from} can connect to the Redis of ${f.server}`,
+  ),
   'sync-failed': fixedMessage('the full sync could not be loaded; excluding this server from failovers'),
   reloading: serverMessage(
     (f) =>

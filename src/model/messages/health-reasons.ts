@@ -1,10 +1,17 @@
 import { z } from 'zod'
 import { formatAge } from '../../text/format/duration.ts'
+import { blockedPathsSchema, formatBlockedPaths } from '../cluster/blocked-paths.ts'
 import { formatEngine, storeEngineSchema } from '../cluster/engine.ts'
-import { numberFactSchema, optionalField, safeNameSchema, safeTextSchema } from '../schemas.ts'
+import {
+  nameListSchema,
+  numberFactSchema,
+  optionalField,
+  safeNameSchema,
+  safeTextSchema,
+} from '../schemas.ts'
 import { type CatalogValue, defineCatalog, defineMessage, fixedMessage } from './catalog.ts'
 import { controllerReasons } from './controller-reasons.ts'
-import { serverStatuses } from './server-status.ts'
+import { formatSyncProgress, serverStatuses } from './server-status.ts'
 
 const formatSeconds = (seconds: number) => formatAge(Math.round(seconds * 1000))
 /** An absent `server` means the local server. */
@@ -42,8 +49,8 @@ export const healthReasons = defineCatalog({
   ),
   'follows-nobody': fixedMessage('this server is a replica, but no master is known'),
   copying: defineMessage(
-    { master: safeNameSchema, percent: numberFactSchema },
-    (f) => `this server is syncing from ${f.master} (${f.percent}%)`,
+    { master: safeNameSchema, percent: numberFactSchema, bytes: optionalField(numberFactSchema) },
+    (f) => `this server is syncing from ${f.master} (${formatSyncProgress(f.percent, f.bytes)})`,
   ),
   'sync-failed': defineMessage(
     server,
@@ -108,6 +115,15 @@ export const healthReasons = defineCatalog({
     },
     (f) =>
       `the servers run different Redis versions, and not all can load a full sync from ${formatEngine(f.target)}. Install that version on ${f.upgrade.map(({ server, engine }) => `${server} (now ${formatEngine(engine)})`).join(', then on ')}, and restart one server at a time`,
+  ),
+  'path-blocked': defineMessage(
+    { server: safeNameSchema, paths: blockedPathsSchema },
+    (f) => `${f.server} is ${formatBlockedPaths(f.paths)}`,
+  ),
+  'paths-untested': defineMessage(
+    { servers: nameListSchema },
+    (f) =>
+      `the paths from ${f.servers.join(' and ')} are untested, because an older release cannot test them`,
   ),
   'not-formed': defineMessage({ doing: controllerReasons.schema }, (f) => controllerReasons.format(f.doing)),
   'not-ok': defineMessage(

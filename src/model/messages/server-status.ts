@@ -1,7 +1,13 @@
 import { formatAge } from '../../text/format/duration.ts'
+import { formatBytes } from '../../text/format/units.ts'
+import { blockedPathsSchema, formatBlockedPaths } from '../cluster/blocked-paths.ts'
 import { numberFactSchema, optionalField, safeNameSchema, safeTextSchema } from '../schemas.ts'
 import { type CatalogValue, defineCatalog, defineMessage, fixedMessage } from './catalog.ts'
 import { unreachableReasons } from './unreachable-reasons.ts'
+
+/** `bytes` replaces the percentage while the size of the transfer is unknown. */
+export const formatSyncProgress = (percent: number, bytes: number | undefined): string =>
+  percent === 0 && bytes ? formatBytes(bytes) : `${percent}%`
 
 /**
  * The values of the Status column of `show server`. Volatile facts are optional (see stripVolatileFacts).
@@ -23,8 +29,14 @@ export const serverStatuses = defineCatalog({
   'redis-down': fixedMessage('Redis is down'),
   'disk-failing': fixedMessage('disk full or failing'),
   syncing: defineMessage(
-    { percent: optionalField(numberFactSchema) },
-    (f) => `syncing${f.percent === undefined ? '' : ` ${f.percent}%`}`,
+    { percent: optionalField(numberFactSchema), bytes: optionalField(numberFactSchema) },
+    (f) => `syncing${f.percent === undefined ? '' : ` ${formatSyncProgress(f.percent, f.bytes)}`}`,
+  ),
+  'sync-failing': fixedMessage('full sync keeps failing'),
+  'rewrite-failing': fixedMessage('cannot rewrite its append-only file'),
+  'too-little-memory': fixedMessage('too little memory to take over'),
+  blocked: defineMessage({ paths: optionalField(blockedPathsSchema) }, (f) =>
+    formatBlockedPaths(f.paths ?? []),
   ),
   'cannot-load-sync': fixedMessage('cannot load sync'),
   fenced: fixedMessage('fenced'),

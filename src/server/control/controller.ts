@@ -20,6 +20,7 @@ import {
 import type { ControlDecision, ControlDecisionInput } from './decide/types.ts'
 import type { ControlEnvironment } from './environment.ts'
 import { ConditionTimers } from './observe/condition-timers.ts'
+import { PathTester } from './observe/path-tester.ts'
 import { buildServerStatusRows } from './observe/server-status-table.ts'
 import { StatusAgeTracker } from './observe/status-age-tracker.ts'
 
@@ -80,6 +81,7 @@ export class ClusterController {
   private proposedServers: readonly string[] = []
   private joiningServers: readonly string[] = []
   private readonly masterProbe: ReturnType<ControlEnvironment['createMasterLossDetector']>
+  private readonly paths: PathTester
   readonly statusAges = new StatusAgeTracker()
   private readonly outcomes = new Map<string, ProposalOutcome>()
   private lastLoggedReason = ''
@@ -94,6 +96,7 @@ export class ClusterController {
     this.deps = deps
     // A monotonic clock: setting the wall clock back must not suspend the master's heartbeats.
     this.timers = new ConditionTimers(() => deps.clock.monotonicNow())
+    this.paths = new PathTester(deps)
     this.masterProbe = deps.createMasterLossDetector({
       connect: (ip) => deps.executor.connectToPeerRedis(ip),
       onLost: (master, silentMs) => this.onMasterLost(master, silentMs),
@@ -128,6 +131,7 @@ export class ClusterController {
     const clusterKey = await this.deps.rotator.report({ redis, sentinel })
     const lost = this.masterProbe.check(redis)
     const noQuorumMs = this.timers.trackQuorumLoss(sentinel)
+    const { syncFailure } = this.timers.retries
     const filled = redis?.role === 'master' ? housekeeping.memoryUsage : undefined
     return {
       ip: this.deps.self,
@@ -145,10 +149,20 @@ export class ClusterController {
       greets: this.joiningServers,
       voted: state.vote.epoch,
       clusterKey,
+      blockedPaths: this.paths.blockedPaths,
       ...this.deps.extraFields(),
       doing: this.activity,
       ...observed,
-      ...(redis ? { redis: { ...redis, ...(lost ? { lost } : {}), ...(filled ? { filled } : {}) } } : {}),
+      ...(redis
+        ? {
+            redis: {
+              ...redis,
+              ...(lost ? { lost } : {}),
+              ...(filled ? { filled } : {}),
+              ...(syncFailure && !redis.linkUp ? { syncFailure } : {}),
+            },
+          }
+        : {}),
       ...(sentinel ? { sentinel: { ...sentinel, noQuorumMs } } : {}),
     }
   }
@@ -219,6 +233,7 @@ export class ClusterController {
     try {
       const [mine, peers] = await Promise.all([this.report(), this.pollPeers()])
       this.finalizeProposal(mine, peers)
+      this.paths.update(mine, peers)
       const seen = this.timers.buildView(self, mine, peers)
       const view: ControlDecisionInput = executor.isAofCorrupt ? { ...seen, isAofCorrupt: true } : seen
       if (mine.redis?.role === 'replica') executor.promotionCause = MASTER_CHANGE_CAUSES.failover

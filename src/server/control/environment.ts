@@ -1,9 +1,11 @@
 import type { Redis } from 'ioredis'
 import type { ClusterSecrets } from '../../config/secrets.ts'
+import type { PathProblem } from '../../model/cluster/blocked-paths.ts'
 import type { Clock } from '../../platform/clock.ts'
 import type { ServiceSupervisor } from '../../platform/daemon/supervisor.ts'
 import type { RedisConnectOptions } from '../../store/client/connection.ts'
 import type { PeerClient } from '../peers/client.ts'
+import type { ReplicationRelay } from '../peers/replication-relay.ts'
 import type { LocalAdminConnections } from '../redis/admin-connections.ts'
 import type { RedisConfigParams, SentinelConfigParams } from '../redis/config.ts'
 import type { AofProblem } from '../redis/data-directory.ts'
@@ -31,6 +33,9 @@ export interface ControlEnvironment {
   readonly housekeeping: Pick<LimitsAndRetentionUpdater, 'run' | 'memoryUsage'>
   /** Connects to another server's Redis or Sentinel. */
   connectRemote(options: RedisConnectOptions): Promise<Redis>
+  /** Tests a port of another server. Never rejects. @returns undefined if it works */
+  probePath(ip: string, port: number): Promise<PathProblem | undefined>
+  readonly relay: Pick<ReplicationRelay, 'open' | 'close' | 'findMaster'>
   /** Reads the state of the local Redis and Sentinel. */
   probeLocal(prefix: string): Promise<LocalProbeResult>
   createMasterLossDetector(

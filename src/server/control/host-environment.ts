@@ -7,8 +7,11 @@ import type { Logger } from '../../platform/log.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import { isRedisTlsOnly } from '../../store/client/admin-connection.ts'
 import { connectRedis } from '../../store/client/connection.ts'
+import { REDIS_PORT, toTlsPort } from '../../store/client/constants.ts'
 import type { PeerClient } from '../peers/client.ts'
 import type { ClusterState } from '../peers/cluster-state.ts'
+import { probePath } from '../peers/path-probe.ts'
+import { ReplicationRelay } from '../peers/replication-relay.ts'
 import type { AdminConnections } from '../redis/admin-connections.ts'
 import { formatRedisConfig, formatSentinelConfig, parseSentinelEpoch } from '../redis/config.ts'
 import {
@@ -18,8 +21,9 @@ import {
   prepareDataDirectory,
 } from '../redis/data-directory.ts'
 import type { RedisFileHandover } from '../redis/file-handover.ts'
+import { requireAddressDependency } from './act/deps.ts'
 import { LimitsAndRetentionUpdater } from './act/limits-and-retention.ts'
-import { PeerCaBundle } from './act/redis-tls.ts'
+import { getPeerTlsOptions, PeerCaBundle } from './act/redis-tls.ts'
 import { writeSafetyCopy } from './act/safety-copy.ts'
 import type { ControlEnvironment, RedisFiles } from './environment.ts'
 import { probeLocalServices } from './observe/local-probe.ts'
@@ -39,17 +43,27 @@ interface HostDeps {
 
 /** Connects the control loop to this machine's clock, processes, files and network. */
 export function createHostEnvironment(deps: HostDeps): ControlEnvironment {
-  const { services, local, peers } = deps
+  const { services, local, peers, state } = deps
+  const files = createRedisFiles(deps)
+  const relay = new ReplicationRelay((master) => requireAddressDependency(peers).connectToRedis(master))
   return {
     clock: SYSTEM_CLOCK,
     randomHex: (bytes) => randomBytes(bytes).toString('hex'),
     services,
     local,
     peers,
-    files: createRedisFiles(deps),
+    files,
+    relay,
     housekeeping: new LimitsAndRetentionUpdater(SYSTEM_CLOCK),
     connectRemote: connectRedis,
-    probeLocal: (prefix) => probeLocalServices(services, local, prefix),
+    probePath: (host, port) =>
+      probePath({
+        host,
+        port,
+        ...(local.boundAddress === undefined ? {} : { localAddress: local.boundAddress }),
+        ...getPeerTlsOptions({ files, state }, host, port === toTlsPort(REDIS_PORT)),
+      }),
+    probeLocal: (prefix) => probeLocalServices(services, local, prefix, relay),
     createMasterLossDetector: (hooks) =>
       new MasterLossDetector({ ...hooks, localAddress: local.boundAddress }),
   }

@@ -1,6 +1,7 @@
 import { listEngineProblems } from '../../model/cluster/engine-mix.ts'
 import { CLUSTER_HEALTH_STATES, type ClusterHealth, createUnknownHealth } from '../../model/cluster/health.ts'
 import { healthReasons } from '../../model/messages/health-reasons.ts'
+import { listHiddenBlockedPaths, listUntestedPaths } from './path-problems.ts'
 import { evaluateProbe, getFreshObservation, type ProbeResult, probeMasterWritable } from './probes.ts'
 import type { ClusterObservation, HealthSnapshot } from './types.ts'
 
@@ -31,6 +32,7 @@ export function checkClusterHealth(snapshot: HealthSnapshot): ClusterHealth {
     ...servers.flatMap(({ server, status }) =>
       status.code === 'ok' ? [] : [healthReasons.create('not-ok', { server, status })],
     ),
+    ...listHiddenBlockedPaths(servers),
   ]
   const exit = !writes.ok ? 2 : allReasons.length > 1 ? 1 : 0
   return {
@@ -38,7 +40,9 @@ export function checkClusterHealth(snapshot: HealthSnapshot): ClusterHealth {
     exit,
     writesTaken: writes.known ? writes.ok : null,
     master: writes.master ?? null,
-    reasons: allReasons.map(healthReasons.toMessage),
+    reasons: [...allReasons, ...(formed ? listUntestedPaths(servers, reports) : [])].map(
+      healthReasons.toMessage,
+    ),
     ageSeconds: Math.round(ageMs / 100) / 10,
   }
 }

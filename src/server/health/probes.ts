@@ -169,10 +169,12 @@ function probeReplica(redis: RedisObservation, now: number, maxLagMs: number): P
     : pass(toReason('copy-in-time', { master, seconds }))
 }
 
-function probeLink({ follows: master, syncing: percent, syncFailed, linkUp }: RedisObservation): ProbeResult {
+function probeLink(redis: RedisObservation): ProbeResult {
+  const { follows: master, syncing: percent, syncedBytes: bytes, syncFailed, linkUp } = redis
   if (master === undefined) return fail(toReason('follows-nobody'))
   if (syncFailed) return fail(toReason('sync-failed', {}))
-  if (percent !== undefined) return fail(toReason('copying', { master, percent }))
+  if (percent !== undefined)
+    return fail(toReason('copying', { master, percent, ...(bytes ? { bytes } : {}) }))
   return linkUp ? pass(toReason('is-replica', { master })) : fail(toReason('link-down', { master }))
 }
 

@@ -16,6 +16,7 @@ export type RedisObservation = Pick<
   | 'linkUp'
   | 'loading'
   | 'syncing'
+  | 'syncedBytes'
   | 'syncFailed'
   | 'engine'
   | 'offset'
@@ -31,6 +32,7 @@ export type RedisObservation = Pick<
 
 /** State of a server's processes. One that is stopped or unresponsive (`redisProblem`) is absent. */
 export interface ServerObservation {
+  readonly protocol?: number
   readonly installedCertificate?: CertificateValidity
   readonly notifierSilentSeconds?: number
   readonly redis?: RedisObservation

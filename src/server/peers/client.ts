@@ -1,4 +1,5 @@
 import type { IncomingMessage } from 'node:http'
+import type { Socket } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { z } from 'zod'
 import { PinnedHttpsClient, readResponseBody } from '../../http/pinned-client.ts'
@@ -26,6 +27,7 @@ import {
   type NotifierPeerResponse,
   PEER_PORT,
   peerResponseSchemas,
+  REDIS_RELAY_PATH,
   type ReplicationPosition,
   type RestoreStagingPeerRequest,
   SENDER_HEADER,
@@ -358,6 +360,23 @@ export class PeerClient {
       schema: peerResponseSchemas.past,
       description: 'history response',
     })
+  }
+
+  /** Opens a connection to the Redis of `ip` through its cts-auth. */
+  async connectToRedis(ip: string): Promise<Socket> {
+    const { response, abort } = this.https.request({
+      host: ip,
+      port: PEER_PORT,
+      path: REDIS_RELAY_PATH,
+      headers: { [SENDER_HEADER]: this.address, connection: 'upgrade', upgrade: 'redis' },
+      verifyCertificate: (fingerprint) => verifyPeerCertificate(this.state, ip, fingerprint, this.candidates),
+    })
+    const refusal = new Error(`${ip} did not relay the connection to its Redis`)
+    const timer = setTimeout(() => abort(refusal), CONNECT_TIMEOUT_MS)
+    const { statusCode, socket } = await response.finally(() => clearTimeout(timer))
+    if (statusCode === 101) return socket.setNoDelay().unref()
+    abort(refusal)
+    throw refusal
   }
 
   close(): void {

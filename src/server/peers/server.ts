@@ -1,5 +1,6 @@
+import type { IncomingMessage } from 'node:http'
 import type { Server } from 'node:https'
-import { isIP } from 'node:net'
+import { isIP, type Socket } from 'node:net'
 import { type FastifyInstance, type FastifyRequest, fastify } from 'fastify'
 import type { z } from 'zod'
 import {
@@ -29,6 +30,7 @@ import {
   type NotifierPeerRequest,
   type NotifierPeerResponse,
   peerRequestSchemas,
+  REDIS_RELAY_PATH,
   type ReplicationPosition,
   type RestoreStagingPeerRequest,
   SENDER_HEADER,
@@ -53,6 +55,7 @@ import {
 } from './certificate-pinning.ts'
 import type { ClusterState } from './cluster-state.ts'
 import { PeerSources } from './peer-sources.ts'
+import { spliceSockets } from './replication-relay.ts'
 
 const HANDSHAKE_TIMEOUT_MS = 5000
 const REQUEST_TIMEOUT_MS = 10_000
@@ -103,6 +106,8 @@ export interface PeerHandlers {
   readHistory(request: HistoryPeerRequest): Promise<object>
   /** Lists this server's clients that hardening affects. */
   listClients(): Promise<ServerClients>
+  /** Connects to the local Redis, for a member that cannot. */
+  connectToRedis(): Socket
   candidates: ProposedServerSource
   readonly sources?: PeerSources
   readonly log: Pick<Logger, 'error'>
@@ -137,15 +142,34 @@ export function createPeerServer(
     if (!state.desired?.order.includes(ip))
       throw new ApiError(apiErrors.create('no-other-server', { server: ip }))
   }
-  server.addHook('onRequest', async (request, reply) => {
-    const fingerprint256 = getPeerFingerprint(request.raw.socket)
-    const [ip, source] = [getSender(request), getRemoteAddress(request.raw.socket)]
-    const lists = state.listsWithout(ip)
-    if (lists.length > 0 && fingerprint256 === state.pin(ip))
-      reply.header(MEMBERSHIPS_HEADER, JSON.stringify(lists))
-    verifyPeerCertificate(state, ip, fingerprint256, handlers.candidates, ip === source)
+  const authenticate = (raw: IncomingMessage, route: string) => {
+    const [ip, source] = [getSender({ raw }), getRemoteAddress(raw.socket)]
+    verifyPeerCertificate(state, ip, getPeerFingerprint(raw.socket), handlers.candidates, ip === source)
     sources.record(ip, source)
-    if (!PROPOSED_SERVER_ROUTES.includes(request.routeOptions.url ?? '')) requireMember(ip)
+    if (!PROPOSED_SERVER_ROUTES.includes(route)) requireMember(ip)
+  }
+  server.addHook('onRequest', async (request, reply) => {
+    const ip = getSender(request)
+    const lists = state.listsWithout(ip)
+    if (lists.length > 0 && getPeerFingerprint(request.raw.socket) === state.pin(ip))
+      reply.header(MEMBERSHIPS_HEADER, JSON.stringify(lists))
+    authenticate(request.raw, request.routeOptions.url ?? '')
+  })
+  const relayed = new Set<Socket>()
+  server.server.on('upgrade', (raw: IncomingMessage, socket: Socket) => {
+    try {
+      if (raw.url !== REDIS_RELAY_PATH) throw new Error('no such route')
+      authenticate(raw, REDIS_RELAY_PATH)
+    } catch {
+      socket.destroy()
+      return
+    }
+    socket.write('HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: redis\r\n\r\n')
+    relayed.add(socket.once('close', () => relayed.delete(socket)))
+    spliceSockets(socket, handlers.connectToRedis())
+  })
+  server.addHook('preClose', async () => {
+    for (const socket of relayed) socket.destroy()
   })
   server.setErrorHandler(async (error, request, reply) => {
     const known = error instanceof UntrustedPeerError ? toUntrustedProblem(error) : errorToProblem(error)
@@ -213,9 +237,9 @@ export function createPeerServer(
   return server as FastifyInstance<Server>
 }
 
-/** Returns the announced address of the requesting server. The `onRequest` hook authenticates it. */
-function getSender({ headers, raw }: FastifyRequest): string {
-  const claimed = headers[SENDER_HEADER]
+/** Returns the announced address of the requesting server. `authenticate` verifies it. */
+function getSender({ raw }: Pick<FastifyRequest, 'raw'>): string {
+  const claimed = raw.headers[SENDER_HEADER]
   return typeof claimed === 'string' && isIP(claimed) ? normalizeIp(claimed) : getRemoteAddress(raw.socket)
 }
 

@@ -68,6 +68,12 @@ function formatPortSettings(port: number, onlyTls: boolean, paths: InstallPaths)
 /** Master address of a fenced Redis. Nothing listens on port 1, so it stays a replica without a master. */
 export const FENCED_MASTER_ADDRESS = { ip: '127.0.0.1', port: 1 } as const
 
+/**
+ * A `masteruser` that no master knows. It pauses replication before the master forks for a full sync, and
+ * unlike a change of the master's address, Sentinel does not undo it.
+ */
+export const PAUSED_REPLICA_USER = 'netq-sync-paused'
+
 /** Connection limit of Redis and of Sentinel. ConnectionLimiter starts closing connections at half. */
 export const MAX_REDIS_CONNECTIONS = 10_000
 /**

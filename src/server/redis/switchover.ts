@@ -4,6 +4,7 @@ import { type Clock, SYSTEM_CLOCK } from '../../platform/clock.ts'
 import { connectRedis, type RedisConnectOptions } from '../../store/client/connection.ts'
 import { REDIS_PORT } from '../../store/client/constants.ts'
 import { RedisInfo } from '../../store/client/redis-info.ts'
+import type { ReplicationRelay } from '../peers/replication-relay.ts'
 
 /** Redis resumes writes by itself after this time. Shorter than Sentinel's down-after time. */
 const WRITE_PAUSE_MS = 900
@@ -66,10 +67,12 @@ export async function promoteWhenCaughtUp(
   offset: number,
   isAwaited: () => boolean = () => true,
   clock: Clock = SYSTEM_CLOCK,
+  relay?: Pick<ReplicationRelay, 'findMaster'>,
 ): Promise<void> {
   for (const deadline = clock.monotonicNow() + CATCH_UP_TIMEOUT_MS; ; ) {
     const info = new RedisInfo(await candidate.info('replication'))
-    if (info.text('master_host') !== master) throw toPromotionError(`${ip} is not a replica of ${master}`)
+    const follows = relay?.findMaster(info.number('master_port')) ?? info.text('master_host')
+    if (follows !== master) throw toPromotionError(`${ip} is not a replica of ${master}`)
     const localOffset = info.requireNumber('slave_repl_offset')
     if (!isAwaited() || localOffset > offset)
       throw toPromotionError(`${master} has already resumed writes; nothing was changed`)

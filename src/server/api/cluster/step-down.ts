@@ -1,6 +1,7 @@
 import type { ServerReport } from '../../../model/cluster/server-report.ts'
 import { EXIT_STATUS } from '../../../model/messages/exit-status.ts'
 import { type EmitProgress, progressSteps } from '../../../model/messages/progress.ts'
+import { findBlockedSource } from '../../control/decide/blocked-paths.ts'
 import { lacksQuorum } from '../../control/decide/cluster-facts.ts'
 import {
   listIncompatibleReplicas,
@@ -38,7 +39,9 @@ export async function stepDownAsMaster(deps: AdminCommandDeps, emit: EmitProgres
   if (localReport.redis?.role !== 'master')
     return emitFinalSteps(emit, EXIT_STATUS.success, progressSteps.create('not-the-master', { server: self }))
   const members = order.flatMap((ip) => reports.filter((report) => report.ip === ip))
-  const inSync = members.filter((report) => report.ip !== self && isInSync(report, localReport))
+  const inSync = members.filter(
+    (report) => report.ip !== self && isInSync(report, localReport) && !findBlockedSource(report.ip, members),
+  )
   const candidates = sortByCompatibility(inSync, members)
   // If several servers are stopping at once, prefer one that is not, but accept any.
   const successor = candidates.find(({ stepsDown }) => !stepsDown) ?? candidates[0]

@@ -25,6 +25,7 @@ import {
   type StoredRoles,
   toServersJson,
 } from '../../control/observe/server-status-table.ts'
+import { listHiddenBlockedPaths, listUntestedPaths } from '../../health/path-problems.ts'
 import { type ClusterPollResult, pollCluster } from '../core/cluster-poll.ts'
 import type { AdminCommandDeps } from '../core/deps.ts'
 import { type LocalStoreDeps, openLocalStore } from '../core/forward-to-master.ts'
@@ -109,7 +110,8 @@ export async function renderServerStatus(
   const keyStatus = evaluateClusterKey(poll)
   const clusterKey = toClusterKeyJson(keyStatus, now)
   const engineProblems = localReport.desired?.formed ? listEngineProblems(rows, collectReports(poll)) : []
-  const engineWarnings = engineProblems
+  const untestedPaths = localReport.desired?.formed ? listUntestedPaths(rows, collectReports(poll)) : []
+  const warnings = [...engineProblems, ...listHiddenBlockedPaths(rows), ...untestedPaths]
     .map((reason) => `WARNING: ${healthReasons.format(reason)}.\n`)
     .join('')
   if (request.address === undefined) {
@@ -125,10 +127,11 @@ export async function renderServerStatus(
         memory: memory ?? null,
         clusterKey,
         engineProblems: engineProblems.map(healthReasons.toMessage),
+        untestedPaths: untestedPaths.map(healthReasons.toMessage),
       }
     const footers =
       formatEngineFooter(rows) +
-      (engineWarnings && `\n${engineWarnings}`) +
+      (warnings && `\n${warnings}`) +
       formatPendingChanges(pending, now) +
       formatRotationFooter(keyStatus) +
       formatMemoryUsage(memory)
@@ -147,7 +150,7 @@ export async function renderServerStatus(
   if ('report' in probe) detail.push(['Cluster key', formatClusterKey(probe.report, keyStatus, now)])
   const width = Math.max(...detail.map(([name]) => name.length))
   const lines = detail.map(([name, value]) => `${name.padEnd(width)}  ${value}\n`)
-  return lines.join('') + (engineWarnings && `\n${engineWarnings}`)
+  return lines.join('') + (warnings && `\n${warnings}`)
 }
 
 /** Builds one status row per server, with the time of its last change. `now` is in ms since the epoch. */

@@ -4,10 +4,11 @@ import type { ProposalRejection } from '../../../model/cluster/server-report.ts'
 import { MASTER_CHANGE_CAUSES } from '../../../model/messages/failover-causes.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import { getBoundAddress } from '../../../platform/net/server-addresses.ts'
-import { LEGACY_ADMIN_USER, REDIS_PORT } from '../../../store/client/constants.ts'
+import { LEGACY_ADMIN_USER, REDIS_PORT, REPLICA_USER } from '../../../store/client/constants.ts'
 import { loadLuaLibrary } from '../../../store/client/lua-library.ts'
 import { buildDefaultUserAcl, buildLegacyAdminAcl } from '../../redis/acl.ts'
 import { callStoreFunction } from '../../redis/admin-connections.ts'
+import { FENCED_MASTER_ADDRESS, PAUSED_REPLICA_USER } from '../../redis/config.ts'
 import { followBoundAddress } from '../../redis/ports-and-sockets.ts'
 import {
   announceMaster,
@@ -93,6 +94,7 @@ export class ActionExecutor {
       if (view.mine.sentinel?.onlyTls) this.outdated.add('sentinel')
     }
     await this.tlsSwitch.run(view)
+    if (view.mine.redis && !view.mine.redis.isRelayed) this.deps.relay.close()
     switch (action.do) {
       case 'nothing':
         return
@@ -101,7 +103,12 @@ export class ActionExecutor {
       case 'refuse-clear-text':
         return setRedisTlsOnly(await local.redis(), paths, action.enabled)
       case 'follow':
-        return this.follow(action.master)
+        return action.isRelayed ? this.followThroughRelay(action.master) : this.follow(action.master)
+      case 'pause-sync':
+        return this.call('CONFIG', 'SET', 'masteruser', action.isPaused ? PAUSED_REPLICA_USER : REPLICA_USER)
+      case 'rewrite-aof':
+        // Redis logs why it cannot start, and the status keeps showing the failure.
+        return this.call('BGREWRITEAOF').catch(() => {})
       case 'form':
         return this.membership.form()
       case 'join':
@@ -225,6 +232,10 @@ export class ActionExecutor {
     // A demoted master may hold writes that no replica has. Archive them before the sync overwrites them.
     if (((await redis.call('ROLE')) as string[])[0] === 'master') this.archiveBeforeDemotion(master)
     await redis.call('REPLICAOF', master, REDIS_PORT)
+  }
+
+  private async followThroughRelay(master: string): Promise<void> {
+    await this.call('REPLICAOF', FENCED_MASTER_ADDRESS.ip, String(await this.deps.relay.open(master)))
   }
 
   private archiveBeforeDemotion(master: string): void {

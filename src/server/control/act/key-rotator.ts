@@ -29,6 +29,8 @@ interface KeyRotatorDeps
   audit(event: AuditEvent): void
 }
 
+/** A password that was changed by hand fails only at the next login, which may be in a failover. */
+const VERIFY_INTERVAL_MS = 10_000
 const SYSTEM_EVENT = { user: 'netq', source: 'system', result: 'succeeded' } as const
 
 type Service = 'redis' | 'sentinel'
@@ -42,7 +44,7 @@ type RunningServices = { readonly [S in Service]?: LocalProbeResult[S] | undefin
 export class KeyRotator {
   private readonly deps: KeyRotatorDeps
   /** The secrets that the process behind each connection is known to have. Saves six commands a report. */
-  private verified = new WeakMap<Redis, ClusterSecrets>()
+  private verified = new WeakMap<Redis, { readonly secrets: ClusterSecrets; readonly until: number }>()
   private problem: string | undefined
 
   constructor(deps: KeyRotatorDeps) {
@@ -151,9 +153,10 @@ export class KeyRotator {
   private async hasCredentials(service: Service, secrets: ClusterSecrets): Promise<boolean> {
     const { verified } = this
     const admin = await this.deps.local[service]()
-    if (verified.get(admin) === secrets) return true
+    const [known, now] = [verified.get(admin), this.deps.clock.monotonicNow()]
+    if (known?.secrets === secrets && now < known.until) return true
     if ((await planCredentialChanges(service, admin, secrets)).commands.length > 0) return false
-    verified.set(admin, secrets)
+    verified.set(admin, { secrets, until: now + VERIFY_INTERVAL_MS })
     return true
   }
 

@@ -74,13 +74,18 @@ export function shouldStartTlsOnly(view: ControlDecisionInput, files: RedisFiles
 /**
  * Returns the connection options for a peer's Redis or Sentinel: in TLS-only mode, a check that its
  * certificate was issued by the identity pinned for `ip`.
+ * @param isTlsPort true for the port that uses TLS in either mode
  */
-export function getPeerTlsOptions({ files, state }: ActionDeps, ip: string): PeerTlsOptions {
+export function getPeerTlsOptions(
+  { files, state }: Pick<ActionDeps, 'files' | 'state'>,
+  ip: string,
+  isTlsPort = false,
+): PeerTlsOptions {
   const verifyCertificate = (socket: TLSSocket) => {
     if (getSignerFingerprint(socket) !== state.pin(ip))
       throw new Error('the certificate does not match the pinned fingerprint')
   }
-  return files.isRedisTlsOnly() ? { verifyCertificate } : {}
+  return isTlsPort || files.isRedisTlsOnly() ? { verifyCertificate } : {}
 }
 
 type CaBundleDeps = Pick<ActionDeps, 'paths' | 'state' | 'log'>

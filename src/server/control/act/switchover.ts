@@ -44,7 +44,7 @@ export class SwitchoverExecutor {
 
   /** Promotes the local Redis at this offset, at the request of `master`. */
   async promote(master: string, offset: number, isAwaited: () => boolean): Promise<void> {
-    const { state, local, address, clock } = this.deps
+    const { state, local, address, clock, relay } = this.deps
     state.requireMember()
     await promoteWhenCaughtUp(
       await local.redis(),
@@ -53,6 +53,7 @@ export class SwitchoverExecutor {
       offset,
       isAwaited,
       clock,
+      relay,
     )
   }
 }

@@ -1,4 +1,5 @@
 import { type ControllerReason, controllerReasons } from '../../../model/messages/controller-reasons.ts'
+import { decideRelay, isRedisBlocked, isSentinelBypassed, isSyncingThroughRelay } from './blocked-paths.ts'
 import {
   collectMemberReports,
   collectReports,
@@ -20,12 +21,14 @@ import {
   decideFailoverRequest,
   decideFastFailover,
   decideFollowPromoted,
+  hasAllDataOf,
   hasNewerData,
   hasSentinelFailoverStalled,
 } from './election.ts'
 import { listIncompatibleReplicas, toEngineConflict } from './engine-preference.ts'
 import {
   decideHandBack,
+  decideHandOver,
   decideProposalStep,
   findOutdatedJoinerReason,
   findSwitchoverCandidate,
@@ -94,7 +97,11 @@ function decideStandalone(view: ControlDecisionInput): ControlDecision {
   if (mine.outdated?.includes('redis')) return toDecision({ do: 'stop-redis' }, 'redis-outdated')
   if (redis.role !== 'master') return toDecision({ do: 'promote-standalone' }, 'alone-replica')
   if (!isConfigApplied) return toDecision({ do: 'apply-settings', minReplicas: 0 }, 'alone-settings')
-  return decideTlsMode(view, redis, new Map()) ?? decideStandaloneRestore(view, toReason('alone'))
+  return (
+    decideTlsMode(view, redis, new Map()) ??
+    decideRetry(view) ??
+    decideStandaloneRestore(view, toReason('alone'))
+  )
 }
 
 function decideFormation(view: ControlDecisionInput, order: readonly string[]): ControlDecision {
@@ -165,6 +172,7 @@ function decideMember(view: ControlDecisionInput, order: readonly string[]): Con
     return toDecision({ do: 'prioritize', priority: 0 }, 'sync-failed')
 
   const maintenance =
+    decideRetry(view) ??
     decideLegacyAdminAccess(view, members, order) ??
     decideTlsMode(view, members.get(master ?? '')?.redis, members) ??
     decideStaleSentinelRestart(view, members, order, master) ??
@@ -172,14 +180,15 @@ function decideMember(view: ControlDecisionInput, order: readonly string[]): Con
     decideRollingRestart(view, members, order)
   if (maintenance) return maintenance
   const startsSentinel = master !== undefined && !mine.sentinel && !mine.sentinelProblem
-  const sentinelDue = startsSentinel && isReadyForSentinel(view, members, master)
-  const priority = findSwitchoverCandidate(view, members) === self && redis.role === 'replica' ? 1 : 100
+  const sentinelDue =
+    startsSentinel && !isSyncingThroughRelay(members) && isReadyForSentinel(view, members, master)
+  const priority = choosePriority(view, members, sentinelMaster ?? master)
   if (
     !redis.syncFailed &&
     redis.priority !== priority &&
     !(sentinelMaster !== self && redis.role === 'master')
   )
-    return toDecision({ do: 'prioritize', priority }, priority === 1 ? 'next-master' : 'equal-priority')
+    return toDecision({ do: 'prioritize', priority }, PRIORITY_REASONS[priority])
 
   if (redis.role === 'master') {
     // Yield only to a master that is seen running: in mid-failover the Sentinels still report the dead one,
@@ -199,11 +208,17 @@ function decideMember(view: ControlDecisionInput, order: readonly string[]): Con
       if (!isMasterInNewerEpoch(self, members))
         return toDecision({ do: 'finish-switchover' }, 'took-over', { server: sentinelMaster })
     }
+    if (mine.sentinel && isSyncingThroughRelay(members))
+      return toDecision({ do: 'stop-sentinel' }, 'relay-syncing')
     if (sentinelDue) return toDecision(toStartSentinelAction(members, self), 'watching-replicas')
+    // Before the settings, which a master without a replica cannot write.
+    const handOver = decideHandOver(view, members, order)
+    if (handOver && 'action' in handOver) return handOver
     const minReplicas = redis.replicas.length > 0 || redis.minReplicas > 0 ? 1 : 0
     if (!view.isConfigApplied || redis.minReplicas !== minReplicas)
       return toDecision({ do: 'apply-settings', minReplicas }, 'master-settings')
-    const change = decideProposalStep(view, members, order) ?? decideHandBack(view, members, order)
+    const change =
+      decideProposalStep(view, members, order) ?? handOver ?? decideHandBack(view, members, order)
     if (change && 'action' in change) return change
     const roles = Object.fromEntries(order.map((ip) => [ip, ip === self ? 'master' : 'replica']))
     return { action: { do: 'heartbeat', roles }, reason: change?.wait ?? toReason('idle') }
@@ -225,6 +240,8 @@ function decideMember(view: ControlDecisionInput, order: readonly string[]): Con
     (isUnmanaged || isBehindDemotedMaster || view.wrongMasterMs > WRONG_MASTER_GRACE_MS)
   if (fenced || followsWrongMaster)
     return toDecision({ do: 'follow', master }, 'following', { server: master })
+  const relay = decideRelay(view, members, order, master)
+  if (relay) return relay
   if (sentinelDue)
     return toDecision(toStartSentinelAction(members, master), 'watching-master', { server: master })
   const blocker = findOutdatedJoinerReason(view, members)
@@ -232,6 +249,38 @@ function decideMember(view: ControlDecisionInput, order: readonly string[]): Con
   return redis.linkUp
     ? (decidePreRestoreCopy(view) ?? noAction('replica', { server: redis.follows! }))
     : noAction('waiting-for-link', { server: redis.follows! })
+}
+
+const PRIORITY_REASONS = { 0: 'sentinel-bypassed', 1: 'next-master', 100: 'equal-priority' } as const
+
+function choosePriority(
+  view: ControlDecisionInput,
+  members: ReportsByAddress,
+  master: string | undefined,
+): 0 | 1 | 100 {
+  const { mine } = view
+  if (mine.redis!.role === 'master') return 100
+  if (findSwitchoverCandidate(view, members) === view.self) return 1
+  // Sentinel would replace a master that it cannot reach, although that master alone may have some writes.
+  const { linkUp, follows } = mine.redis!
+  const isBehindBlockedMaster = listMasters(members).some(
+    (ip) => !(linkUp && follows === ip) && isRedisBlocked(mine, ip) && !hasAllDataOf(mine, members.get(ip)!),
+  )
+  return isBehindBlockedMaster || isSentinelBypassed(members, master) ? 0 : 100
+}
+
+/** Paces the operations of the local Redis that keep failing (observe/redis-retries.ts). */
+function decideRetry({
+  mine,
+  shouldPauseSync = false,
+  isRewriteDue,
+}: ControlDecisionInput): ControlDecision | undefined {
+  if (shouldPauseSync !== (mine.redis!.isSyncPaused === true))
+    return toDecision(
+      { do: 'pause-sync', isPaused: shouldPauseSync },
+      shouldPauseSync ? 'sync-paused' : 'sync-resumed',
+    )
+  return isRewriteDue ? toDecision({ do: 'rewrite-aof' }, 'rewrite-retried') : undefined
 }
 
 /** Adopts the newest membership known to the store or the peers. A server that is no longer in it leaves. */

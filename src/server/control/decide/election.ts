@@ -1,5 +1,6 @@
 import type { ServerReport } from '../../../model/cluster/server-report.ts'
 import { PROTOCOL_VERSIONS } from '../../../model/protocol/version.ts'
+import { findBlockedSource, isSentinelBypassed } from './blocked-paths.ts'
 import {
   findHighestEpoch,
   listMasters,
@@ -114,16 +115,18 @@ export function decideFastFailover(
   sentinelMaster: string | undefined,
 ): ControlDecision | undefined {
   const { mine, self } = view
-  if (sentinelMaster === undefined || mine.redis?.follows !== sentinelMaster || !mine.redis.lost)
+  if (sentinelMaster === undefined || listMasters(members).some((ip) => ip !== sentinelMaster))
     return undefined
-  if (hasSentinelFailoverStalled(view, members, sentinelMaster)) return undefined
-  // The master's own report outweighs the peers' failed probes.
-  if (members.get(sentinelMaster)?.redis || listMasters(members).length > 0) return undefined
-  if ([...members.values()].some(isActivelyFailingOver)) return undefined
-  const agreed = order.filter((ip) => {
-    const redis = members.get(ip)?.redis
-    return redis?.follows === sentinelMaster && redis.lost !== undefined
-  })
+  const isBypassed = isSentinelBypassed(members, sentinelMaster)
+  const hasLostMaster = ({ redis, sentinel }: ServerReport) =>
+    redis?.follows === sentinelMaster &&
+    // The master's own report outweighs the peers' failed probes.
+    ((redis.lost !== undefined && !members.get(sentinelMaster)?.redis) ||
+      (isBypassed && sentinel?.master === sentinelMaster && sentinel.masterDown && !sentinel.tilt))
+  if (!hasLostMaster(mine) || hasSentinelFailoverStalled(view, members, sentinelMaster)) return undefined
+  // A bypassed Sentinel has no replica to promote.
+  if ([...members.values()].some((r) => isActivelyFailingOver(r) && r.redis?.priority !== 0)) return undefined
+  const agreed = order.filter((ip) => members.has(ip) && hasLostMaster(members.get(ip)!))
   if (agreed.length < quorumSize(order.length)) return undefined
   const facts = { server: sentinelMaster, seenBy: agreed }
   const successor = findSuccessor(
@@ -159,9 +162,9 @@ function findSuccessor(replicas: readonly ServerReport[], order: readonly string
 }
 
 /**
- * Returns the server with the newest data. Among equals it prefers the one that the most others can sync
- * from, and then the server list order. A release that reports no engine goes by the order alone, so it keeps
- * a tie that it wins that way, and is given no other.
+ * Returns the server with the newest data. Among equals it prefers one that the others can connect to, then
+ * the one that the most can sync from, and then the server list order. A release that reports no engine goes by
+ * the order alone, so it keeps a tie that it wins that way, and is given no other.
  */
 function chooseMaster(
   candidates: readonly ServerReport[],
@@ -176,7 +179,12 @@ function chooseMaster(
       (sentinel || !first!.sentinel) &&
       counters.every((name) => redis![name] === first!.redis![name]),
   )
-  return sortByCompatibility([first!, ...equals], candidates)[0]!
+  const ranked = sortByCompatibility([first!, ...equals], candidates)
+  // All candidates must reach the same choice, so the paths count only if all of them know this rule.
+  const reachable = candidates.every(({ blockedPaths }) => blockedPaths)
+    ? ranked.find(({ ip }) => findBlockedSource(ip, candidates) === undefined)
+    : undefined
+  return reachable ?? ranked[0]!
 }
 
 /**
@@ -205,6 +213,10 @@ export function decideFollowPromoted(
 export function hasNewerData(a: ServerReport, b: ServerReport, order: readonly string[]): boolean {
   return isRankedHigher(a, b, STORED_COUNTERS, order)
 }
+
+/** True if `a` has every acknowledged batch and setting that `b` has. */
+export const hasAllDataOf = (a: ServerReport, b: ServerReport): boolean =>
+  !a.redis!.syncFailed && STORED_COUNTERS.every((name) => a.redis![name] >= b.redis![name])
 
 /** Compares two servers by each counter in turn, and then by the server list order. */
 function isRankedHigher(

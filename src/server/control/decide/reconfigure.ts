@@ -2,12 +2,16 @@ import { isSyncIncompatible } from '../../../model/cluster/engine.ts'
 import type { ClusterChangeProposal } from '../../../model/cluster/server-report.ts'
 import { type ControllerReason, controllerReasons } from '../../../model/messages/controller-reasons.ts'
 import { filterResponsiveReplicas } from '../../../store/client/replication.ts'
+import { findBlockedSource, findReachableSuccessor, isPeerPortBlocked } from './blocked-paths.ts'
 import {
   findSentinelMaster,
   getUnreachableReason,
+  isFailoverInProgress,
+  noAction,
   type ReportsByAddress,
   toDecision,
 } from './cluster-facts.ts'
+import { hasAllDataOf } from './election.ts'
 import { listSaferMasters, toEngineConflict } from './engine-preference.ts'
 import {
   createProposalRejecter,
@@ -24,6 +28,8 @@ const toReason = controllerReasons.create
 export const MAX_SWITCHOVER_LAG_SECONDS = 2
 /** Each attempt pauses writes, so a switchover that no operator waits for is retried only after this time. */
 const HAND_BACK_RETRY_MS = 30_000
+/** Outlasts the path tests that still fail just after a partition has healed. Also the delay of a retry. */
+const HAND_OVER_DELAY_MS = 3000
 
 /**
  * Decides the master's next step for an operator's proposal. Only the master applies changes, by writing them
@@ -98,6 +104,38 @@ export function decideHandBack(
 }
 
 /**
+ * Hands the master role to a reachable replica, if no other server can connect to this one. The replica
+ * catches up through the relay. If it cannot reach this cts-auth either, it takes over only if it already has
+ * every acknowledged write.
+ */
+export function decideHandOver(
+  view: ControlDecisionInput,
+  members: ReportsByAddress,
+  order: readonly string[],
+): ControlDecision | DeferredDecision | undefined {
+  const { mine, self, masterUnreachableMs = 0, sinceFailedSwitchoverMs = HAND_OVER_DELAY_MS } = view
+  const successor = findReachableSuccessor(members, order)
+  if (!successor || Math.min(masterUnreachableMs, sinceFailedSwitchoverMs) < HAND_OVER_DELAY_MS)
+    return undefined
+  const facts = { server: successor.ip }
+  const reason = toReason('master-unreachable', facts)
+  if (filterResponsiveReplicas(mine.redis!.replicas).length > 0) {
+    // The heartbeat records the change that made this server master, and needs the replica.
+    const isSettled = (mine.sentinel?.epoch ?? 0) <= mine.redis!.epoch
+    const step = isSettled ? decideSwitchover(view, members, successor.ip) : undefined
+    return step && 'action' in step ? { action: step.action, reason } : { wait: reason }
+  }
+  if (!isPeerPortBlocked(successor, self)) return noAction('master-unreachable', facts)
+  if (!hasAllDataOf(successor, mine)) return noAction('successor-behind', facts)
+  const isReady = mine.sentinel?.master === self && !mine.sentinel.tilt && !isFailoverInProgress(members)
+  // With a second replica, Sentinel could choose one that lacks the data.
+  return {
+    action: isReady && mine.sentinel.replicas === 1 ? { do: 'fail-over', from: self } : { do: 'nothing' },
+    reason,
+  }
+}
+
+/**
  * Returns true if the master that the Sentinels report has switched over to this server. If its cts-auth is
  * unreachable, the local Redis provides the evidence; left uninformed, the Sentinels would elect their own
  * master after 4 s. A partitioned old master also lists its successor as a replica, but it lacks priority 1,
@@ -125,6 +163,16 @@ export function findSwitchoverCandidate(
   view: ControlDecisionInput,
   members: ReportsByAddress,
 ): string | undefined {
+  const reachable = findReachableSuccessor(members, view.mine.desired!.order)
+  // Sentinel ranks the priority above the offset, so a replica raises it only while it keeps up.
+  const { linkUp, follows = '', silentSeconds = 0 } = reachable?.redis ?? {}
+  if (linkUp && members.get(follows)?.redis?.role === 'master' && silentSeconds <= MAX_SWITCHOVER_LAG_SECONDS)
+    return reachable?.ip
+  const candidate = findRequestedCandidate(view, members)
+  return candidate !== undefined && findBlockedSource(candidate, members.values()) ? undefined : candidate
+}
+
+function findRequestedCandidate(view: ControlDecisionInput, members: ReportsByAddress): string | undefined {
   const steppingDown = [...members.values()].find(
     (r) => r.stepsDown?.to !== undefined && r.redis?.role === 'master',
   )
@@ -194,6 +242,8 @@ function decideSwitchover(
   const report = members.get(server)
   const replica = view.mine.redis!.replicas.find(({ ip }) => ip === server)
   if (!report?.redis) return { wait: toReason('waiting-for-cts-auth', { server }) }
+  const from = findBlockedSource(server, members.values())
+  if (from !== undefined) return { wait: toReason('successor-blocked', { server, from }) }
   if (!replica) return { wait: toReason('waiting-for-replica', { server }) }
   if (report.redis.syncing !== undefined || replica.lag > MAX_SWITCHOVER_LAG_SECONDS)
     return { wait: toReason('waiting-for-lag', { server }) }

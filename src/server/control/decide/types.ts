@@ -29,6 +29,12 @@ export interface ControlDecisionInput {
   readonly standaloneMs?: number
   /** Time since a switchover from this server last failed; undefined if none has. */
   readonly sinceFailedSwitchoverMs?: number
+  /** Time for which no other server could connect to the master; undefined if one can, or none can replace it. */
+  readonly masterUnreachableMs?: number
+  /** True while the local replica must not start another full sync, because the last ones failed. */
+  readonly shouldPauseSync?: boolean
+  /** True if it is time to repeat a failed rewrite of the append-only file. */
+  readonly isRewriteDue?: boolean
   /** True if the running Redis has the Lua library and the settings for its role. */
   readonly isConfigApplied: boolean
   /** True if the local Redis repeatedly exited while loading data that is corrupt or in a newer format. */
@@ -39,7 +45,9 @@ export interface ControlDecisionInput {
 export type ControlAction =
   | { readonly do: 'nothing' }
   | { readonly do: 'start-redis'; readonly as: 'fenced' | { readonly replicaOf: string } }
-  | { readonly do: 'follow'; readonly master: string }
+  | { readonly do: 'follow'; readonly master: string; readonly isRelayed?: true }
+  | { readonly do: 'pause-sync'; readonly isPaused: boolean }
+  | { readonly do: 'rewrite-aof' }
   /** Archives the stopped Redis's corrupt data, so that it starts empty and syncs from the master. */
   | { readonly do: 'archive-corrupt-data' }
   | { readonly do: 'form' }
@@ -61,7 +69,7 @@ export type ControlAction =
   | { readonly do: 'request-failover'; readonly of: string }
   /** Replaces a lost master with this server, after a vote, and informs the Sentinels. */
   | { readonly do: 'take-over'; readonly epoch: number }
-  /** Makes the local Sentinel replace this lost master, if the other replica is too old to vote. */
+  /** Makes the local Sentinel replace this master, if the other replica is too old to vote or cannot ask. */
   | { readonly do: 'fail-over'; readonly from: string }
   | { readonly do: 'finish-switchover' }
   /** 1 makes Sentinel prefer the local Redis, and 0 excludes it. */

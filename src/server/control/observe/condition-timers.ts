@@ -1,6 +1,8 @@
 import type { PeerPollResult, ServerReport } from '../../../model/cluster/server-report.ts'
+import { findReachableSuccessor } from '../decide/blocked-paths.ts'
 import { collectReports, findSentinelMaster, type ReportsByAddress } from '../decide/cluster-facts.ts'
 import type { ControlAction, ControlDecisionInput } from '../decide/types.ts'
+import { RedisRetryPacer } from './redis-retries.ts'
 
 /** A staged backup without progress for this long is considered abandoned. */
 const STAGING_IDLE_TIMEOUT_MS = 5000
@@ -10,7 +12,9 @@ const MAX_FAST_POLL_MS = 30_000
 /** Tracks how long conditions have held across rounds. Losing this in a restart only delays decisions. */
 export class ConditionTimers {
   private readonly now: () => number
+  readonly retries: RedisRetryPacer
   private leaderSeen: number
+  private unreachableSince: number | undefined
   private leaderless = false
   private hadFailedSync = false
   private urgentSince: number | undefined
@@ -33,6 +37,7 @@ export class ConditionTimers {
   constructor(now: () => number) {
     this.now = now
     this.leaderSeen = now()
+    this.retries = new RedisRetryPacer(now)
   }
 
   /** Combines the latest reports with the durations of their conditions. */
@@ -64,6 +69,9 @@ export class ConditionTimers {
     const sentinelDisagrees = isWrongMaster(mine.sentinel?.master)
     this.sentinelDisagreesSince = sentinelDisagrees ? (this.sentinelDisagreesSince ?? now) : undefined
     this.standaloneSince = mine.desired?.formed ? undefined : (this.standaloneSince ?? now)
+    const isUnreachable = findReachableSuccessor(reports, mine.desired?.order ?? []) !== undefined
+    this.unreachableSince = isUnreachable ? (this.unreachableSince ?? now) : undefined
+    this.retries.observe(mine.redis)
     return {
       self,
       mine,
@@ -81,6 +89,9 @@ export class ConditionTimers {
       ...(this.switchoverFailed === undefined
         ? {}
         : { sinceFailedSwitchoverMs: now - this.switchoverFailed }),
+      ...(this.unreachableSince === undefined ? {} : { masterUnreachableMs: now - this.unreachableSince }),
+      ...(this.retries.shouldPauseSync(mine.isDiskFull === true) ? { shouldPauseSync: true } : {}),
+      ...(this.retries.isRewriteDue ? { isRewriteDue: true } : {}),
       isConfigApplied: this.appliedConfigKey === toConfigKey(mine),
     }
   }
@@ -88,6 +99,7 @@ export class ConditionTimers {
   /** Records a completed action. `mine` is the report on which it was decided. */
   recordAction(action: ControlAction, mine: ServerReport): void {
     if (action.do === 'apply-settings') this.appliedConfigKey = toConfigKey(mine)
+    if (action.do === 'rewrite-aof') this.retries.recordRewrite()
     if (action.do === 'stop-sentinel') {
       this.sentinelRestarted = this.now()
       this.restartedFor = action.removedServers ?? []
@@ -96,7 +108,7 @@ export class ConditionTimers {
 
   /** Records an action that failed. */
   recordFailure(action: ControlAction): void {
-    if (action.do === 'switch-over') this.switchoverFailed = this.now()
+    if (action.do === 'switch-over' || action.do === 'fail-over') this.switchoverFailed = this.now()
   }
 
   /** Returns true if a staged backup has no proposal and its staging has stopped making progress. */

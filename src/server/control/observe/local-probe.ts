@@ -4,19 +4,26 @@ import type { RedisReport, SentinelReport } from '../../../model/cluster/server-
 import type { ServiceSupervisor } from '../../../platform/daemon/supervisor.ts'
 import { readIfRegularFile } from '../../../platform/files.ts'
 import { errorMessage } from '../../../platform/log.ts'
-import { LEGACY_ADMIN_USER, SENTINEL_MASTER_NAME } from '../../../store/client/constants.ts'
+import { LEGACY_ADMIN_USER, REDIS_PORT, SENTINEL_MASTER_NAME } from '../../../store/client/constants.ts'
 import { buildStoreKeys, requireSupportedStoreFormat } from '../../../store/client/keys.ts'
 import { RedisInfo } from '../../../store/client/redis-info.ts'
+import type { ReplicationRelay } from '../../peers/replication-relay.ts'
 import { type AdminConnections, parseFieldPairs } from '../../redis/admin-connections.ts'
-import { FENCED_MASTER_ADDRESS } from '../../redis/config.ts'
+import { FENCED_MASTER_ADDRESS, PAUSED_REPLICA_USER } from '../../redis/config.ts'
 import { readStoreEngine } from '../../redis/engine.ts'
 import { SENTINEL_INFO_PERIOD_MS } from '../../redis/sentinel-failover.ts'
+
+/** Less than one batch fits. */
+const FULL_DISK_FREE_BYTES = 2 ** 20
+
+type RelayLookup = Pick<ReplicationRelay, 'findMaster'>
 
 /** The part of a server's report that comes from its Redis and Sentinel. */
 export interface LocalProbeResult {
   readonly redis?: RedisReport
   /** Set if the process is running but unresponsive, in which case it must not be started again. */
   readonly redisProblem?: string
+  readonly isDiskFull?: boolean
   readonly sentinel?: Omit<SentinelReport, 'noQuorumMs'>
   readonly sentinelProblem?: string
 }
@@ -25,14 +32,20 @@ export async function probeLocalServices(
   services: ServiceSupervisor,
   local: AdminConnections,
   prefix: string,
+  relay?: RelayLookup,
 ): Promise<LocalProbeResult> {
-  const [redis, sentinel] = await Promise.all([
-    probeService(services, 'redis', async () => readRedisReport(await local.redis(), prefix)),
+  const [redis, sentinel, disk] = await Promise.all([
+    probeService(services, 'redis', async () => readRedisReport(await local.redis(), prefix, relay)),
     probeService(services, 'sentinel', async () => readSentinelReport(await local.sentinel(), local)),
+    // The directory does not exist before the first start.
+    statfs(local.paths.redisData).catch(() => undefined),
   ])
   return {
     ...(redis.report ? { redis: redis.report } : {}),
     ...(redis.problem ? { redisProblem: redis.problem } : {}),
+    ...(disk && disk.blocks > 0 && disk.bavail * disk.bsize < FULL_DISK_FREE_BYTES
+      ? { isDiskFull: true }
+      : {}),
     ...(sentinel.report ? { sentinel: sentinel.report } : {}),
     ...(sentinel.problem ? { sentinelProblem: sentinel.problem } : {}),
   }
@@ -57,11 +70,11 @@ const CLUSTER_FIELDS = [
 ]
 const RESTORE_FIELDS = ['staged', 'staged-at', 'ready', 'fence', 'restored']
 
-async function readRedisReport(redis: Redis, prefix: string): Promise<RedisReport> {
+async function readRedisReport(redis: Redis, prefix: string, relay?: RelayLookup): Promise<RedisReport> {
   const keys = buildStoreKeys(prefix)
   const pipeline = redis.pipeline()
-  pipeline.info('replication', 'persistence', 'memory', 'clients')
-  pipeline.config('GET', 'min-replicas-to-write', 'replica-priority', 'dir', 'port', 'tls-port')
+  pipeline.info('replication', 'persistence', 'memory', 'clients', 'stats')
+  pipeline.config('GET', 'min-replicas-to-write', 'replica-priority', 'dir', 'port', 'tls-port', 'masteruser')
   pipeline.hmget(keys.cluster, ...CLUSTER_FIELDS, ...RESTORE_FIELDS)
   pipeline.get(keys.applied)
   pipeline.call('ACL', 'GETUSER', 'default')
@@ -75,16 +88,12 @@ async function readRedisReport(redis: Redis, prefix: string): Promise<RedisRepor
   const [info, config, cluster, applied, defaultUser, legacyAdmin] = replies
   const fields = new RedisInfo(info)
   const master = fields.text('role') === 'master'
-  const follows = fields.text('master_host')
-  const fenced =
-    follows === FENCED_MASTER_ADDRESS.ip && fields.number('master_port') === FENCED_MASTER_ADDRESS.port
   const settings = parseFieldPairs((config as string[] | undefined) ?? [])
   const stored = (cluster as (string | null)[] | undefined) ?? []
   const [format, epoch, marker, markerTime, clusterId, generation, servers, alone, certificates, clearText] =
     stored
   // Without a report the control loop leaves this Redis alone, and logs the error.
   requireSupportedStoreFormat(format)
-  const total = fields.number('master_sync_total_bytes')
   const linkUp = fields.text('master_link_status') === 'up'
   const loading = fields.text('loading') === '1'
   // Redis stops its append-only file to load a full sync, and starts it again only if that succeeds.
@@ -96,7 +105,9 @@ async function readRedisReport(redis: Redis, prefix: string): Promise<RedisRepor
     ...(engine ? { engine } : {}),
     ...(isMemoryFull(fields) ? { memoryFull: true } : {}),
     diskOk: fields.text('aof_last_write_status') !== 'err' && fields.text('rdb_last_bgsave_status') !== 'err',
-    ...(master || fenced || follows === undefined ? {} : { follows }),
+    ...(fields.text('aof_last_bgrewrite_status') === 'err' ? { rewriteFailed: true } : {}),
+    ...(master ? {} : { ...parseFollowedMaster(fields, relay), ...parseSyncProgress(fields) }),
+    ...(settings.get('masteruser') === PAUSED_REPLICA_USER ? { isSyncPaused: true } : {}),
     load: {
       memoryUsed: fields.number('used_memory'),
       memoryMax: fields.number('maxmemory'),
@@ -112,9 +123,6 @@ async function readRedisReport(redis: Redis, prefix: string): Promise<RedisRepor
     ...(syncFailed ? { syncFailed } : {}),
     ...(isUserDisabled(defaultUser as unknown[] | undefined) ? { closed: true } : {}),
     ...(legacyAdmin ? { letsFormerIn: true } : {}),
-    ...(fields.text('master_sync_in_progress') === '1'
-      ? { syncing: total > 0 ? Math.floor((100 * fields.number('master_sync_read_bytes')) / total) : 0 }
-      : {}),
     offset: fields.number(master ? 'master_repl_offset' : 'slave_repl_offset'),
     replicas: fields.listOnlineReplicas(),
     minReplicas: Number(settings.get('min-replicas-to-write') ?? 0),
@@ -133,6 +141,32 @@ async function readRedisReport(redis: Redis, prefix: string): Promise<RedisRepor
     ...(requiresLogins ? { storeAccess: 'enrolled' } : {}),
     ...(requiresLogins && hasKeyRights(defaultUser as unknown[] | undefined) ? { isStillOpen: true } : {}),
     ...parseRestoreFields(stored.slice(CLUSTER_FIELDS.length)),
+  }
+}
+
+/** A replica of a loopback port is fenced, unless the relay listens there. */
+function parseFollowedMaster(
+  info: RedisInfo,
+  relay?: RelayLookup,
+): Pick<RedisReport, 'follows' | 'isRelayed'> {
+  const [host, port] = [info.text('master_host'), info.number('master_port')]
+  if (host === undefined) return {}
+  if (host !== FENCED_MASTER_ADDRESS.ip || port === REDIS_PORT) return { follows: host }
+  const follows = relay?.findMaster(port)
+  return follows === undefined ? {} : { follows, isRelayed: true }
+}
+
+function parseSyncProgress(info: RedisInfo): Pick<RedisReport, 'syncing' | 'syncedBytes' | 'receivedBytes'> {
+  const receivedBytes = info.number('total_net_repl_input_bytes')
+  if (info.text('master_sync_in_progress') !== '1') return { receivedBytes }
+  const [syncedBytes, totalBytes] = [
+    info.number('master_sync_read_bytes'),
+    info.number('master_sync_total_bytes'),
+  ]
+  return {
+    syncing: totalBytes > 0 ? Math.floor((100 * syncedBytes) / totalBytes) : 0,
+    syncedBytes,
+    receivedBytes,
   }
 }
 
@@ -186,13 +220,17 @@ async function readSentinelReport(
   const infoPeriod = parseFieldPairs((periods?.[1] as string[] | undefined) ?? []).get('INFO-PERIOD')
   // Sentinel has no command that reports this setting.
   const onlyTls = /^tls-replication yes$/m.test(readIfRegularFile(paths.sentinelConfig) ?? '')
-  const known = [...replicaList, ...members(sentinels)].map((member) => member.get('ip') ?? '')
+  const known = [...replicaList, ...members(sentinels)]
+  const down = known
+    .filter((member) => member.get('flags')?.includes('s_down'))
+    .map((member) => ({ server: member.get('ip') ?? '', port: Number(member.get('port')) }))
   return {
     master: masterFields.get('ip') ?? '',
     epoch: Number(masterFields.get('config-epoch') ?? 0),
     replicas: usable.length,
     others: Number(masterFields.get('num-other-sentinels') ?? 0),
-    knows: [...new Set(known)],
+    knows: [...new Set(known.map((member) => member.get('ip') ?? ''))],
+    ...(down.length > 0 ? { down } : {}),
     quorum: !quorum?.[0],
     ...(localPriority === undefined ? {} : { ownPriority: Number(localPriority) }),
     ...(Number(infoPeriod) > SENTINEL_INFO_PERIOD_MS ? { slow: true } : {}),

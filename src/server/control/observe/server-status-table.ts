@@ -1,3 +1,4 @@
+import type { BlockedPath } from '../../../model/cluster/blocked-paths.ts'
 import { formatEngine, isSyncCompatible, type StoreEngine } from '../../../model/cluster/engine.ts'
 import type { PeerPollResult, RedisReport, ServerReport } from '../../../model/cluster/server-report.ts'
 import {
@@ -10,6 +11,7 @@ import type { StoredServerRole } from '../../../store/client/keys.ts'
 import { filterResponsiveReplicas, MAX_REPLICA_LAG_S } from '../../../store/client/replication.ts'
 import { formatAge } from '../../../text/format/duration.ts'
 import { formatTable } from '../../../text/format/table.ts'
+import { listPathsTo } from '../decide/blocked-paths.ts'
 import {
   collectReports,
   findSentinelMaster,
@@ -29,6 +31,8 @@ export interface ServerStatusRow {
   /** For a master: replicas that are still connected but have stopped acknowledging. */
   readonly silentReplicas: readonly { readonly server: string; readonly silentSeconds: number }[]
   readonly status: ServerStatus
+  /** The servers that cannot use one of its ports. Absent if there are none, or it is unreachable. */
+  readonly blockedPaths?: readonly BlockedPath[]
   /** Absent if the server does not report it. */
   readonly engine?: StoreEngine
   /** Time of the row's last change in Unix milliseconds, if known. See status-age-tracker.ts. */
@@ -56,14 +60,16 @@ export function buildServerStatusRows({ mine, peers, roles, now }: ServerStatusR
     const redis = report?.redis
     const role = formed ? determineRole(ip, report, master) : (redis?.role ?? 'unknown')
     const stored = roles.get(ip)
+    const blockedPaths = report ? listPathsTo(ip, reports) : []
     return {
       server: ip,
       role,
       master: (role === 'master' ? ip : (redis?.follows ?? master)) ?? '-',
       ...splitReplicas(role === 'master' ? redis : undefined, order, reports),
       status: report
-        ? determineStatus(report, { servers: order.length, master, reports, now })
+        ? determineStatus(report, { servers: order.length, master, reports, now }, blockedPaths)
         : serverStatuses.create('unreachable', { why: getUnreachableReason(peers.get(ip)) }),
+      ...(blockedPaths.length > 0 ? { blockedPaths } : {}),
       ...(redis?.engine ? { engine: redis.engine } : {}),
       ...(stored?.role === role ? { since: stored.since } : {}),
     }
@@ -156,24 +162,32 @@ function determineRole(ip: string, report: ServerReport | undefined, master: str
 function determineStatus(
   report: ServerReport,
   cluster: { servers: number; master: string | undefined; reports: ReportsByAddress; now: number },
+  blockedPaths: readonly BlockedPath[],
 ): ServerStatus {
-  const { ip, redis, sentinel, redisProblem, sentinelProblem, desired } = report
+  const { ip, redis, sentinel, redisProblem, sentinelProblem, desired, isDiskFull } = report
   const master = cluster.reports.get(cluster.master ?? '')
   const { create } = serverStatuses
   if (!desired && cluster.servers > 1) return create('not-configured')
+  // A full disk makes a replica exit, load and sync in turn, so it comes before those states.
+  if (redis?.role !== 'master' && (isDiskFull || redis?.syncFailure === 'disk')) return create('disk-failing')
   if (!redis) return create(redisProblem ? 'redis-silent' : 'redis-down')
   if (redis.loading) return create('loading')
   if (!redis.diskOk) return create(redis.role === 'master' ? 'no-writes-disk' : 'disk-failing')
   if (cluster.servers === 1 && redis.role !== 'master') return create('starting')
   if (cluster.servers === 1 && redis.memoryFull) return create('no-writes-memory')
-  if (cluster.servers === 1) return create(report.refuses ? 'refuses-connections' : 'ok')
+  if (cluster.servers === 1) return determineCapacityStatus(report)
   if (!desired?.formed) return create('waiting')
   const heartbeatAgeMs = getMasterClockTime(report, master, cluster.now) - redis.markerTime
   if (redis.role === 'replica') {
     // After a failed sync, a new transfer is progress only if this server can read the master's format.
     if (redis.syncFailed && (redis.syncing === undefined || !isSyncCompatible(report, master)))
       return create('cannot-load-sync')
-    if (redis.syncing !== undefined) return create('syncing', { percent: redis.syncing })
+    if (redis.syncFailure) return create('sync-failing')
+    if (redis.syncing !== undefined)
+      return create('syncing', {
+        percent: redis.syncing,
+        ...(redis.syncedBytes ? { bytes: redis.syncedBytes } : {}),
+      })
     if (redis.follows === undefined) return create('fenced')
     if (!redis.linkUp) return create('link-down')
     if (cluster.master !== undefined && redis.follows !== cluster.master)
@@ -185,11 +199,27 @@ function determineStatus(
     return create('no-writes-replica')
   else if (redis.memoryFull) return create('no-writes-memory')
   else if (heartbeatAgeMs > MASTER_HEARTBEAT_STALE_MS) return create('no-writes')
+  if (blockedPaths.length > 0) return create('blocked', { paths: blockedPaths })
   if (!sentinel) return create(sentinelProblem ? 'sentinel-silent' : 'sentinel-down')
   if (sentinel.tilt) return create('tilt')
   if (sentinel.others > cluster.servers - 1) return create('stale-sentinel')
   if (lacksQuorum(sentinel)) return create('no-quorum')
-  return create(report.refuses ? 'refuses-connections' : 'ok')
+  return lacksMemoryFor(redis, master?.redis) ? create('too-little-memory') : determineCapacityStatus(report)
+}
+
+/** Returns the status of a server that works, but may be about to stop. */
+function determineCapacityStatus({ redis, isDiskFull, refuses }: ServerReport): ServerStatus {
+  const { create } = serverStatuses
+  if (isDiskFull) return create('disk-failing')
+  if (redis?.rewriteFailed) return create('rewrite-failing')
+  return create(refuses ? 'refuses-connections' : 'ok')
+}
+
+/** A replica ignores its memory limit. As the master it could prune the log and statistics, but no rows. */
+function lacksMemoryFor(replica: RedisReport, master: RedisReport | undefined): boolean {
+  if (!replica.memoryFull || !replica.load || !master?.filled || master.memoryFull) return false
+  const { taken, log, stats } = master.filled
+  return taken - log - stats > replica.load.memoryMax
 }
 
 /** A master that returns after a failover still lists its former replicas, so their own reports decide. */

@@ -8,7 +8,13 @@ const documentation = readFileSync(
   'utf8',
 )
 /** The sample facts that the documentation uses. */
-const facts = { percent: 42, server: '127.0.0.6', by: '127.0.0.5', seconds: 7 }
+const facts = {
+  percent: 42,
+  server: '127.0.0.6',
+  by: '127.0.0.5',
+  seconds: 7,
+  paths: [{ server: '127.0.0.7', port: 6379 }],
+}
 /** This version never shows these in the Status column. */
 const NOT_SHOWN: readonly string[] = ['unknown', 'said']
 

@@ -28,6 +28,7 @@ const standaloneMaster = asMaster({ replicas: [], minReplicas: 0, clusterId: '',
 
 const environment = {
   clock: SYSTEM_CLOCK,
+  probePath: async () => undefined,
   createMasterLossDetector: () => ({ isSuspect: false, stop: () => {} }),
 }
 

@@ -40,6 +40,7 @@ function createExecutor(): ActionExecutor {
     local: { redis: async () => redis, sentinel: async () => redis },
     peers: { vote: async (ip: string) => voters.includes(ip) },
     files: { updatePeerCaBundle: () => false, isRedisTlsOnly: () => false },
+    relay: { close: () => {} },
     outdated: ['redis'],
     log: { info: () => {}, warning: () => {}, error: () => {} },
   } as unknown as ConstructorParameters<typeof ActionExecutor>[0])

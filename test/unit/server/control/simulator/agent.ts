@@ -1,3 +1,4 @@
+import { REDIS_PORT } from '../../../../../src/store/client/constants.ts'
 import type { ModelRedis } from './redis.ts'
 import type { World } from './world.ts'
 
@@ -31,7 +32,8 @@ export class ModelAgent {
       return
     }
     const { ip, redis, reign } = this.connected
-    const alive = world.reachable(this.ip, ip) && world.server(ip).redis === redis && redis.answers(world.now)
+    const alive =
+      world.reachable(this.ip, ip, REDIS_PORT) && world.server(ip).redis === redis && redis.answers(world.now)
     if (!alive || redis.role !== 'master' || redis.reign !== reign) {
       this.connected = undefined
       return
@@ -64,7 +66,7 @@ export class ModelAgent {
   }
 
   private tryMaster(world: World, ip: string, replicas: number): boolean {
-    if (!world.reachable(this.ip, ip)) return false
+    if (!world.reachable(this.ip, ip, REDIS_PORT)) return false
     const { redis } = world.server(ip)
     if (!redis?.answers(world.now) || redis.role !== 'master' || redis.isClosed) return false
     if (redis.attached.size < replicas && !this.isStandalone(redis)) return false

@@ -9,7 +9,7 @@ import type { LocalProbeResult } from '../../../../../src/server/control/observe
 import { ClusterState } from '../../../../../src/server/peers/cluster-state.ts'
 import { COMMAND_TIMEOUT_MS, connectRemote, FakeAdminConnections } from './fake-connections.ts'
 import { createFakeKeyFiles, createFakeRedisFiles, createFakeStateDisk } from './fake-files.ts'
-import { FakeMasterLossDetector, FakePeerClient } from './fake-peers.ts'
+import { FakeMasterLossDetector, FakePeerClient, FakeRelay, probePath } from './fake-peers.ts'
 import { FakeProcess } from './fake-process.ts'
 import type { ModelServer } from './server.ts'
 
@@ -23,6 +23,7 @@ export class SimulatedDaemon {
   readonly keys: ClusterKeyStore
   readonly executor: ActionExecutor
   readonly controller: ClusterController
+  readonly relay = new FakeRelay()
   masterLoss!: FakeMasterLossDetector
 
   constructor(server: ModelServer) {
@@ -77,6 +78,8 @@ export class SimulatedDaemon {
       files: createFakeRedisFiles(process),
       housekeeping: { memoryUsage: undefined, run: async () => ({ log: 0, stats: 0 }) },
       connectRemote: (options) => connectRemote(process, options),
+      relay: this.relay,
+      probePath: (ip, port) => probePath(process, ip, port),
       probeLocal: (prefix) => this.probe(prefix),
       createMasterLossDetector: ({ onLost }) => {
         this.masterLoss = new FakeMasterLossDetector(server, onLost)

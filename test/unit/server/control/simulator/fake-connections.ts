@@ -1,6 +1,6 @@
 import type { Redis } from 'ioredis'
 import type { RedisConnectOptions } from '../../../../../src/store/client/connection.ts'
-import { REDIS_PORT } from '../../../../../src/store/client/constants.ts'
+import { REDIS_PORT, SENTINEL_PORT } from '../../../../../src/store/client/constants.ts'
 import { toPassword } from './accounts.ts'
 import type { FakeProcess } from './fake-process.ts'
 import { runRedisCommand, runSentinelCommand } from './fake-redis-commands.ts'
@@ -75,7 +75,10 @@ class FakeConnection {
     const { world } = host
     await process.waitForRoundTrip()
     const isFrozen = service === 'redis' && !(target as ModelRedis).answers(world.now)
-    if (isFrozen || !world.reachable(process.server.ip, host.ip)) {
+    if (
+      isFrozen ||
+      !world.reachable(process.server.ip, host.ip, service === 'redis' ? REDIS_PORT : SENTINEL_PORT)
+    ) {
       await process.sleep(COMMAND_TIMEOUT_MS)
       throw new Error(`${service} on ${host.ip} did not respond`)
     }

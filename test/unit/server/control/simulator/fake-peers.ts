@@ -1,9 +1,12 @@
 import type { PeerPollResult, RedisReport } from '../../../../../src/model/cluster/server-report.ts'
+import { PEER_PORT } from '../../../../../src/model/protocol/peer.ts'
 import { PROTOCOL_VERSION } from '../../../../../src/model/protocol/version.ts'
 import { verifyPeerCertificate } from '../../../../../src/server/peers/certificate-pinning.ts'
 import { PROMOTE_TIMEOUT_MS } from '../../../../../src/server/redis/switchover.ts'
+import { REDIS_PORT, SENTINEL_PORT } from '../../../../../src/store/client/constants.ts'
 import { freeTextUnreachable } from '../../../../support/server/model/reports.ts'
 import type { SimulatedDaemon } from './daemon.ts'
+import type { FakeProcess } from './fake-process.ts'
 import type { ModelServer } from './server.ts'
 
 /** See server/peers/client.ts. */
@@ -39,7 +42,7 @@ export class FakePeerClient {
     const { world } = this.server
     const { process, state } = this.daemon
     process.requireAlive()
-    if (!world.reachable(this.server.ip, ip)) return this.waitForSilentPeer(ip)
+    if (!world.reachable(this.server.ip, ip, PEER_PORT)) return this.waitForSilentPeer(ip)
     this.silent.delete(ip)
     const peer = world.server(ip).daemon
     if (!peer) return NOT_RUNNING
@@ -124,7 +127,8 @@ export class FakePeerClient {
     { timeoutMs = PEER_TIMEOUT_MS, isForMembers = true } = {},
   ): Promise<T> {
     const { server, daemon } = this
-    const waitIfLost = () => (server.world.reachable(server.ip, ip) ? undefined : new Promise(() => {}))
+    const waitIfLost = () =>
+      server.world.reachable(server.ip, ip, PEER_PORT) ? undefined : new Promise(() => {})
     const exchange = async () => {
       await daemon.process.waitForRoundTrip()
       await waitIfLost()
@@ -147,6 +151,43 @@ export class FakePeerClient {
       const cancel = this.daemon.process.setTimer(timeoutMs, () => reject(new Error('it does not answer')))
       response.then(resolve, reject).finally(cancel)
     })
+  }
+}
+
+/** See server/peers/path-probe.ts. */
+const PROBE_TIMEOUT_MS = 2000
+
+/** A fake of probePath. */
+export async function probePath(process: FakeProcess, ip: string, port: number) {
+  const { world } = process.server
+  const { daemon, redis, sentinel } = world.server(ip)
+  const isSentinel = port === SENTINEL_PORT
+  const isFrozen = port !== PEER_PORT && !isSentinel && redis?.answers(world.now) === false
+  if (isFrozen || !world.reachable(process.server.ip, ip, port)) {
+    await new Promise<void>((resolve) => process.setTimer(PROBE_TIMEOUT_MS, resolve))
+    return 'no-connection' as const
+  }
+  return (port === PEER_PORT ? daemon : isSentinel ? sentinel : redis)
+    ? undefined
+    : ('no-connection' as const)
+}
+
+/** A fake of ReplicationRelay. ModelRedis carries the data. */
+export class FakeRelay {
+  private static lastPort = 30_000
+  private listener: { master: string; port: number } | undefined
+
+  async open(master: string): Promise<number> {
+    this.listener = { master, port: ++FakeRelay.lastPort }
+    return this.listener.port
+  }
+
+  findMaster(port: number): string | undefined {
+    return this.listener?.port === port ? this.listener.master : undefined
+  }
+
+  close(): void {
+    this.listener = undefined
   }
 }
 
@@ -184,9 +225,10 @@ export class FakeMasterLossDetector {
     const { master, lost: before } = this
     if (master === undefined) return
     const { world, ip } = this.server
-    if (world.reachable(ip, master)) {
+    const hasRedisPath = world.reachable(ip, master, REDIS_PORT)
+    if (hasRedisPath || world.reachable(ip, master, PEER_PORT)) {
       this.heardAt = world.now
-      this.lost = world.server(master).redis ? undefined : 'refuses'
+      this.lost = world.server(master).redis || !hasRedisPath ? undefined : 'refuses'
     } else if (world.now - this.heardAt >= SILENT_MASTER_MS) this.lost = 'silent'
     if (this.lost && this.lost !== before)
       this.onLost(master, this.lost === 'silent' ? SILENT_MASTER_MS : undefined)

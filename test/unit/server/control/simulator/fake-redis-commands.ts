@@ -27,11 +27,13 @@ export function runRedisCommand(server: ModelServer, command: readonly string[])
     case 'INFO':
       return redis.role === 'master'
         ? `master_repl_offset:${redis.offset}\r\n`
-        : `master_host:${redis.follows}\r\nslave_repl_offset:${redis.offset}\r\n`
+        : `master_host:${redis.relayPort ? FENCED_MASTER_ADDRESS.ip : redis.follows}\r\nmaster_port:${redis.relayPort ?? 6379}\r\nslave_repl_offset:${redis.offset}\r\n`
     case 'REPLICAOF':
     case 'SLAVEOF':
       if (first === 'NO') return redis.promote(world)
-      return redis.follow(first === FENCED_MASTER_ADDRESS.ip ? undefined : first)
+      if (first !== FENCED_MASTER_ADDRESS.ip) return redis.follow(first)
+      if (Number(second) === FENCED_MASTER_ADDRESS.port) return redis.follow(undefined)
+      return redis.follow(server.daemon!.relay.findMaster(Number(second)), Number(second))
     // Unlike the real command, it takes an offset and returns at once. FakeConnection does the waiting.
     case 'WAIT':
       if (redis.role !== 'master') throw new Error('ERR WAIT cannot be used with replica instances')

@@ -1,6 +1,8 @@
 import type { ClusterSecrets } from '../../../../../src/config/secrets.ts'
 import type { RedisReport } from '../../../../../src/model/cluster/server-report.ts'
+import { PEER_PORT } from '../../../../../src/model/protocol/peer.ts'
 import type { RedisConfigParams } from '../../../../../src/server/redis/config.ts'
+import { REDIS_PORT } from '../../../../../src/store/client/constants.ts'
 import { ModelAccounts, type Password, toPassword } from './accounts.ts'
 import type { World } from './world.ts'
 
@@ -63,6 +65,8 @@ export class ModelRedis {
   role: 'master' | 'replica' = 'replica'
   /** Undefined on a fenced replica. */
   follows: string | undefined
+  /** The port of the local relay, if it follows its master through that. */
+  relayPort: number | undefined
   /** Global sequence number of this master's promotion. */
   reign = 0
   link: { readonly run: number; lastContactAt: number } | undefined
@@ -107,16 +111,18 @@ export class ModelRedis {
     if (this.role === 'master') return
     this.role = 'master'
     this.follows = undefined
+    this.relayPort = undefined
     this.link = undefined
     this.syncedAt = undefined
     this.reign = world.nextSequence()
   }
 
   /** Models REPLICAOF <ip>. */
-  follow(ip: string | undefined): void {
+  follow(ip: string | undefined, relayPort?: number): void {
     if (ip === this.ip) throw new Error(`${ip} was told to follow itself`)
-    if (this.role === 'replica' && this.follows === ip) return
+    if (this.role === 'replica' && this.follows === ip && this.relayPort === relayPort) return
     this.role = 'replica'
+    this.relayPort = relayPort
     this.follows = ip
     this.link = undefined
     this.syncedAt = undefined
@@ -166,7 +172,14 @@ export class ModelRedis {
       if (gone || now - lastContactAt > REPL_TIMEOUT_MS) this.attached.delete(ip)
     }
     if (this.role === 'master' || this.follows === undefined || !this.answers(now)) return
-    const isReachable = world.reachable(this.ip, this.follows)
+    // A relay ends with either cts-auth, and its port then leads nowhere.
+    if (this.relayPort !== undefined && !world.server(this.ip).daemon?.relay.findMaster(this.relayPort))
+      this.follow(undefined)
+    if (this.follows === undefined) return
+    const isReachable =
+      this.relayPort === undefined
+        ? world.reachable(this.ip, this.follows, REDIS_PORT)
+        : world.reachable(this.ip, this.follows, PEER_PORT) && world.server(this.follows).daemon !== undefined
     const upstream = isReachable ? world.server(this.follows).redis : undefined
     if (
       this.link &&
@@ -198,7 +211,9 @@ export class ModelRedis {
       role: this.role,
       diskOk: true,
       follows: this.follows,
+      isRelayed: this.relayPort !== undefined,
       linkUp: this.link !== undefined,
+      silentSeconds: this.link && Math.floor((now - this.link.lastContactAt) / 1000),
       everLinked: this.role === 'replica' && this.everLinked,
       loading: this.loading(now),
       syncing: this.syncedAt ? 50 : undefined,

@@ -19,6 +19,7 @@ type Event =
   | { readonly kind: 'slow'; readonly on: number; readonly lag: number }
   | { readonly kind: 'cut'; readonly from: number; readonly to: number }
   | { readonly kind: 'isolate' | 'lose disk'; readonly on: number }
+  | { readonly kind: 'close ports'; readonly on: number; readonly ports: readonly number[] }
   | { readonly kind: 'heal' }
   | { readonly kind: 'order'; readonly on: number; readonly turn: number }
   | { readonly kind: 'replace'; readonly on: number; readonly place: 1 | 2 }
@@ -52,6 +53,14 @@ const event: fc.Arbitrary<Event> = fc.oneof(
     arbitrary: fc.record({ kind: fc.constant('slow' as const), on, lag: fc.constantFrom(0, 0.5, 0.95) }),
   },
   { weight: 3, arbitrary: fc.record({ kind: fc.constant('cut' as const), from: on, to: fc.nat(5) }) },
+  {
+    weight: 2,
+    arbitrary: fc.record({
+      kind: fc.constant('close ports' as const),
+      on,
+      ports: fc.subarray([6379, 9001, 26379], { minLength: 1 }),
+    }),
+  },
   { weight: 2, arbitrary: fc.record({ kind: fc.constant('isolate' as const), on }) },
   { weight: 1, arbitrary: fc.record({ kind: fc.constant('lose disk' as const), on }) },
   { weight: 3, arbitrary: fc.record({ kind: fc.constant('heal' as const) }) },
@@ -146,6 +155,9 @@ async function applyEvent(world: World, event: Event): Promise<void> {
     case 'cut':
       world.cut(ADDRESSES[event.from]!, [...ADDRESSES, 'agent1', 'agent2'][event.to]!)
       break
+    case 'close ports':
+      world.closePorts(ADDRESSES[event.on]!, event.ports)
+      break
     case 'isolate':
       world.isolate(ADDRESSES[event.on]!)
       break
@@ -189,7 +201,7 @@ function runCommand(
 }
 
 type Server = World['servers'][number]
-type ServerFault = Exclude<Event, { kind: 'heal' | 'cut' | 'isolate' | 'order' | 'replace' }>
+type ServerFault = Exclude<Event, { kind: 'heal' | 'cut' | 'close ports' | 'isolate' | 'order' | 'replace' }>
 
 async function applyFault(world: World, server: Server, event: ServerFault): Promise<void> {
   switch (event.kind) {

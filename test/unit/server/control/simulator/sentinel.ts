@@ -1,6 +1,7 @@
 import type { ClusterSecrets } from '../../../../../src/config/secrets.ts'
 import type { SentinelReport } from '../../../../../src/model/cluster/server-report.ts'
 import type { SentinelConfigParams } from '../../../../../src/server/redis/config.ts'
+import { REDIS_PORT, SENTINEL_PORT } from '../../../../../src/store/client/constants.ts'
 import { ModelAccounts, type Password, toPassword } from './accounts.ts'
 import type { ModelRedis } from './redis.ts'
 import type { World } from './world.ts'
@@ -78,7 +79,7 @@ export class ModelSentinel {
 
   /** Returns the Redis at this address, if it responds and accepts this Sentinel. */
   connect(world: World, ip: string): ModelRedis | undefined {
-    if (!world.reachable(this.ip, ip)) return undefined
+    if (!world.reachable(this.ip, ip, REDIS_PORT)) return undefined
     const { redis } = world.server(ip)
     const isAccepted =
       redis?.onlyTls === this.onlyTls && redis.accounts.sentinel.includes(this.redisPassword.hash)
@@ -91,7 +92,7 @@ export class ModelSentinel {
       const { sentinel } = world.server(ip)
       const isAccepted =
         sentinel?.onlyTls === this.onlyTls && sentinel.accounts.sentinel.includes(this.peerPassword.hash)
-      if (isAccepted && world.reachable(this.ip, ip)) peers.push(sentinel)
+      if (isAccepted && world.reachable(this.ip, ip, SENTINEL_PORT)) peers.push(sentinel)
     }
     return peers
   }
@@ -122,10 +123,11 @@ export class ModelSentinel {
       if (redis.loading(now) || now - known.polledAt < INFO_PERIOD_MS) continue
       known.polledAt = now
       if (known.info.role !== redis.role) known.roleSince = now
-      if (known.info.follows !== redis.follows) known.followsSince = now
+      const follows = redis.relayPort === undefined ? redis.follows : 'the relay'
+      if (known.info.follows !== follows) known.followsSince = now
       known.info = {
         role: redis.role,
-        follows: redis.follows,
+        follows,
         priority: redis.priority,
         offset: redis.offset,
       }
@@ -157,6 +159,8 @@ export class ModelSentinel {
   private gossip(world: World): void {
     for (const peer of this.peers(world)) {
       peer.others.add(this.ip)
+      // Hello messages travel in both directions, also through any Redis that both can reach.
+      peer.receiveHello(this.named, this.named === this.master ? this.epoch : this.failover!.epoch)
       this.currentEpoch = Math.max(this.currentEpoch, peer.currentEpoch)
       const epoch = peer.named === peer.master ? peer.epoch : peer.failover!.epoch
       this.receiveHello(peer.named, epoch)

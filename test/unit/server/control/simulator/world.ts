@@ -35,6 +35,8 @@ export class World {
   /** Called after each tick, to check further invariants. */
   onTick: () => void = () => {}
   private readonly cuts = new Set<string>()
+  /** `<source> <target> <port>` */
+  private readonly closedPorts = new Set<string>()
   private readonly byIp: ReadonlyMap<string, ModelServer>
   private sequence = 0
   private acknowledging: ModelRedis | undefined
@@ -88,8 +90,12 @@ export class World {
     return Buffer.from(Array.from({ length: bytes }, () => this.random() * 256)).toString('hex')
   }
 
-  /** True if `a` and `b` can exchange packets. Agents are hosts too, and always up. */
-  reachable(a: string, b: string): boolean {
+  /**
+   * True if `a` and `b` can exchange packets, and `a` can connect to this port of `b`. Agents are hosts too,
+   * and always up.
+   */
+  reachable(a: string, b: string, port?: number): boolean {
+    if (this.closedPorts.size > 0 && this.closedPorts.has(`${a} ${b} ${port}`)) return false
     if (this.byIp.get(a)?.up === false || this.byIp.get(b)?.up === false) return false
     return this.cuts.size === 0 || !this.cuts.has(cutBetween(a, b))
   }
@@ -102,7 +108,15 @@ export class World {
     for (const { ip } of [...this.servers, ...this.agents]) this.cut(server, ip)
   }
 
+  /** Drops the packets to these ports of a server, from all other hosts or only from one. */
+  closePorts(server: string, ports: readonly number[], from?: string): void {
+    for (const { ip } of [...this.servers, ...this.agents])
+      if (ip !== server && ip === (from ?? ip))
+        for (const port of ports) this.closedPorts.add(`${ip} ${server} ${port}`)
+  }
+
   heal(): void {
+    this.closedPorts.clear()
     this.cuts.clear()
   }
 
