@@ -179,6 +179,37 @@ function kernel(arch) {
   ]
 }
 
+/** @typedef {readonly [program: typeof influx, without: string]} Extra a program, and what needs it */
+
+/** @type {(program: typeof influx) => Extra} */
+const withFailingTests = (program) => [program, `The tests that use ${program[0]} will fail.`]
+
+/** @type {(programs: readonly (typeof influx)[], without: string) => Extra[]} */
+const toExtras = (programs, without) => programs.map((program) => [program, without])
+
+/** @type {readonly Extra[]} */
+const FEATURE_EXTRAS = [
+  [influx, 'Interface statistics are disabled.'],
+  [nftables, 'Traffic to the store is not rate-limited.'],
+]
+
+/** @type {readonly Extra[]} */
+const TEST_EXTRAS = [
+  [faketime, 'Clock jump faults are disabled.'],
+  [zsh, 'zsh completion cannot be tested.'],
+  [rsyslog, 'Forwarding to syslog cannot be tested.'],
+  [tinyproxy, 'Notifications through a proxy cannot be tested.'],
+  [ansible, 'The tests that use Ansible will fail.'],
+  [rsync, 'The copying of backups cannot be tested.'],
+  [junitParser, 'JUnit output cannot be tested.'],
+  [chromium, 'The console cannot be tested.'],
+  [glewlwyd, 'Single sign-on cannot be tested.'],
+  ...toExtras(neededForFilters, 'Packet filters cannot be tested.'),
+  ...toExtras(neededForOneTimeCodes, 'One-time codes cannot be tested.'),
+  ...[...neededForMonitoring, ...neededForSnmp].map(withFailingTests),
+  ...toExtras(neededForFabric, 'The fabric tests cannot run.'),
+]
+
 /**
  * @typedef {object} Probes
  * @property {(program: string) => boolean} has true if the program can be run
@@ -258,46 +289,51 @@ export async function ensureSystem({
   const plan = planSystem(probes, [...needed, ...more])
   if (plan.act === 'refuse') throw new SetupError(plan.sentence)
   if (plan.act === 'install') await install(plan)
-  const ensureExtra = async (/** @type {typeof influx} */ extra, /** @type {string} */ without) => {
-    const more = planExtra({ ...probes, offers }, extra)
-    if (more.act !== 'install') return
-    await install(more).catch((error) => {
-      if (!(error instanceof SetupError)) throw error
-      console.error(`${error.message} ${without}`)
-    })
-  }
-  if (testClients)
-    for (const one of testClientPrograms) await ensureExtra(one, `The tests that use ${one[0]} will fail.`)
-  if (!extras) return
-  await ensureExtra(influx, 'Interface statistics are disabled.')
-  await ensureExtra(nftables, 'Traffic to the store is not rate-limited.')
-  if (!clocks) return
-  await ensureExtra(faketime, 'Clock jump faults are disabled.')
-  await ensureExtra(zsh, 'zsh completion cannot be tested.')
-  await ensureExtra(rsyslog, 'Forwarding to syslog cannot be tested.')
-  await ensureExtra(tinyproxy, 'Notifications through a proxy cannot be tested.')
-  await ensureExtra(ansible, 'The tests that use Ansible will fail.')
-  await ensureExtra(rsync, 'The copying of backups cannot be tested.')
-  await ensureExtra(junitParser, 'JUnit output cannot be tested.')
-  await ensureExtra(chromium, 'The console cannot be tested.')
-  await ensureExtra(glewlwyd, 'Single sign-on cannot be tested.')
-  for (const one of neededForFilters) await ensureExtra(one, 'Packet filters cannot be tested.')
-  for (const one of neededForOneTimeCodes) await ensureExtra(one, 'One-time codes cannot be tested.')
-  for (const one of neededForMonitoring) await ensureExtra(one, `The tests that use ${one[0]} will fail.`)
-  for (const one of neededForSnmp) await ensureExtra(one, `The tests that use ${one[0]} will fail.`)
-  for (const one of neededForFabric) await ensureExtra(one, 'The fabric tests cannot run.')
+  const optional = [
+    ...(testClients ? testClientPrograms.map(withFailingTests) : []),
+    ...(extras ? FEATURE_EXTRAS : []),
+    ...(extras && clocks ? TEST_EXTRAS : []),
+  ]
+  await installExtras(probes, optional)
 }
 
 /**
- * True if apt knows the package. Lists that lack even Redis are taken as not yet downloaded.
- * @param {string} debianPackage
+ * Installs optional packages in one run of apt-get, because each run costs about 5 s. If that fails, it tries
+ * them singly, so that one broken package disables only what needs it.
+ * @param {Probes} probes
+ * @param {readonly Extra[]} extras
+ * @param {{ install: typeof install, listOffered: typeof listOffered }} apt
  */
-function offers(debianPackage) {
-  const known = (/** @type {string} */ name) => {
-    const { stdout } = spawnSync('apt-cache', ['policy', name], { encoding: 'utf8' })
-    return /Candidate: [^(\s]/.test(stdout ?? '')
-  }
-  return known(debianPackage) || !known('redis-server')
+export async function installExtras(probes, extras, apt = { install, listOffered }) {
+  const missing = extras.filter(([[program]]) => !probes.has(program))
+  if (missing.length === 0) return
+  const offered = apt.listOffered(missing.map(([[, debianPackage]]) => debianPackage))
+  const plans = missing.flatMap(([extra, without]) => {
+    const plan = planExtra({ ...probes, offers: (name) => offered.includes(name) }, extra)
+    return plan.act === 'install' ? [{ ...plan, without }] : []
+  })
+  const tryInstall = (/** @type {Parameters<typeof install>[0]} */ plan, /** @type {string} */ consequence) =>
+    apt.install(plan).then(
+      () => true,
+      (error) => {
+        if (!(error instanceof SetupError)) throw error
+        console.error(`${error.message} ${consequence}`)
+        return false
+      },
+    )
+  const together = { packages: plans.flatMap(({ packages }) => packages), as: plans[0]?.as ?? [] }
+  if (plans.length > 1 && (await tryInstall(together, 'Trying one package at a time.'))) return
+  for (const { packages, as, without } of plans) await tryInstall({ packages, as }, without)
+}
+
+/**
+ * Returns the packages that apt knows. Lists that lack even Redis are taken as not yet downloaded.
+ * @param {readonly string[]} packages
+ */
+function listOffered(packages) {
+  const { stdout } = spawnSync('apt-cache', ['policy', 'redis-server', ...packages], { encoding: 'utf8' })
+  const known = [...(stdout ?? '').matchAll(/^(\S+):\n.*\n +Candidate: [^(\s]/gm)].map(([, name]) => name)
+  return packages.filter((name) => known.includes(name) || !known.includes('redis-server'))
 }
 
 /** Includes waiting for the dpkg lock and for downloads. */

@@ -1,5 +1,6 @@
-import { describe, expect, it } from 'vitest'
-import { parseAptError, planExtra, planSystem } from '../../../scripts/system.mjs'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { SetupError } from '../../../scripts/setup-error.mjs'
+import { installExtras, parseAptError, planExtra, planSystem } from '../../../scripts/system.mjs'
 
 const debian = ['apt-get', 'redis-server', 'redis-sentinel', 'ip', 'openssl']
 
@@ -84,6 +85,38 @@ describe('InfluxDB', () => {
       decide(['ip'], true, true),
     ])
       expect(plan).toEqual({ act: 'nothing' })
+  })
+})
+
+describe('optional packages', () => {
+  /** Returns the runs of a fake apt-get that offers everything but `unknown`, and the printed errors. */
+  async function install(names: readonly string[]) {
+    const printError = vi.spyOn(console, 'error').mockImplementation(() => {})
+    onTestFinished(() => printError.mockRestore())
+    const runs: string[] = []
+    await installExtras(
+      { has: (program) => debian.includes(program), root: true, terminal: false, freeSudo: () => false },
+      names.map((name) => [[name, name], `No ${name}.`]),
+      {
+        listOffered: (packages) => packages.filter((name) => name !== 'unknown'),
+        async install({ packages }) {
+          runs.push(packages.join(' '))
+          if (packages.includes('broken')) throw new SetupError('Failed.')
+        },
+      },
+    )
+    return { runs, errors: printError.mock.calls.flat() }
+  }
+
+  it('are installed together, if missing and offered', async () => {
+    expect(await install(['zsh', 'openssl', 'unknown', 'age'])).toEqual({ runs: ['zsh age'], errors: [] })
+  })
+
+  it('are installed singly after a failure, so that only the broken one is missing', async () => {
+    expect(await install(['broken', 'age'])).toEqual({
+      runs: ['broken age', 'broken', 'age'],
+      errors: ['Failed. Trying one package at a time.', 'Failed. No broken.'],
+    })
   })
 })
 
