@@ -14,13 +14,17 @@ import { COMPLETE_SUBCOMMAND, completeCommandLine } from './parse/completion.ts'
 import { printContextHelp } from './parse/help.ts'
 import { detectJsonFlag, parseCommandOrReport, parseGlobalOptions } from './parse/parse.ts'
 
+/** Built once, so that a process that runs many command lines keeps their compiled grammars. */
+let allCommands: readonly CliCommand[] | undefined
+
 /** Runs a command line (without `netq`), prints any error, and resolves to the exit status. */
 export async function runCommandLine(
   words: readonly string[],
   env: NodeJS.ProcessEnv,
   io: CommandIo,
 ): Promise<number> {
-  const commands = buildCommands(tables)
+  allCommands ??= buildCommands(tables)
+  const commands = allCommands
   let parsedArgs = detectJsonFlag(words)
   try {
     if (words[0] === COMPLETE_SUBCOMMAND) {

@@ -141,11 +141,17 @@ function matchesLeadingKeywords({ usage }: CliCommand, words: readonly string[])
 export type CommandPrefixTest = (words: readonly string[]) => boolean
 
 export function createCommandPrefixTest(commands: readonly CliCommand[]): CommandPrefixTest {
+  // Every candidate command asks about the same few words.
+  const results = new Map<string, boolean>()
   return (words) => {
-    const text = words.join(' ')
-    return commands.some(
-      (command) =>
-        matchesLeadingKeywords(command, words) && getCommandGrammar(command).prefixes.includes(text),
-    )
+    const [key, text] = [words.join('\0'), words.join(' ')]
+    const isPrefix =
+      results.get(key) ??
+      commands.some(
+        (command) =>
+          matchesLeadingKeywords(command, words) && getCommandGrammar(command).prefixes.includes(text),
+      )
+    results.set(key, isPrefix)
+    return isPrefix
   }
 }
