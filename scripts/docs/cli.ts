@@ -122,7 +122,8 @@ const SECTIONS: readonly Section[] = [
   },
   {
     title: 'Cluster',
-    pattern: /^config ts (\w+ (server|history)|check|cancel|rotate key|step-down|reset-cluster) /,
+    pattern:
+      /^config ts (\w+ (server|history)|check|cancel|rotate key|renew identity|step-down|reset-cluster) /,
     intro: `Run these commands on a telemetry server. Changes require root or membership in the \`netq\` group.
       Commands that accept \`yes\` ask for confirmation without it. See
       [cluster setup](../operations/cluster-setup.md).`,

@@ -12,6 +12,7 @@ import { type ControlLoop, createControlLoop, startControlLoop } from './cts-aut
 import { createHealthSources, serveHealth } from './cts-auth/health.ts'
 import { type ClusterDaemonDeps, loadLocalServer } from './cts-auth/local-server.ts'
 import { startLoginLoops } from './cts-auth/logins.ts'
+import { isolateMisplacedServer } from './cts-auth/misplaced-server.ts'
 import { createNotifierSettings } from './cts-auth/notifier.ts'
 import { servePeers } from './cts-auth/peer-server.ts'
 import { createRateLimits, startPolicing } from './cts-auth/rate-limits.ts'
@@ -44,6 +45,12 @@ export class ClusterDaemon extends Daemon<ClusterDaemonDeps> {
       notifier,
     }
     const { tokenUse, customChecks } = await serveAdminApi(deps, subsystems)
+    const misplacement = server.state.findMisplacement(server.self)
+    if (misplacement) {
+      await isolateMisplacedServer(deps, control, misplacement)
+      await serveHealth(deps, server, health, limits)
+      return deps.systemd.ready()
+    }
     await servePeers(deps, control, limits, notifier)
     await serveHealth(deps, server, health, limits)
 

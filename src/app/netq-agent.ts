@@ -3,6 +3,7 @@ import { hostname } from 'node:os'
 import { Agent } from '../agent/agent.ts'
 import { TableCollector } from '../agent/collect/collector.ts'
 import { HostnameWatcher } from '../agent/hostname-watcher.ts'
+import { isOnMisplacedServer } from '../agent/identity/misplaced-server.ts'
 import type { RowSink, SampleSink } from '../agent/pipeline-interfaces.ts'
 import { Prober } from '../agent/probe/prober.ts'
 import { HostSampler } from '../agent/sample/host-sampler.ts'
@@ -11,7 +12,7 @@ import { createTableSampler } from '../agent/sample/table-sampler.ts'
 import { UserCommandRunner } from '../agent/user-commands.ts'
 import { readNetqConfig } from '../config/netq-yml.ts'
 import { recordFileNamePolicy } from '../config/yaml-files.ts'
-import { Daemon, type DaemonDeps } from '../platform/daemon/daemon.ts'
+import { Daemon, type DaemonDeps, startLoop } from '../platform/daemon/daemon.ts'
 import { errorMessage, type LogLevel } from '../platform/log.ts'
 import { toVrfDevice } from '../platform/native/vrf.ts'
 import { requireSupportedFileFormats } from '../platform/versioned-files.ts'
@@ -24,6 +25,7 @@ interface AgentDaemonDeps extends Omit<DaemonDeps, 'address'> {
 }
 
 const CONFIG_POLL_INTERVAL_MS = 2000
+const ADDRESS_POLL_INTERVAL_MS = 2000
 
 /** netq-agent: collects this node's tables and pushes the changes to the master. */
 export class AgentDaemon extends Daemon<AgentDaemonDeps> {
@@ -65,8 +67,9 @@ export class AgentDaemon extends Daemon<AgentDaemonDeps> {
       })
     const readHostname = () => config.hostname ?? hostname()
     const agent = new HostnameWatcher({ readHostname, createAgent, log, onWaiting: () => systemd.alive() })
-    agent.start()
     shutdownHooks.add('agent', () => agent.stop())
+    if (await isOnMisplacedServer(paths)) this.startOncePlaced(agent)
+    else agent.start()
     const commands = new UserCommandRunner({
       commands: userCommands,
       file: paths.agentCommands,
@@ -78,6 +81,22 @@ export class AgentDaemon extends Daemon<AgentDaemonDeps> {
     this.watchLogLevel()
     await systemd.ready()
     log.info(`started, version ${VERSION}; servers: ${config.servers.join(' ')}`)
+  }
+
+  private startOncePlaced(agent: HostnameWatcher): void {
+    const { paths, log, systemd } = this.deps
+    log.warning(
+      'reporting is paused: this server lacks its address in the cluster, so it may be a clone. For details: netq config ts show server',
+    )
+    let isStarted = false
+    startLoop(this.deps, 'server address check', async () => {
+      if (isStarted) return ADDRESS_POLL_INTERVAL_MS
+      systemd.alive()
+      if (await isOnMisplacedServer(paths)) return ADDRESS_POLL_INTERVAL_MS
+      agent.start()
+      isStarted = true
+      return ADDRESS_POLL_INTERVAL_MS
+    })
   }
 
   /** The log level is the only setting that applies without a restart. */

@@ -146,6 +146,8 @@ export class Notifier {
     const viewCall = callDaemon(this.deps.paths.ctsAuthSocket, '/v1/view', {}, undefined, options)
     const localRead = this.readLocalState()
     const [seen, local] = await Promise.all([viewCall.catch(() => {}), localRead.catch(() => {})])
+    // A clone, or a server at a new address, is in no cluster. The members report on theirs.
+    if (seen?.servers.length === 0) return
     let agents: Promise<AgentRecord[]> | undefined
     const readAgents = () => (agents ??= this.local.reader().agents())
     try {

@@ -18,6 +18,8 @@ export function resolvePaths(root: string) {
     clusterState: under('etc/cts/cluster.json'),
     identityKey: under('etc/cts/identity.key'),
     identityCertificate: under('etc/cts/identity.crt'),
+    /** Random text that tells this server's agent from that of the server it was cloned from. */
+    cloneId: under('etc/cts/clone-id'),
     /** Recovery copies, used to repair corrupt originals. */
     clusterStateCopy: under('var/lib/cts/cluster.json'),
     identityCopy: under('var/lib/cts/identity.pem'),

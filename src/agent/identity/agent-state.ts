@@ -51,7 +51,10 @@ export class PersistentAgentState {
 
   /** Loads the state file, or creates it. State that was cloned from another machine gets a new identity. */
   constructor(options: AgentStateOptions) {
-    const { paths, servers, log, machineId = readMachineId() } = options
+    const { paths, servers, log } = options
+    // A server's clone may have the same hardware IDs as its original, or none.
+    const cloneId = readFileIfExists(paths.cloneId)?.trim() ?? ''
+    const machineId = (options.machineId ?? readMachineId()) + cloneId
     this.options = options
     this.configuredServers = servers
     this.secret = new AgentSecret(paths, log)
@@ -62,7 +65,8 @@ export class PersistentAgentState {
     if (parsed?.success === false) log.warning(`${paths.agentState} is corrupt; recreating it`)
     const noCluster = { configured: [...servers], learned: [], cluster: '' }
     const previous = parsed?.data ?? { id: '', ...noCluster, machine: '' }
-    const isClone = previous.machine !== '' && machineId !== '' && previous.machine !== machineId
+    const isComparable = previous.machine !== '' || (cloneId !== '' && previous.id !== '')
+    const isClone = isComparable && machineId !== '' && previous.machine !== machineId
     if (isClone) {
       log.warning('the agent state was copied from another machine; generating a new identity')
       this.secret.discard()

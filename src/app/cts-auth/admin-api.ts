@@ -9,6 +9,7 @@ import { listenOnGroupSocket, listenOnPublicSocket } from '../../platform/net/un
 import { readCheckCoverage } from '../../query/checks/custom/coverage.ts'
 import { CustomCheckLoader } from '../../query/checks/custom/loader.ts'
 import { registerChangeGateRoutes } from '../../server/api/change-gate/routes.ts'
+import { registerRenewIdentityRoute } from '../../server/api/cluster/renew-identity.ts'
 import { writeSetting } from '../../server/api/core/forward-to-master.ts'
 import { registerDeviceRoutes } from '../../server/api/devices/routes.ts'
 import { createAdminApi } from '../../server/api/routes.ts'
@@ -32,6 +33,7 @@ import { registerSsoSettingRoutes } from '../../server/api/settings/sso.ts'
 import { registerThresholdRoutes } from '../../server/api/settings/thresholds.ts'
 import { TokenUseTracker } from '../../server/api/settings/token-use.ts'
 import { fetchClusterView } from '../../server/api/status/cluster-view.ts'
+import { answerAsMisplaced } from '../../server/api/status/misplaced-status.ts'
 import type { AuditRecorder } from '../../server/audit/recorder.ts'
 import { requireAdminForWrites } from '../../server/auth/authorize.ts'
 import { CallerResolver } from '../../server/auth/caller-resolver.ts'
@@ -99,6 +101,9 @@ export async function serveAdminApi(
   const workers = registerSettingsRoutes(api, deps, subsystems, callers)
   registerCertificateRoutes(api, { paths, httpsCertificates })
   limits.throttled.registerRoute(api)
+  registerRenewIdentityRoute(api, { ...control, paths, log, restart: deps.restart })
+  const misplacement = control.state.findMisplacement(control.self)
+  if (misplacement) answerAsMisplaced(api, misplacement, control)
   await openSockets(api, callers, audit, deps)
   return workers
 }

@@ -62,7 +62,8 @@ export async function createControlLoop(
   const { paths, log, systemd, shutdownHooks } = deps
   const { identity, state, addresses, self } = server
   const { address, bindAddress } = addresses
-  recoverLostCredentials(deps, server)
+  state.ownPin = { [self]: identity.fingerprint }
+  if (!state.findMisplacement(self)) recoverLostCredentials(deps, server)
   const keys = new ClusterKeyStore(openKeyFiles(paths, log.warning))
   const services = createSupervisor(paths)
   const admin = readAdminPassword(paths) ?? (await resetAdminPassword(paths, services, log))

@@ -153,6 +153,10 @@ export const clusterCommands: AdminCommandSpecs = {
     summary: "Replace the cluster key, from which the servers' passwords derive. Console sessions end",
     path: '/v1/key/rotate',
   },
+  'config ts renew identity [yes]': {
+    summary: 'Turn a clone of a member, or a member whose address has changed, into a new server',
+    path: '/v1/identity/renew',
+  },
   'config ts reset-cluster [yes]': {
     summary: 'Rebuild the Sentinel state. Stored data is not modified',
     path: '/v1/reset',

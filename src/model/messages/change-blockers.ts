@@ -35,6 +35,7 @@ export const changeBlockers = defineCatalog({
     { server: safeNameSchema, why: unreachableReasons.schema },
     (f) => `${f.server} cannot become the master: ${unreachableReasons.format(f.why)}`,
   ),
+  'cannot-join': defineMessage({ why: unreachableReasons.schema }, (f) => unreachableReasons.format(f.why)),
   'never-asked': serverMessage((f) => `${f.server} cannot become the master: it has not been contacted yet`),
   'not-online': serverMessage((f) => `${f.server} cannot become the master: it is not an online replica`),
   'engine-incompatible': defineMessage(

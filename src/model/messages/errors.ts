@@ -12,6 +12,7 @@ import { toLimitCliName } from '../settings/limits.ts'
 import { type CatalogValue, defineCatalog, defineMessage, fixedMessage } from './catalog.ts'
 import { UserError } from './exit-status.ts'
 import { HTTP_RETRY_STATUS } from './problem.ts'
+import { unreachableReasons } from './unreachable-reasons.ts'
 
 const NAME_RULE =
   'must be 1 to 64 letters, digits, dots, dashes or underscores, starting with a letter or digit'
@@ -493,6 +494,19 @@ const unverifiedRestriction = (what: string) =>
 
 /** The request conflicts with the current state. */
 const conflicts = {
+  'server-misplaced': defineMessage(
+    { why: unreachableReasons.schema },
+    (f) =>
+      `${unreachableReasons.format(f.why)}. If its address should not have changed, restore it, or set NETQ_ADDRESS behind NAT. Nothing was changed`,
+  ),
+  'identity-in-use': fixedMessage(
+    'This server is a cluster member at its own address, and needs its identity. Nothing was changed. Run the command on the clone, or on the server whose address has changed',
+  ),
+  'data-still-needed': defineMessage(
+    { absent: textListSchema },
+    (f) =>
+      `This server may have the only copy of acknowledged changes, because too few members respond (not ${f.absent.join(', ')}). Nothing was changed. Start the other members, or give this server its former address`,
+  ),
   'alert-pending': defineMessage(
     { id: safeNameSchema },
     (f) =>

@@ -382,6 +382,23 @@ export const progressSteps = defineCatalog({
       `The rotation of the cluster key is not finished${f.reason ? `: ${stripPeriod(controllerReasons.format(f.reason))}` : ''}. The servers finish it automatically; until then the old key may be valid. To monitor progress: netq config ts show server`,
   ),
 
+  // Renewing a server's identity.
+  'identity-plan': defineMessage(
+    { leaves: booleanFactSchema, original: optionalField(safeNameSchema) },
+    (f) => {
+      if (!f.leaves)
+        return 'This server will get a new certificate, which nodes that have pinned the old one reject. Its data is kept.'
+      const agent = f.original
+        ? `It is a clone of ${f.original}, so its agent gets a new identity too, and needs its own hostname`
+        : 'No other server has its identity, so its agent is unchanged'
+      return `This server will get a new certificate and new secrets, archive its copy of the data, and become an empty standalone server. ${agent}. The cluster is not changed.`
+    },
+  ),
+  'identity-renewed': serverMessage(
+    (f) =>
+      `${f.server} has a new identity, and cts-auth is restarting. To add it to the cluster, run netq config ts add server with the new list on a member, and then here.`,
+  ),
+
   // Resetting the Sentinels (reset-cluster).
   'no-cluster': fixedMessage('Cannot reset the cluster: HA is off on this server. Nothing was changed.'),
   'left-out': serverMessage((f) => `${f.server}: unreachable, skipped`),

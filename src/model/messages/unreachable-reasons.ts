@@ -1,5 +1,11 @@
 import { shortenFingerprint } from '../../text/net/fingerprint.ts'
-import { nameListSchema, numberFactSchema, safeNameSchema, safeTextSchema } from '../schemas.ts'
+import {
+  nameListSchema,
+  numberFactSchema,
+  optionalField,
+  safeNameSchema,
+  safeTextSchema,
+} from '../schemas.ts'
 import { type CatalogValue, defineCatalog, defineMessage, fixedMessage, serverMessage } from './catalog.ts'
 
 /** The reasons that a peer's report could not be fetched. */
@@ -19,6 +25,11 @@ export const unreachableReasons = defineCatalog({
     { server: safeNameSchema, pinned: safeNameSchema, shown: safeNameSchema },
     (f) =>
       `the certificate of ${f.server} has changed (expected ${f.pinned}, got ${f.shown}). If that server was reinstalled, verify the fingerprint on it (netq config ts show server ${f.server}), then run on another server: netq config ts trust server ${f.server} fingerprint ${shortenFingerprint(f.shown)}`,
+  ),
+  'member-identity': defineMessage(
+    { server: safeNameSchema, member: optionalField(safeNameSchema) },
+    (f) =>
+      `${f.server} has the identity of ${f.member ? `the cluster member ${f.member}` : 'a cluster member'}: it is a clone of that server, or its address has changed. It takes no part in the cluster. To bring it in, run netq config ts renew identity on ${f.server}, then add it as a new server`,
   ),
   'not-a-member': defineMessage(
     { server: safeNameSchema, order: nameListSchema },

@@ -107,6 +107,7 @@ export const AUDIT_LOG_NAME_BY_ROUTE: Readonly<Record<string, string>> = {
   '/v1/certificate/delete': 'netq config ts del certificate',
   '/v1/servers/trust': 'netq config ts trust server',
   '/v1/cancel': 'netq config ts cancel',
+  '/v1/identity/renew': 'netq config ts renew identity',
   '/v1/key/rotate': 'netq config ts rotate key',
   '/v1/labels/add': 'netq config ts add label',
   '/v1/labels/delete': 'netq config ts del label',

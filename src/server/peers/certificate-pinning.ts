@@ -40,6 +40,9 @@ export function verifyPeerCertificate(
     const code = pinned === fingerprint && state.left ? 'cluster-ended' : 'not-told'
     throw new UntrustedPeerError(create(code, { server: ip }))
   }
+  // A clone is never pinned, so that its address is free for the identity that it will get.
+  const member = pinned === fingerprint ? undefined : state.findMemberByCertificate(fingerprint)
+  if (member !== undefined) throw new UntrustedPeerError(create('member-identity', { server: ip, member }))
   if (pinned === undefined && !isAddressProven)
     throw new UntrustedPeerError(create('not-called-back', { server: ip }))
   if (pinned === undefined) state.setPin(ip, fingerprint)

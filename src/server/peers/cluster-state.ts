@@ -1,4 +1,5 @@
 import { lstatSync } from 'node:fs'
+import { findMisplacement, type Misplacement } from '../../model/cluster/misplacement.ts'
 import type {
   ClusterChangeProposal,
   ClusterMembership,
@@ -34,6 +35,8 @@ export class ClusterState {
   private readonly copyPath: string
   private readonly disk: typeof DISK
   private file: ClusterStateFile = { state: INITIAL_STATE, json: INITIAL_STATE }
+  /** This server's certificate by its address. It is not stored. */
+  ownPin: Readonly<Record<string, string>> = {}
 
   constructor(paths: InstallPaths, disk = DISK) {
     this.disk = disk
@@ -88,6 +91,23 @@ export class ClusterState {
 
   pin(ip: string): string | undefined {
     return this.state.pins[ip]
+  }
+
+  /** Returns the member that has this certificate, which may be this server. */
+  findMemberByCertificate(fingerprint: string): string | undefined {
+    const { desired } = this.state
+    return desired?.formed
+      ? desired.order.find((ip) => (this.ownPin[ip] ?? this.pin(ip)) === fingerprint)
+      : undefined
+  }
+
+  findMisplacement(self: string): Misplacement | undefined {
+    return findMisplacement(this.state, self)
+  }
+
+  /** Drops all state, as on a new server. */
+  clear(): void {
+    this.update(INITIAL_STATE)
   }
 
   setDesired(desired: DesiredClusterConfig): void {

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { Agent } from '../../../src/agent/agent.ts'
 import { Baseline } from '../../../src/network/reachability/baseline.ts'
 import { extractEvents } from '../../../src/notifier/dispatch/event-extraction.ts'
-import { readFileIfExists } from '../../../src/platform/files.ts'
+import { readFileIfExists, replaceFile } from '../../../src/platform/files.ts'
 import { type InstallPaths, resolvePaths } from '../../../src/platform/paths.ts'
 import { grantRenames } from '../../../src/server/hosts/renames.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
@@ -85,6 +85,18 @@ test('refuses a cloned machine with the same hostname and ignores its rows', asy
   const warnings = first.log.lines.filter((line) => line.startsWith('WARNING'))
   expect(warnings.filter((line) => !line.includes('did not respond'))).toEqual([])
 })
+
+test.each(['same', ''])(
+  "a server's clone gets its own agent identity, with the machine ID '%s'",
+  (machine) => {
+    const first = startAgent(machine, `ts-${machine}1`, 'swp1')
+    const paths = cloneState(first.paths)
+    replaceFile(paths.cloneId, 'abc\n')
+    const second = startAgent(machine, `ts-${machine}2`, 'swp2', paths)
+    expect(second.id()).not.toBe(first.id())
+    expect(readFileIfExists(paths.agentSecret)).not.toBe(readFileIfExists(first.paths.agentSecret))
+  },
+)
 
 test('does not reserve a default hostname for any agent', async () => {
   const first = startAgent('one', 'localhost', 'swp1')

@@ -12,6 +12,7 @@ import type { NotifierStatus } from '../../../src/notifier/status-file.ts'
 import { createLog } from '../../../src/platform/log.ts'
 import type { InstallPaths } from '../../../src/platform/paths.ts'
 import { registerChangeGateRoutes } from '../../../src/server/api/change-gate/routes.ts'
+import { registerRenewIdentityRoute } from '../../../src/server/api/cluster/renew-identity.ts'
 import { registerDeviceRoutes } from '../../../src/server/api/devices/routes.ts'
 import { createAdminApi } from '../../../src/server/api/routes.ts'
 import { registerAcknowledgmentRoutes } from '../../../src/server/api/settings/alert-acknowledgment.ts'
@@ -112,6 +113,7 @@ export function createSampleApi(paths: InstallPaths): FastifyInstance {
     registerAuditSyslogRoutes,
     registerSsoSettingRoutes,
     registerSsoLoginRoutes,
+    registerRenewIdentityRoute,
   ])
     addRoutes(api, parts)
   const readCoverage = async () => [{ name: 'mtu', hosts: 1, rows: 0, complete: true, problems: MISTAKES }]

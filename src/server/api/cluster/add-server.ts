@@ -3,7 +3,11 @@ import type { ControllerReason } from '../../../model/messages/controller-reason
 import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
 import { EXIT_STATUS } from '../../../model/messages/exit-status.ts'
 import { type EmitProgress, type ProgressStep, progressSteps } from '../../../model/messages/progress.ts'
-import { findMasterReport, getPendingServerList } from '../../control/decide/cluster-facts.ts'
+import {
+  findMasterReport,
+  getPendingServerList,
+  getUnreachableReason,
+} from '../../control/decide/cluster-facts.ts'
 import {
   type ClusterPollResult,
   createDeadlineCheck,
@@ -18,7 +22,7 @@ import {
 } from '../core/convergence.ts'
 import type { AdminCommandDeps, ClientConnectedCheck } from '../core/deps.ts'
 import { awaitChangeOutcome, emitFinalSteps, ProgressReporter } from '../core/progress.ts'
-import { dryRunServerList, type ProposalRequest, proposeChange } from './propose-change.ts'
+import { dryRunServerList, isMemberIdentity, type ProposalRequest, proposeChange } from './propose-change.ts'
 import { followAutomaticRotation } from './rotate-key.ts'
 
 /** Leaving includes stopping the local Redis and Sentinel. */
@@ -143,6 +147,11 @@ async function trackChange(
     const now = performance.now()
     if (!state.desired?.formed)
       return emitFinalSteps(emit, EXIT_STATUS.negative, progressSteps.create('change-lost'))
+    const probe = poll.peers.get(joining ?? '')
+    if (!isApplied && isMemberIdentity(probe)) {
+      emit(progressSteps.create('not-believed', { server: joining!, why: getUnreachableReason(probe) }))
+      return emitFinalSteps(emit, EXIT_STATUS.indeterminate, progressSteps.create('goes-on-or-back'))
+    }
     if (isApplied) {
       const absent = listAbsentServers(order, reports)
       // Absence is timed per server, so a single late report never marks a server as absent.
@@ -280,7 +289,11 @@ function reportUnconfiguredServers(
 function reportUntrustedPeers(peers: ClusterPollResult['peers'], emit: EmitProgress): boolean {
   let found = false
   for (const [server, probe] of peers) {
-    if (!('unreachable' in probe) || probe.unreachable.code !== 'other-certificate') continue
+    if (
+      !('unreachable' in probe) ||
+      (probe.unreachable.code !== 'other-certificate' && !isMemberIdentity(probe))
+    )
+      continue
     emit(progressSteps.create('not-believed', { server, why: probe.unreachable }))
     found = true
   }

@@ -6,7 +6,7 @@ import type {
 } from '../../../model/cluster/server-report.ts'
 import { type ChangeBlocker, changeBlockers } from '../../../model/messages/change-blockers.ts'
 import { type EmitProgress, type ProgressStep, progressSteps } from '../../../model/messages/progress.ts'
-import { findMasterReport, lacksQuorum } from '../../control/decide/cluster-facts.ts'
+import { findMasterReport, getUnreachableReason, lacksQuorum } from '../../control/decide/cluster-facts.ts'
 import { listSaferMasters, toEngineConflict } from '../../control/decide/engine-preference.ts'
 import { type ClusterPollResult, pollCluster, pollClusterFor } from '../core/cluster-poll.ts'
 import type { AdminCommandDeps, ClientConnectedCheck } from '../core/deps.ts'
@@ -36,6 +36,10 @@ export async function dryRunServerList(
   return blocker === undefined && results.every(({ ready }) => ready)
 }
 
+/** True if the server has the identity of a member, so that it cannot join. */
+export const isMemberIdentity = (probe: PeerPollResult | undefined): boolean =>
+  probe !== undefined && 'unreachable' in probe && probe.unreachable.code === 'member-identity'
+
 /** Checks that a server is reachable and, if it is new, already configured with the list. */
 function checkServerReadiness(
   server: string,
@@ -45,6 +49,8 @@ function checkServerReadiness(
 ): { step: ProgressStep; ready: boolean } {
   if (!probe) return { step: progressSteps.create('not-askable', { server }), ready: false }
   if ('unreachable' in probe) {
+    if (isMemberIdentity(probe))
+      return { step: progressSteps.create('not-believed', { server, why: probe.unreachable }), ready: false }
     if (probe.stranger === true && !member)
       return { step: progressSteps.create('reachable-stranger', { server, order }), ready: false }
     // Among current members, only the next master has to be reachable.
@@ -82,6 +88,10 @@ export async function proposeChange(
   isClientConnected: ClientConnectedCheck,
 ): Promise<AcceptedProposal | { readonly blocker: ChangeBlocker }> {
   const { self, controller, state } = deps
+  const added = request.order.find((ip) => !state.desired?.order.includes(ip))
+  const probe = added === undefined ? undefined : await deps.peers?.probe(added)
+  if (isMemberIdentity(probe))
+    return { blocker: changeBlockers.create('cannot-join', { why: getUnreachableReason(probe) }) }
   let reports: ClusterPollResult['reports'] = []
   let blocker: ChangeBlocker | undefined
   for await (const poll of pollClusterFor(deps, BLOCKER_TIMEOUT_MS)) {

@@ -54,6 +54,12 @@ export async function trustServer(
     emit(progressSteps.create('certificate-differs', { server, shown: presented, typed: fingerprintPrefix }))
     return EXIT_STATUS.negative
   }
+  const member = state.pin(server) === presented ? undefined : state.findMemberByCertificate(presented)
+  if (member !== undefined) {
+    const why = unreachableReasons.create('member-identity', { server, member })
+    emit(progressSteps.create('not-believed', { server, why }))
+    return EXIT_STATUS.negative
+  }
   if (state.pin(server) === presented) emit(progressSteps.create('certificate-known', { server }))
   else {
     state.setPin(server, presented)

@@ -215,6 +215,7 @@ describe('completion', () => {
         'import',
         'learn',
         'notifier',
+        'renew',
         'reset-cluster',
         'restart',
         'restore',

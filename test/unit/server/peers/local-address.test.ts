@@ -17,6 +17,13 @@ it('returns the local address from the server list, or undefined without a list'
   expect(logged).toEqual([])
 })
 
+it('a member without its address continues with the one from which it reaches the others', async () => {
+  const desired = { ...list('127.0.0.5', '127.0.0.6', '127.0.0.7'), formed: true }
+  expect(await waitForLocalAddress({ desired, left: undefined }, { ...log, warning() {} }, 0)).toBe(
+    '127.0.0.1',
+  )
+})
+
 it('waits for the network and then fails if no listed address is local', async () => {
   const desired = list('192.0.2.5', '192.0.2.6', '192.0.2.7')
   await expect(waitForLocalAddress({ desired, left: undefined }, log, 300)).rejects.toThrow(

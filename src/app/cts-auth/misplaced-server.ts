@@ -1,0 +1,64 @@
+import { once } from 'node:events'
+import { createServer } from 'node:https'
+import { limitConnections } from '../../http/connection-limiter.ts'
+import type { Misplacement } from '../../model/cluster/misplacement.ts'
+import { createProblem, PROBLEM_CONTENT_TYPE } from '../../model/messages/problem.ts'
+import { unreachableReasons } from '../../model/messages/unreachable-reasons.ts'
+import { PEER_PORT } from '../../model/protocol/peer.ts'
+import { startLoop } from '../../platform/daemon/daemon.ts'
+import { errorMessage } from '../../platform/log.ts'
+import { listenOnServerAddress } from '../../platform/net/server-addresses.ts'
+import { listLocalAddresses } from '../../server/peers/local-address.ts'
+import type { ControlLoop } from './control-loop.ts'
+import type { ClusterDaemonDeps } from './local-server.ts'
+
+const ADDRESS_POLL_INTERVAL_MS = 1000
+/** Only the members' polls are expected. */
+const CONNECTION_LIMITS = {
+  maxConnections: 50,
+  maxConnectionsPerClient: 16,
+  connectsPerClientPerSecond: 30,
+  anonymousConnectsPerSecond: 60,
+  requestsPerSecond: 100,
+}
+const IDLE_TIMEOUT_MS = 5000
+
+/**
+ * Runs in place of the control loop and the peer API on a server that has a member's state at another address.
+ * Without Redis and Sentinel, it cannot replicate, vote, notify or poll.
+ */
+export async function isolateMisplacedServer(
+  deps: ClusterDaemonDeps,
+  { identity, addresses, services, state }: ControlLoop,
+  misplacement: Misplacement,
+): Promise<void> {
+  const { log, systemd, shutdownHooks, configuredAddress } = deps
+  const reason = unreachableReasons.create('member-identity', misplacement)
+  const message = unreachableReasons.format(reason)
+  log.error(message)
+  await services.stop('sentinel')
+  await services.stop('redis')
+
+  const problem = JSON.stringify(createProblem(403, reason.code, message, reason.facts))
+  const tls = { key: identity.key, cert: identity.certificate, handshakeTimeout: IDLE_TIMEOUT_MS }
+  const server = createServer(tls, (_, response) =>
+    response.writeHead(403, { 'content-type': PROBLEM_CONTENT_TYPE }).end(problem),
+  ).setTimeout(IDLE_TIMEOUT_MS)
+  limitConnections(server, CONNECTION_LIMITS)
+  shutdownHooks.add('peer server', async () => server.close().closeAllConnections())
+  // A clone may have a NETQ_BIND_ADDRESS that is not its own. The operator must still get its status.
+  await listenOnServerAddress(addresses, (host) => once(server.listen(PEER_PORT, host), 'listening')).catch(
+    (error: unknown) => log.warning(`cannot open port ${PEER_PORT}: ${errorMessage(error)}`),
+  )
+
+  // The member's address may only have been slow to appear.
+  const isOwnAddress = (ip: string) => state.desired?.order.includes(ip) && !state.findMisplacement(ip)
+  startLoop(deps, 'address check', async () => {
+    systemd.alive(message)
+    if (configuredAddress === undefined && listLocalAddresses().some(isOwnAddress)) {
+      log.info('restarting: this server has its address again')
+      deps.restart()
+    }
+    return ADDRESS_POLL_INTERVAL_MS
+  })
+}

@@ -1,0 +1,80 @@
+import { randomBytes } from 'node:crypto'
+import { rmSync } from 'node:fs'
+import type { FastifyInstance } from 'fastify'
+import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
+import { EXIT_STATUS } from '../../../model/messages/exit-status.ts'
+import { type EmitProgress, progressSteps } from '../../../model/messages/progress.ts'
+import { type ConfirmableRequest, EXIT_NEEDS_CONFIRMATION } from '../../../model/protocol/local-api.ts'
+import { replaceFile } from '../../../platform/files.ts'
+import type { Logger } from '../../../platform/log.ts'
+import type { InstallPaths } from '../../../platform/paths.ts'
+import type { ClusterKeyStore } from '../../control/act/cluster-key-store.ts'
+import { quorumSize } from '../../control/decide/cluster-facts.ts'
+import { type MemberSurveyDeps, surveyMembers } from '../../peers/member-survey.ts'
+import { moveDataToArchive } from '../../redis/data-directory.ts'
+import { streamSteps } from '../core/stream-steps.ts'
+
+export const RENEW_IDENTITY_PATH = '/v1/identity/renew'
+
+interface RenewIdentityDeps extends MemberSurveyDeps {
+  readonly paths: InstallPaths
+  readonly log: Logger
+  readonly keys: Pick<ClusterKeyStore, 'replace'>
+  /** Exits. The next cts-auth creates the new identity. */
+  restart(): void
+}
+
+/** Serves `netq config ts renew identity`. */
+export function registerRenewIdentityRoute(api: FastifyInstance, deps: RenewIdentityDeps): void {
+  api.post<{ Body: ConfirmableRequest | undefined }>(RENEW_IDENTITY_PATH, async ({ body = {} }, reply) => {
+    const run = async (emit: EmitProgress) => {
+      const status = await renewIdentity(deps, body.yes === true, emit)
+      if (status !== EXIT_STATUS.success) return status
+      if (reply.raw.destroyed) deps.restart()
+      else reply.raw.once('close', deps.restart)
+      return status
+    }
+    return streamSteps(deps.log, reply, run, body)
+  })
+}
+
+/**
+ * Turns a misplaced server into a new, empty one. A standalone server, such as a clone whose cluster.json was
+ * removed, gets only a new certificate. After a crash, the server is still misplaced and the command can be
+ * repeated.
+ */
+async function renewIdentity(
+  deps: RenewIdentityDeps,
+  isConfirmed: boolean,
+  emit: EmitProgress,
+): Promise<number> {
+  const { self, state, paths, keys, log } = deps
+  const isMisplaced = state.findMisplacement(self) !== undefined
+  if (state.desired?.formed && !isMisplaced) throw new ApiError(apiErrors.create('identity-in-use'))
+  const original = isMisplaced ? await requireOtherCopies(deps) : undefined
+  emit(progressSteps.create('identity-plan', { leaves: isMisplaced, ...(original && { original }) }))
+  if (!isConfirmed) return EXIT_NEEDS_CONFIRMATION
+  if (original) replaceFile(paths.cloneId, `${randomBytes(16).toString('hex')}\n`)
+  // Without the certificate, a remaining key counts as an interrupted first start.
+  for (const path of [paths.identityCopy, paths.identityCertificate, paths.identityKey])
+    rmSync(path, { force: true })
+  if (isMisplaced) {
+    log.warning(`this server has a new identity; its data is archived in ${moveDataToArchive(paths)}`)
+    for (const path of [paths.adminPassword, paths.redisOwed]) rmSync(path, { force: true })
+    keys.replace(randomBytes(32).toString('hex'))
+    state.clear()
+  }
+  emit(progressSteps.create('identity-renewed', { server: self }))
+  return EXIT_STATUS.success
+}
+
+/**
+ * Throws unless the cluster has all that this server may have acknowledged: its original runs, or a majority.
+ * @returns the address of the original, if this server is a clone of a running one
+ */
+async function requireOtherCopies(deps: MemberSurveyDeps): Promise<string | undefined> {
+  const { running, absent, original } = await surveyMembers(deps)
+  if (original !== undefined || running.length >= quorumSize(deps.state.requireMember().order.length))
+    return original
+  throw new ApiError(apiErrors.create('data-still-needed', { absent }))
+}

@@ -1,0 +1,45 @@
+import type { FastifyInstance } from 'fastify'
+import { createUnknownHealth, formatClusterHealth } from '../../../model/cluster/health.ts'
+import type { Misplacement } from '../../../model/cluster/misplacement.ts'
+import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
+import { serverStatuses } from '../../../model/messages/server-status.ts'
+import { unreachableReasons } from '../../../model/messages/unreachable-reasons.ts'
+import { EXIT_LINE_PREFIX, type JsonFlagRequest } from '../../../model/protocol/local-api.ts'
+import { formatServerTable, toServersJson } from '../../control/observe/server-status-table.ts'
+import { type MemberSurveyDeps, surveyMembers } from '../../peers/member-survey.ts'
+import { RENEW_IDENTITY_PATH } from '../cluster/renew-identity.ts'
+
+/** Makes the admin API of a misplaced server report that, and refuse everything but the way out. */
+export function answerAsMisplaced(
+  api: FastifyInstance,
+  misplacement: Misplacement,
+  deps: MemberSurveyDeps,
+): void {
+  const why = unreachableReasons.create('member-identity', misplacement)
+  const reason = unreachableReasons.toMessage(why)
+  const status = serverStatuses.create('said', { sentence: 'clone or changed address' })
+  const rows = [
+    { server: misplacement.server, role: 'unknown', master: '-', replicas: [], silentReplicas: [], status },
+  ]
+  api.addHook('preHandler', async (request, reply) => {
+    const isJson = (request.body as JsonFlagRequest | undefined)?.json === true
+    switch (request.routeOptions.url) {
+      case RENEW_IDENTITY_PATH:
+        return undefined
+      case '/v1/servers/show':
+        if (isJson) return reply.send({ ...toServersJson(rows), pending: [], misplaced: reason })
+        return reply.type('text/plain').send(`${formatServerTable(rows, Date.now())}\n${reason.sentence}.\n`)
+      case '/v1/check': {
+        const health = createUnknownHealth(reason)
+        return reply
+          .type('text/plain')
+          .send(`${formatClusterHealth(health, isJson)}${EXIT_LINE_PREFIX}${health.exit}\n`)
+      }
+      case '/v1/view':
+        // If no member runs, as when all have lost their addresses, the notifier must raise the alarm.
+        if ((await surveyMembers(deps)).running.length > 0)
+          return reply.send({ self: deps.self, formed: false, servers: [] })
+    }
+    throw new ApiError(apiErrors.create('server-misplaced', { why }))
+  })
+}
