@@ -39,6 +39,7 @@ const server = z
     /** See ServerReport. */
     notifierSilentSeconds: optionalField(z.number()),
     auditBacklog: optionalField(z.number()),
+    isDrill: optionalField(z.literal(true)),
   })
   .transform(({ status, state, ...rest }) => ({ ...rest, status: decodeServerStatus({ status, state }) }))
 

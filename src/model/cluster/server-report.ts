@@ -153,6 +153,8 @@ const redisReport = z.object({
   staged: optionalField(z.object({ id: idSchema, ready: z.boolean(), fenced: z.boolean(), at: z.number() })),
   /** The most recent restore: the proposal ID, the time in epoch milliseconds, and the backup name. */
   restored: optionalField(z.object({ id: idSchema, time: z.number(), name: safeTextSchema })),
+  /** Set while the store holds a restore drill. */
+  isDrill: optionalField(z.literal(true)),
   /** False if the last disk write failed. A master with a full disk rejects writes. */
   diskOk: z.boolean(),
   /** True if the last rewrite of the append-only file failed, so that the file keeps growing. */

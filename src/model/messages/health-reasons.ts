@@ -99,6 +99,9 @@ export const healthReasons = defineCatalog({
   ),
 
   // Whole cluster.
+  'holds-drill': fixedMessage(
+    'this server holds a restore drill, and contacts nothing. To end it: netq config ts del drill',
+  ),
   'nobody-told': defineMessage(
     { server: safeNameSchema, seconds: numberFactSchema },
     (f) =>

@@ -66,14 +66,14 @@ async function planScalar(request: PlanRequest, setting: ScalarSetting): Promise
     readScalarSetting({ redis, keys: buildStoreKeys(prefix) }, setting)
   const [here, saved] = await Promise.all([read(current), read(backup)])
   if (here === saved) return { action: 'kept', detail: here }
-  if (mode !== 'data') return { action: 'replaced', detail: `${saved}, now ${here}` }
+  if (mode !== 'data') return { action: 'replaced', detail: `from ${here} to ${saved}` }
   const { field, hash } = setting.wire
   const [stored, mark] = await current.redis.hmget(`${current.prefix}c:${hash}`, field, `${field}-chosen`)
   const isUnmarkedChoice = stored !== null && stored !== setting.initial
   const isKept = mark !== null || (!isChoiceAlwaysMarked(setting) && (isUnmarkedChoice || hasOlderServer))
   return isKept
     ? { action: 'kept', detail: `${here}; the backup has ${saved}`, isPassedOver: true }
-    : { action: 'adopted', detail: `${saved}, now ${here}` }
+    : { action: 'adopted', detail: `from ${here} to ${saved}` }
 }
 
 async function planSetting(request: PlanRequest, item: RestoreItem): Promise<Outcome | undefined> {

@@ -24,6 +24,7 @@ export function checkClusterHealth(snapshot: HealthSnapshot): ClusterHealth {
   const notifierSilentSeconds = reports.get(writes.master ?? '')?.notifierSilentSeconds
   const allReasons = [
     writes.reason,
+    ...(observation.mine.redis?.isDrill ? [healthReasons.create('holds-drill')] : []),
     ...(writes.master !== undefined && notifierSilentSeconds !== undefined
       ? [healthReasons.create('nobody-told', { server: writes.master, seconds: notifierSilentSeconds })]
       : []),

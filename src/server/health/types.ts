@@ -15,6 +15,7 @@ export type RedisObservation = Pick<
   | 'follows'
   | 'linkUp'
   | 'loading'
+  | 'isDrill'
   | 'syncing'
   | 'syncedBytes'
   | 'syncFailed'

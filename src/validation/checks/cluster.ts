@@ -55,7 +55,8 @@ export const clusterCheck: CheckDefinition = {
       if (Math.abs(skewMs) <= MAX_CLOCK_SKEW_MS) return []
       return [`clock is ${formatAge(Math.abs(skewMs))} ${skewMs > 0 ? 'ahead of' : 'behind'} the master`]
     }),
-    createServerTest('Notifier', ({ role, notifierSilentSeconds: seconds }) => {
+    createServerTest('Notifier', ({ role, notifierSilentSeconds: seconds, isDrill }) => {
+      if (isDrill) return ['holds a restore drill: no notifications are being sent']
       if (role !== 'master' || seconds === undefined) return []
       return [`notifier unresponsive for ${formatAge(seconds * 1000)}: no notifications are being sent`]
     }),

@@ -33,6 +33,7 @@ export async function fetchClusterView(
         ...(clock === undefined ? {} : { clock }),
         ...(dates ? { certificateEnd: dates.until } : {}),
         ...(report?.installedCertificate ? { installedCertificate: report.installedCertificate } : {}),
+        ...(redis?.isDrill && { isDrill: true }),
         ...(backups ? { backups } : {}),
         ...(policed ? { held: policed.held } : {}),
         ...(notifierSilentSeconds === undefined ? {} : { notifierSilentSeconds }),

@@ -111,7 +111,9 @@ export async function renderServerStatus(
   const clusterKey = toClusterKeyJson(keyStatus, now)
   const engineProblems = localReport.desired?.formed ? listEngineProblems(rows, collectReports(poll)) : []
   const untestedPaths = localReport.desired?.formed ? listUntestedPaths(rows, collectReports(poll)) : []
-  const warnings = [...engineProblems, ...listHiddenBlockedPaths(rows), ...untestedPaths]
+  const isDrill = localReport.redis?.isDrill === true
+  const drill = isDrill ? [healthReasons.create('holds-drill')] : []
+  const warnings = [...drill, ...engineProblems, ...listHiddenBlockedPaths(rows), ...untestedPaths]
     .map((reason) => `WARNING: ${healthReasons.format(reason)}.\n`)
     .join('')
   if (request.address === undefined) {
@@ -125,6 +127,7 @@ export async function renderServerStatus(
         ...toServersJson(rows),
         pending: toPendingChangesJson(pending),
         memory: memory ?? null,
+        drill: isDrill,
         clusterKey,
         engineProblems: engineProblems.map(healthReasons.toMessage),
         untestedPaths: untestedPaths.map(healthReasons.toMessage),

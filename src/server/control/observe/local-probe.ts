@@ -68,7 +68,7 @@ const CLUSTER_FIELDS = [
   ...['format', 'marker-epoch', 'marker-n', 'marker-time', 'id', 'generation'],
   ...['servers', 'alone', 'certificates', 'clear-text', 'store-access'],
 ]
-const RESTORE_FIELDS = ['staged', 'staged-at', 'ready', 'fence', 'restored']
+const RESTORE_FIELDS = ['staged', 'staged-at', 'ready', 'fence', 'restored', 'drill']
 
 async function readRedisReport(redis: Redis, prefix: string, relay?: RelayLookup): Promise<RedisReport> {
   const keys = buildStoreKeys(prefix)
@@ -186,12 +186,15 @@ function hasKeyRights(user: readonly unknown[] | undefined): boolean {
 }
 
 /** Parses the fields that netq_restore writes. */
-function parseRestoreFields(fields: readonly (string | null)[]): Pick<RedisReport, 'staged' | 'restored'> {
-  const [id, at, ready, fence, restored] = fields
+function parseRestoreFields(
+  fields: readonly (string | null)[],
+): Pick<RedisReport, 'staged' | 'restored' | 'isDrill'> {
+  const [id, at, ready, fence, restored, drill] = fields
   const [, restoredId = '', time, name = ''] = /^(\S+) (\d+) (.*)$/.exec(restored ?? '') ?? []
   return {
     ...(id ? { staged: { id, ready: ready === id, fenced: fence === id, at: Number(at) } } : {}),
     ...(restored ? { restored: { id: restoredId, time: Number(time), name } } : {}),
+    ...(drill ? { isDrill: true } : {}),
   }
 }
 
