@@ -1,6 +1,8 @@
+import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { PassThrough } from 'node:stream'
 import type { FastifyInstance } from 'fastify'
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest'
 import { PinnedHttpsClient, readResponseBody } from '../../../../src/http/pinned-client.ts'
@@ -61,6 +63,8 @@ beforeEach(async () => {
     stats: vi.fn(async () => ({ counts: [], upTo: 0 })),
     readHistory: vi.fn(async () => span),
     candidates: vi.fn(() => []),
+    // A fake Redis that echoes.
+    connectToRedis: vi.fn(() => new PassThrough()),
   }
   server = createPeerServer(serverIdentity, state, { ...handlers, log }) as never
   await server.listen({ host: a, port: PEER_PORT })
@@ -95,6 +99,22 @@ const edit = {
   digest: 'ab'.repeat(32),
   token: { name: 'dashboard', created: 1, by: `alice on ${b}` },
 } as const
+
+test('relays a connection to Redis for a member, and for no other server', async () => {
+  const theirs = new ClusterState(resolvePaths(join(directory, 'theirs')))
+  const client = new PeerClient(clientIdentity, theirs, b, () => [a])
+  try {
+    const socket = await client.connectToRedis(a)
+    socket.write('PING')
+    expect(String(await once(socket, 'data'))).toBe('PING')
+    state.setDesired({ order: [a, c], clusterId: 'x', generation: 2, formed: true })
+    handlers.candidates.mockReturnValue([b])
+    await expect(client.connectToRedis(a)).rejects.toThrow()
+    expect(handlers.connectToRedis).toHaveBeenCalledTimes(1)
+  } finally {
+    client.close()
+  }
+})
 
 test("passes each member request to its handler, with the caller's address", async () => {
   const client = new PeerClient(

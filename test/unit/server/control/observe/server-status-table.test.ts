@@ -57,6 +57,66 @@ function buildRows(changed: Parameters<typeof healthy>[1] = {}, without: readonl
 
 const statuses = (of: ReturnType<typeof buildRows>) => of.map(({ status }) => serverStatuses.format(status))
 
+const replica = (changes: Parameters<typeof following>[1]) => following(A, { markerTime: NOW, ...changes })
+
+test.each([
+  ['syncing 2.0 MiB', { redis: replica({ linkUp: false, syncing: 0, syncedBytes: 2 ** 21 }) }],
+  ['syncing 40%', { redis: replica({ linkUp: false, syncing: 40, syncedBytes: 2 ** 21 }) }],
+  ['full sync keeps failing', { redis: replica({ linkUp: false, syncFailure: 'unknown' }) }],
+  ['full sync keeps failing', { redis: replica({ linkUp: false, syncing: 0, syncFailure: 'unknown' }) }],
+  ['disk full or failing', { redis: replica({ linkUp: false, syncFailure: 'disk' }) }],
+  ['disk full or failing', { isDiskFull: true, redis: replica({ linkUp: false, syncing: 0 }) }],
+  ['disk full or failing', { isDiskFull: true, redis: undefined }],
+  ['cannot rewrite its append-only file', { redis: replica({ rewriteFailed: true }) }],
+] as const)('names the cause: %s', (status, report) => {
+  expect(statuses(buildRows({ [C]: report }))).toEqual(['ok', 'ok', status])
+})
+
+test('a replica needs the memory for the rows, but not for the log', () => {
+  const withLimit = (memoryMax: number) => {
+    const filled = { taken: 700, most: 1000, log: 300, stats: 100 }
+    const load = { memoryUsed: 700, memoryMax, aofBytes: 1, diskFree: 1, diskTotal: 1, connections: 1 }
+    const changed = {
+      [A]: { redis: asMaster({ markerTime: NOW, filled }) },
+      [C]: { redis: replica({ memoryFull: true, load }) },
+    }
+    return statuses(buildRows(changed))[2]
+  }
+  expect([withLimit(200), withLimit(400)]).toEqual(['too little memory to take over', 'ok'])
+})
+
+describe('the cluster check', () => {
+  function check(changed: Parameters<typeof healthy>[1]) {
+    const now = Date.now()
+    const [mine, ...others] = healthy(
+      A,
+      changed,
+    )(A).map((report) => ({ ...report, clock: now, redis: { ...report.redis!, markerTime: now } }))
+    const view = { self: A, mine, peers: new Map(others.map((report) => [report.ip, { report }])) }
+    const loop = { last: { view, ageMs: 100 }, rounds: 1, roundAgeMs: 100 }
+    const { exit, reasons } = checkClusterHealth(
+      buildHealthSnapshot(loop as never, { activity: freeTextReason('its work') }, {}),
+    )
+    return [exit, ...reasons.slice(1).map(({ sentence }) => sentence)]
+  }
+
+  test('shows the paths of an older release as untested, with the same exit status', () => {
+    expect(check({ [B]: { protocol: 14 } })).toEqual([
+      0,
+      `the paths from ${B} are untested, because an older release cannot test them`,
+    ])
+  })
+
+  test('names a blocked path that a more urgent status hides', () => {
+    const blockedPaths = [{ server: C, port: 6379, problem: 'large-packets' }]
+    expect(check({ [B]: { blockedPaths }, [C]: { redis: following(A, { linkUp: false }) } })).toEqual([
+      1,
+      `${C}: link down`,
+      `${C} is blocked from ${B} on port 6379 (large packets)`,
+    ])
+  })
+})
+
 test('reports a lack of quorum only when it lasts', () => {
   const result = (noQuorumMs: number) =>
     buildRows({
