@@ -31,13 +31,14 @@ const WORKERS = { unit: 4, integration: 4, cluster: 3, system: 3, machines: 1 }
 const GROUP = { unit: 1, integration: 1, cluster: 2, system: 2, machines: 3 }
 
 export default defineConfig({
+  plugins: [luaAsText],
   test: {
     globalSetup: ['test/setup/leaks.ts'],
     sequence: { sequencer: LongestFirst },
     reporters: json ? [...shown, ['json', { outputFile: json }]] : [...shown],
     projects: Object.keys(TIERS).map((tier) => ({
-      extends: false,
-      plugins: [luaAsText],
+      // Without Vite options of their own, the tiers share one server, which transforms each module once.
+      extends: true,
       test: {
         name: tier,
         include: [`test/${tier}/**/*.test.ts`],
