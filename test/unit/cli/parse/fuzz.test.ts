@@ -9,6 +9,7 @@ import {
 } from '../../../../src/cli/parse/match.ts'
 import { mayContainSecret } from '../../../../src/cli/parse/secret-words.ts'
 import { tables } from '../../../../src/tables/index.ts'
+import { countRuns } from '../../../support/thorough.ts'
 
 const commands = buildCommands(tables)
 const keywords = [...new Set(commands.flatMap(({ usage }) => usage.match(/[a-z][\w-]*/g) ?? []))]
@@ -43,7 +44,7 @@ test('any input either parses or yields a one-line error that quotes it, unless 
       found.problem,
     ).toBe(!mayContainSecret(words))
   }
-  fc.assert(fc.property(anyLine, checkInput), { numRuns: 300, seed: 13 })
+  fc.assert(fc.property(anyLine, checkInput), { numRuns: countRuns(300), seed: 13 })
 })
 
 test.each([

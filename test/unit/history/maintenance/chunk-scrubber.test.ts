@@ -11,6 +11,7 @@ import { backfillFrom, corruptChunk, readChanges, readRowsAt } from '../../../su
 import { HOSTS, recordSteps, steps } from '../../../support/history/random.ts'
 import { HOUR, NOW } from '../../../support/query/fake-reader.ts'
 import { HistoryFixture } from '../../../support/query/history-fixture.ts'
+import { countRuns } from '../../../support/thorough.ts'
 
 const logged: string[] = []
 const record = (text: string) => void logged.push(text)
@@ -64,7 +65,7 @@ test('a corrupt chunk affects only its table and time range, and backfill restor
       expect(changes(corrupt)).toEqual(changes(complete))
       for (const db of [complete, corrupt, third]) db.close()
     }),
-    { numRuns: 200 },
+    { numRuns: countRuns(200) },
   )
   expect(found).toBeGreaterThan(0)
 })

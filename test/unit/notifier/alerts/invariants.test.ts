@@ -1,13 +1,13 @@
-import { expect, test } from 'vitest'
+import { beforeAll, expect, test, vi } from 'vitest'
 import { Random } from '../../../../lab/faults/random.ts'
 import { AlertPipeline } from '../../../support/notifier/alert-pipeline.ts'
 import { FakeFabric, getLoopback, LEAVES, listPeers, NODES } from '../../../support/notifier/fake-fabric.ts'
-import { sample } from '../../../support/thorough.ts'
+import { countRuns, sample } from '../../../support/thorough.ts'
 
 const SEEDS = sample(
   'sequences of overlapping faults',
   Array.from({ length: 3000 }, (_, i) => i),
-  100,
+  countRuns(100),
 )
 /** A second fault meets a repair that is converging, mostly under a silence. */
 const REGRESSION_SEEDS = [1061, 1538, 1722, 2021, 2135]
@@ -19,6 +19,9 @@ const PAIRS = NODES.flatMap((from) => NODES.map((to) => [from, to])).filter(
   ([from, to]) => from !== to && new FakeFabric([]).reaches(from, to),
 )
 const { baseline } = await new FakeFabric([]).toNetwork().learn()
+
+// The time limits of the checks must not expire in a starved process.
+beforeAll(() => void vi.useFakeTimers({ toFake: ['performance'] }))
 
 function pickFault(random) {
   const kind = random.pick(['cut', 'shut', 'session', 'dead', 'blackhole', 'filter', 'withdraw'])

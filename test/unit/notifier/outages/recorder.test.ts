@@ -4,7 +4,7 @@ import { isConfinedTo } from '../../../../src/query/outages/read-outages.ts'
 import { FakeFabric, getLoopback, LEAVES, listPeers, NODES } from '../../../support/notifier/fake-fabric.ts'
 import { Scenario } from '../../../support/notifier/scenario.ts'
 import { NOW } from '../../../support/query/fake-reader.ts'
-import { sample } from '../../../support/thorough.ts'
+import { countRuns, sample } from '../../../support/thorough.ts'
 
 const BLACKHOLES = ['blackhole spine01 leaf03', 'blackhole spine02 leaf03']
 const BLACKHOLE_TITLE = 'spine01 drops 10.0.0.5/32 (blackhole route), also on spine02'
@@ -208,7 +208,7 @@ test('an ended outage leaves the store, and one that goes on is not rewritten', 
 const SEEDS = Array.from({ length: 400 }, (_, i) => i + 1)
 /** A loss passes from one pending alert to another, and then to a firing one. */
 const HANDOVER_SEED = 228
-test.each([...new Set([HANDOVER_SEED, ...sample('sequences of outages', SEEDS, 30)])])(
+test.each([...new Set([HANDOVER_SEED, ...sample('sequences of outages', SEEDS, countRuns(30))])])(
   'each lost pair is in an outage, and a healthy second in none: seed %i',
   async (seed) => {
     const [random, scenario] = [new Random(seed), await start()]

@@ -5,6 +5,7 @@ import type { Row, StoredRow } from '../../../../src/tables/core/table.ts'
 import { tables } from '../../../../src/tables/index.ts'
 import { agent, FakeReader, HOUR, NOW, SECOND, show, stored } from '../../../support/query/fake-reader.ts'
 import { HistoryFixture } from '../../../support/query/history-fixture.ts'
+import { selectCases } from '../../../support/thorough.ts'
 
 /*
  * Any host can push arbitrary rows of up to 1 MB each. Query cost must not grow quadratically with their
@@ -58,17 +59,20 @@ const args: Readonly<Record<string, QueryParams['args']>> = {
   'change-report': { 'change-name': 'upgrade' },
 }
 
-it.each(queryNames)('%s stays fast with 1 MB rows, and still shows the other hosts', async (question) => {
-  const hostileReader = reader((fields) => [buildRow(fields, long), buildRow(fields, list)])
-  const results: string[] = []
-  const cost = await measureCpuMs(async () => {
-    const target = question === 'impact' && { hostname: 'rogue' }
-    results.push((await show({ question, args: args[question] ?? {}, ...target }, hostileReader, NOW)).body)
-  })
-  expect(cost).toBeLessThan(MAX_CPU_MS)
-  expect(results[0]!.length).toBeLessThan(100_000_000)
-  if (['interfaces', 'bgp', 'lldp', 'services'].includes(question)) expect(results[0]).toMatch(/^leaf19 /m)
-})
+it.each(selectCases(queryNames))(
+  '%s stays fast with 1 MB rows, and still shows the other hosts',
+  async (question) => {
+    const hostileReader = reader((fields) => [buildRow(fields, long), buildRow(fields, list)])
+    const results: string[] = []
+    const cost = await measureCpuMs(async () => {
+      const target = question === 'impact' && { hostname: 'rogue' }
+      results.push((await show({ question, args: args[question] ?? {}, ...target }, hostileReader, NOW)).body)
+    })
+    expect(cost).toBeLessThan(MAX_CPU_MS)
+    expect(results[0]!.length).toBeLessThan(100_000_000)
+    if (['interfaces', 'bgp', 'lldp', 'services'].includes(question)) expect(results[0]).toMatch(/^leaf19 /m)
+  },
+)
 
 it('checks stay fast and complete when one host has over 10,000 rows in every table', async () => {
   const row = (i: number): Row => ({
@@ -137,13 +141,15 @@ it('key-changes stays fast when a huge row is replaced', async () => {
 })
 
 it.each(
-  tables
-    .filter(({ toEvent }) => toEvent)
-    .map(({ name, toEvent, fields }) => ({
-      name,
-      fields,
-      happening: toEvent!,
-    })),
+  selectCases(
+    tables
+      .filter(({ toEvent }) => toEvent)
+      .map(({ name, toEvent, fields }) => ({
+        name,
+        fields,
+        happening: toEvent!,
+      })),
+  ),
 )('event generation stays fast with huge $name rows', async ({ fields, happening: buildEvent }) => {
   const [before, after] = [rowsWith(fields, list), rowsWith(fields, other)]
   const cost = await measureCpuMs(() => {

@@ -1,11 +1,11 @@
 import fc from 'fast-check'
-import { expect, test } from 'vitest'
+import { beforeAll, expect, test, vi } from 'vitest'
 import { ORDERING_MS } from '../../../../src/model/outages/uncertainty.ts'
 import type { IntervalRecord } from '../../../../src/model/protocol/trace-history.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import { BEGIN, RecordedNetwork } from '../../../support/history/recorded-network.ts'
 import type { FakeNetwork } from '../../../support/query/fake-network.ts'
-import { thorough } from '../../../support/thorough.ts'
+import { selectCases, thorough } from '../../../support/thorough.ts'
 import { centralGateway, getMac, leafSpine, overlay } from './helpers.ts'
 
 /** The ways in which a row can go wrong, besides being deleted. */
@@ -73,7 +73,10 @@ interface OneWay {
   }[]
 }
 
-test.each(CASES)(
+// The time limits of the trace must not expire in a starved process.
+beforeAll(() => void vi.useFakeTimers({ toFake: ['performance'] }))
+
+test.each(selectCases(CASES))(
   'each interval of a random history agrees with `around`: %s',
   { timeout: 600_000 },
   async (_, create, args) => {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { thorough } from '../../../support/thorough.ts'
+import { selectCases, thorough } from '../../../support/thorough.ts'
 import { INTERRUPTIONS, type Interruption, runOperation } from './simulator/every-step.ts'
 import { findClusterProblem } from './simulator/health.ts'
 import { createCluster, OPERATIONS, type Operation } from './simulator/operations.ts'
@@ -35,7 +35,7 @@ describe.each(Object.keys(OPERATIONS) as (keyof typeof OPERATIONS)[])('%s', (nam
       (step) => thorough || (interruption.after?.test(steps[step]!) ?? true),
     )
     expect(points.length).toBeGreaterThan(2)
-    for (const step of points) {
+    for (const step of selectCases(points)) {
       const run = await runOperation(operation, SEED, { step, interruption })
       expect(run.failureLog, `seed ${SEED}, after ${steps[step]}`).toEqual([])
       // The run was the same up to here, so the interruption hit the intended step.

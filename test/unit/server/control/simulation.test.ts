@@ -3,6 +3,7 @@ import { expect, test } from 'vitest'
 import { decideNextAction } from '../../../../src/server/control/decide/decide.ts'
 import type { ControlDecisionInput } from '../../../../src/server/control/decide/types.ts'
 import { freeTextReason } from '../../../support/server/model/reports.ts'
+import { countRuns } from '../../../support/thorough.ts'
 import { INTERRUPTIONS, runOperation } from './simulator/every-step.ts'
 import {
   anyCanceledChange,
@@ -14,7 +15,7 @@ import { OPERATIONS } from './simulator/operations.ts'
 import { anyScenario, runScenario, type Scenario } from './simulator/scenario.ts'
 
 const SEEDS = [1, 2, 3, 4]
-const SCENARIOS_PER_SEED = 60
+const SCENARIOS_PER_SEED = countRuns(60)
 
 test.each(SEEDS)(
   'after any faults the servers converge on one master with every acknowledged write (seed %i)',
@@ -164,7 +165,7 @@ test('a proposal is applied even if cts-auth processes are killed', async () => 
     fc.asyncProperty(anyInterruptedChange, async (scenario) => {
       expect(await runInterruptedChange(scenario)).toEqual([])
     }),
-    { numRuns: 150, seed: 1 },
+    { numRuns: countRuns(150), seed: 1 },
   )
 })
 
@@ -173,7 +174,7 @@ test('a canceled proposal is applied everywhere or nowhere, even if cts-auth pro
     fc.asyncProperty(anyCanceledChange, async (scenario) => {
       expect(await runInterruptedChange(scenario)).toEqual([])
     }),
-    { numRuns: 100, seed: 1 },
+    { numRuns: countRuns(100), seed: 1 },
   )
 })
 
