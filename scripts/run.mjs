@@ -17,7 +17,7 @@ import { SetupError } from './setup-error.mjs'
 import { buildSite, siteIsCurrent } from './site.mjs'
 import { selectSlowTests } from './slow-tests.mjs'
 import { ensureSystem } from './system.mjs'
-import { DEFAULT_PATHS, listTestFiles, planTests, TIERS } from './tiers.mjs'
+import { DEFAULT_PATHS, findTier, listTestFiles, planTests, TIERS } from './tiers.mjs'
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)))
 
@@ -88,7 +88,14 @@ const targets = {
     run: (args) => runs('dist/demo.js')(['--recorded', ...args]),
   },
   bench: { needs: ['system', 'bundles'], run: runs('dist/bench.js') },
-  test: testTarget(DEFAULT_PATHS),
+  test: {
+    needs: [],
+    run(args) {
+      // Only without paths, so that CI and a developer who names a file get all its cases.
+      if (!args.some(findTier)) process.env.NETQ_TEST_QUICK = '1'
+      return testTarget(DEFAULT_PATHS).run(args)
+    },
+  },
   'test:changed': { needs: [], run: testChanged },
   'test:all': testTarget(Object.keys(TIERS).map((tier) => `test/${tier}/`)),
   ...Object.fromEntries(Object.keys(TIERS).map((tier) => [`test:${tier}`, testTarget([`test/${tier}/`])])),
@@ -100,15 +107,16 @@ const targets = {
   'lab record-demo': { needs: ['system', 'fabric', 'bundles'], run: runs('dist/record-demo.js') },
   faults: { needs: ['system', 'clocks', 'bundles'], run: runs('dist/faults.js') },
   check: { needs: [], run: () => check(root) },
-  // .ci/run starts these two early, beside other stages.
+  // .ci/run starts these three early, beside other stages.
   setup: { needs: ['system', 'clocks', 'machines', 'docker', 'bundles', 'site'], run: async () => 0 },
   'setup caches': {
     needs: [],
     async run() {
       for (const name of Object.keys(ENGINE_PACKAGES)) await ensureEngine(root, name)
-      return runs('test/setup/fill-caches.ts')([])
+      return runs('test/setup/fill-caches.ts')(['image'])
     },
   },
+  'setup releases': { needs: [], run: () => runs('test/setup/fill-caches.ts')(['releases']) },
   build: { needs: ['bundles'], run: async () => 0 },
   docs: { needs: [], run: runs('scripts/docs/main.ts') },
   'docs:site': { needs: ['site'], run: async () => 0 },

@@ -1,10 +1,7 @@
-/** Builds what the machines tier would otherwise build in its first test. */
-
+/** `node fill-caches.ts image|releases` builds what the machines tier would otherwise build in a test. */
 import { buildCommit } from '../../lab/cluster/commit-build.ts'
 import { ensureBaseImage, findMachineBlocker } from '../../lab/machines/base-image.ts'
 import { RELEASES } from '../support/release.ts'
 
-if (findMachineBlocker() === undefined) {
-  ensureBaseImage()
-  for (const { commit } of RELEASES) buildCommit(commit)
-}
+if (process.argv[2] === 'releases') for (const { commit } of RELEASES) buildCommit(commit)
+else if (findMachineBlocker() === undefined) ensureBaseImage()
