@@ -123,7 +123,7 @@ const SECTIONS: readonly Section[] = [
   {
     title: 'Cluster',
     pattern:
-      /^config ts (\w+ (server|history)|check|cancel|rotate key|renew identity|step-down|reset-cluster) /,
+      /^config ts (\w+ (server|history)|check|cancel|rotate key|renew identity|step-down|repair|reset-cluster) /,
     intro: `Run these commands on a telemetry server. Changes require root or membership in the \`netq\` group.
       Commands that accept \`yes\` ask for confirmation without it. See
       [cluster setup](../operations/cluster-setup.md).`,

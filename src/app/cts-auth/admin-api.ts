@@ -134,6 +134,7 @@ function createClusterApi(
     state,
     peers,
     renewSentinel: (master, epoch) => executor.restartSentinel(master, epoch),
+    acceptDataLoss: () => control.dataGuard.acceptLoss(),
     agents: () => readAgentSummary(health.store),
     check: () => checkClusterHealth(health.snapshot()),
   })

@@ -27,6 +27,7 @@ import { ensureRedisCertificate } from '../../server/pki/service-certificates.ts
 import { HairpinRedirect } from '../../server/ratelimit/hairpin-redirect.ts'
 import { AdminConnections } from '../../server/redis/admin-connections.ts'
 import { findOutdatedServices } from '../../server/redis/config.ts'
+import { RedisDataGuard } from '../../server/redis/data-guard.ts'
 import { DiskFlusher } from '../../server/redis/disk-flusher.ts'
 import { RedisFileHandover } from '../../server/redis/file-handover.ts'
 import { hasAdminSocket } from '../../store/client/admin-connection.ts'
@@ -43,6 +44,7 @@ export interface ControlLoop extends LocalServer {
   readonly executor: ActionExecutor
   readonly observer: ControlLoopObserver<ControlDecisionInput>
   readonly handover: RedisFileHandover
+  readonly dataGuard: RedisDataGuard
   readonly keys: ClusterKeyStore
   readonly services: ServiceSupervisor
   readonly local: AdminConnections
@@ -79,7 +81,18 @@ export async function createControlLoop(
     ? TLS_SERVICES
     : findOutdatedServices(paths)
   const handover = new RedisFileHandover(paths, services)
-  const environment = createHostEnvironment({ paths, services, local, state, peers, handover, admin, log })
+  const dataGuard = new RedisDataGuard(paths, log)
+  const environment = createHostEnvironment({
+    paths,
+    services,
+    local,
+    state,
+    peers,
+    handover,
+    dataGuard,
+    admin,
+    log,
+  })
   const shared = { ...environment, state, log }
   const executor = new ActionExecutor({ ...shared, paths, ...addresses, keys, outdated })
   const rotator = new KeyRotator({
@@ -92,7 +105,9 @@ export async function createControlLoop(
   await handover.update().catch((error: unknown) => log.warning(errorMessage(error)))
   const { fingerprint, certificate } = identity
   const observer = new ControlLoopObserver<ControlDecisionInput>()
-  const reportSources: (() => Partial<ServerReport>)[] = [() => ({ auditBacklog: audit.backlog })]
+  const reportSources: (() => Partial<ServerReport>)[] = [
+    () => ({ auditBacklog: audit.backlog, ...dataGuard.reportFields }),
+  ]
   const controller = new ClusterController({
     ...shared,
     self,
@@ -112,6 +127,7 @@ export async function createControlLoop(
     listPeers: () => (state.desired?.formed ? state.desired.order.filter((ip) => ip !== self) : []),
     findReport: (ip) => observer.last && collectReports(observer.last.view).get(ip),
     flushPeer: (ip, position) => peers!.flush(ip, position),
+    onFlushed: () => dataGuard.settle(),
   })
   const addReportFields = (read: () => Partial<ServerReport>) => void reportSources.push(read)
   return {
@@ -120,6 +136,7 @@ export async function createControlLoop(
     executor,
     observer,
     handover,
+    dataGuard,
     keys,
     services,
     local,

@@ -57,6 +57,10 @@ export async function servePeers(
     candidates: () => controller.candidates(),
     sources: peerSources,
     flush: (position) => flusher.flushLocal(position),
+    acceptDataLoss: () => {
+      state.requireMember()
+      return control.dataGuard.acceptLoss()
+    },
     stage: async (request) => {
       state.requireMember()
       await handleRestoreStagingRequest(request, local, controller.secrets.prefix)

@@ -157,6 +157,10 @@ export const clusterCommands: AdminCommandSpecs = {
     summary: 'Turn a clone of a member, or a member whose address has changed, into a new server',
     path: '/v1/identity/renew',
   },
+  'config ts repair data [yes]': {
+    summary: 'Give up damaged Redis data that no server can replace, and keep what precedes it',
+    path: '/v1/repair',
+  },
   'config ts reset-cluster [yes]': {
     summary: 'Rebuild the Sentinel state. Stored data is not modified',
     path: '/v1/reset',

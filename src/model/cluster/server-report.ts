@@ -17,6 +17,7 @@ import {
 import { blockedPathsSchema } from './blocked-paths.ts'
 import { clusterKeyReportSchema } from './cluster-key.ts'
 import { type ClientThrottlingStatus, MAX_THROTTLED_ADDRESSES } from './connection-stats.ts'
+import { dataDamageSchema, dataVersionSchema } from './data-version.ts'
 import { storeEngineSchema } from './engine.ts'
 import { certificateValiditySchema } from './installed-certificate.ts'
 
@@ -261,6 +262,10 @@ export const reportFieldsSchema = z.object({
   /** Absent if Redis is stopped or unresponsive; `redisProblem` is set in the second case. */
   redis: optionalField(redisReport),
   redisProblem: optionalField(safeTextSchema),
+  /** The damage that keeps Redis from being started. */
+  damage: optionalField(dataDamageSchema),
+  /** What this server had confirmed when it gave up damaged data. Set until it has a copy on disk again. */
+  owed: optionalField(dataVersionSchema),
   /** True if the file system of the store has no space left, whether or not Redis runs. */
   isDiskFull: optionalField(z.boolean()),
   /** The other members' ports that this server cannot use. Absent before protocol 15, which tests none. */

@@ -110,7 +110,7 @@ export const controllerReasons = defineCatalog({
   ),
   'stopped-replica': serverMessage((f) => `Redis is not running; starting it as a replica of ${f.server}`),
   'copy-damaged': serverMessage(
-    (f) => `the local Redis data cannot be loaded; archiving it and resyncing from the master ${f.server}`,
+    (f) => `the local Redis data cannot be loaded; archiving it and resyncing from ${f.server}`,
   ),
   'stopped-leaderless': fixedMessage(
     'Redis is not running, and no other server is the master; starting Redis',
@@ -120,6 +120,10 @@ export const controllerReasons = defineCatalog({
 
   // Failover and election.
   'sentinels-choosing': fixedMessage('no master; the Sentinels are electing one'),
+  'confirmed-data-missing': serverMessage(
+    (f) =>
+      `no master; no running server has the data that ${f.server} lost to damage. Start any server that is down, or run netq config ts repair data`,
+  ),
   'former-master': serverMessage(
     (f) => `${f.server} is a stale master; the Sentinels are electing a new one`,
   ),

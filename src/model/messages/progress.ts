@@ -441,6 +441,35 @@ export const progressSteps = defineCatalog({
   ),
   reset: fixedMessage('The cluster has been reset.'),
 
+  // Repair of damaged data.
+  'repairs-itself': defineMessage(
+    { ...server, source: safeNameSchema },
+    (f) => `${f.server} is copying its data from ${f.source}, which loses nothing.`,
+  ),
+  'nothing-to-repair': fixedMessage('No server that responds needs this command. Nothing was changed.'),
+  'copy-state': defineMessage(
+    { ...server, file: optionalField(safeNameSchema), until: optionalField(numberFactSchema) },
+    (f) =>
+      `  ${f.server}: ${f.file ? `${f.file} is damaged; ` : ''}${f.until ? `its data is intact up to ${formatIsoSeconds(f.until)}` : 'it has no usable data'}`,
+  ),
+  'copy-unknown': serverMessage(
+    (f) =>
+      `  ${f.server}: unknown, because it is down or loading. If its data is intact, start it and wait instead`,
+  ),
+  'repair-plan': defineMessage(
+    { servers: nameListSchema, until: optionalField(numberFactSchema) },
+    (f) =>
+      `${f.until ? `The store goes back to ${formatIsoSeconds(f.until)}. Later settings are lost, and so are later changes that the agents no longer hold.` : 'The store starts empty, with the default settings. Restore a backup afterward.'} The damaged files are kept on ${joinAnd(f.servers)}.`,
+  ),
+  repaired: defineMessage(
+    { ...server, archive: optionalField(safeTextSchema) },
+    (f) => `  ${f.server}: repaired${f.archive ? `; the original is in ${f.archive}` : ''}`,
+  ),
+  'not-repaired': defineMessage(
+    { ...server, problem: safeTextSchema },
+    (f) => `  ${f.server}: the repair was not confirmed: ${stripPeriod(f.problem)}. Run the command again.`,
+  ),
+
   // Backup.
   'backing-up': defineMessage({ seconds }, (f) => `  creating and verifying the backup${elapsed(f)}`),
   'backed-up': defineMessage(

@@ -108,6 +108,7 @@ const keyring = z.object({
 })
 
 export const peerResponseSchemas = {
+  acceptLoss: z.object({ archive: z.exactOptional(safeTextSchema) }),
   report: serverReportSchema,
   /** `key` is the cluster's first key. Before protocol 6 there is no other, and no keyring. */
   join: z.object({ key: clusterKey, keyring: z.exactOptional(keyring) }),

@@ -41,6 +41,7 @@ import { createBackupNow } from './cluster/backup.ts'
 import { cancelPendingChanges } from './cluster/cancel-changes.ts'
 import { disableHa } from './cluster/disable-ha.ts'
 import { refuseContactDuringDrill } from './cluster/drill.ts'
+import { repairDamagedData } from './cluster/repair-data.ts'
 import { resetClusterSentinels } from './cluster/reset-cluster.ts'
 import { endDrill, restoreBackup } from './cluster/restore.ts'
 import { rotateClusterKey } from './cluster/rotate-key.ts'
@@ -71,6 +72,7 @@ export interface AdminApiDeps extends ServerStatusDeps {
   /** Exits, so that cts-auth is restarted with a different address. */
   restart(reason: string): void
   renewSentinel(master: string, epoch: number): Promise<void>
+  acceptDataLoss(): Promise<string | undefined>
   /** Evaluates the overall health of the cluster. */
   check(): ClusterHealth
   /** Rereads the backup directories, so that `netq check cluster` sees a new backup at once. */
@@ -140,6 +142,10 @@ export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
   postCommand<ConfirmableRequest>(
     '/v1/reset',
     (body) => (emit) => resetClusterSentinels(deps, body.yes === true, emit),
+  )
+  postCommand<ConfirmableRequest>(
+    '/v1/repair',
+    (body) => (emit) => repairDamagedData(deps, body.yes === true, emit),
   )
   postCommand<HardenRequest>('/v1/harden', (body) => (emit) => hardenCluster(deps, body, emit))
   postCommand('/v1/cancel', () => (emit) => cancelPendingChanges(deps, emit))

@@ -126,6 +126,7 @@ export const AUDIT_LOG_NAME_BY_ROUTE: Readonly<Record<string, string>> = {
   '/v1/notifier/test': 'netq config ts notifier test',
   '/v1/past/ask': 'peer history request',
   '/v1/stats/ask': 'peer statistics request',
+  '/v1/repair': 'netq config ts repair data',
   '/v1/reset': 'netq config ts reset-cluster',
   '/v1/restore': 'netq config ts restore',
   '/v1/restore/settings': 'netq config ts restore replace-settings',

@@ -1,6 +1,7 @@
 import type { Redis } from 'ioredis'
 import type { ClusterSecrets } from '../../config/secrets.ts'
 import type { PathProblem } from '../../model/cluster/blocked-paths.ts'
+import type { DataVersion } from '../../model/cluster/data-version.ts'
 import type { Clock } from '../../platform/clock.ts'
 import type { ServiceSupervisor } from '../../platform/daemon/supervisor.ts'
 import type { RedisConnectOptions } from '../../store/client/connection.ts'
@@ -45,6 +46,8 @@ export interface ControlEnvironment {
 
 /** The files of the local Redis and Sentinel. Methods that archive or copy data return the new path. */
 export interface RedisFiles {
+  /** Rejects if a stopped Redis must not load its data. */
+  checkData(): Promise<unknown>
   /** Writes the configuration and prepares the data directory of a stopped Redis. */
   prepareRedis(secrets: ClusterSecrets, params: RedisConfigParams): Promise<void>
   /** Writes the configuration of a stopped Sentinel. */
@@ -59,7 +62,9 @@ export interface RedisFiles {
   updatePeerCaBundle(view: ControlDecisionInput): boolean
   findAofProblem(): Promise<AofProblem | undefined>
   /** Archives the data of a stopped Redis, so that it starts empty. */
-  moveDataToArchive(kind?: 'damaged'): string
+  moveDataToArchive(): string
+  /** Does the same with data that Redis cannot load. See RedisDataGuard.giveUp. */
+  giveUpData(source: DataVersion): string
   /** Archives the data of a running Redis. */
   hardLinkDataToArchive(): string
   /** Writes a verified backup of the running Redis to the archive. */

@@ -14,12 +14,8 @@ import { probePath } from '../peers/path-probe.ts'
 import { ReplicationRelay } from '../peers/replication-relay.ts'
 import type { AdminConnections } from '../redis/admin-connections.ts'
 import { formatRedisConfig, formatSentinelConfig, parseSentinelEpoch } from '../redis/config.ts'
-import {
-  findAofProblem,
-  hardLinkDataToArchive,
-  moveDataToArchive,
-  prepareDataDirectory,
-} from '../redis/data-directory.ts'
+import { hardLinkDataToArchive, moveDataToArchive } from '../redis/data-directory.ts'
+import type { RedisDataGuard } from '../redis/data-guard.ts'
 import type { RedisFileHandover } from '../redis/file-handover.ts'
 import { requireAddressDependency } from './act/deps.ts'
 import { LimitsAndRetentionUpdater } from './act/limits-and-retention.ts'
@@ -36,6 +32,7 @@ interface HostDeps {
   readonly state: ClusterState
   readonly peers: PeerClient | undefined
   readonly handover: RedisFileHandover
+  readonly dataGuard: RedisDataGuard
   /** Admin password of the local Redis and Sentinel. */
   readonly admin: string
   readonly log: Logger
@@ -70,18 +67,19 @@ export function createHostEnvironment(deps: HostDeps): ControlEnvironment {
 }
 
 function createRedisFiles(deps: HostDeps): RedisFiles {
-  const { paths, services, local, handover, admin, log } = deps
+  const { paths, services, local, handover, dataGuard, admin, log } = deps
   const caBundle = new PeerCaBundle(deps)
   const writeConfig = (path: string, text: string) => {
     quarantineIfDirectory(path, log.warning)
     replaceFile(path, text, 0o600, readRedisAccount(paths))
   }
   return {
+    checkData: () => dataGuard.check(),
     async prepareRedis(secrets, params) {
       await handover.update()
       const limit = await services.memoryLimit?.('redis')
       writeConfig(paths.redisConfig, formatRedisConfig(paths, secrets, admin, params, limit))
-      await prepareDataDirectory(paths, log)
+      await dataGuard.prepare()
     },
     async prepareSentinel(secrets, params) {
       await handover.update()
@@ -97,8 +95,12 @@ function createRedisFiles(deps: HostDeps): RedisFiles {
     handOver: () => handover.update(),
     isRedisTlsOnly: () => isRedisTlsOnly(paths),
     updatePeerCaBundle: (view) => caBundle.update(view),
-    findAofProblem: () => findAofProblem(paths),
-    moveDataToArchive: (kind) => moveDataToArchive(paths, kind),
+    findAofProblem: () => dataGuard.findProblem(),
+    moveDataToArchive() {
+      dataGuard.settle()
+      return moveDataToArchive(paths)
+    },
+    giveUpData: (source) => dataGuard.giveUp(source),
     hardLinkDataToArchive: () => hardLinkDataToArchive(paths),
     writeSafetyCopy: async (prefix) => writeSafetyCopy(paths, await local.redisWithLongTimeout(), prefix),
   }

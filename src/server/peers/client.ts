@@ -79,6 +79,8 @@ const FLUSH_TIMEOUT_MS = 4000
 const SETTING_TIMEOUT_MS = 3000 + FLUSH_TIMEOUT_MS
 /** Decommissioning scans all keys. */
 const DECOMMISSION_TIMEOUT_MS = 15_000
+/** A repair copies the append-only file. */
+const REPAIR_TIMEOUT_MS = 25_000
 const STATS_TIMEOUT_MS = 25_000
 const HISTORY_TIMEOUT_MS = 12_000
 /** Longer than the master's own store timeout. */
@@ -276,6 +278,14 @@ export class PeerClient {
   /** Resolves once `ip` has the store on disk up to the position. */
   async flush(ip: string, position: ReplicationPosition): Promise<void> {
     await this.post(ip, '/v1/flush', position, FLUSH_TIMEOUT_MS)
+  }
+
+  /** Makes `ip` keep only what precedes the damage in its data. @returns the original's path, if any */
+  async acceptDataLoss(ip: string): Promise<string | undefined> {
+    const schema = peerResponseSchemas.acceptLoss
+    return (
+      await this.request(ip, { path: '/v1/accept-loss', body: {}, timeoutMs: REPAIR_TIMEOUT_MS, schema })
+    ).archive
   }
 
   /** Stages part of a backup on the master `ip`. */

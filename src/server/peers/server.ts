@@ -90,6 +90,8 @@ export interface PeerHandlers {
   trust(server: string, fingerprint: string, ip: string): void
   /** Resolves once the store is on this server's disk up to the position. */
   flush(position: ReplicationPosition): Promise<void>
+  /** Keeps only what precedes the damage in this server's data. @returns the original's path, if any */
+  acceptDataLoss(): Promise<string | undefined>
   /** Master only: stages part of a backup in the store. */
   stage(request: RestoreStagingPeerRequest): Promise<void>
   /** Master only: reads or writes the notifiers' shared state. */
@@ -219,6 +221,7 @@ export function createPeerServer(
     handlers.trust(member, fingerprint, ip)
   })
   post('/v1/flush', schemas.flush, (position) => handlers.flush(position))
+  server.post('/v1/accept-loss', async () => ({ archive: await handlers.acceptDataLoss() }))
   post('/v1/stage', schemas.stage, (body) => handlers.stage(body), MAX_RESTORE_STAGING_BODY_BYTES)
   post('/v1/notifier', schemas.notifier, (body) => handlers.notifier(body), MAX_NOTIFIER_BODY_BYTES)
   post('/v1/decommission', schemas.decommission, (body) => handlers.decommission(body))

@@ -114,7 +114,7 @@ export class ActionExecutor {
       case 'join':
         return this.membership.join(action.member, view)
       case 'archive-corrupt-data':
-        return this.redisLauncher.archiveCorruptData()
+        return this.redisLauncher.archiveCorruptData(view)
       case 'enable-clients':
         this.redisLauncher.resetLoadState()
         return this.enableClients(view)

@@ -1,6 +1,8 @@
 import { pluralize } from '../../../text/format/plurals-and-periods.ts'
 import type { RedisConfigParams } from '../../redis/config.ts'
 import { AOF_PROBLEM_TEXTS, type AofProblem } from '../../redis/data-directory.ts'
+import { collectReports, findMasterReport } from '../decide/cluster-facts.ts'
+import type { ControlDecisionInput } from '../decide/types.ts'
 import type { ActionContext } from './deps.ts'
 
 /** After this many starts that ended while loading, Redis is started only every RESTART_BACKOFF_MS. */
@@ -27,6 +29,7 @@ export class RedisLauncher {
 
   async start(as: 'fenced' | { replicaOf: string }, onlyTls: boolean): Promise<void> {
     const { paths, files, clock, address, bindAddress, state } = this.deps
+    await files.checkData()
     const now = clock.monotonicNow()
     if (this.failedLoads >= MAX_IMMEDIATE_STARTS && now - this.startedAt < RESTART_BACKOFF_MS) {
       this.checkAofInBackground()
@@ -59,10 +62,13 @@ export class RedisLauncher {
     this.aofProblem = undefined
   }
 
-  /** The archive is only for diagnosis: the master has all of this data. */
-  async archiveCorruptData(): Promise<void> {
+  /** The archive is only for diagnosis: another server has all of this data. */
+  async archiveCorruptData(view: ControlDecisionInput): Promise<void> {
+    // Its vote could promote a replica that lacks what this server had. It starts again after the sync.
+    await this.deps.services.stop('sentinel')
     await this.deps.services.stop('redis')
-    const path = this.deps.files.moveDataToArchive('damaged')
+    const { epoch = 0, marker = 0 } = findMasterReport([...collectReports(view).values()])?.redis ?? {}
+    const path = this.deps.files.giveUpData({ epoch, marker })
     const problem = AOF_PROBLEM_TEXTS[this.aofProblem ?? 'corrupt']
     this.resetLoadState()
     this.deps.log.warning(

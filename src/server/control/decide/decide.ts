@@ -15,6 +15,7 @@ import {
   type ReportsByAddress,
   toDecision,
 } from './cluster-facts.ts'
+import { findRepairSource } from './damaged-data.ts'
 import {
   canElectSuccessor,
   decideElection,
@@ -334,12 +335,12 @@ function decideRedisStart(
   sentinelMaster: string | undefined,
   master: string | undefined,
 ): ControlDecision {
-  const { self } = view
-  if (master !== undefined && master !== self) {
-    if (view.isAofCorrupt && isAuthoritativeMaster(reports, sentinelMaster, master))
-      return toDecision({ do: 'archive-corrupt-data' }, 'copy-damaged', { server: master })
+  const { self, mine } = view
+  const source = view.isAofCorrupt || mine.damage ? findRepairSource(mine, reports) : undefined
+  if (source !== undefined)
+    return toDecision({ do: 'archive-corrupt-data' }, 'copy-damaged', { server: source })
+  if (master !== undefined && master !== self)
     return toDecision({ do: 'start-redis', as: { replicaOf: master } }, 'stopped-replica', { server: master })
-  }
   const sinceDeathMs = view.sinceLocalMasterDiedMs
   if (sentinelMaster === self && sinceDeathMs !== undefined && sinceDeathMs < MASTER_RESTART_DELAY_MS) {
     const replicas = [...reports.values()].filter((r) => r.ip !== self)
@@ -347,18 +348,4 @@ function decideRedisStart(
     return (isElecting ? undefined : decideFailoverRequest(self, reports)) ?? noAction('master-died')
   }
   return toDecision({ do: 'start-redis', as: 'fenced' }, 'stopped-leaderless')
-}
-
-/**
- * Returns true if the master certainly has all acknowledged writes, so that corrupt local data may be
- * replaced: it reports the role, has loaded its data, and has a Sentinel majority. A master without that
- * majority may be outdated, and the corrupt data may be the only newer copy.
- */
-function isAuthoritativeMaster(
-  reports: ReportsByAddress,
-  sentinelMaster: string | undefined,
-  master: string,
-): boolean {
-  const redis = reports.get(master)?.redis
-  return sentinelMaster === master && redis?.role === 'master' && !redis.loading && redis.clusterId !== ''
 }

@@ -9,6 +9,7 @@ import {
   type ReportsByAddress,
   toDecision,
 } from './cluster-facts.ts'
+import { findUnpaidServer } from './damaged-data.ts'
 import { sortByCompatibility } from './engine-preference.ts'
 import type { ControlDecision, ControlDecisionInput } from './types.ts'
 
@@ -96,6 +97,8 @@ export function decideElection(
   if (present.length < order.length && view.leaderlessMs < WAIT_FOR_THIRD_MS)
     return noAction('waiting-for-third')
   const newest = chooseMaster(present, STORED_COUNTERS, order)
+  const unpaid = findUnpaidServer(newest, present)
+  if (unpaid) return noAction('confirmed-data-missing', { server: unpaid.ip })
   // Servers that joined but have not synced must not elect without the third, which may hold all the data.
   if (newest.redis!.clusterId !== mine.desired!.clusterId && present.length < order.length)
     return noAction('no-copy')

@@ -83,7 +83,7 @@ export function isReadyForSentinel(
 ): boolean {
   const isFirst = ![...members.values()].some((r) => r.sentinel)
   const online = members.get(master)?.redis?.replicas.length ?? 0
-  const expected = [...collectReports(view).values()].filter((r) => !r.redis?.syncFailed)
+  const expected = [...collectReports(view).values()].filter((r) => !r.redis?.syncFailed && !r.damage)
   const needed = isFirst ? Math.max(1, expected.length - 1) : 1
   return (view.self === master || view.mine.redis!.linkUp) && online >= needed
 }

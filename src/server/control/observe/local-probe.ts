@@ -103,7 +103,7 @@ async function readRedisReport(redis: Redis, prefix: string, relay?: RelayLookup
   return {
     role: master ? 'master' : 'replica',
     ...(engine ? { engine } : {}),
-    ...(isMemoryFull(fields) ? { memoryFull: true } : {}),
+    ...(fields.isMemoryFull() ? { memoryFull: true } : {}),
     diskOk: fields.text('aof_last_write_status') !== 'err' && fields.text('rdb_last_bgsave_status') !== 'err',
     ...(fields.text('aof_last_bgrewrite_status') === 'err' ? { rewriteFailed: true } : {}),
     ...(master ? {} : { ...parseFollowedMaster(fields, relay), ...parseSyncProgress(fields) }),
@@ -168,12 +168,6 @@ function parseSyncProgress(info: RedisInfo): Pick<RedisReport, 'syncing' | 'sync
     syncedBytes,
     receivedBytes,
   }
-}
-
-/** Mirrors Redis's check before each command (getMaxmemoryState), which excludes replica buffers. */
-function isMemoryFull(info: RedisInfo): boolean {
-  const maxBytes = info.number('maxmemory')
-  return maxBytes > 0 && info.number('used_memory') - info.number('mem_not_counted_for_evict') > maxBytes
 }
 
 /** @param user the reply of ACL GETUSER: `flags`, an array of flags, `passwords`, ... */

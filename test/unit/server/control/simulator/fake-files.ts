@@ -60,7 +60,14 @@ export function createFakeKeyFiles(process: FakeProcess): KeyFiles {
 export function createFakeRedisFiles(process: FakeProcess): RedisFiles {
   const { server } = process
   const { disk, world } = server
+  const moveDataToArchive = () =>
+    process.runStep('archive the data', () => {
+      if (server.redis) world.fault(`${server.ip} moved the data of a running Redis`)
+      disk.data = EMPTY
+      return 'the archive'
+    })
   return {
+    checkData: async () => {},
     prepareRedis: async (secrets, params) =>
       process.runStep('write redis.conf', () => {
         disk.redisConfig = { ...params, secrets }
@@ -74,12 +81,8 @@ export function createFakeRedisFiles(process: FakeProcess): RedisFiles {
     isRedisTlsOnly: () => disk.redisConfig?.onlyTls === true,
     updatePeerCaBundle: () => false,
     findAofProblem: async () => undefined,
-    moveDataToArchive: () =>
-      process.runStep('archive the data', () => {
-        if (server.redis) world.fault(`${server.ip} moved the data of a running Redis`)
-        disk.data = EMPTY
-        return 'the archive'
-      }),
+    moveDataToArchive,
+    giveUpData: moveDataToArchive,
     hardLinkDataToArchive: () => process.runStep('link the data to the archive', () => 'the archive'),
     writeSafetyCopy: async () => {
       const { redis } = server
