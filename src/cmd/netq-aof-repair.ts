@@ -2,7 +2,7 @@ import { type AofCut, cutAof, repairAof } from '../store/aof/repair.ts'
 
 /**
  * `netq-aof-repair <directory> [<cut>]`: applies a cut, given as JSON, to an append-only file. Without one it
- * removes the zero-filled holes and prints the number of bytes removed. cts-auth runs it as the user of Redis.
+ * removes the zero-filled holes and prints the number of bytes removed. cts-auth runs it as Redis' user.
  */
 async function main([directory = '', cut]: readonly string[]): Promise<void> {
   if (cut === undefined) process.stdout.write(`${await repairAof(directory)}\n`)

@@ -99,8 +99,8 @@ const { O_DIRECTORY, O_NOFOLLOW } = constants
 
 /**
  * Number of archives kept per kind, so that they cannot fill the disk. `redis` is data that was replaced;
- * `damaged` is corrupt data that was restored whole; `torn` had an unconfirmed end cut off; `salvaged` is data
- * of which an operator gave up a part.
+ * `damaged` is corrupt data that was restored whole; `torn` had an unconfirmed end cut off; `salvaged` is
+ * data of which an operator gave up a part.
  */
 const MAX_ARCHIVES = { redis: 5, damaged: 1, torn: 2, salvaged: 5 }
 type ArchiveKind = keyof typeof MAX_ARCHIVES

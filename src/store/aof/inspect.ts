@@ -14,7 +14,7 @@ import type { AofCut } from './repair.ts'
 import { findIntactPart } from './scan.ts'
 import { measureExtent, readSyncedPosition, type SyncedPosition } from './synced-position.ts'
 
-/** What the files of a stopped Redis need before it can load them. Both keys are absent if that is nothing. */
+/** What the files of a stopped Redis need before it can load them. Empty if that is nothing. */
 export interface AofInspection {
   /** Set if the cut may lose confirmed data. Without a cut, nothing can be kept. */
   readonly damage?: DataDamage

@@ -26,7 +26,7 @@ const positionSchema = z.object({
   base: z.string().regex(/^[\w.-]*$/),
   first: z.int(),
   last: z.int(),
-  /** The synced part of the last increment. Zeros do not count, so that the removal of holes changes nothing. */
+  /** The synced part of the last increment. Zeros do not count, so removing holes changes nothing. */
   bytes: z.int(),
   checksum: z.int(),
   /** Where that part ends in the file with this inode, for the next checksum to continue from. */
