@@ -2,11 +2,11 @@ import {
   type Batch,
   batchLineEncoders,
   type ChangeLogEntry,
+  getEntryTime,
   parseBatchLine,
   parseStoredRowText,
   splitPayloadLines,
 } from '../../src/model/protocol/batch.ts'
-import { parseEntryTime } from '../../src/model/protocol/entry-id.ts'
 import type { AgentJournal } from './agent-journal.ts'
 import { StateModel } from './state-model.ts'
 
@@ -108,7 +108,7 @@ class LogVerifier {
     const { host } = this.journal
     const { prev, seq } = entry
     const lines = splitPayloadLines(entry.text)
-    this.at = parseEntryTime(entry.id)
+    this.at = getEntryTime(entry)
     if (seq <= this.appliedSeq || prev < this.appliedSeq) {
       this.duplicated += lines.length
       this.faults.push(

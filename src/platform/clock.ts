@@ -16,3 +16,26 @@ export const SYSTEM_CLOCK: Clock = {
     return () => clearTimeout(timer)
   },
 }
+
+/** A jump of a clock is believed once it has lasted this long. */
+export const CLOCK_SETTLE_MS = 3_600_000
+/** Clocks that differ by no more than this agree. */
+export const CLOCK_TOLERANCE_MS = 5000
+
+const readStartTime = () => Date.now() - 1000 * process.uptime()
+/** When this process started, by the clock as it was last believed. */
+let settledStartTime = readStartTime()
+let jump = { sizeMs: 0, seenAt: 0 }
+
+/**
+ * Takes a recent jump of this server's clock out of a reading. Use the result to delete what has expired, so
+ * that a clock that is briefly ahead deletes nothing.
+ */
+export function toSettledTime(now: number): number {
+  const [sizeMs, uptimeMs] = [readStartTime() - settledStartTime, 1000 * process.uptime()]
+  if (Math.abs(sizeMs - jump.sizeMs) > CLOCK_TOLERANCE_MS) jump = { sizeMs, seenAt: uptimeMs }
+  if (uptimeMs - jump.seenAt < CLOCK_SETTLE_MS) return sizeMs > CLOCK_TOLERANCE_MS ? now - sizeMs : now
+  settledStartTime += sizeMs
+  jump = { ...jump, sizeMs: 0 }
+  return now
+}

@@ -158,6 +158,8 @@ export class BatchPayloadBuilder {
 export interface ChangeLogEntry {
   /** "<milliseconds>-<n>" */
   readonly id: string
+  /** The master's clock when it wrote the entry. Masters before 0.4.0 do not log it. Use `getEntryTime`. */
+  readonly clockTime?: number | undefined
   readonly host: string
   readonly prev: number
   /** 0 for an entry that the servers wrote. Only those are trusted, since any client can send a batch. */
@@ -175,18 +177,29 @@ export interface ChangeLogEntry {
 /** A stream entry as Redis returns it, with alternating field names and values. */
 export type RawStreamEntry = readonly [id: string, fields: readonly string[]]
 
+/** The clock is read before the ID is assigned, and a batch takes up to this long. */
+const MAX_WRITE_DELAY_MS = 1000
+
+/** Returns when an entry was written, in epoch milliseconds. As a rule that is the time in its ID. */
+export function getEntryTime({ id, clockTime }: Pick<ChangeLogEntry, 'id' | 'clockTime'>): number {
+  const idTime = parseEntryTime(id)
+  return clockTime !== undefined && idTime - clockTime > MAX_WRITE_DELAY_MS ? clockTime : idTime
+}
+
 export function parseLogEntry([id, fields]: RawStreamEntry): ChangeLogEntry {
   const values = new Map<string, string>()
   for (let i = 0; i + 1 < fields.length; i += 2) values.set(fields[i]!, fields[i + 1]!)
+  const clockTime = values.has('a') ? Number(values.get('a')) : undefined
   return {
     id,
+    clockTime,
     host: values.get('h') ?? '',
     prev: Number(values.get('p') ?? 0),
     seq: Number(values.get('q') ?? 0),
     // Older masters did not record the skew-corrected time `c`.
     changed: Math.min(
       Number(values.get('c') ?? values.get('t') ?? Number.POSITIVE_INFINITY),
-      parseEntryTime(id),
+      getEntryTime({ id, clockTime }),
     ),
     text: values.get('d') ?? '',
     resent: values.get('r') === '1',

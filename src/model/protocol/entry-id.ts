@@ -1,6 +1,6 @@
 /** Helpers for Redis stream entry IDs, "<milliseconds>-<sequence>". */
 
-/** Returns the time of an entry, in epoch milliseconds by the master's clock. */
+/** Returns the time in an ID, in epoch milliseconds. It leads a clock that was set back. */
 export function parseEntryTime(id: string): number {
   return Number(id.split('-')[0])
 }

@@ -1,7 +1,7 @@
 import type { AlertCondition, ConditionSource } from '../../model/alerts/condition.ts'
 import { changeToEvent, type LoggedChange, parseLoggedRow } from '../../model/events/events.ts'
 import { SERVER_WRITTEN_TABLES } from '../../model/events/system-events.ts'
-import { parseEntryTime } from '../../model/protocol/entry-id.ts'
+import { getEntryTime } from '../../model/protocol/batch.ts'
 import { type KnownNeighbor, NeighborMemory } from '../../network/cabling/neighbor-memory.ts'
 import { AdaptivePageSize } from '../../store/client/paging.ts'
 import { listHostOnlyBridges } from '../../tables/link/host-bridges.ts'
@@ -79,7 +79,7 @@ export class EventSource implements Pick<ConditionSource, 'name' | 'listActive' 
         ({ text, before }) => text.length + before.join('').length,
       )
       for (const entry of page.entries) {
-        for (const { change } of extractChanges(entry)) this.apply(change, parseEntryTime(entry.id))
+        for (const { change } of extractChanges(entry)) this.apply(change, getEntryTime(entry))
         this.cursor = entry.id
       }
       isLastPage = page.isLastPage

@@ -1,7 +1,11 @@
 import { changeToEvent, type LoggedChange } from '../../model/events/events.ts'
 import { canWriteTable } from '../../model/events/system-events.ts'
-import { type ChangeLogEntry, parseBatchLine, splitPayloadLines } from '../../model/protocol/batch.ts'
-import { parseEntryTime } from '../../model/protocol/entry-id.ts'
+import {
+  type ChangeLogEntry,
+  getEntryTime,
+  parseBatchLine,
+  splitPayloadLines,
+} from '../../model/protocol/batch.ts'
 import type { Event } from '../channels/types.ts'
 
 /** An event with its line number in the log entry, for use in a cursor. */
@@ -24,7 +28,7 @@ export function extractChanges(entry: ChangeLogEntry): { change: LoggedChange; l
 /** Derives the events of a log entry, in order. */
 export function extractEvents(entry: ChangeLogEntry): EventWithLineNumber[] {
   return extractChanges(entry).flatMap(({ change, line }) => {
-    const event = changeToEvent(change, parseEntryTime(entry.id))
+    const event = changeToEvent(change, getEntryTime(entry))
     return event ? [{ event: { id: `${entry.id}.${line}`, ...event }, line }] : []
   })
 }

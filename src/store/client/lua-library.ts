@@ -7,6 +7,7 @@ import {
   type RestoreItem,
 } from '../../model/settings/restore-rules.ts'
 import { SCALAR_SETTINGS } from '../../model/settings/scalar-settings.ts'
+import { CLOCK_SETTLE_MS } from '../../platform/clock.ts'
 import { tables } from '../../tables/index.ts'
 import admission from '../lua/admission.lua'
 import agents from '../lua/agent-sessions.lua'
@@ -15,6 +16,7 @@ import audit from '../lua/audit.lua'
 import baseline from '../lua/baseline.lua'
 import batch from '../lua/batch.lua'
 import batchParse from '../lua/batch-parse.lua'
+import clock from '../lua/clock.lua'
 import cluster from '../lua/cluster.lua'
 import decommission from '../lua/decommission.lua'
 import devices from '../lua/devices.lua'
@@ -42,7 +44,7 @@ const toBlock = (source: string) => `do\n${source}\nend`
 
 /** Concatenated into one Lua chunk, so each module sees the locals of those before it. */
 const LUA_MODULES = [
-  ...[prelude, logins, admission, limits, agents, samples, batchParse, tableState],
+  ...[prelude, clock, logins, admission, limits, agents, samples, batchParse, tableState],
   toBlock([lostChanges, batch].join('\n')),
   ...[toBlock(cluster), migrateHostnames, audit, toBlock(`${restoreSettings}\n${restore}`), notifier],
   toBlock([baseline, labels, decommission, rename].join('\n')),
@@ -69,6 +71,7 @@ export function buildLuaLibrary(prefix: string): string {
   return LUA_MODULES.join('\n')
     .replaceAll('@PREFIX@', prefix)
     .replace('@PROTOCOL@', String(PROTOCOL_VERSION))
+    .replace('@CLOCK_SETTLE_MS@', String(CLOCK_SETTLE_MS))
     .replace('@FORMAT@', STORE_FORMAT_VERSION)
     .replace('@EVENTS@', eventTables.join(', '))
     .replace('@DOCUMENT_BYTES@', documentLimits.join(', '))

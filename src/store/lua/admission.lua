@@ -54,12 +54,12 @@ end
 -- Returns the number of pending agents, removing expired entries if a sweep is due.
 local function count_pending(now)
   local fields = call('HMGET', PENDING_COUNT, 'n', 'swept')
-  if fields[2] and now - fields[2] < SWEEP_INTERVAL_MS then return tonumber(fields[1]) end
+  if fields[2] and abs(now - fields[2]) < SWEEP_INTERVAL_MS then return tonumber(fields[1]) end
   local hosts, expired = call('HKEYS', PENDING), {}
   local max_age = #hosts >= MAX_PENDING and EVICTABLE_MS or EXPIRY_MS
   if #hosts > 0 then
     for i, text in ipairs(call('HMGET', PENDING, unpack(hosts))) do
-      if now - match(text, '^%d+ (%d+)') >= max_age then expired[#expired + 1] = hosts[i] end
+      if abs(now - match(text, '^%d+ (%d+)')) >= max_age then expired[#expired + 1] = hosts[i] end
     end
   end
   if #expired > 0 then call('HDEL', PENDING, unpack(expired)) end
@@ -72,10 +72,10 @@ end
 local function record_pending(host, identity, now)
   local entry, since = read_pending(host), now
   if entry and entry.id == identity.id and entry.digest == identity.digest then
-    if now - entry.last_attempt < REFRESH_MS then return end
+    if abs(now - entry.last_attempt) < REFRESH_MS then return end
     since = entry.since
   elseif entry then
-    if now - entry.last_attempt < EVICTABLE_MS then return end
+    if abs(now - entry.last_attempt) < EVICTABLE_MS then return end
   else
     local n = count_pending(now)
     if n >= MAX_PENDING then return end
@@ -118,7 +118,7 @@ local function check_ownership(host, identity, previous, owner, now)
     return identity.wants_login and check_enrollment(host, identity.token) or nil
   elseif identity.digest ~= '-' then
     return host .. ' belongs to another agent'
-  elseif previous.seen and now - previous.seen < silence_threshold(previous.heartbeat) then
+  elseif previous.seen and abs(now - previous.seen) < silence_threshold(previous.heartbeat) then
     return 'another agent uses the hostname ' .. host .. ' and was last seen '
       .. floor((now - previous.seen) / 1000) .. ' s ago'
   end

@@ -192,7 +192,7 @@ local function apply_batch(writer, prev_text, seq_text, time_text, payload, rese
   end
   local code, limit, wait = find_exceeded_limit(writer, batch, #payload)
   if code then return 'LIMITED', code, limit, wait end
-  local now, time = writer.now, agent_time + writer.shift
+  local now, time = writer.now, to_master_time(agent_time, writer.shift, writer.now)
   -- Clamp the change time: it cannot precede the epoch or follow the time of receipt.
   local changed = time >= now and writer.now_text or int(max(0, time))
   local text, previous_rows, samples, scanned, added = apply_changes(writer, payload, batch, changed)

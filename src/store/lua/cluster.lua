@@ -2,9 +2,6 @@
 
 -- The version of the key layout. server/backup/store-summary.ts checks it before a restore.
 local FORMAT_VERSION = '@FORMAT@'
--- Entries trimmed from a stream per call. Redis' default of 10,000 is less than a few hosts can write in a
--- second, while freeing a million blocks Redis long enough to trigger a failover.
-local MAX_TRIM_ENTRIES = 200000
 -- The function name, hash, field and initial value of each setting in model/settings/scalar-settings.ts.
 local SCALAR_SETTINGS = { @SCALAR_SETTINGS@ }
 
@@ -20,16 +17,19 @@ local function master_heartbeat(_, args)
   local now = now_ms()
   local fields = call('HMGET', cluster, 'marker-time', 'marker-epoch', 'writable-since')
   -- Five missed heartbeats are an outage. Agents may have been unable to write, so their silence starts now.
-  if not fields[1] or not fields[3] or now - fields[1] > 5000 then
+  -- A step of the clock is treated alike, and so is a time that one has left in the future.
+  local elapsed = follow_clock(now, tonumber(fields[1] or now))
+  if not fields[1] or not fields[3] or not elapsed or fields[3] - now > MAX_HEARTBEAT_PAUSE_MS then
     call('HSET', cluster, 'writable-since', int(now))
   end
   local epoch = max(parse_uint(args[1]) or 0, tonumber(fields[2] or 0))
   call('HSET', cluster, 'marker-epoch', int(epoch), 'marker-time', int(now))
-  -- Record the newest entry that may be trimmed: a consumer that has not reached it has missed entries.
-  local oldest = call('XREVRANGE', DATA .. 'log', int(max(0, args[2] - 1)), '-', 'COUNT', 1)[1]
-  if oldest then call('HSET', cluster, 'log-lost', oldest[1]) end
-  call('XTRIM', DATA .. 'log', 'MINID', '~', args[2], 'LIMIT', MAX_TRIM_ENTRIES)
-  call('XTRIM', DATA .. 'stats', 'MINID', '~', args[3], 'LIMIT', MAX_TRIM_ENTRIES)
+  local log_lead, stats_lead = advance_stream('log', now, elapsed), advance_stream('stats', now, elapsed)
+  -- The caller may have read the clock on the other side of a jump.
+  if elapsed and args[2] - now <= MAX_HEARTBEAT_PAUSE_MS then
+    trim_stream('log', args[2], log_lead)
+    trim_stream('stats', args[3], stats_lead)
+  end
   local roles = CONTROL .. 'roles'
   local present, from, to, changed = {}, nil, nil, false
   for i = 5, #args, 2 do
@@ -37,7 +37,7 @@ local function master_heartbeat(_, args)
     present[ip] = true
     local old = call('HGET', roles, ip)
     local old_role = old and match(old, '^(%S+)')
-    if old_role ~= role then
+    if old_role ~= role or match(old, '%d+$') - now > MAX_HEARTBEAT_PAUSE_MS then
       call('HSET', roles, ip, role .. ' ' .. int(now))
       changed = true
     end
@@ -58,7 +58,7 @@ local function master_heartbeat(_, args)
   if changed then call('HSET', cluster, 'changed', int(now)) end
   if to then
     call('XADD', CONTROL .. 'events', 'MAXLEN', '~', '1000', '*', 'from', from or '', 'to', to,
-      'epoch', int(epoch), 'why', args[4], 'last', fields[1] or '')
+      'epoch', int(epoch), 'why', args[4], 'last', fields[1] or '', 'at', int(now), 'lead', int(log_lead))
   end
   return call('HINCRBY', cluster, 'marker-n', 1)
 end

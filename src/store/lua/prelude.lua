@@ -40,6 +40,7 @@
 | DATA sync:<table>:<host> | SET    |                       | the row keys seen so far in that full sync
 | DATA log                 | STREAM | h p q                 | host, previous and own sequence number
 |                          |        | t c                   | the agent's time, and the corrected one if it differs
+|                          |        | a                     | the master's time, which the ID may lead (clock.lua)
 |                          |        | d o                   | the lines, and their previous rows (EVENT_TABLES)
 |                          |        | r                     | 1 if the batch was resent
 | DATA stats               | STREAM | h t d                 | host, time, and one line of counters per interface
@@ -63,6 +64,9 @@
 |                          |        | poller-epoch          | the epoch of the latest assignment of a device
 |                          |        | poller-key            | the SHA-1 of the pollers' key
 |                          |        | log-lost              | the newest log entry that may have been trimmed
+|                          |        | clock-jump            | "<time> <size>" of the clock's recent jumps (clock.lua)
+|                          |        | <stream>-position     | "<time in its IDs> <their lead over the clock>"
+|                          |        | <stream>-jump         | "<end> <size>" of the jumps in its IDs
 |                          |        | limits                | the limits in effect (netq_tend)
 |                          |        | staged staged-at      | the restore that is being staged, and its last step
 |                          |        | ready fence restored  | its later steps, and the last restore (netq_restore)
@@ -71,6 +75,7 @@
 |                          |        | <setting>-chosen      | 1 once an operator has set it
 | CONTROL events           | STREAM | from to epoch why     | a change of master
 |                          |        | last                  | the heartbeat before it
+|                          |        | at lead               | its time, and the lead of the log's IDs
 | CONTROL roles            | HASH   | <ip>                  | "<role> <since>"
 | CONTROL observed         | HASH   | <table> <host> <key>  | the servers' latest observation; tabs in the field
 | CONTROL baseline         | HASH   | revision <row key>    | what is expected to work, as JSON (netq_baseline)
@@ -181,7 +186,7 @@ end
 -- corrected to the master's clock, and is logged only if it differs. `previous_text` is optional.
 local function log_changes(host, prev, seq, time, text, previous_text, resent, changed)
   if text == '' then return 0 end
-  local entry = { 'h', host, 'p', prev, 'q', seq, 't', time, 'd', text }
+  local entry = { 'h', host, 'p', prev, 'q', seq, 't', time, 'd', text, 'a', int(now_ms()) }
   if changed and changed ~= time then
     entry[#entry + 1] = 'c'
     entry[#entry + 1] = changed

@@ -1,14 +1,6 @@
 -- Restores a backup. Called by cts-auth. model/settings/restore-rules.ts declares what happens to each key,
 -- and server/backup/restore-plan.ts predicts it for the operator.
 
-local function last_id(stream)
-  if call('EXISTS', stream) == 0 then return '0-0' end
-  local info = call('XINFO', 'STREAM', stream)
-  for i = 1, #info, 2 do
-    if info[i] == 'last-generated-id' then return info[i + 1] end
-  end
-end
-
 -- Checks whether stream entry ID a is later than b.
 local function is_after(a, b)
   local a_ms, a_n = match(a, '^(%d+)%-(%d+)$')

@@ -100,7 +100,7 @@ local function put_sample(_, args)
   if code then return redis.error_reply(format('LIMITED %s %d %d this host has reached a limit', code, limit, wait)) end
   charge_batch(writer, batch, #document, 1 + #document / 1024, 0, 0, 0)
   if byte(document) ~= 123 or not is_json(document) then return refused_error('the sample is not a JSON object') end
-  local time = int(clamp_sample_time(agent_time + tonumber(fields[2] or 0), now))
+  local time = int(clamp_sample_time(to_master_time(agent_time, tonumber(fields[2] or 0), now), now))
   local previous = kind == 'hardware' and call('HGET', key, kind)
   if previous and match(previous, '^%d+') ~= time then call('HSET', key, kind .. ':previous', previous) end
   call('HSET', key, kind, time .. ' ' .. document, kind .. ':time', time)

@@ -27,10 +27,11 @@ local function edit_setting(_, args)
   local fields = call('HGETALL', hash)
   -- An expired suppression or API token is kept until its name or its slot is needed.
   local field, expired
+  local settled = now_ms() - max(0, unsettled_ms(now_ms()))
   for i = 1, #fields, 2 do
     local entry = decode(fields[i + 1])
     if entry.name == name then field = fields[i] end
-    if entry['until'] and entry['until'] <= now_ms() and (entry.name == name or not expired) then
+    if entry['until'] and entry['until'] <= settled and (entry.name == name or not expired) then
       expired = fields[i]
     end
   end
@@ -52,7 +53,7 @@ register_for_servers('netq_token', edit_setting, 'allow-oom')
 
 -- netq_token_use uses
 -- Stores the last use in the records of API tokens. `uses` is a JSON list of {name, created, at, address}.
--- Tokens that were deleted or have a later use are skipped.
+-- Tokens that were deleted or have a later use are skipped, unless a wrong clock has put that in the future.
 local function record_token_use(_, args)
   local hash, uses = CONTROL .. 'tokens', {}
   for _, use in ipairs(decode(args[1])) do uses[use.name] = use end
@@ -61,7 +62,7 @@ local function record_token_use(_, args)
     local token = decode(fields[i + 1])
     local use = uses[token.name]
     local last = type(token.lastUse) == 'table' and token.lastUse.at or 0
-    if use and use.created == token.created and use.at > last then
+    if use and use.created == token.created and (use.at > last or last > now_ms() + 60000) then
       token.lastUse = { at = use.at, address = use.address }
       call('HSET', hash, fields[i], cjson.encode(token))
     end

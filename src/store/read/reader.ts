@@ -35,6 +35,7 @@ import { readAssignments } from './pollers.ts'
 import { BoundedRowBuffer } from './row-buffer.ts'
 import { createRowParsers } from './row-cache.ts'
 import { toRowPages } from './row-pages.ts'
+import { correctFutureContacts } from './store-clock.ts'
 import { parseUntrustedObject } from './stored-row.ts'
 import { measureTables, readTables, runPipelined, scanTables, type TableLocation } from './table-scan.ts'
 
@@ -70,6 +71,7 @@ export class LocalStoreReader implements StoreReader {
     const records = await runPipelined<string, Record<string, string>>(redis, hosts, (pipeline, host) =>
       pipeline.hgetall(keys.agent(host)),
     )
+    await correctFutureContacts(handle, records)
     return hosts.map((host, i) => {
       const record = parseAgentRecord(host, records[i]!)
       const agent: AgentRecord =

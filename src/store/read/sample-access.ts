@@ -8,6 +8,7 @@ import {
 import type { StoreHandle } from '../client/local-connection.ts'
 import { AdaptivePageSize } from '../client/paging.ts'
 import { type LatestSample, LatestSampleReader } from './latest-samples.ts'
+import { readStreamLeadMs } from './store-clock.ts'
 
 /** The samples in the local Redis, for queries. Maps are keyed by hostname. */
 export interface SampleAccess {
@@ -31,11 +32,22 @@ export function createSampleAccess(
   return {
     readLatest: (kind, hostnames, earlier) =>
       read((handle) => new LatestSampleReader(kind, earlier).read(handle, hostnames)),
-    readInterfacesAt: (at, hostnames) => read((handle) => readInterfacesAt(handle, at, hostnames)),
+    readInterfacesAt: (at, hostnames) =>
+      read(async (handle) => {
+        // A time has IDs that lead it, or do not, depending on whether it followed a step of the clock.
+        const leadMs = await readStreamLeadMs(handle, 'stats')
+        const before = await readInterfacesAt(handle, at, 0, hostnames)
+        return leadMs > 0
+          ? new Map([...before, ...(await readInterfacesAt(handle, at, leadMs, hostnames))])
+          : before
+      }),
     readStreamStart: () =>
       read(async ({ redis, keys }) => {
         const [entry] = await redis.xrange(keys.stats, '-', '+', 'COUNT', 1)
-        return entry && parseEntryTime(entry[0])
+        if (!entry) return undefined
+        const time = parseEntryTime(entry[0])
+        const leadMs = await readStreamLeadMs({ redis, keys }, 'stats')
+        return leadMs > 0 ? Math.min(time, Number(parseStatsEntry(entry).time)) : time
       }),
   }
 }
@@ -50,18 +62,20 @@ const MAX_ENTRIES_PER_READ = 100
 async function readInterfacesAt(
   { redis, keys }: StoreHandle,
   at: number,
+  leadMs: number,
   hostnames: readonly string[],
 ): Promise<Map<string, LatestSample<'interfaces'>>> {
   const byHost = new Map(hostnames.map((host) => [host, [] as { time: number; lines: string }[]]))
   const pageSize = new AdaptivePageSize(MAX_ENTRIES_PER_READ, 4)
-  const end = String(Math.floor(at + MAX_DELIVERY_DELAY_MS))
-  for (let start = String(Math.max(0, Math.floor(at - LOOKBACK_MS))); ; ) {
+  const end = String(Math.floor(at + leadMs + MAX_DELIVERY_DELAY_MS))
+  for (let start = String(Math.max(0, Math.floor(at + leadMs - LOOKBACK_MS))); ; ) {
     const { entries, isLastPage } = await pageSize.read(
       async (count) => (await redis.xrange(keys.stats, start, end, 'COUNT', count)).map(parseStatsEntry),
       ({ lines }) => lines.length,
     )
     for (const { host, time: timeText, lines } of entries) {
       const [time, kept] = [Number(timeText), byHost.get(host)]
+      if (leadMs > 0 && time < at - 2 * LOOKBACK_MS) continue
       const last = kept?.at(-1)
       if (last && Math.abs(time - last.time) < MAX_PART_DELAY_MS) last.lines += `\n${lines}`
       else if (kept && time <= at && time > (last?.time ?? 0) && kept.push({ time, lines }) > 2) kept.shift()

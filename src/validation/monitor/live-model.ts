@@ -1,5 +1,4 @@
-import { type ChangeLogEntry, parseBatchPayload } from '../../model/protocol/batch.ts'
-import { parseEntryTime } from '../../model/protocol/entry-id.ts'
+import { type ChangeLogEntry, getEntryTime, parseBatchPayload } from '../../model/protocol/batch.ts'
 import { NetworkModel } from '../../network/state/network-model.ts'
 import { parseStoredRow } from '../../store/read/stored-row.ts'
 import { tables } from '../../tables/index.ts'
@@ -52,8 +51,9 @@ export class LiveModel {
     return changed
   }
 
-  private apply({ id, host, changed, text }: ChangeLogEntry): void {
-    const taken = parseEntryTime(id)
+  private apply(entry: ChangeLogEntry): void {
+    const { host, changed, text } = entry
+    const taken = getEntryTime(entry)
     const note = (table: string, isSelected: boolean) => {
       if (this.changed === 'all' || !TABLE_NAMES.has(table)) return
       this.changed.add(table)

@@ -4,6 +4,7 @@ import { parseEntryTime } from '../../../model/protocol/entry-id.ts'
 import { resolveLimits } from '../../../model/settings/limits.ts'
 import type { Clock } from '../../../platform/clock.ts'
 import { buildStoreKeys } from '../../../store/client/keys.ts'
+import { readStreamLeadMs } from '../../../store/read/store-clock.ts'
 import { FINGERPRINT_PATTERN } from '../../../text/net/fingerprint.ts'
 import { callStoreFunction } from '../../redis/admin-connections.ts'
 import { collectReports } from '../decide/cluster-facts.ts'
@@ -48,6 +49,8 @@ export class LimitsAndRetentionUpdater {
   private readonly retention = new StreamRetention()
   private readonly sizes = { log: new StreamSizeEstimator(), stats: new StreamSizeEstimator() }
   private lastRunAt = Number.NEGATIVE_INFINITY
+  /** Like `lastRunAt`, by the wall clock. A step invalidates the estimates of the sizes. */
+  private lastRunTime = 0
   private lastUsage: MemoryBreakdown | undefined
 
   constructor(clock: Clock) {
@@ -78,16 +81,21 @@ export class LimitsAndRetentionUpdater {
       ...(fair === undefined ? {} : { fair, ...(isThrottling ? { pace: fair } : {}) }),
     }
     const text = Object.entries(effective).map(([name, amount]) => `${name}=${Math.floor(amount)}`)
-    const [memory, settings, firstEntries, reply] = await Promise.all([
+    const [memory, settings, firstEntries, leads, reply] = await Promise.all([
       redis.info('memory'),
       redis.config('GET', 'maxmemory-clients', 'repl-backlog-size') as Promise<string[]>,
       Promise.all(STREAMS.map((name) => redis.xrange(keys[name], '-', '+', 'COUNT', 1))),
+      Promise.all(STREAMS.map((name) => readStreamLeadMs({ redis, keys }, name))),
       callStoreFunction(redis, 'netq_tend', text.join(' ')) as Promise<string[]>,
     ])
     const now = this.clock.now()
     const dataMemory = parseRedisMemoryUsage(memory, settings)
-    const oldest = firstEntries.map(([entry]) => (entry ? parseEntryTime(entry[0]) : now))
-    const isContinuous = this.clock.monotonicNow() - this.lastRunAt < STALE_AFTER_MS
+    const oldest = firstEntries.map(([entry], i) =>
+      entry ? Math.min(now, parseEntryTime(entry[0]) - leads[i]!) : now,
+    )
+    const pauseMs = Math.max(this.clock.monotonicNow() - this.lastRunAt, Math.abs(now - this.lastRunTime))
+    const isContinuous = pauseMs < STALE_AFTER_MS
+    this.lastRunTime = now
     for (const [i, name] of STREAMS.entries()) {
       if (isContinuous) this.sizes[name].add(Number(reply[i]), now)
       else {

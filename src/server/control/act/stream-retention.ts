@@ -1,3 +1,4 @@
+import { isRecent } from '../../../model/protocol/recency.ts'
 import { RedisInfo } from '../../../store/client/redis-info.ts'
 
 /** A day has 17,280 checkpoints. */
@@ -150,7 +151,7 @@ export class StreamRetention {
     const totalBytesPerSecond = (LOG_THRESHOLDS.budget * most) / (minLogRetentionMs / 1000)
     const fairFraction = Math.min(MAX_FAIR_SHARE, FAIR_SHARE_FACTOR / Math.max(1, hosts))
     this.fairBytesPerSecond = Math.max(MIN_BYTES_PER_SECOND, Math.floor(totalBytesPerSecond * fairFraction))
-    this.isThrottling = now - this.shortenedAt < THROTTLE_PERIOD_MS
+    this.isThrottling = isRecent(this.shortenedAt, now, THROTTLE_PERIOD_MS)
     const { from, until, rows } = ROW_QUOTA_THRESHOLDS
     const needsQuota = taken > (this.rowQuotaBytes === undefined ? from : until) * most
     const quotaBytes = Math.max(MIN_ROW_QUOTA_BYTES, Math.floor((rows * most) / Math.max(1, hosts)))

@@ -1,6 +1,6 @@
 import type { Redis } from 'ioredis'
 import { parseMasterChangeCause } from '../../../model/messages/failover-causes.ts'
-import { parseLogEntry, type RawStreamEntry } from '../../../model/protocol/batch.ts'
+import { getEntryTime, parseLogEntry, type RawStreamEntry } from '../../../model/protocol/batch.ts'
 import { parseEntryTime } from '../../../model/protocol/entry-id.ts'
 import { MASTER_HEARTBEAT_STALE_MS } from '../../../model/protocol/heartbeat-timing.ts'
 import { buildStoreKeys } from '../../../store/client/keys.ts'
@@ -36,16 +36,18 @@ export async function readMasterChanges(redis: Redis, prefix: string, count = 10
   const changes: MasterChange[] = []
   for (const [id, flat] of events) {
     const fields = parseFieldPairs(flat)
-    const time = parseEntryTime(id)
+    const time = getEntryTime({ id, clockTime: Number(fields.get('at') ?? parseEntryTime(id)) })
+    const leadMs = Number(fields.get('lead') ?? 0)
     const last = Number(fields.get('last') || 0)
+    const range = [last + leadMs, time + leadMs + RESEND_WINDOW_MS] as const
     const entries =
       last > 0
-        ? ((await redis.xrange(keys.log, last, time + RESEND_WINDOW_MS, 'COUNT', 20_000)) as RawStreamEntry[])
+        ? ((await redis.xrange(keys.log, ...range, 'COUNT', 20_000)) as RawStreamEntry[])
             .map(parseLogEntry)
             // Skip the servers' own entries, which the new master writes as soon as it is promoted.
             .filter(({ seq }) => seq !== 0)
         : []
-    const points = [last, ...entries.map((entry) => parseEntryTime(entry.id)).filter((t) => t <= time), time]
+    const points = [last, ...entries.map(getEntryTime).filter((t) => t <= time), time]
     changes.push({
       time,
       from: fields.get('from') ?? '',
