@@ -19,9 +19,11 @@ import { migrateHistory } from '../history/storage/migration.ts'
 import { HistoryBackfill } from '../history/sync/backfill.ts'
 import { createHistoryPeers } from '../history/sync/peer-client.ts'
 import { createHistoryRpcServer } from '../history/sync/rpc-handler.ts'
+import { CLOCK_TOLERANCE_MS } from '../platform/clock.ts'
 import { Daemon, startLoop } from '../platform/daemon/daemon.ts'
 import { listenOnGroupSocket } from '../platform/net/unix-listen.ts'
 import { createReaderConnection } from '../store/client/local-connection.ts'
+import { readSettledTime } from '../store/read/store-clock.ts'
 import { VERSION } from '../version.ts'
 
 const RETENTION_INTERVAL_MS = 60_000
@@ -57,8 +59,12 @@ export class HistoryDaemon extends Daemon {
     const ingest = withRecovery(() => consumer.step())
     startLoop(this.deps, 'history ingest', ingest, () => systemd.alive())
     startLoop(this.deps, 'history retention', async () => {
-      const { redis, keys } = await connection.get()
-      enforceRetention(file, await redis.hgetall(keys.limits), Date.now())
+      const store = await connection.get()
+      const [limits, now] = await Promise.all([
+        store.redis.hgetall(store.keys.limits),
+        readSettledTime(store),
+      ])
+      enforceRetention(file, limits, now)
       return RETENTION_INTERVAL_MS
     })
     startLoop(this.deps, 'history size limit', async () => {
@@ -84,6 +90,9 @@ export class HistoryDaemon extends Daemon {
     const transfer = withRecovery(async () => {
       const importWaitMs = await importer.step(file)
       if (importWaitMs !== undefined) return importWaitMs
+      // No peer can fill the gap that a clock leaves while it is ahead.
+      if ((file.metadata.readCheckpoint()?.until ?? 0) > Date.now() + CLOCK_TOLERANCE_MS)
+        return IMPORT_POLL_MS
       if (performance.now() >= backfillDueMs)
         backfillDueMs = (await backfill.step(file, readRetentionCutoff(file, Date.now()))) + performance.now()
       return Math.min(IMPORT_POLL_MS, backfillDueMs - performance.now())

@@ -1,21 +1,28 @@
 import { OBSERVED_TABLES } from '../../model/events/system-events.ts'
 import { BASELINE_SERIES } from '../../model/protocol/baseline.ts'
-import { parseLogEntry, parseStoredRowText, type RawStreamEntry } from '../../model/protocol/batch.ts'
-import { parseEntryTime } from '../../model/protocol/entry-id.ts'
+import {
+  type ChangeLogEntry,
+  getEntryTime,
+  parseLogEntry,
+  parseStoredRowText,
+  type RawStreamEntry,
+} from '../../model/protocol/batch.ts'
+import { CLOCK_TOLERANCE_MS } from '../../platform/clock.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { scanHash } from '../../store/client/paging.ts'
 import { RedisInfo } from '../../store/client/redis-info.ts'
 import { encodeChunk, type TableRowsByKey } from '../storage/chunk.ts'
-import type { EncodedChunk, HistoryDb, StoredLogEntry } from '../storage/history-db.ts'
+import type { EncodedChunk, HistoryDb } from '../storage/history-db.ts'
 import { RECORDED_TABLES } from './compactor.ts'
 
 /** A full snapshot from which the history starts, or resumes after a gap. */
 interface Baseline {
+  /** Their start times are not set. */
   readonly chunks: readonly EncodedChunk[]
-  /** The time from which the snapshot is valid. */
+  /** The time from which the snapshot is valid, by the master's clock. */
   readonly startMs: number
   /** The log entry to continue from; undefined if the log is empty. */
-  readonly newest: StoredLogEntry | undefined
+  readonly newest: ChangeLogEntry | undefined
   readonly replid: string
 }
 
@@ -46,10 +53,13 @@ export async function readBaselineRows({ redis, keys }: StoreHandle, db: History
   chunks.push(...(await readLearnedBaseline({ redis, keys }, db)))
   const [last] = (await redis.xrevrange(keys.log, '+', '-', 'COUNT', 1)) as RawStreamEntry[]
   const heartbeatMs = Number((await redis.hget(keys.cluster, 'marker-time')) ?? 0)
-  const startMs = Math.max(heartbeatMs, last ? parseEntryTime(last[0]) : 0)
+  const lastMs = last ? getEntryTime(parseLogEntry(last)) : 0
+  // The newest entry may be from a clock that has since been corrected.
+  const isFuture = lastMs > Math.max(heartbeatMs, Date.now()) + CLOCK_TOLERANCE_MS
+  const startMs = isFuture ? heartbeatMs : Math.max(heartbeatMs, lastMs)
   const replid = new RedisInfo(await redis.info('replication')).text('master_replid') ?? ''
   return {
-    chunks: chunks.map((chunk) => ({ ...chunk, ms: startMs })),
+    chunks,
     startMs,
     newest: raw ? parseLogEntry(raw) : undefined,
     replid,

@@ -1,14 +1,22 @@
-import { type ChangeLogEntry, parseLogEntry, type RawStreamEntry } from '../../model/protocol/batch.ts'
+import {
+  type ChangeLogEntry,
+  getEntryTime,
+  parseLogEntry,
+  type RawStreamEntry,
+} from '../../model/protocol/batch.ts'
 import { isEntryBefore, parseEntryTime } from '../../model/protocol/entry-id.ts'
 import type { HistoryGap } from '../../model/queries/store-reader.ts'
+import { CLOCK_TOLERANCE_MS } from '../../platform/clock.ts'
 import type { Logger } from '../../platform/log.ts'
 import { computeStoreIdDigest, requireSupportedStoreFormat } from '../../store/client/keys.ts'
 import type { LocalRedisConnection, StoreHandle } from '../../store/client/local-connection.ts'
 import { AdaptivePageSize } from '../../store/client/paging.ts'
 import { type RedisStreamPage, readStreamPage } from '../../store/client/stream.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
+import { readSettledTime } from '../../store/read/store-clock.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { type CorruptRange, type HistoryCheckpoint, OPEN_RANGE_END } from '../storage/coverage-metadata.ts'
+import { placeEntry, toLoggedEntry } from '../storage/entry-position.ts'
 import { ClusterMismatchError, type HistoryDb, type StoredLogEntry } from '../storage/history-db.ts'
 import {
   AGENT_POLL_INTERVAL_MS,
@@ -17,7 +25,7 @@ import {
   recordHostMembership,
 } from './agent-status-recorder.ts'
 import { readBaselineRows } from './baseline-reader.ts'
-import { ClockStepDetector } from './clock-step.ts'
+import { HistoryClock } from './clock-step.ts'
 import { COMPACTION_DELAY_MS, compactHostLog, compactLogBatch, RECORDED_TABLE_LIST } from './compactor.ts'
 
 const BATCH_ENTRIES = 500
@@ -46,7 +54,10 @@ export class ChangeLogConsumer {
   private lastCompactionScanMs = Number.NEGATIVE_INFINITY
   private compactionQueue: { readonly host: string; readonly until: number }[] = []
   private readonly pageSize = new AdaptivePageSize(BATCH_ENTRIES)
-  private readonly clockSteps = new ClockStepDetector()
+  /** The master's last heartbeat that the history has reached. */
+  private lastHeartbeat: number | undefined
+  /** After a rewind or a baseline, entries precede the end of the history although no clock was set back. */
+  private isReplaying = false
 
   constructor(connection: Pick<LocalRedisConnection, 'get'>, db: HistoryDb, log: Logger) {
     this.connection = connection
@@ -73,28 +84,28 @@ export class ChangeLogConsumer {
       throw new ClusterMismatchError("it belongs to this server's previous cluster")
     if (checkpoint.restored !== restored) return rebaseline('a backup was restored')
     if (checkpoint.tables !== RECORDED_TABLE_LIST) return rebaseline('netq was upgraded')
-    const clockGap = this.clockSteps.observe(now, parseEntryTime(checkpoint.cursor))
-    if (clockGap) {
-      metadata.addGap(clockGap)
-      this.logGap(clockGap)
-    }
     const { page, isLastPage } = await this.readLog(handle, checkpoint.cursor)
     const newEntries = findNewEntries(page, this.db.readNewestEntries(1)[0], checkpoint.cursor)
     if (newEntries === 'gap') return rebaseline('the change log was trimmed before it could be read')
     if (newEntries === 'fork') return this.rewind(handle, checkpoint)
-    const until = isLastPage ? Math.max(checkpoint.until, now) : checkpoint.until
-    this.storeEntries(newEntries, { ...checkpoint, store, replid: page.replid, until })
-    if (newEntries.some(isStatusEntry)) this.lastAgentPollMs = Number.NEGATIVE_INFINITY
+    const hasStepped = this.storeEntries(
+      newEntries,
+      { ...checkpoint, store, replid: page.replid },
+      now,
+      isLastPage,
+    )
+    if (hasStepped || newEntries.some(isStatusEntry)) this.lastAgentPollMs = Number.NEGATIVE_INFINITY
     if (!isLastPage) return 0
     // Rebaseline only after catching up, or the intact tables would lose the rest of the log.
     if (metadata.readCorruptRanges().some((range) => range.until === OPEN_RANGE_END))
       return rebaseline('part of the history was corrupt')
     if (performance.now() - this.lastAgentPollMs > AGENT_POLL_INTERVAL_MS) {
       // Keep the records in order even if the master's clock is set back.
+      const { until } = metadata.readCheckpoint()!
       await recordAgentStatuses(new LocalStoreReader(this.connection), this.db, until)
       this.lastAgentPollMs = performance.now()
     }
-    return this.compactNext(now) ? 0 : IDLE_WAIT_MS
+    return (await this.compactNext(handle)) ? 0 : IDLE_WAIT_MS
   }
 
   /** Reads a page of the log that starts with the entry at the cursor. */
@@ -108,14 +119,50 @@ export class ChangeLogConsumer {
     return { page, isLastPage }
   }
 
-  private storeEntries(entries: readonly ChangeLogEntry[], checkpoint: HistoryCheckpoint): void {
-    const last = entries.at(-1)
-    const position = last && { cursor: last.id, until: Math.max(checkpoint.until, parseEntryTime(last.id)) }
-    this.db.sql.writeTransaction(() => {
-      for (const entry of entries) this.db.appendEntry(entry)
-      recordHostMembership(this.db, entries)
-      this.db.metadata.setCheckpoint({ ...checkpoint, ...position })
+  /**
+   * @param now the time of the master's heartbeat
+   * @param isLastPage the entries include all up to that time
+   * @returns true if the master's clock has stepped
+   */
+  private storeEntries(
+    entries: readonly ChangeLogEntry[],
+    checkpoint: HistoryCheckpoint,
+    now: number,
+    isLastPage: boolean,
+  ): boolean {
+    const { db } = this
+    let clock!: HistoryClock
+    db.sql.writeTransaction(() => {
+      clock = this.openClock(checkpoint.until, now)
+      const placed: StoredLogEntry[] = []
+      let position = entries.length > 0 ? db.readNewestEntries(1)[0]?.id : undefined
+      for (const entry of entries) {
+        const time = getEntryTime(entry)
+        const isReplayed = this.isReplaying && !clock.isHolding && time < clock.until
+        const at = isReplayed ? time : clock.observeEntry(entry)
+        // A step moves the stored entries.
+        if (clock.hasStepped) position = db.readNewestEntries(1)[0]?.id
+        const stored = placeEntry({ ...entry, changed: Math.min(entry.changed, at) }, at, position)
+        db.appendEntry(stored)
+        placed.push(stored)
+        position = stored.id
+      }
+      recordHostMembership(db, clock.hasStepped ? db.readNewestEntries(placed.length).reverse() : placed)
+      // An unchanged heartbeat is no reading of the clock, and one from before a step is outdated.
+      const isReading = this.lastHeartbeat === undefined ? now > clock.until : now !== this.lastHeartbeat
+      if (isLastPage && isReading && !clock.hasStepped) clock.observe(now)
+      const cursor = entries.at(-1)?.id ?? checkpoint.cursor
+      db.metadata.setCheckpoint({ ...checkpoint, cursor, until: clock.until })
     })
+    if (isLastPage) {
+      this.lastHeartbeat = now
+      this.isReplaying = false
+    }
+    return clock.hasStepped
+  }
+
+  private openClock(until: number, masterNow: number): HistoryClock {
+    return new HistoryClock(this.db, this.log, { until, masterNow, localNow: Date.now() })
   }
 
   /**
@@ -126,9 +173,10 @@ export class ChangeLogConsumer {
     for (let offset = 0; ; offset += REWIND_BATCH_ENTRIES) {
       const stored = this.db.readNewestEntries(REWIND_BATCH_ENTRIES, offset)
       if (stored.length === 0) break
-      const logged = (await redis.xrange(keys.log, stored.at(-1)!.id, stored[0]!.id)) as RawStreamEntry[]
+      const range = [toLoggedEntry(stored.at(-1)!).id, toLoggedEntry(stored[0]!).id] as const
+      const logged = (await redis.xrange(keys.log, ...range)) as RawStreamEntry[]
       const byId = new Map(logged.map((raw) => [raw[0], parseLogEntry(raw)]))
-      const commonIndex = stored.findIndex((entry) => isSameEntry(entry, byId.get(entry.id)))
+      const commonIndex = stored.findIndex((entry) => isSameEntry(entry, byId.get(toLoggedEntry(entry).id)))
       if (commonIndex === -1) continue
       const { id } = stored[commonIndex]!
       if (parseEntryTime(id) < this.db.metadata.readCompactedUntil()) {
@@ -137,8 +185,9 @@ export class ChangeLogConsumer {
       }
       this.db.sql.writeTransaction(() => {
         this.db.deleteEntriesAfter(id)
-        this.db.metadata.setCheckpoint({ ...checkpoint, cursor: id })
+        this.db.metadata.setCheckpoint({ ...checkpoint, cursor: toLoggedEntry(stored[commonIndex]!).id })
       })
+      this.isReplaying = true
       this.log.info(
         `the change log diverged after a failover; discarded the last ${offset + commonIndex} entries`,
       )
@@ -150,17 +199,24 @@ export class ChangeLogConsumer {
 
   /** Takes a new baseline. `gapReason` explains the gap since the last checkpoint, if there is one. */
   private async rebaseline(handle: StoreHandle, restored: string, gapReason = ''): Promise<number> {
-    const { chunks, startMs, newest, replid } = await readBaselineRows(handle, this.db)
     const { metadata } = this.db
     const previous = metadata.readCheckpoint()
-    const gap = previous && { from: previous.until, until: startMs, why: gapReason }
+    if (previous && (await this.isHeartbeatOutdated(handle, previous.until))) return IDLE_WAIT_MS
+    const { chunks, startMs: readMs, newest, replid } = await readBaselineRows(handle, this.db)
+    let startMs = readMs
+    if (previous)
+      this.db.sql.writeTransaction(() => {
+        startMs = this.openClock(previous.until, readMs).observe(readMs)
+        metadata.setCheckpoint({ ...previous, until: Math.min(previous.until, startMs) })
+      })
+    const gap = previous && { from: Math.min(previous.until, startMs), until: startMs, why: gapReason }
     await recordAgentStatuses(new LocalStoreReader(this.connection), this.db, startMs)
     // Compact first, so that older entries are not replayed on top of the baseline.
     for (const { host } of this.db.listUncompactedHosts(Number.MAX_SAFE_INTEGER))
       compactHostLog(this.db, host, Number.MAX_SAFE_INTEGER)
     this.db.sql.writeTransaction(() => {
-      for (const chunk of chunks) this.db.addChunk(chunk)
-      if (newest) this.db.appendEntry(newest)
+      for (const chunk of chunks) this.db.addChunk({ ...chunk, ms: startMs })
+      if (newest) this.db.appendEntry(placeEntry(newest, Math.min(getEntryTime(newest), startMs)))
       if (gap) metadata.addGap(gap)
       else metadata.setStartTime(startMs)
       const close = (range: CorruptRange) =>
@@ -169,9 +225,18 @@ export class ChangeLogConsumer {
       const [cursor, store] = [newest?.id ?? '0-0', computeStoreIdDigest(handle.keys)]
       metadata.setCheckpoint({ cursor, replid, restored, tables: RECORDED_TABLE_LIST, until: startMs, store })
     })
+    this.isReplaying = true
     if (gap) this.logGap(gap)
     else this.log.info('started recording history')
     return 0
+  }
+
+  /** A heartbeat from before the end of the history means a step of the clock only if it is a new one. */
+  private async isHeartbeatOutdated({ redis, keys }: StoreHandle, until: number): Promise<boolean> {
+    const now = Number(await redis.hget(keys.cluster, 'marker-time'))
+    const isNew = now !== (this.lastHeartbeat ?? now)
+    this.lastHeartbeat = now
+    return now < until - CLOCK_TOLERANCE_MS && !isNew
   }
 
   private logGap({ from, until, why }: HistoryGap): void {
@@ -179,10 +244,10 @@ export class ChangeLogConsumer {
   }
 
   /** Compacts one batch. Returns true if more work is queued. */
-  private compactNext(now: number): boolean {
+  private async compactNext(handle: StoreHandle): Promise<boolean> {
     if (this.compactionQueue.length === 0) {
       if (performance.now() - this.lastCompactionScanMs < COMPACTION_INTERVAL_MS) return false
-      this.compactionQueue = this.findHostsToCompact(now)
+      this.compactionQueue = this.findHostsToCompact(await readSettledTime(handle, Infinity))
       this.lastCompactionScanMs = performance.now()
     }
     const [first] = this.compactionQueue
@@ -190,14 +255,15 @@ export class ChangeLogConsumer {
     return this.compactionQueue.length > 0
   }
 
-  private findHostsToCompact(now: number) {
+  private findHostsToCompact(settled: number) {
+    const now = this.db.metadata.readCheckpoint()?.until ?? 0
     // The newest entry stays uncompacted: the next step compares it with the log to detect a fork.
     const newest = parseEntryTime(this.db.readNewestEntries(1)[0]?.id ?? '0-0') - 1
     const noisyUntil = Math.min(now - NOISY_HOST_AGE_MS, newest)
     return this.db.listUncompactedHosts(noisyUntil).flatMap(({ host, bytes, first }) => {
       if (bytes > NOISY_HOST_BYTES) return { host, until: noisyUntil }
-      return first < now - COMPACTION_AGE_MS
-        ? { host, until: Math.min(now - COMPACTION_DELAY_MS, newest) }
+      return first < settled - COMPACTION_AGE_MS
+        ? { host, until: Math.min(settled - COMPACTION_DELAY_MS, newest) }
         : []
     })
   }
@@ -218,5 +284,6 @@ function findNewEntries(
 
 /** Compares contents too: two masters can assign the same ID within one millisecond. */
 function isSameEntry(stored: StoredLogEntry, logged: ChangeLogEntry | undefined): boolean {
-  return (['id', 'host', 'seq', 'text'] as const).every((field) => logged?.[field] === stored[field])
+  const original = toLoggedEntry(stored)
+  return (['id', 'host', 'seq', 'text'] as const).every((field) => logged?.[field] === original[field])
 }

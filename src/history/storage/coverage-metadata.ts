@@ -125,6 +125,24 @@ export class HistoryMetadata {
     else this.setValue('fetching', text)
   }
 
+  /** Returns the recent steps of the master's clock, as JSON (ingest/clock-step.ts). */
+  readClockState(): string | undefined {
+    return this.readValue('clock')
+  }
+
+  setClockState(text: string): void {
+    this.setValue('clock', text)
+  }
+
+  /** Replaces the start, the cutoffs and the other values that are times, except for the checkpoint. */
+  moveTimes(move: (ms: number) => number): void {
+    const rows = this.sql.all(
+      `select name, value from mark
+       where name in ('begin', 'sealed', 'restored-until') or name glob 'since:*' or name glob 'table:*'`,
+    )
+    for (const { name, value } of rows) this.setValue(String(name), String(move(Number(value))))
+  }
+
   readGaps(): HistoryGap[] {
     const rows = this.sql.all('select ms, until, why from gap order by ms')
     return rows.map(({ ms, until, why }) => ({ from: Number(ms), until: Number(until), why: String(why) }))

@@ -3,7 +3,6 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Redis } from 'ioredis'
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
-import { ClockStepDetector } from '../../../../src/history/ingest/clock-step.ts'
 import { ChangeLogConsumer } from '../../../../src/history/ingest/log-consumer.ts'
 import { removeCorruptChunk } from '../../../../src/history/maintenance/chunk-scrubber.ts'
 import {
@@ -46,9 +45,8 @@ afterEach(async () => {
   await store.stop()
 })
 
-/** Writes the master heartbeat as cts-auth does, with a clock that is `ahead` ms fast. */
-const writeHeartbeat = (ahead = 0) =>
-  store.admin.hset(keys.cluster, 'marker-time', Date.now() + ahead, 'writable-since', 1)
+/** Writes the master heartbeat as cts-auth does. */
+const writeHeartbeat = () => store.admin.hset(keys.cluster, 'marker-time', Date.now(), 'writable-since', 1)
 
 const readNewestId = async () => (await store.admin.xrevrange(keys.log, '+', '-', 'COUNT', 1))[0]![0]
 
@@ -64,8 +62,8 @@ async function registerAgent(host: string) {
 const put = (mtu: number, name = 'swp1') =>
   batchLineEncoders.put('link', name, `{"interface":"${name}","mtu":${mtu}}`)
 
-async function catchUp(consumer: ChangeLogConsumer, ahead = 0): Promise<void> {
-  await writeHeartbeat(ahead)
+async function catchUp(consumer: ChangeLogConsumer): Promise<void> {
+  await writeHeartbeat()
   while ((await consumer.step()) === 0);
 }
 const readMtusAt = async (at: number) => {
@@ -144,42 +142,6 @@ test('discards entries lost in a failover, and records their replacements once',
   expect(await readMtusAt(kept)).toEqual(['leaf01 swp1 1600'])
   expect(await readMtusAt(instead)).toEqual(['leaf01 swp1 1600', 'leaf02 swp1 1400'])
   expect(db.metadata.readGaps()).toEqual([])
-})
-
-test('records a gap when the master clock was ahead and is set back', async () => {
-  const push = await registerAgent('leaf01')
-  await push(put(1500))
-  const consumer = new ChangeLogConsumer({ get: async () => ({ redis: store.admin, keys }) }, db, log)
-  await catchUp(consumer)
-  const correctMs = Date.now()
-  const hour = 3_600_000
-  await store.admin.call('XSETID', keys.log, `${correctMs + hour}-0`)
-  const ahead = await push(put(9000))
-  await catchUp(consumer, hour)
-  expect(db.metadata.readGaps()).toEqual([])
-  await waitForNextMs()
-  // Stream IDs never decrease, so the next entry gets the same timestamp.
-  expect(await push(put(1600))).toBe(ahead)
-  await catchUp(consumer)
-  await waitForNextMs()
-  await catchUp(consumer)
-  expect(db.metadata.readGaps()).toMatchObject([
-    { until: ahead + 1, why: expect.stringContaining('set back') },
-  ])
-  expect(db.metadata.readGaps()[0]!.from).toBeLessThanOrEqual(correctMs)
-  expect((await new PointInTimeReader(db, Date.now()).health()).past?.gap).toBeDefined()
-  expect(await readMtusAt(ahead)).toEqual(['leaf01 swp1 1600'])
-})
-
-test('a forward step long ago is not part of the gap of a later backward step', () => {
-  const clock = new ClockStepDetector()
-  const [minute, week] = [60_000, 604_800_000]
-  clock.observe(0, 0, 0)
-  // The clock was a minute slow and is corrected.
-  clock.observe(minute + 1000, 0, 1000)
-  clock.observe(week, week - 1000, week - minute)
-  const back = week - 20_000
-  expect(clock.observe(back, week, week - minute + 1000)).toMatchObject({ from: back, until: week + 1 })
 })
 
 test('records a gap and continues when the log was trimmed', async () => {
