@@ -20,6 +20,7 @@ import {
   formatClusterField,
   parseAlertMember,
   parseStoredAlerts,
+  readAlertingStatus,
 } from '../../store/read/alerts.ts'
 import { readOutageState } from '../../store/read/outages.ts'
 import { readScalarSetting } from '../../store/settings/scalar.ts'
@@ -87,6 +88,11 @@ export class AlertStore {
       },
       record: await readOutageState({ redis: this.redis, keys: this.keys }),
     }
+  }
+
+  /** Returns when a master last evaluated the alerts, by its own clock. */
+  async readEvaluationTime(): Promise<number | undefined> {
+    return (await readAlertingStatus({ redis: this.redis, keys: this.keys }))?.time
   }
 
   async readRevision(): Promise<string> {

@@ -9,6 +9,7 @@ import type { NotifierSettings } from '../config/parse.ts'
 import { type OutageCauseFinder, OutageCauseSearch } from '../outages/cause-search.ts'
 import { type LossUpdate, NO_LOSS_UPDATE, toBriefSource } from '../outages/loss-feed.ts'
 import { OutageRecorder } from '../outages/recorder.ts'
+import { AlertClock, shiftTimes } from './alert-clock.ts'
 import { AlertRouter } from './alert-router.ts'
 import { type AlertCheckpoint, AlertStore, hasSameRows } from './alert-store.ts'
 import { type CauseFinder, CauseSearch } from './cause-search.ts'
@@ -65,6 +66,7 @@ interface Term {
  */
 export class AlertEngine {
   private readonly deps: AlertEngineDeps
+  private readonly clock = new AlertClock()
   private term: Term | undefined
   private router: AlertRouter | undefined
   private graph = new NetworkGraph(NO_WIRING)
@@ -82,9 +84,12 @@ export class AlertEngine {
       await this.stop()
       return STANDBY_INTERVAL_MS
     }
-    const term = await this.resumeTerm(store)
-    term.unsaved ??= await this.evaluate(term, store, settings)
-    const now = this.deps.getTime()
+    const startedAt = this.deps.getTime()
+    const term = await this.resumeTerm(store, startedAt)
+    // A step back takes effect in the next step.
+    const getTime = () => Math.max(startedAt, this.deps.getTime())
+    term.unsaved ??= await this.evaluate(term, store, settings, getTime)
+    const now = getTime()
     if (!hasSameRows(term.saved, term.unsaved) || Math.abs(now - term.savedAt) >= STATUS_INTERVAL_MS) {
       await store.save(term.saved, term.unsaved, this.buildStatus(term, now))
       term.saved = term.unsaved
@@ -101,30 +106,36 @@ export class AlertEngine {
     await Promise.all(this.deps.sources.map((source) => source.stop()))
   }
 
-  /** Loads the state from the store, unless the store still has what this engine wrote last. */
-  private async resumeTerm(store: AlertStore): Promise<Term> {
+  /**
+   * Loads the state from the store, unless the store still has what this engine wrote last. A step of the
+   * clock starts a new term too, which resets every timer.
+   */
+  private async resumeTerm(store: AlertStore, now: number): Promise<Term> {
     const revision = await store.readRevision()
     // A write can succeed although its reply is lost.
     if (this.term?.unsaved?.revision === revision) {
       this.term.saved = this.term.unsaved
       this.term.unsaved = undefined
     }
-    if (this.term?.saved.revision === revision) return this.term
+    const isOwn = this.term?.saved.revision === revision
+    const shift = this.clock.follow(now, isOwn ? undefined : await store.readEvaluationTime())
+    if (this.term && isOwn && !shift) return this.term
     await this.stop()
     const saved = await store.load()
-    const open = [...saved.state.conditions.values()].filter(isOpen)
+    const { state, record } = shiftTimes(saved, now, shift)
+    const open = [...state.conditions.values()].filter(isOpen)
     const pending = open.filter(
-      ({ alertId, isAccepted }) => !isAccepted && saved.state.alerts.get(alertId)?.state !== 'firing',
+      ({ alertId, isAccepted }) => !isAccepted && state.alerts.get(alertId)?.state !== 'firing',
     )
     for (const source of this.deps.sources) {
       const own = pending.filter(({ condition }) => condition.source === source.name)
       source.start(listReported(open, source.name), new Set(own.map(({ condition }) => condition.key)))
     }
     this.term = {
-      tracker: new AlertTracker(saved.state, this.deps.getTime()),
+      tracker: new AlertTracker(state, now),
       events: new EventSource(saved.cursor, listReported(open, 'event')),
       causes: new CauseSearch(this.deps.findCause, this.deps.log),
-      outages: new OutageRecorder(saved.record, this.deps.getTime()),
+      outages: new OutageRecorder(record, now),
       outageCauses: new OutageCauseSearch(async (outage) => this.deps.findOutageCause?.(outage)),
       saved,
       savedAt: 0,
@@ -136,16 +147,17 @@ export class AlertEngine {
     term: Term,
     store: AlertStore,
     settings: NotifierSettings,
+    getTime: () => number,
   ): Promise<AlertCheckpoint> {
     const { tracker, events, causes, outages, outageCauses, saved } = term
-    await events.poll(store, this.deps.getTime())
+    await events.poll(store, getTime())
     const firing = [...saved.state.alerts.values()].filter(({ state }) => state === 'firing')
     const acknowledged = await store.readAcknowledged(firing.map(({ id }) => id))
     const areNotificationsOn = await store.notifier.hasAlertNotifications()
     const isSeverityByImpact = await store.isSeverityByImpact()
     for (const { alertId, condition } of saved.state.conditions.values())
       if (condition.source === 'event' && acknowledged.has(alertId)) events.dismissRemoval(condition)
-    const now = this.deps.getTime()
+    const now = getTime()
     const router = new AlertRouter(settings, now)
     // The router in use has cached its results.
     if (router.signature !== this.router?.signature) this.router = router

@@ -342,3 +342,35 @@ test('an outage is stored with its alert, raises no event, and is ended by the n
   const entries = (await store.entriesAfter('0-0', 100)).filter(({ host }) => host === 'cluster-outages')
   expect(entries.map((entry) => extractEvents(entry))).toEqual([[], []])
 })
+
+const YEAR_MS = 365 * 86_400_000
+
+test.each([
+  [60_000, false],
+  [YEAR_MS, false],
+  [YEAR_MS, true],
+  [-60_000, false],
+  [-YEAR_MS, false],
+])(
+  'alerts keep their times and resolve after a clock error of %i ms (failover: %s)',
+  async (errorMs, hasFailover) => {
+    await failLink()
+    await run(10)
+    const [earlier] = await readAlerts(handle)
+    now += errorMs
+    await run(3)
+    const raisedAt = now - errorMs
+    await push('leaf02', link('swp7', 'up'), link('swp7', 'down'))
+    await run(10)
+    now -= errorMs
+    if (hasFailover) engine = createEngine()
+    await run(2)
+    const alerts = (await readAlerts(handle)).sort((a, b) => Number(a.id) - Number(b.id))
+    expect(Math.abs(alerts[0].since - earlier.since)).toBeLessThan(5000)
+    expect(Math.abs(alerts[1].firedAt - raisedAt)).toBeLessThan(15_000)
+    await push('leaf01', link('swp5', 'up'))
+    await push('leaf02', link('swp7', 'up'))
+    await run(40)
+    expect(await listOutline()).toEqual(['firing 1', 'firing 2', 'resolved 1', 'resolved 2'])
+  },
+)

@@ -1,0 +1,70 @@
+/** Smaller steps back are left to the tracker, and shorter pauses are no jumps. */
+const TOLERANCE_MS = 5000
+/** A step forward by this much more or less than a step back still undoes it: a failover may lie between. */
+const RETURN_TOLERANCE_MS = 15_000
+/** For this long, a jump is remembered in preference to a smaller one. */
+const JUMP_MEMORY_MS = 86_400_000
+/** After a longer step back, a time that is still in the past was taken before the clock went wrong. */
+const LARGE_STEP_MS = 86_400_000
+
+/** The keys of alerts, conditions and outages that hold a time in epoch milliseconds. */
+const TIME_KEYS: ReadonlySet<string> = new Set([
+  ...['since', 'time', 'start', 'end', 'recordedUntil'],
+  ...['detectedAt', 'revisedAt', 'firedAt', 'clearedAt', 'resolvedAt'],
+])
+
+/** Moves the times after `afterMs` by `byMs`. */
+export interface TimeShift {
+  readonly afterMs: number
+  readonly byMs: number
+}
+
+/**
+ * Follows the steps of the master's clock. The times of alerts and outages move with a step back, so that no
+ * wait lasts until the clock has caught up, and move again if that step is undone.
+ */
+export class AlertClock {
+  private last: number | undefined
+  private jump: { readonly from: number; readonly to: number } | undefined
+  private undo: TimeShift | undefined
+
+  /**
+   * @param previous the last reading, which is that of another master after a failover
+   * @returns the shift that the stored times need, if any
+   */
+  follow(now: number, previous = this.last ?? now): TimeShift | undefined {
+    const { jump, undo } = this
+    const stepMs = now - previous
+    this.last = now
+    if (Math.abs(stepMs) <= TOLERANCE_MS) return undefined
+    const jumpMs = jump && previous - jump.to < JUMP_MEMORY_MS ? jump.to - jump.from : 0
+    if (stepMs > 0) {
+      const isReturn = undo && Math.abs(stepMs - undo.byMs) <= Math.min(RETURN_TOLERANCE_MS, undo.byMs / 4)
+      if (isReturn) this.undo = undefined
+      else if (stepMs > jumpMs) this.jump = { from: previous, to: now }
+      return isReturn ? undo : undefined
+    }
+    this.jump = this.undo = undefined
+    if (jump && -stepMs <= jumpMs + TOLERANCE_MS) return { afterMs: jump.from, byMs: stepMs }
+    const afterMs = -stepMs > LARGE_STEP_MS ? now : 0
+    this.undo = { afterMs: Math.max(0, afterMs + stepMs), byMs: -stepMs }
+    return { afterMs, byMs: stepMs }
+  }
+}
+
+/** Applies a shift, and moves what is still in the future to `now`. What is unchanged keeps its identity. */
+export function shiftTimes<T>(state: T, now: number, shift?: TimeShift): T {
+  const visit = (value: unknown, key: unknown): unknown => {
+    if (typeof value === 'number' && TIME_KEYS.has(key as string)) {
+      const moved = shift && value > shift.afterMs ? value + shift.byMs : value
+      return moved > now + TOLERANCE_MS ? now : moved
+    }
+    if (typeof value !== 'object' || value === null) return value
+    const before = value instanceof Map ? [...value] : Object.entries(value)
+    const after = before.map(([name, item]) => [name, visit(item, name)] as const)
+    if (after.every(([, item], i) => item === before[i]![1])) return value
+    if (value instanceof Map) return new Map(after)
+    return Array.isArray(value) ? after.map(([, item]) => item) : Object.fromEntries(after)
+  }
+  return visit(state, '') as T
+}
