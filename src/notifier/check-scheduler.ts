@@ -102,7 +102,7 @@ function toValidationResult(
     every: validation.every,
     at,
     ...outcome,
-    ...(since === undefined ? {} : { since }),
+    ...(since === undefined ? {} : { since: Math.min(since, at) }),
     ...(isQuietValidation(validation) ? { quiet: true } : {}),
   }
 }

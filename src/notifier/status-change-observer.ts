@@ -9,6 +9,7 @@ import { QUOTA_VIOLATION_TTL_MS, type QuotaViolation, quotaReasons } from '../mo
 import { serverStatuses, stripVolatileFacts } from '../model/messages/server-status.ts'
 import { OUTAGE_SERIES } from '../model/outages/outage.ts'
 import type { ClusterView } from '../model/protocol/local-api.ts'
+import { isRecent } from '../model/protocol/recency.ts'
 import type { AgentRecord, StoreHealth } from '../model/queries/store-reader.ts'
 import { PENDING_AGENT_ACTIVE_MS, type PendingAgent } from '../model/settings/enrollment.ts'
 import type { PollerRecord } from '../store/read/pollers.ts'
@@ -218,7 +219,7 @@ function groupPendingAgents({
 }: ObservedClusterState): { key: string; hosts: string[] }[] {
   const known = new Set(agents.map(({ hostname }) => hostname))
   const recent = asking
-    .filter((entry) => now - entry.asked < PENDING_AGENT_ACTIVE_MS)
+    .filter((entry) => isRecent(entry.asked, now, PENDING_AGENT_ACTIVE_MS))
     .map(({ hostname }) => hostname)
   return [
     { key: 'names', hosts: recent.filter((host) => known.has(host)) },
@@ -239,7 +240,7 @@ function toHostListRow(activeState: 'asked' | 'held', hosts: readonly string[], 
 
 /** Returns a host's quota state, or undefined if it has never reached a limit. */
 function toLimitRow(limited: QuotaViolation | undefined, now: number, previous?: ObservedRow) {
-  const isLimited = limited !== undefined && now - limited.last < QUOTA_VIOLATION_TTL_MS
+  const isLimited = limited !== undefined && isRecent(limited.last, now, QUOTA_VIOLATION_TTL_MS)
   if (!isLimited) return previous && { state: 'free' }
   // The limit that was hit can change with every batch, so keep the first reason.
   if (previous?.state === 'limited') return previous

@@ -114,7 +114,8 @@ export class StatsBackfill {
     const gapStart = (await store.readGapStart?.(before)) ?? 0
     const begin = Math.max(retainedSince, gapStart - MAX_SAMPLE_SKEW_MS)
     let written = 0
-    for (let to = ceilToMinute(before + MAX_SAMPLE_SKEW_MS); to > begin; to -= DAY_MS) {
+    // A gap is named by a stream ID, which may lead the clock.
+    for (let to = ceilToMinute(Math.min(before, Date.now()) + MAX_SAMPLE_SKEW_MS); to > begin; to -= DAY_MS) {
       const day = { from: Math.max(to - DAY_MS, begin - (begin % MINUTE_MS)), to }
       const remote = await peers.fetchInventory(server, day)
       if (remote.upTo < before) throw new Error('the peer has not stored this time range yet')

@@ -22,6 +22,9 @@ interface GaugeRecorderDeps {
   readonly log: Logger
 }
 
+/** A sample from a clock that was ahead must not make all later ones look old. */
+const isFuture = (time: number) => time - Date.now() > MAX_ADVANCE_MS
+
 /**
  * Copies each new resource and optics sample from the local Redis to the local InfluxDB. Redis has only the
  * latest ones, so any interruption is a gap, to be filled from the other servers. A point has the time of its
@@ -45,11 +48,11 @@ export class GaugeRecorder {
     const { store, onGap } = this.deps
     const previous = (await store.readProgress()) ?? 0
     if (previous === 0) this.recorded.clear()
-    let newest = previous
+    let newest = isFuture(previous) ? 0 : previous
     for (const kind of GAUGE_KINDS) newest = Math.max(newest, await this.recordNewSamples(kind))
     const isGap = newest - previous > MAX_ADVANCE_MS
     if (isGap) onGap()
-    if (newest > previous) await store.saveProgress(newest, isGap ? previous : undefined)
+    if (newest > 0 && newest !== previous) await store.saveProgress(newest, isGap ? previous : undefined)
     return GAUGE_POLL_INTERVAL_MS
   }
 
@@ -57,7 +60,7 @@ export class GaugeRecorder {
   private async recordNewSamples(kind: GaugeKind): Promise<number> {
     const { reader, store } = this.deps
     const times = await reader.readTimes(kind)
-    const newest = [...times.values()].reduce((max, time) => Math.max(max, time), 0)
+    const newest = [...times.values()].reduce((max, time) => (isFuture(time) ? max : Math.max(max, time)), 0)
     const hosts = [...times]
       .filter(
         ([host, time]) => time !== this.recorded.get(kind)?.get(host) && newest - time < MAX_SAMPLE_AGE_MS,

@@ -190,7 +190,7 @@ const STALE_MARGIN_MS = 30_000
 
 /** True if two samples in a row are overdue. A stale sample says nothing about the present. */
 export function isSampleStale(kind: SampleKind, time: number, now: number): boolean {
-  return now - time > 2 * SAMPLE_INTERVALS_MS[kind] + STALE_MARGIN_MS
+  return Math.abs(now - time) > 2 * SAMPLE_INTERVALS_MS[kind] + STALE_MARGIN_MS
 }
 
 /** Returns undefined if the speed is unknown. */

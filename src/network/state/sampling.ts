@@ -1,6 +1,7 @@
 /** How far the rows of a polled device lag behind the device. */
 
 import { POLL_INTERVALS_MS } from '../../model/devices/poll-status.ts'
+import { isRecent } from '../../model/protocol/recency.ts'
 import type { Table } from '../../tables/core/table.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { bgpTable } from '../../tables/routing/bgp.ts'
@@ -20,4 +21,4 @@ export const getSamplingIntervalMs = (table: Table): number =>
 
 /** True if a node is polled, and may not have been read since a change at this time. */
 export const mayLagBehind = (snapshot: CheckSnapshot, hostname: string, changedAt: number): boolean =>
-  snapshot.isPolled(hostname) && snapshot.at - changedAt < SAMPLING_LAG_MS
+  snapshot.isPolled(hostname) && isRecent(changedAt, snapshot.at, SAMPLING_LAG_MS)

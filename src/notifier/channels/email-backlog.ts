@@ -1,3 +1,4 @@
+import { toSettledTime } from '../../platform/clock.ts'
 import { AdaptiveBatcher, type DeliveryFailure, type DeliveryResult } from './adaptive-batcher.ts'
 import type { Backlog, Notification, SendResult, SettledNotification } from './types.ts'
 
@@ -93,7 +94,7 @@ export class EmailBacklog implements Backlog {
       else this.release(entries, (recipient) => to.includes(recipient) && !deferred.includes(recipient))
     }
     if (hasFailed) this.notBefore = performance.now() + RETRY_INTERVAL_MS
-    this.giveUp(this.entries.filter(({ since }) => Date.now() - since > MAX_AGE_MS))
+    this.giveUp(this.entries.filter(({ since }) => toSettledTime(Date.now()) - since > MAX_AGE_MS))
   }
 
   takeSettled(): SettledNotification[] {

@@ -2,6 +2,7 @@ import type { Silence, SilenceEntry } from '../../model/events/silence.ts'
 import { type CommandResult, commandResults } from '../../model/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import type { NotifierConfigEdit } from '../../model/protocol/local-api.ts'
+import { toSettledTime } from '../../platform/clock.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 
 /** The notifier's sections of netq.yml as plain, unvalidated values. */
@@ -143,7 +144,9 @@ export function appendSilence(
   const { from = now, until, ...rest } = silence
   if (until <= now) throw new ApiError(apiErrors.create('silence-past'))
   if (until - Math.max(from, now) > MAX_SILENCE_MS) throw new ApiError(apiErrors.create('silence-long'))
-  const items = (sections['notifier-silences'] ?? []).filter((item) => Date.parse(String(item.until)) > now)
+  const items = (sections['notifier-silences'] ?? []).filter(
+    (item) => Date.parse(String(item.until)) > toSettledTime(now),
+  )
   const used = new Set(items.map(({ name }) => name))
   let n = 1
   while (used.has(`silence-${n}`)) n += 1

@@ -1,6 +1,7 @@
 import type { Recurrence } from '../../model/alerts/alert.ts'
 import { getResolveWaitMs } from '../../model/alerts/resolution-wait.ts'
 import { getSeverityRank } from '../../model/events/notifications.ts'
+import { isRecent } from '../../model/protocol/recency.ts'
 import { addReturn, FaultMemory, type PastFault } from '../alerts/flap-damping.ts'
 import type { Event } from '../channels/types.ts'
 
@@ -94,7 +95,7 @@ export class ClusterDamper {
     const damped = [...this.incidents.values()].flatMap(({ members, recurrence }) => {
       const quietMs = Math.max(MIN_QUIET_MS, getResolveWaitMs(recurrence))
       return Object.values(members).flatMap(({ held, since }) =>
-        held && now >= (since === undefined ? held.time + quietMs : since + LASTING_MS) ? held : [],
+        held && !isRecent(since ?? held.time, now, since === undefined ? quietMs : LASTING_MS) ? held : [],
       )
     })
     return [...damped, ...this.silenced.values()]

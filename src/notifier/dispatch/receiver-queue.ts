@@ -1,6 +1,7 @@
 import { toFiringEvent } from '../../model/alerts/alert-event.ts'
 import type { DeliveryRecord } from '../../model/events/notifications.ts'
 import { parseEntryTime } from '../../model/protocol/entry-id.ts'
+import { isRecent } from '../../model/protocol/recency.ts'
 import { describeUnexpectedError, isProgrammingError, type Logger } from '../../platform/log.ts'
 import { AdaptivePageSize } from '../../store/client/paging.ts'
 import { parseStoredAlerts } from '../../store/read/alerts.ts'
@@ -278,7 +279,7 @@ export class ReceiverQueue {
   /** Warns the receiver if the log was trimmed past its cursor, so that it may have missed events. */
   private async reportGap(store: NotifierStore, cursor: ReceiverCursor): Promise<void> {
     const from = parseEntryTime(cursor.entry)
-    if (Date.now() - from < MIN_LOG_RETENTION_MS || this.reportedGap === cursor.entry) return
+    if (isRecent(from, Date.now(), MIN_LOG_RETENTION_MS) || this.reportedGap === cursor.entry) return
     if (!(await store.isTrimmedAfter(cursor.entry))) return
     this.reportedGap = cursor.entry
     this.enqueueDirect({
@@ -287,7 +288,7 @@ export class ReceiverQueue {
       hostname: 'cluster',
       type: 'Cluster',
       severity: 'WARNING',
-      message: `CLUSTER: ${this.integration} may have missed notifications since ${new Date(from).toISOString()}: the change log was trimmed before they were sent`,
+      message: `CLUSTER: ${this.integration} may have missed notifications since ${new Date(Math.min(from, Date.now())).toISOString()}: the change log was trimmed before they were sent`,
       subject: `Cluster cluster gap ${this.integration}`,
       recovers: false,
     })

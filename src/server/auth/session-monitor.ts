@@ -3,6 +3,7 @@ import type { SessionEndReason } from '../../model/protocol/console-api.ts'
 import type { SessionLookupResponse } from '../../model/protocol/login.ts'
 import type { AccountBaseline, AccountCheck, AccountStatus } from '../../model/protocol/pam-helper.ts'
 import type { UserRole } from '../../model/protocol/roles.ts'
+import { toSettledTime } from '../../platform/clock.ts'
 import type { Logger } from '../../platform/log.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import { escapeUnprintable } from '../../text/format/json.ts'
@@ -192,8 +193,11 @@ export class SessionMonitor {
   }
 
   private dropEndedSessions(): void {
+    const now = toSettledTime(Date.now())
+    // A session that a wrong clock rejects for now must still be watched afterward.
     for (const session of this.watched.values())
-      if (!this.deps.sessions.isOpen(session, Date.now())) this.watched.delete(session.id)
+      if (!this.deps.sessions.isOpen(session, Math.max(now, session.until - 1)))
+        this.watched.delete(session.id)
   }
 
   private save(): void {

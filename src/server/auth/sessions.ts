@@ -2,6 +2,7 @@ import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
 import { MAX_REVOKED_SESSIONS, type RevokedSession } from '../../model/cluster/server-report.ts'
 import { SESSION_END_MESSAGES, type SessionEndReason } from '../../model/protocol/console-api.ts'
 import type { UserRole } from '../../model/protocol/roles.ts'
+import { toSettledTime } from '../../platform/clock.ts'
 
 /** Long enough for a night shift. */
 const SESSION_TTL_MS = 12 * 3_600_000
@@ -134,14 +135,15 @@ export class SessionManager {
   addLogouts(logouts: readonly RevokedSession[], now: number): void {
     for (const logout of logouts) {
       // Peers of earlier releases pass a logout on without its reason.
-      if (now < logout.until && this.loggedOut.get(logout.id)?.reason === undefined)
+      if (toSettledTime(now) < logout.until && this.loggedOut.get(logout.id)?.reason === undefined)
         this.loggedOut.set(logout.id, logout)
     }
   }
 
   /** Returns the unexpired logouts, oldest first. */
   listAllLogouts(now: number): RevokedSession[] {
-    for (const { id, until } of this.loggedOut.values()) if (until <= now) this.loggedOut.delete(id)
+    const settled = toSettledTime(now)
+    for (const { id, until } of this.loggedOut.values()) if (until <= settled) this.loggedOut.delete(id)
     return [...this.loggedOut.values()]
   }
 
@@ -162,12 +164,13 @@ export class SessionManager {
   }
 
   isOpen({ id, until }: RevokedSession, now: number): boolean {
-    return now < until && !this.loggedOut.has(id)
+    // A session from a clock that was ahead would outlast its lifetime.
+    return now < until && until - now <= 2 * SESSION_TTL_MS && !this.loggedOut.has(id)
   }
 
   /** Returns undefined if the session is open, or if its user logged out. */
   findEndReason({ id, until }: RevokedSession, now: number): SessionEndReason | undefined {
-    if (now >= until) return 'expired'
+    if (now >= until || until - now > 2 * SESSION_TTL_MS) return 'expired'
     const reason = this.loggedOut.get(id)?.reason ?? ''
     return Object.hasOwn(SESSION_END_MESSAGES, reason) ? (reason as SessionEndReason) : undefined
   }

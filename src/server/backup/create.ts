@@ -8,11 +8,19 @@ import { commitTempFile, syncDirectory } from '../../platform/files.ts'
 import { lockDirectory } from '../../platform/lock.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
+import { buildStoreKeys } from '../../store/client/keys.ts'
 import { connectAsReader } from '../../store/client/local-connection.ts'
+import { readSettledTime } from '../../store/read/store-clock.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import { formatSiUnits } from '../../text/format/units.ts'
 import { encryptEarlierBackups, readBackupRecipients } from './encryption.ts'
-import { type BackupFile, type BackupServerRole, formatBackupName, listBackups } from './files.ts'
+import {
+  type BackupFile,
+  type BackupServerRole,
+  findNewestBackup,
+  formatBackupName,
+  listBackups,
+} from './files.ts'
 import { freeBackupSpace, selectExpiredBackups } from './retention.ts'
 import { writeVerifiedCopy } from './verified-copy.ts'
 
@@ -42,9 +50,8 @@ export interface BackupOptions {
 export async function createBackup(options: BackupOptions): Promise<BackupFile | string> {
   const { paths, settings, log } = options
   const earlier = listBackups(paths)
-  const ageMs = Date.now() - (earlier[0]?.time ?? 0)
-  if (options.ifDue && ageMs >= 0 && ageMs < settings.intervalMs - DUE_TOLERANCE_MS)
-    return 'the next backup is not due yet'
+  const ageMs = Date.now() - (findNewestBackup(earlier, Date.now())?.time ?? 0)
+  if (options.ifDue && ageMs < settings.intervalMs - DUE_TOLERANCE_MS) return 'the next backup is not due yet'
   for (const directory of [paths.backup, paths.olderBackups])
     mkdirSync(directory, { recursive: true, mode: 0o750 })
   const unlock = lockDirectory(paths.backup, log, {
@@ -97,8 +104,9 @@ async function writeBackup(
   const name = isEncrypted ? plainName + ENCRYPTED_SUFFIX : plainName
   publish(paths, tempPath, name, log)
   const bytes = statSync(join(paths.backup, name)).size
-  for (const { path } of selectExpiredBackups(listBackups(paths), settings, Date.now()))
-    rmSync(path, { force: true })
+  const now = await readSettledTime({ redis: store, keys: buildStoreKeys(secrets.prefix) })
+  for (const expired of selectExpiredBackups(listBackups(paths), settings, now))
+    if (expired.name !== name) rmSync(expired.path, { force: true })
   log.info(
     `created ${name}: ${formatSiUnits(bytes, 'B')} (${formatSiUnits(uncompressedBytes, 'B')} uncompressed), ${pluralize(agents, 'agent')}, in ${((Date.now() - startedAt) / 1000).toFixed(1)} s; ${method}`,
   )

@@ -1,5 +1,6 @@
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
+import { CLOCK_TOLERANCE_MS } from '../../platform/clock.ts'
 import { listDirectory } from '../../platform/files.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 
@@ -29,6 +30,10 @@ export function formatBackupName(role: BackupServerRole, time: number): string {
 export function listBackups(paths: InstallPaths): BackupFile[] {
   return listNewestFirst([paths.backup, paths.olderBackups])
 }
+
+/** Returns the newest backup that is not dated in the future by a clock that was ahead. */
+export const findNewestBackup = (newestFirst: readonly BackupFile[], now: number): BackupFile | undefined =>
+  newestFirst.find(({ time }) => time <= now + CLOCK_TOLERANCE_MS)
 
 /** Lists the safety copies saved before restores, which are regular backups too. */
 export function listPreRestoreCopies(paths: InstallPaths): BackupFile[] {

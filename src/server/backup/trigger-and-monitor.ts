@@ -9,7 +9,7 @@ import { hasSystemd } from '../../platform/daemon/systemd.ts'
 import { replaceFile } from '../../platform/files.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import { findNewestHistoryBackup, listUnencryptedChains } from '../../store/history-backup-layout.ts'
-import { listBackups, listPreRestoreCopies } from './files.ts'
+import { findNewestBackup, listBackups, listPreRestoreCopies } from './files.ts'
 
 /** The file whose presence makes the next cts-backup run create a backup even if none is due. */
 const getRequestPath = (paths: InstallPaths) => join(paths.backupTempDir, 'asked-for')
@@ -55,7 +55,7 @@ const POLL_INTERVAL_MS = 60_000
 export class BackupMonitor {
   status: BackupStatus | undefined
   private readonly paths: InstallPaths
-  private readonly since = Date.now()
+  private readonly startedAt = performance.now()
 
   constructor(paths: InstallPaths) {
     this.paths = paths
@@ -68,11 +68,11 @@ export class BackupMonitor {
   async poll(): Promise<number> {
     const { backup } = await readNetqConfig(this.paths)
     const backups = listBackups(this.paths)
-    const [newest] = backups
+    const newest = findNewestBackup(backups, Date.now()) ?? backups[0]
     const historyMs = findNewestHistoryBackup(this.paths.historyBackups)?.manifest.createdMs
     this.status = {
       every: backup.intervalMs,
-      since: this.since,
+      since: Math.round(Date.now() - (performance.now() - this.startedAt)),
       unencrypted: [...backups, ...listPreRestoreCopies(this.paths)].filter((file) => !file.isEncrypted)
         .length,
       unencryptedHistory: listUnencryptedChains(this.paths.historyBackups).length,

@@ -1,4 +1,5 @@
 import { PER_HOST_QUOTA_CODES, QUOTA_VIOLATION_TTL_MS } from '../../model/messages/quota-reasons.ts'
+import { isRecent } from '../../model/protocol/recency.ts'
 import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
 import { PENDING_AGENT_ACTIVE_MS } from '../../model/settings/enrollment.ts'
 import { parseStoredRole } from '../../store/client/keys.ts'
@@ -135,7 +136,7 @@ async function readStoreStats(opened: StoreHandle, resolveStatus: AgentStatusRes
     agents,
     reporting,
     unreadable: countUnreadable(records),
-    pendingApproval: asking.filter(({ asked }) => now - asked < PENDING_AGENT_ACTIVE_MS).length,
+    pendingApproval: asking.filter(({ asked }) => isRecent(asked, now, PENDING_AGENT_ACTIVE_MS)).length,
     limited: countLimited(records, now),
     hellosRefused: health.late?.refused ?? 0,
     spooledSum: sumCounts(spooled),
@@ -152,7 +153,7 @@ const findMaxCount = (counts: readonly number[]): number => counts.reduce((max, 
 function countLimited(agents: readonly AgentRecord[], now: number): Record<string, number> {
   const counts: Record<string, number> = Object.fromEntries(PER_HOST_QUOTA_CODES.map((code) => [code, 0]))
   for (const { limited } of agents)
-    if (limited && now - limited.last < QUOTA_VIOLATION_TTL_MS) counts[limited.limitation.code]! += 1
+    if (limited && isRecent(limited.last, now, QUOTA_VIOLATION_TTL_MS)) counts[limited.limitation.code]! += 1
   return counts
 }
 

@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto'
 import { moveLabels } from '../../model/labels/stored-labels.ts'
 import { formatConnectionName } from '../../model/protocol/connection-name.ts'
 import { computeHeartbeatTimeoutMs } from '../../model/protocol/heartbeat-timing.ts'
+import { isRecent } from '../../model/protocol/recency.ts'
 import { Baseline } from '../../network/reachability/baseline.ts'
 import { listClients } from '../../store/client/client-list.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
@@ -42,9 +43,9 @@ async function mayRetire(
 ): Promise<boolean> {
   const { id = '', seen, heartbeat = 0, renamed = 0, size = 0 } = await redis.hgetall(keys.agent(host))
   const now = Date.now()
-  if (now - Number(renamed) < Number(size) / LOGGED_BYTES_PER_MS) return false
+  if (isRecent(Number(renamed), now, Number(size) / LOGGED_BYTES_PER_MS)) return false
   // A machine that lost power leaves its connection open.
-  const isSilent = now - Number(seen) >= computeHeartbeatTimeoutMs(Number(heartbeat))
+  const isSilent = !isRecent(Number(seen), now, computeHeartbeatTimeoutMs(Number(heartbeat)))
   return isSilent || !connectionNames.includes(formatConnectionName(host, id))
 }
 

@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto'
 import { type AssignedPair, splitAssignment, toPairKey } from '../../model/protocol/probe-assignment.ts'
+import { isRecent } from '../../model/protocol/recency.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
 import { runPipelined } from '../../store/read/table-scan.ts'
@@ -84,7 +85,7 @@ export class ProbeAssigner {
         const state = states!.get(toPairKey(pair))
         if (state !== 'ok') return state === 'down' || state === 'lossy'
         withdrawnAt.set(key, this.withdrawnAt.get(key) ?? now)
-        return now - withdrawnAt.get(key)! < WITHDRAWAL_DELAY_MS
+        return isRecent(withdrawnAt.get(key)!, now, WITHDRAWAL_DELAY_MS)
       })
       const json = JSON.stringify(mergePairs(wanted, previous, kept))
       const text = `${hash('sha1', json).slice(0, 16)} ${json}`

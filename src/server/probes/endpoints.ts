@@ -1,4 +1,5 @@
 import { type AssignedPair, probePairSchema } from '../../model/protocol/probe-assignment.ts'
+import { isRecent } from '../../model/protocol/recency.ts'
 import { isLoopbackOrLinkLocal } from '../../tables/l3/route.ts'
 import { isPhysicalPortName } from '../../tables/link/link.ts'
 import { containsSubnet, formatIp, type IpPrefix, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
@@ -85,10 +86,10 @@ export async function selectEndpoints(
   await forEachInSlices(nodes, (node) => {
     const oldest = node.addresses.reduce((min, { since }) => Math.min(min, since), Infinity)
     // The addresses of a node's first report are not new, whatever their timestamp.
-    const settled = Math.max(now - MIN_ADDRESS_AGE_MS, oldest)
+    const isSettled = (since: number) => since <= oldest || !isRecent(since, now, MIN_ADDRESS_AGE_MS)
     const usable = node.addresses.filter(
       (address) =>
-        address.since <= settled &&
+        isSettled(address.since) &&
         !isLoopbackOrLinkLocal(address.address) &&
         ownerCounts.get(toKey(address)) === 1 &&
         !broadcasts.has(toKey(address)) &&

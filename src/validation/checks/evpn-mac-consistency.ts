@@ -1,3 +1,4 @@
+import { isRecent } from '../../model/protocol/recency.ts'
 import { IMPLICIT_BRIDGE } from '../../network/state/polled-links.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import type { FieldValue, Row, StoredRow } from '../../tables/core/table.ts'
@@ -38,7 +39,7 @@ const L2_VNIS = {
  */
 export const macConsistencyTest: CheckTest = {
   ...createIndexedRowTest('MAC Consistency', L2_VNIS, (snapshot) => {
-    const isConverged = ({ agentTime }: StoredRow) => agentTime <= snapshot.at - CONVERGENCE_MS
+    const isConverged = ({ agentTime }: StoredRow) => !isRecent(agentTime, snapshot.at, CONVERGENCE_MS)
     const consensusByVni = new Map<string, VniConsensus>()
     for (const hostname of snapshot.hostnames)
       for (const [vni, view] of buildViews(snapshot, hostname, isConverged)) {

@@ -1,5 +1,6 @@
 /** Tests of the links that LLDP sees from only one end, or not at all. */
 
+import { isRecent } from '../../model/protocol/recency.ts'
 import { trackByHost } from '../../network/state/result-cache.ts'
 import { SAMPLING_LAG_MS } from '../../network/state/sampling.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
@@ -44,14 +45,15 @@ export const oneWayLldpTest: CheckTest = {
         if (!peerNeighbors || hasNeighbor(snapshot, peer.hostname, peer.interface)) return undefined
         const [link] = snapshot.findRows(linkTable, peer.hostname, 'interface', peer.interface)
         if (!link || hasNeighbor(snapshot, peer.hostname, link.row.master)) return undefined
-        const ageMs = snapshot.at - Math.max(agentTime, link.agentTime)
-        if (ageMs < DISCOVERY_MS) return undefined
+        const isNewerThan = (ms: number) =>
+          [agentTime, link.agentTime].some((time) => isRecent(time, snapshot.at, ms))
+        if (isNewerThan(DISCOVERY_MS)) return undefined
         transmitters ??= new Set(
           snapshot.allRows(lldpTable).map((other) => snapshot.peers.resolveHost(other.row)),
         )
         const reason = `one-way LLDP: ${peer.hostname} ${peer.interface} does not hear this port`
         const device = [peer.hostname, hostname].find((name) => snapshot.isPolled(name))
-        if (device !== undefined && ageMs < POLLED_DISCOVERY_MS)
+        if (device !== undefined && isNewerThan(POLLED_DISCOVERY_MS))
           return { ...toPendingProblem(reason, device), isAdvisory: true }
         // This end may be set to only receive, and the peer may run a program other than lldpd.
         return transmitters.has(hostname) && peerNeighbors.length > 0

@@ -1,3 +1,4 @@
+import { isRecent } from '../../model/protocol/recency.ts'
 import { checkSpecs } from '../../model/queries/check-specs.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { type Row, type StoredRow, toListItems } from '../../tables/core/table.ts'
@@ -68,8 +69,8 @@ function judgeElection(
     )
       return { unknown: 'the master is not a monitored node', isAdvisory: true }
   }
-  const isRecent = ({ agentTime }: StoredRow) => snapshot.at - agentTime < ELECTION_MS
-  if (current.some(isRecent)) return { unknown: 'an election is in progress' }
+  const isElecting = ({ agentTime }: StoredRow) => isRecent(agentTime, snapshot.at, ELECTION_MS)
+  if (current.some(isElecting)) return { unknown: 'an election is in progress' }
   return masters.length === 0 ? 'no master' : `more than one master: ${formatShortList(masters)}`
 }
 

@@ -1,3 +1,4 @@
+import { isRecent } from '../../model/protocol/recency.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { formatFieldForEvent, formatVrfSuffix } from '../../tables/core/event-builder.ts'
 import { formatRowKey, type Row, type StoredRow, type Table } from '../../tables/core/table.ts'
@@ -61,7 +62,7 @@ function hasBothAddresses({ hostname, row }: StoredRow, snapshot: CheckSnapshot)
       ?.some(
         (stored) =>
           String(stored.row.address).startsWith(`${address}/`) &&
-          snapshot.at - stored.agentTime >= NEW_ADDRESS_GRACE_MS,
+          !isRecent(stored.agentTime, snapshot.at, NEW_ADDRESS_GRACE_MS),
       ) ??
       true)
   const { source, target, targetHostname } = row

@@ -1,3 +1,4 @@
+import { isRecent } from '../../model/protocol/recency.ts'
 import { getIpVersion, VXLAN_UDP_PORT } from '../../network/forwarding/packet.ts'
 import { isFilterDrop } from '../../network/forwarding/path-outcomes.ts'
 import { formatDestinationKey } from '../../network/reachability/baseline.ts'
@@ -105,7 +106,7 @@ function createConvergenceTest(snapshot: CheckSnapshot): (hostname: string, ip: 
   return (hostname, ip) => {
     if (!recent.has(hostname)) {
       const routes = snapshot.rows(routeTable, hostname) ?? []
-      const changed = routes.filter(({ agentTime }) => snapshot.at - agentTime < CONVERGENCE_TIME_MS)
+      const changed = routes.filter(({ agentTime }) => isRecent(agentTime, snapshot.at, CONVERGENCE_TIME_MS))
       recent.set(hostname, new Set(changed.map(({ row }) => String(row.prefix).split('/')[0])))
     }
     return recent.get(hostname)!.has(ip)

@@ -7,6 +7,7 @@ import {
   type DecommissionPeerResponse,
   MAX_HOSTS_PER_REQUEST,
 } from '../../../model/protocol/peer.ts'
+import { isRecent } from '../../../model/protocol/recency.ts'
 import type { AgentRecord, AgentReportedInfo } from '../../../model/queries/store-reader.ts'
 import { removeHosts } from '../../../store/settings/remove-hosts.ts'
 import { naturalCompare } from '../../../text/format/natural-sort.ts'
@@ -50,7 +51,8 @@ export async function decommissionHosts(
   if (matching.length === 0)
     return emitFinalSteps(emit, EXIT_STATUS.negative, progressSteps.create('no-such-host', { hostname }))
   const now = Date.now()
-  const isAlive = ({ seen, info }: KnownHost) => now - seen < computeHeartbeatTimeoutMs(info.heartbeatMs)
+  const isAlive = ({ seen, info }: KnownHost) =>
+    isRecent(seen, now, computeHeartbeatTimeoutMs(info.heartbeatMs))
   const force = redis?.memoryFull === true && !selectsSeveral(hostname) && known.some(isAlive)
   if (force) emit(progressSteps.create('heard-and-full', { hostname }))
   const silent = known.filter((host) => force || !isAlive(host))
