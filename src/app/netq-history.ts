@@ -2,6 +2,7 @@ import { mkdirSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { requireServiceSecrets } from '../config/secrets.ts'
 import { HistoryImporter } from '../history/backup/import.ts'
+import { COMPACTION_DELAY_MS } from '../history/ingest/compactor.ts'
 import { ChangeLogConsumer } from '../history/ingest/log-consumer.ts'
 import {
   ChunkScrubber,
@@ -19,7 +20,6 @@ import { migrateHistory } from '../history/storage/migration.ts'
 import { HistoryBackfill } from '../history/sync/backfill.ts'
 import { createHistoryPeers } from '../history/sync/peer-client.ts'
 import { createHistoryRpcServer } from '../history/sync/rpc-handler.ts'
-import { CLOCK_TOLERANCE_MS } from '../platform/clock.ts'
 import { Daemon, startLoop } from '../platform/daemon/daemon.ts'
 import { listenOnGroupSocket } from '../platform/net/unix-listen.ts'
 import { createReaderConnection } from '../store/client/local-connection.ts'
@@ -91,7 +91,7 @@ export class HistoryDaemon extends Daemon {
       const importWaitMs = await importer.step(file)
       if (importWaitMs !== undefined) return importWaitMs
       // No peer can fill the gap that a clock leaves while it is ahead.
-      if ((file.metadata.readCheckpoint()?.until ?? 0) > Date.now() + CLOCK_TOLERANCE_MS)
+      if ((file.metadata.readCheckpoint()?.until ?? 0) > Date.now() + COMPACTION_DELAY_MS)
         return IMPORT_POLL_MS
       if (performance.now() >= backfillDueMs)
         backfillDueMs = (await backfill.step(file, readRetentionCutoff(file, Date.now()))) + performance.now()
