@@ -49,21 +49,23 @@ export async function runForwarder(): Promise<void> {
   await once(process, 'disconnect')
 }
 
-/** Listens on the address in its argument, and hands the socket to its parent. */
+/** Listens on the address and port in its arguments, and hands the socket to its parent. */
 const LISTEN_SCRIPT = `
-const server = require('node:net').createServer().listen(0, process.argv[1], () => process.send('listening', server))`
+const server = require('node:net').createServer().listen(+process.argv[2], process.argv[1], () => process.send('listening', server))`
 
 /**
  * The reverse of `forwardPorts`: makes a port of this machine's loopback reachable from the lab network.
  * @param inside the command prefix that enters the namespace that has `address`
+ * @param labPort the port on `address`; by default any free one
  * @returns the listener on `address`, which the caller closes
  */
 export async function publishInLab(
   inside: readonly string[],
   address: string,
   port: number,
+  labPort = 0,
 ): Promise<Server> {
-  const [command = '', ...args] = [...inside, process.execPath, '-e', LISTEN_SCRIPT, address]
+  const [command = '', ...args] = [...inside, process.execPath, '-e', LISTEN_SCRIPT, address, `${labPort}`]
   const child = spawn(command, args, { stdio: ['ignore', 'ignore', 'inherit', 'ipc'] })
   const [, server] = await Promise.race([once(child, 'message'), once(child, 'exit').then(() => [])])
   await endChild(child)

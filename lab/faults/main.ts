@@ -31,7 +31,10 @@ async function main(words: readonly string[]): Promise<number> {
     if (/\.c?js$/.test(name)) cpSync(join(import.meta.dirname, name), join(programs, name))
   }
   symlinkSync(join(checkout, 'node_modules'), join(folder, 'node_modules'))
-  const child = spawn(process.execPath, [join(programs, 'fault-run.js'), ...words], { stdio: 'inherit' })
+  const child = spawn(process.execPath, [join(programs, 'fault-run.js'), ...words], {
+    cwd: checkout,
+    stdio: 'inherit',
+  })
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
     // The child gets terminal signals directly, but not those sent to this process alone.
     process.on(signal, () => child.kill(signal))

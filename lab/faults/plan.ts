@@ -9,7 +9,12 @@ export interface FaultSpec {
   readonly hold: readonly [min: number, max: number]
   /** The reason why this fault must not overlap another: together they would exceed the guarantees. */
   readonly exclusive?: string
+  /** Set if the fault may be held for more than 30 s. */
+  readonly held?: HeldEffect
 }
+
+/** A held fault does no harm until a server is lost, impairs a server or path, or stops all writes. */
+export type HeldEffect = 'latent' | 'impairment' | 'outage'
 
 export interface Injection {
   readonly kind: string
@@ -29,16 +34,31 @@ export interface Episode {
   readonly injections: readonly Injection[]
 }
 
+/** One fault that lasts until the checks of what an operator sees have applied. */
+export interface HeldEpisode extends Pick<Injection, 'kind' | 'choice'> {
+  /** Seeds the choice of the server that is then lost. */
+  readonly victimChoice: number
+}
+
+export interface RoundPlan {
+  readonly episodes: readonly Episode[]
+  readonly held?: HeldEpisode | undefined
+}
+
+/** Rounds take turns instead of drawing, so that every check applies in a short run too. */
+export const HELD_ROTATION: readonly HeldEffect[] = ['outage', 'latent', 'impairment', 'latent']
+const HELD_SEED = 2
 const EPISODES = 2
 /** Fraction of episodes in which a second fault starts during the first. */
 const PAIR_PROBABILITY = 0.5
 /** Fraction of episodes that include an attack. */
 const ATTACK_PROBABILITY = 0.4
-/** Attacks use a separate random stream, so that they do not alter the regression rounds. */
+/** Attacks use a separate random stream, so that they do not alter the other faults. */
 const ATTACKER_SEED = 1
 
 /**
- * Plans one round from the seed and round number alone, so that a failed round can be rerun by itself.
+ * Plans the short episodes of a round from the seed and round number alone, so that a failed round can be
+ * rerun by itself.
  * @param attacks one of these may run during an episode
  */
 export function planRound(
@@ -57,6 +77,20 @@ export function planRound(
     if (attacks.length === 0 || attacker.next() >= ATTACK_PROBABILITY || alone) return { quietMs, injections }
     return { quietMs, injections: [...injections, planInjection(attacker, attacker.pick(attacks), 0)] }
   })
+}
+
+/** Returns undefined if none of the faults may be held. */
+export function planHeldEpisode(
+  seed: number,
+  round: number,
+  faults: readonly FaultSpec[],
+): HeldEpisode | undefined {
+  const holdable = faults.filter(({ held }) => held !== undefined)
+  if (holdable.length === 0) return undefined
+  const due = holdable.filter(({ held }) => held === HELD_ROTATION[(round - 1) % HELD_ROTATION.length])
+  const random = new Random(seed, round, HELD_SEED)
+  const { kind } = random.pickWeighted(due.length > 0 ? due : holdable, ({ weight }) => weight)
+  return { kind, choice: random.between(0, 2 ** 31), victimChoice: random.between(0, 2 ** 31) }
 }
 
 function planInjection(random: Random, { kind, hold: [min, max] }: FaultSpec, at: number): Injection {

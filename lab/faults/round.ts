@@ -2,10 +2,13 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { errorMessage } from '../../src/platform/log.ts'
 import { until } from '../util/until.ts'
 import { monotonicMs } from '../verify/agent-journal.ts'
-import { type CheckResult, CONVERGENCE_TIMEOUT_MS, type RoundChecker } from './checkers/checker.ts'
+import type { CheckResult, RoundChecker } from './checkers/checker.ts'
+import { CONVERGENCE_TIMEOUT_MS } from './checkers/convergence.ts'
 import type { LivenessChecker } from './checkers/liveness.ts'
+import type { OperatorWatch } from './checkers/operator-watch.ts'
+import { type CheckTally, PROMISE_MS } from './checkers/tally.ts'
 import type { ActiveFault, Fault } from './kinds/fault.ts'
-import type { Episode, Injection } from './plan.ts'
+import type { Episode, HeldEpisode, Injection, RoundPlan } from './plan.ts'
 import { Random } from './random.ts'
 import type { Testbed } from './testbed/testbed.ts'
 
@@ -13,6 +16,8 @@ import type { Testbed } from './testbed/testbed.ts'
 const SLOW_CONVERGENCE_MS = 8000
 /** Time allowed for a pending operator request, which may wait for TILT mode to end. */
 const PROPOSAL_TIMEOUT_MS = 60_000
+/** How long after an injection the status may take to say `in order`: TILT mode, and a margin. */
+const ORDER_PATIENCE_MS = 35_000
 
 export interface RoundResult extends CheckResult {
   readonly faultsDone: number
@@ -23,90 +28,190 @@ export interface RoundDeps {
   readonly testbed: Testbed
   readonly checker: RoundChecker
   readonly liveness: LivenessChecker
+  readonly watch: OperatorWatch
+  readonly tally: CheckTally
   readonly faults: readonly Fault[]
   print(line: string): void
 }
 
-/** Runs a plan, heals all faults and verifies the result. Rejects if verification is impossible. */
-export async function runRound(deps: RoundDeps, plan: readonly Episode[]): Promise<RoundResult> {
-  const { testbed, checker, liveness, print } = deps
-  checker.begin()
-  testbed.deviceChecker?.toggleLinks()
-  const done: string[] = []
-  for (const { quietMs, injections } of plan) {
-    await delay(quietMs)
-    // Wait for all injections even if one fails, or the other would continue into the next round.
-    for (const settled of await Promise.allSettled(
-      injections.map((injection) => injectFault(deps, injection)),
-    )) {
-      if (settled.status === 'rejected') throw settled.reason
-      if (settled.value !== undefined) done.push(settled.value)
+/** Runs one plan, heals all faults and verifies the result. The tally gets the operator's checks. */
+export class Round {
+  private readonly deps: RoundDeps
+  private readonly done: Fault[] = []
+  private readonly problems: string[] = []
+  private convergenceMs = 0
+
+  constructor(deps: RoundDeps) {
+    this.deps = deps
+  }
+
+  /** Rejects if verification is impossible. */
+  async run({ episodes, held }: RoundPlan): Promise<RoundResult> {
+    const { testbed, checker, watch } = this.deps
+    checker.begin()
+    watch.start()
+    testbed.deviceChecker?.toggleLinks()
+    for (const episode of episodes) await this.runEpisode(episode)
+    let healedTime = await this.heal()
+    if (held) {
+      const isRedundancyChecked = await this.runHeldEpisode(held)
+      healedTime = await this.heal()
+      // What a healed fault leaves behind can be a latent fault too.
+      if (!isRedundancyChecked && (await this.checkHealedRedundancy(healedTime, held)))
+        healedTime = await this.heal()
     }
+    await watch.checkRecovery(healedTime)
+    const recoveredTime = monotonicMs()
+    await checker.waitForWrites(recoveredTime, CONVERGENCE_TIMEOUT_MS)
+    await watch.stop()
+    return await this.verify()
   }
-  await testbed.healAll()
-  const healed = monotonicMs()
-  const problems: string[] = []
-  let missing = ''
-  const onPending = (message: string) => {
-    missing = message
+
+  private async runEpisode({ quietMs, injections }: Episode): Promise<void> {
+    await delay(quietMs)
+    const inject = async ({ kind, at, hold, choice }: Injection) => {
+      await delay(at)
+      await this.inject(kind, choice, `for ${(hold / 1000).toFixed(1)} s`, () => delay(hold))
+    }
+    // Wait for all injections even if one fails, or the other would continue into the next round.
+    for (const settled of await Promise.allSettled(injections.map(inject)))
+      if (settled.status === 'rejected') throw settled.reason
   }
-  await testbed
-    .waitForConvergence(CONVERGENCE_TIMEOUT_MS, onPending)
-    .catch((error: unknown) => problems.push(errorMessage(error)))
-  const convergenceMs = Math.round(monotonicMs() - healed)
-  if (convergenceMs > SLOW_CONVERGENCE_MS) print(`last disagreement before convergence: ${missing}`)
-  // Verify after late convergence too: data loss and slow recovery are separate violations.
-  if (problems.length > 0) {
-    print(`the servers have not converged yet: ${problems[0]}`)
-    await testbed.waitForConvergence(4 * CONVERGENCE_TIMEOUT_MS)
+
+  /**
+   * Holds one fault, alone, until the checks that need 30 s have applied.
+   * @returns true if the redundancy check was among them
+   */
+  private async runHeldEpisode({ kind, choice, victimChoice }: HeldEpisode): Promise<boolean> {
+    const { watch } = this.deps
+    let witness: string | undefined
+    let powerOn: (() => Promise<void>) | undefined
+    await this.inject(kind, choice, 'held', async (fault, active) => {
+      const injectedTime = monotonicMs()
+      await delay(PROMISE_MS)
+      if (active.findImpairments) await watch.checkNaming(kind, active.findImpairments)
+      await watch.waitForPagingCheck()
+      // `in order` promises nothing about the paths of agents.
+      if (fault.blocksAgents) return
+      witness = await watch.waitForLastingOrder(injectedTime, ORDER_PATIENCE_MS)
+      // A latent fault that is reported gets its second fault too: writes may stop, but must page.
+      if (witness !== undefined || fault.held === 'latent')
+        powerOn = await this.loseServer(victimChoice, witness)
+    })
+    await powerOn?.()
+    return witness !== undefined
   }
-  await until(
-    'pending operator requests are complete',
-    async () => {
-      const { waiting } = await testbed.waitForConvergence(CONVERGENCE_TIMEOUT_MS)
-      if (waiting !== undefined) throw new Error(`${waiting} still has a pending request`)
-      return true
-    },
-    PROPOSAL_TIMEOUT_MS,
-  )
-  const restored = done.some((kind) => findFault(deps, kind).restores)
-  problems.push(...((await testbed.deviceChecker?.findViolations(restored)) ?? []))
-  const result = await checker.check(
-    {
-      ...(restored ? { restored: monotonicMs() } : {}),
-      diskFull: done.some((kind) => findFault(deps, kind).fillsAgents),
-    },
-    liveness,
-  )
-  checker.resume()
-  return { ...result, faults: [...problems, ...result.faults], faultsDone: done.length, convergenceMs }
+
+  /** @returns true if a server was lost */
+  private async checkHealedRedundancy(healedTime: number, { victimChoice }: HeldEpisode): Promise<boolean> {
+    const { watch } = this.deps
+    if (!(await watch.checkRecovery(healedTime))) return false
+    const witness = await watch.waitForLastingOrder(healedTime, monotonicMs() - healedTime + PROMISE_MS)
+    if (witness === undefined) return false
+    const powerOn = await this.loseServer(victimChoice, witness)
+    await powerOn()
+    return true
+  }
+
+  /**
+   * Cuts the power of one server, and waits for writes to resume.
+   * @param witness the server that has said `in order` for 30 s, if any. Then they must resume
+   * @returns a function that starts the server again
+   */
+  private async loseServer(choice: number, witness: string | undefined): Promise<() => Promise<void>> {
+    const { testbed, checker, watch, tally, print } = this.deps
+    const { server, label } = await testbed.pickVictim(new Random(choice), 2 / 3)
+    const powerOn = await testbed.powerOff([server])
+    const lostTime = monotonicMs()
+    const premise =
+      witness === undefined ? 'the status was not in order' : `${witness} said in order for 30 s`
+    print(`${label} is lost; ${premise}`)
+    const hasResumed = await checker.waitForWrites(lostTime, PROMISE_MS)
+    print(`writes ${hasResumed ? 'resumed' : 'have not resumed'} after ${formatSecondsSince(lostTime)}`)
+    if (witness !== undefined)
+      tally.record(
+        'redundancy',
+        hasResumed ? undefined : `${premise}, but writes stopped when ${label} was lost`,
+      )
+    await watch.waitForPagingCheck()
+    return () => powerOn(server)
+  }
+
+  /** Injects, holds and heals one fault. If another active fault prevents it, it is reported and skipped. */
+  private async inject(
+    kind: string,
+    choice: number,
+    duration: string,
+    hold: (fault: Fault, active: ActiveFault) => Promise<void>,
+  ): Promise<void> {
+    const { testbed, watch, faults, print } = this.deps
+    const fault = faults.find((one) => one.kind === kind)!
+    let active: ActiveFault
+    try {
+      active = await fault.begin(testbed, new Random(choice))
+    } catch (error) {
+      return print(`${kind}: skipped: ${errorMessage(error)}`)
+    }
+    const startedAt = monotonicMs()
+    print(`${kind}: ${active.target}, ${duration}`)
+    if (fault.blocksAgents) watch.agentBlocks += 1
+    try {
+      await hold(fault, active)
+    } finally {
+      const outcome = await active.heal()
+      if (outcome !== undefined) print(`${kind}: after ${formatSecondsSince(startedAt)}: ${outcome}`)
+      if (fault.blocksAgents) watch.agentBlocks -= 1
+    }
+    this.done.push(fault)
+  }
+
+  /** Removes all faults, and waits for the servers to converge. @returns the time of the removal */
+  private async heal(): Promise<number> {
+    const { testbed, print } = this.deps
+    await testbed.healAll()
+    const healedTime = monotonicMs()
+    let missing = ''
+    const onPending = (message: string) => {
+      missing = message
+    }
+    // Verify after late convergence too: data loss and slow recovery are separate violations.
+    await testbed.waitForConvergence(CONVERGENCE_TIMEOUT_MS, onPending).catch((error: unknown) => {
+      this.problems.push(errorMessage(error))
+      print(`the servers have not converged yet: ${errorMessage(error)}`)
+      return testbed.waitForConvergence(2 * CONVERGENCE_TIMEOUT_MS)
+    })
+    const convergenceMs = Math.round(monotonicMs() - healedTime)
+    this.convergenceMs = Math.max(this.convergenceMs, convergenceMs)
+    if (convergenceMs > SLOW_CONVERGENCE_MS)
+      print(`converged after ${formatSecondsSince(healedTime)}; last disagreement: ${missing}`)
+    await until(
+      'pending operator requests are complete',
+      async () => {
+        const { waiting } = await testbed.waitForConvergence(CONVERGENCE_TIMEOUT_MS)
+        if (waiting !== undefined) throw new Error(`${waiting} still has a pending request`)
+        return true
+      },
+      PROPOSAL_TIMEOUT_MS,
+    )
+    return healedTime
+  }
+
+  private async verify(): Promise<RoundResult> {
+    const { testbed, checker, liveness, watch } = this.deps
+    const { done, problems, convergenceMs } = this
+    const restored = done.some((fault) => fault.restores)
+    problems.push(...((await testbed.deviceChecker?.findViolations(restored)) ?? []))
+    await watch.checkSettings()
+    const result = await checker.check(
+      { ...(restored ? { restored: monotonicMs() } : {}), diskFull: done.some((fault) => fault.fillsAgents) },
+      liveness,
+      (change) => watch.checkTrueTime(change),
+    )
+    checker.resume()
+    return { ...result, faults: [...problems, ...result.faults], faultsDone: done.length, convergenceMs }
+  }
 }
 
-/**
- * Injects, holds and heals one fault. A fault that another active fault prevents is reported and skipped.
- * @returns its kind
- */
-async function injectFault(
-  deps: RoundDeps,
-  { kind, at, hold, choice }: Injection,
-): Promise<string | undefined> {
-  await delay(at)
-  let active: ActiveFault
-  try {
-    active = await findFault(deps, kind).begin(deps.testbed, new Random(choice))
-  } catch (error) {
-    deps.print(`${kind}: skipped: ${errorMessage(error)}`)
-    return undefined
-  }
-  const startedAt = monotonicMs()
-  deps.print(`${kind}: ${active.target}, for ${(hold / 1000).toFixed(1)} s`)
-  await delay(hold)
-  const outcome = await active.heal()
-  if (outcome !== undefined)
-    deps.print(`${kind}: after ${((monotonicMs() - startedAt) / 1000).toFixed(1)} s: ${outcome}`)
-  return kind
-}
-
-function findFault({ faults }: RoundDeps, kind: string): Fault {
-  return faults.find((fault) => fault.kind === kind)!
+function formatSecondsSince(time: number): string {
+  return `${((monotonicMs() - time) / 1000).toFixed(1)} s`
 }

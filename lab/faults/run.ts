@@ -1,84 +1,122 @@
 import { mkdirSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import { errorMessage } from '../../src/platform/log.ts'
+import { buildCommit } from '../cluster/commit-build.ts'
 import { waitForStopSignal } from '../util/wait-signal.ts'
+import { monotonicMs } from '../verify/agent-journal.ts'
 import { RoundChecker } from './checkers/checker.ts'
 import { LivenessChecker } from './checkers/liveness.ts'
+import { OperatorWatch } from './checkers/operator-watch.ts'
 import { attackFaults } from './kinds/attackers.ts'
+import type { Fault } from './kinds/fault.ts'
 import { listFaults } from './kinds/index.ts'
 import { pollerFaults } from './kinds/pollers.ts'
 import { type FaultRunOptions, parseOptions } from './options.ts'
-import { planRound } from './plan.ts'
-import { runRound } from './round.ts'
+import { planHeldEpisode, planRound, type RoundPlan } from './plan.ts'
+import { regressionRounds } from './regression-rounds.ts'
+import { Round, type RoundDeps } from './round.ts'
 import { RunSummary } from './summary.ts'
 import { Testbed } from './testbed/testbed.ts'
 
 const AGENTS = 5
 const CHANGES_PER_SECOND = 25
-/** This file runs as dist/fault-run.js, copied into the run's directory by lab/faults/main.ts. */
+/** Ends a round that hangs, so that the run goes on. */
+const ROUND_TIMEOUT_MS = 600_000
+/** lab/faults/main.ts copies this file's bundle into the run's directory, and starts it in the checkout. */
 const programs = import.meta.dirname
 const folder = dirname(programs)
 
-/** The testbed of the previous round if it is reusable. */
-type Session = { testbed: Testbed; checker: RoundChecker; liveness: LivenessChecker } | undefined
+/** A testbed and its checkers, which are reused until a round fails. */
+type Session = Pick<RoundDeps, 'testbed' | 'checker' | 'liveness' | 'watch'>
 
 async function main(options: FaultRunOptions): Promise<number> {
-  const { seed, devices } = options
+  const product =
+    options.release === undefined ? programs : buildCommit(options.release, process.cwd()).programs
   const summary = new RunSummary(options)
+  const print = (line: string) => summary.print(line)
   const interrupted = waitForStopSignal()
   let stopped = false
   void interrupted.then(() => {
     stopped = true
   })
   const end = Date.now() + options.minutes * 60_000
-  let session: Session
+  let session: Session | undefined
   const last = options.round + options.rounds - 1
   for (let round = options.round; round <= last && Date.now() < end && !stopped; round++) {
-    const print = (line: string) => summary.print(round, line)
+    const startedAt = monotonicMs()
+    summary.begin(round)
     try {
-      session ??= await openTestbed(round, devices, print)
+      session ??= await openSession(round, options.devices, product, summary)
       const faults = [
         ...listFaults(session.testbed.clocks !== undefined),
-        ...(devices > 0 ? pollerFaults : []),
+        ...(options.devices > 0 ? pollerFaults : []),
       ]
-      const plan = planRound(seed, round, faults, attackFaults)
-      const run = runRound({ ...session, faults: [...faults, ...attackFaults], print }, plan)
-      const result = await Promise.race([run, interrupted])
-      if (!result) break
-      if (summary.add(round, result)) continue
+      const deps = { ...session, tally: summary.tally, faults: [...faults, ...attackFaults], print }
+      const run = new Round(deps).run(selectPlan(options, round, faults))
+      const result = await Promise.race([run, interrupted, rejectAfter(ROUND_TIMEOUT_MS)])
+      if (!result && !summary.tally.hasViolations) break
+      if (!result) throw new Error('the run was interrupted')
+      if (summary.add(result)) continue
     } catch (error) {
-      summary.recordAborted(round, errorMessage(error))
+      summary.recordAborted(errorMessage(error))
     }
-    if (session) await close(session, join(folder, `round-${round}`))
+    if (session) {
+      const saveTo = join(folder, `round-${round}`)
+      summary.reportEvents(session.watch.listEvents(startedAt), saveTo)
+      await close(session, saveTo).catch((error: unknown) =>
+        print(`the testbed was not saved or removed completely: ${errorMessage(error)}`),
+      )
+    }
     session = undefined
   }
   if (session) await close(session)
   return summary.end(folder)
 }
 
+function selectPlan(options: FaultRunOptions, round: number, available: readonly Fault[]): RoundPlan {
+  const { seed, episodes, kinds, regression } = options
+  if (regression !== undefined) return regressionRounds[regression - 1]!
+  const faults = available.filter(({ kind }) => kinds?.includes(kind) ?? true)
+  if (faults.length === 0) throw new Error('none of these kinds is available; see --devices and libfaketime')
+  return {
+    episodes: episodes === 'held' ? [] : planRound(seed, round, faults, kinds ? [] : attackFaults),
+    held: episodes === 'short' ? undefined : planHeldEpisode(seed, round, faults),
+  }
+}
+
+async function rejectAfter(ms: number): Promise<never> {
+  await delay(ms)
+  throw new Error(`it did not end within ${ms / 1000} s`)
+}
+
 /** Starts a new cluster with pushing agents. */
-async function openTestbed(
+async function openSession(
   round: number,
   devices: number,
-  print: (line: string) => void,
-): Promise<NonNullable<Session>> {
-  const directory = join(folder, 'field')
-  rmSync(directory, { recursive: true, force: true })
+  product: string,
+  summary: RunSummary,
+): Promise<Session> {
+  // Each testbed has its own directory, so that what is left of a failed one cannot reach the next.
+  const directory = join(folder, `t${round}`)
   mkdirSync(directory)
   const testbed = new Testbed({
     folder: directory,
     prefix: `nqt-${process.env.NETQ_TEST_RUN ?? 'faults'}-${process.pid}-${round}-`,
     programs,
+    product,
     agents: { kind: 'agent', count: AGENTS, changesPerSecond: CHANGES_PER_SECOND },
     devices,
+    pages: true,
   })
   if (!testbed.clocks)
-    print('no clock jumps: this system has no libfaketime (Debian: apt-get install libfaketime)')
+    summary.print('no clock jumps: this system has no libfaketime (Debian: apt-get install libfaketime)')
   try {
     await testbed.start()
     const checker = new RoundChecker(testbed)
     await checker.waitForProgress(1, 20_000)
-    return { testbed, checker, liveness: new LivenessChecker(testbed) }
+    const watch = new OperatorWatch(testbed, checker, summary.tally)
+    return { testbed, checker, watch, liveness: new LivenessChecker(testbed) }
   } catch (error) {
     await testbed.end(join(folder, `round-${round}`))
     throw error
@@ -86,10 +124,11 @@ async function openTestbed(
 }
 
 /** @param saveTo directory in which to save journals, logs and data for inspection */
-async function close({ testbed, liveness }: NonNullable<Session>, saveTo?: string): Promise<void> {
+async function close({ testbed, liveness, watch }: Session, saveTo?: string): Promise<void> {
   liveness.stop()
+  await watch.stop()
   await testbed.end(saveTo)
-  rmSync(join(folder, 'field'), { recursive: true, force: true })
+  rmSync(testbed.cluster.folder, { recursive: true, force: true })
 }
 
 const options = parseOptions(process.argv.slice(2))

@@ -1,4 +1,5 @@
 import { readSecrets } from '../../../src/config/secrets.ts'
+import { parseBatchPayload } from '../../../src/model/protocol/batch.ts'
 import { until } from '../../util/until.ts'
 import { AgentJournal, monotonicMs } from '../../verify/agent-journal.ts'
 import {
@@ -13,12 +14,12 @@ import { diffDumps, dumpStore, type StoreDump } from '../../verify/store-dump.ts
 import { JournalReader } from '../testbed/journal.ts'
 import type { Testbed } from '../testbed/testbed.ts'
 import { type AppliedBatches, HistoryChecker } from './history.ts'
+import { isReached } from './is-reached.ts'
 import type { LivenessChecker } from './liveness.ts'
 import { findConcurrentWriters, findLongestAckGap } from './single-writer.ts'
+import type { TimedChange } from './true-time.ts'
 
-/** Time allowed for the servers to converge after the last fault is healed. */
-export const CONVERGENCE_TIMEOUT_MS = 30_000
-/** Time allowed after that for agents to drain their spools and for replicas to catch up. */
+/** Time allowed after convergence for agents to drain their spools and for replicas to catch up. */
 const DRAIN_TIMEOUT_MS = 30_000
 
 export interface CheckResult {
@@ -72,21 +73,37 @@ export class RoundChecker {
     )
   }
 
-  msSinceLastAck(): number {
+  /** Waits until each agent has a batch acknowledged that it made after a time. @returns false on timeout */
+  waitForWrites(since: number, ms: number): Promise<boolean> {
+    const hasWritten = ({ acknowledgements }: AgentJournal) => (acknowledgements.at(-1)?.from ?? 0) > since
+    const haveAllWritten = () => {
+      this.read()
+      return [...this.journals.values()].every(hasWritten)
+    }
+    return isReached(haveAllWritten, ms)
+  }
+
+  /** Returns the monotonic time of the round's last acknowledgment, or of its start. */
+  findLastAckTime(): number {
     this.read()
-    const last = [...this.journals.values()].map(
-      ({ acknowledgements }) => acknowledgements.at(-1)?.to ?? this.since,
-    )
-    return monotonicMs() - Math.max(...last)
+    const times = [...this.journals.values()].map(({ acknowledgements }) => acknowledgements.at(-1)?.to ?? 0)
+    return Math.max(this.since, ...times)
   }
 
   /**
    * Pauses the agents, waits for replication and verifies the round. The servers must have converged. Entries
    * verified in earlier rounds are only counted.
+   * @param checkLastChange called while the agents are paused
    */
-  async check(permitted: AllowedLoss, liveness: LivenessChecker): Promise<CheckResult> {
+  async check(
+    permitted: AllowedLoss,
+    liveness: LivenessChecker,
+    checkLastChange?: (change: TimedChange) => Promise<void>,
+  ): Promise<CheckResult> {
     const until = monotonicMs()
     const faults = await this.drain()
+    const lastChange = checkLastChange && this.findLastChange()
+    if (lastChange) await checkLastChange(lastChange)
     const acknowledgements = new Map(
       [...this.journals].map(([host, journal]) => [host, journal.acknowledgements]),
     )
@@ -104,6 +121,7 @@ export class RoundChecker {
         applied,
         this.verifiedId,
         restored,
+        this.testbed.clocks?.lastJumpTime,
       )),
     )
     return { ...counts, gap, faults }
@@ -115,6 +133,24 @@ export class RoundChecker {
 
   private read(): void {
     for (const [host, reader] of this.readers) this.journals.get(host)!.record(reader.readNew())
+  }
+
+  /** Returns the last acknowledged change of the first agent that leaves an interface in place. */
+  private findLastChange(): TimedChange | undefined {
+    const [{ host, batches, acknowledgements, finalRows }] = [...this.journals.values()] as [AgentJournal]
+    const toEpochMs = (time: number) => Math.round(Date.now() - monotonicMs() + time)
+    for (const { seq, from, to } of acknowledgements.toReversed()) {
+      const change = parseBatchPayload(batches.get(seq)?.at(-1)?.payload ?? '').find(({ op }) => op === 'P')
+      if (change?.op === 'P' && finalRows?.get(`${change.table}\t${change.key}`) === change.row)
+        return {
+          host,
+          name: change.key,
+          mtu: JSON.parse(change.row).mtu,
+          from: toEpochMs(from),
+          to: toEpochMs(to),
+        }
+    }
+    return undefined
   }
 
   /** @returns a violation for each agent that did not drain in time */
@@ -146,7 +182,8 @@ export class RoundChecker {
       'the replicas are in sync',
       async () => {
         dumps = await Promise.all(this.testbed.memberServers.map((server) => this.dumpServer(server)))
-        if (!this.testbed.deviceChecker) return dumps.every(({ applied }) => applied === dumps[0]!.applied)
+        if (!this.testbed.deviceChecker && !this.testbed.pager)
+          return dumps.every(({ applied }) => applied === dumps[0]!.applied)
         // The pollers and the notifier are not paused, and may have written during the dump.
         const isWhole = ({ length, log }: StoreDump) => length === this.verifiedEntries + log.length
         return dumps.every((dump) => isWhole(dump) && diffDumps(dumps[0]!, dump).length === 0)

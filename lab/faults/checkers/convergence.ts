@@ -2,6 +2,8 @@ import { readIfRegularFile } from '../../../src/platform/files.ts'
 import { callDaemon } from '../../../src/platform/net/rpc-client.ts'
 import type { LabServer } from '../../cluster/server.ts'
 
+/** Time allowed for the servers to converge after the last fault is healed. */
+export const CONVERGENCE_TIMEOUT_MS = 30_000
 /** A paused daemon never responds. */
 const REQUEST_TIMEOUT_MS = 2000
 

@@ -2,7 +2,7 @@ import { forEachTransition, type HistoryRange } from '../../../src/history/read/
 import { readStateAt } from '../../../src/history/read/point-in-time-reader.ts'
 import { HistoryDb } from '../../../src/history/storage/history-db.ts'
 import { parseBatchLine } from '../../../src/model/protocol/batch.ts'
-import { isEntryBefore, parseEntryTime } from '../../../src/model/protocol/entry-id.ts'
+import { isEntryBefore } from '../../../src/model/protocol/entry-id.ts'
 import type { LabServer } from '../../cluster/server.ts'
 import { until } from '../../util/until.ts'
 import type { AppliedBatch } from '../../verify/log-verifier.ts'
@@ -13,6 +13,8 @@ import { Random } from '../random.ts'
 const SAMPLES_PER_ROUND = 50
 /** Time allowed for history to consume the whole log. */
 const CATCH_UP_TIMEOUT_MS = 30_000
+/** Exceeds the smallest clock jump, whose wrong times could otherwise pass for right ones. */
+const CLOCK_MARGIN_MS = 15_000
 /** The only table of the synthetic agents. */
 const TABLE = 'link'
 
@@ -46,12 +48,14 @@ export class HistoryChecker {
    * Returns one message per violation in this round.
    * @param last ID of the newest log entry
    * @param restored a restore replaced the log, so the servers are only compared with each other
+   * @param clocksRightSince the time, in ms since the epoch, at which a clock was last corrected
    */
   async findViolations(
     servers: readonly LabServer[],
-    applied: readonly AppliedBatches[],
+    batches: readonly AppliedBatches[],
     last: string,
     restored: boolean,
+    clocksRightSince = Number.NEGATIVE_INFINITY,
   ): Promise<string[]> {
     const late = () => servers.filter(({ paths }) => isEntryBefore(readCursor(paths.history), last))
     await until('history has consumed the log', () => late().length === 0, CATCH_UP_TIMEOUT_MS).catch(
@@ -60,7 +64,10 @@ export class HistoryChecker {
     if (late().length > 0) return late().map(({ name }) => `the history of ${name} does not follow the log`)
     const histories = servers.map(({ name, paths }) => ({ name, file: new HistoryDb(paths.history, true) }))
     try {
-      const round = { from: this.end, to: parseEntryTime(last) }
+      const trustedFrom = clocksRightSince + CLOCK_MARGIN_MS
+      const applied = batches.map((one) => skipDoubtfulSteps(one, trustedFrom))
+      const from = Math.max(this.end, trustedFrom)
+      const round = { from, to: Math.max(from, ...applied.map(({ steps }) => steps.at(-1)?.at ?? 0)) }
       this.end = round.to
       const chosen = this.random
         .shuffle([...new Set(applied.flatMap(({ steps }) => steps.map(({ at }) => at)))])
@@ -85,6 +92,16 @@ export class HistoryChecker {
       for (const { file } of histories) file.close()
     }
   }
+}
+
+/** Keeps the steps since the clocks are right. The earlier ones have no true time, and only set the rows. */
+function skipDoubtfulSteps({ host, before, steps }: AppliedBatches, trustedFrom: number): AppliedBatches {
+  if (trustedFrom < 0) return { host, before, steps }
+  const count =
+    1 + steps.findLastIndex(({ at }, i) => at <= trustedFrom || at > (steps[i + 1]?.at ?? Date.now()))
+  const model = before.copy()
+  for (const { payload } of steps.slice(0, count)) model.apply(payload)
+  return { host, before: model, steps: steps.slice(count) }
 }
 
 /** Reopens the file on each poll, because a joining server archives its history and starts a new file. */

@@ -1,10 +1,23 @@
+import { clockFaults } from './clocks.ts'
+import { diskFaults } from './disks.ts'
 import type { Fault } from './fault.ts'
-import { machineFaults } from './machines.ts'
+import { firewallFaults } from './firewalls.ts'
 import { networkFaults } from './network.ts'
 import { operatorFaults } from './operators.ts'
+import { powerFaults } from './power.ts'
 import { processFaults } from './processes.ts'
+import { snapshotFaults } from './snapshots.ts'
 
 /** @param clocks true if server clocks can be set on this system */
 export function listFaults(clocks: boolean): readonly Fault[] {
-  return [...processFaults, ...networkFaults, ...machineFaults(clocks), ...operatorFaults]
+  return [
+    ...processFaults,
+    ...powerFaults,
+    ...networkFaults,
+    ...firewallFaults,
+    ...(clocks ? clockFaults : []),
+    ...diskFaults,
+    ...snapshotFaults,
+    ...operatorFaults,
+  ]
 }

@@ -1,17 +1,11 @@
-import { existsSync, statSync, truncateSync } from 'node:fs'
-import { setTimeout as delay } from 'node:timers/promises'
+import { existsSync } from 'node:fs'
 import type { ServiceName } from '../../../src/platform/daemon/supervisor.ts'
 import { type CancelWatch, onLogLine } from '../../util/on-log-line.ts'
-import { findNewestAofFile } from '../testbed/unsynced-tails.ts'
 import { activeFault, type Fault } from './fault.ts'
 
 type Service = Extract<ServiceName, 'redis' | 'sentinel' | 'cts-auth' | 'netqd'>
 
 const PROMOTION_TIMEOUT_MS = 15_000
-
-/** About one second of this load. */
-const MAX_LOST_AOF_BYTES = 64 * 1024
-const MAX_SYNC_STALL_MS = 5000
 
 /**
  * Kills one process of a server. cts-auth restarts Redis and Sentinel; healing restarts the others, as
@@ -40,10 +34,11 @@ const killServer: Fault = {
   kind: 'kill -9 of a whole server',
   weight: 3,
   hold: [0, 15_000],
+  held: 'impairment',
   async begin(testbed, random) {
     const { server, label } = await testbed.pickVictim(random)
     await server.kill()
-    return activeFault(label, () => server.start())
+    return activeFault(label, () => server.start(), [{ server: server.address }])
   },
 }
 
@@ -58,59 +53,25 @@ const killAgent: Fault = {
   },
 }
 
-const powerLoss: Fault = {
-  kind: 'power loss of all servers',
-  weight: 2,
-  hold: [0, 5000],
-  async begin(testbed, random) {
-    const servers = testbed.memberServers
-    const order = random.shuffle(servers).map((server) => ({ server, after: random.between(0, 2500) }))
-    // Stalled syncs lengthen the tails, and expose an agent that trusts the age of a batch.
-    if (random.next() < 0.5) {
-      for (const { services } of servers) {
-        const running = await services.running('cts-auth')
-        if (running) process.kill(running.pid, 'SIGSTOP')
-      }
-      await delay(random.between(0, MAX_SYNC_STALL_MS))
-    }
-    const powerOn = await testbed.powerOff(servers)
-    const lost = servers.map((server) => testbed.tails.cut(server, random.next() < 0.3 ? 1 : random.next()))
-    const names = order.map(({ server }) => server.name).join(', ')
-    return activeFault(`AOFs truncated by ${lost.join(', ')} bytes, back in the order ${names}`, async () => {
-      for (const { server, after } of order) {
-        await delay(after)
-        await powerOn(server)
-      }
-    })
-  },
-}
-
-/** The server goes silent, and loses the end of its AOF whether or not it was synced. */
-const powerLossOfOne: Fault = {
-  kind: 'power loss of a server',
-  weight: 2,
-  hold: [0, 10_000],
-  exclusive: 'only the other two servers have the writes that this one loses',
-  async begin(testbed, random) {
-    const { server, label } = await testbed.pickVictim(random)
-    const powerOn = await testbed.powerOff([server])
-    const path = findNewestAofFile(server)
-    const lost = Math.min(statSync(path).size, random.between(1, MAX_LOST_AOF_BYTES))
-    truncateSync(path, statSync(path).size - lost)
-    return activeFault(`${label}, silent, AOF truncated by ${lost} bytes`, () => powerOn(server))
-  },
-}
-
 const pauseProcess: Fault = {
   kind: 'pause of a process',
   weight: 3,
   hold: [500, 30_000],
+  held: 'impairment',
   async begin(testbed, random) {
     const { server, label } = await testbed.pickVictim(random)
     const service = random.pick<Service>(['redis', 'redis', 'sentinel', 'cts-auth', 'netqd'])
     const running = await server.services.running(service)
     if (running) process.kill(running.pid, 'SIGSTOP')
-    return activeFault(`${service} of ${label}`, () => testbed.signal(server, 'SIGCONT'))
+    return {
+      ...activeFault(`${service} of ${label}`, () => testbed.signal(server, 'SIGCONT')),
+      // No failover needs netqd, and cts-auth may have replaced the process.
+      async findImpairments() {
+        const isPaused =
+          running !== undefined && (await server.services.running(service))?.pid === running.pid
+        return isPaused && service !== 'netqd' ? [{ server: server.address }] : []
+      },
+    }
   },
 }
 
@@ -118,10 +79,11 @@ const pauseServer: Fault = {
   kind: 'pause of a whole server',
   weight: 3,
   hold: [500, 30_000],
+  held: 'impairment',
   async begin(testbed, random) {
     const { server, label } = await testbed.pickVictim(random)
     await testbed.signal(server, 'SIGSTOP')
-    return activeFault(label, () => testbed.signal(server, 'SIGCONT'))
+    return activeFault(label, () => testbed.signal(server, 'SIGCONT'), [{ server: server.address }])
   },
 }
 
@@ -175,8 +137,6 @@ export const processFaults: readonly Fault[] = [
   createKillFault('netqd', 1),
   killServer,
   killAgent,
-  powerLoss,
-  powerLossOfOne,
   pauseProcess,
   pauseServer,
   pauseAgent,

@@ -1,5 +1,6 @@
-import { globSync, writeFileSync } from 'node:fs'
+import { globSync } from 'node:fs'
 import { join } from 'node:path'
+import { replaceStatusFile } from '../../../src/platform/files.ts'
 
 /**
  * Per-server wall clocks. Processes preload libfaketime, which adds an offset read from a file; the monotonic
@@ -7,6 +8,9 @@ import { join } from 'node:path'
  * during initialization and jemalloc reads the time, which deadlocks (libfaketime 0.9.10, Redis 7.0.15).
  */
 export class FakeClocks {
+  /** The true time of the last jump of any clock, in ms since the epoch. */
+  lastJumpTime: number | undefined
+  private readonly offsets = new Map<string, number>()
   private readonly folder: string
   private readonly libraries: readonly string[]
 
@@ -41,7 +45,10 @@ export class FakeClocks {
 
   /** Sets the server's clock offset; it takes effect within a second. */
   set(address: string, seconds: number): void {
-    writeFileSync(this.offsetFile(address), `${seconds < 0 ? '' : '+'}${seconds}\n`)
+    if (seconds !== (this.offsets.get(address) ?? 0)) this.lastJumpTime = Date.now()
+    this.offsets.set(address, seconds)
+    // Atomically, because a process that reads an empty file gets the true time for a second.
+    replaceStatusFile(this.offsetFile(address), `${seconds < 0 ? '' : '+'}${seconds}\n`)
   }
 
   private offsetFile(address: string): string {

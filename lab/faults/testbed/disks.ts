@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import { cpSync, existsSync, mkdirSync, statfsSync } from 'node:fs'
+import { mkdirSync, statfsSync } from 'node:fs'
 
 /** More than any run writes; tmpfs uses memory only for its contents. */
 const DISK_SIZE = '16g'
@@ -35,23 +35,10 @@ export class MemoryDisks {
     this.resize(folder, DISK_SIZE)
   }
 
-  /**
-   * Unmounts all disks, which deletes their contents.
-   * @param saveTo directory to copy the contents to first
-   */
-  remove(saveTo?: string): void {
-    for (const folder of this.folders) {
-      if (saveTo !== undefined && existsSync(folder)) {
-        const to = `${saveTo}/${folder.split('/').at(-1)}`
-        // Skip /run: sockets cannot be copied.
-        cpSync(folder, to, {
-          recursive: true,
-          filter: (from) => !/\/run(\/|$)/.test(from.slice(folder.length)),
-        })
-      }
-      // Lazy, because a killed process may still use the mount.
-      execFileSync('umount', ['--lazy', folder])
-    }
+  /** Unmounts all disks, which deletes their contents. */
+  remove(): void {
+    // Lazy, because a killed process may still use the mount.
+    for (const folder of [...this.folders].reverse()) execFileSync('umount', ['--lazy', folder])
     this.folders.clear()
   }
 

@@ -4,6 +4,7 @@
  */
 import fs from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
+import { basename } from 'node:path'
 
 const recordPath = process.env.NETQ_SYNC_RECORD!
 const { fdatasync } = fs
@@ -12,7 +13,8 @@ function syncAndRecord(file: number, callback: fs.NoParamCallback): void {
   const path = fs.readlinkSync(`/proc/self/fd/${file}`)
   const { size, ino } = fs.fstatSync(file)
   fdatasync(file, (error) => {
-    if (!error && path.endsWith('.incr.aof')) fs.appendFileSync(recordPath, `${ino} ${size}\n`)
+    if (!error && path.endsWith('.incr.aof'))
+      fs.appendFileSync(recordPath, `${basename(path)} ${ino} ${size}\n`)
     callback(error)
   })
 }

@@ -1,5 +1,5 @@
-import { cpSync, existsSync, mkdirSync } from 'node:fs'
-import { join } from 'node:path'
+import { cpSync, existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs'
+import { basename, join } from 'node:path'
 import { errorMessage } from '../../../src/platform/log.ts'
 import type { AttackName } from '../../attack/kinds/index.ts'
 import { type Attacker, startAttack } from '../../attack/spawn.ts'
@@ -12,17 +12,30 @@ import {
   ROGUE_ADDRESS,
   SPARE_ADDRESS,
 } from '../../cluster/netns.ts'
-import { type RunningCommand, spawnCommand } from '../../cluster/run-cli.ts'
+import {
+  type CommandOutput,
+  type RunningCommand,
+  runNetqInProcess,
+  spawnCommand,
+} from '../../cluster/run-cli.ts'
 import { LabServer } from '../../cluster/server.ts'
 import { addDevices, LabDevice, listDeviceHosts } from '../../snmp/lab-device.ts'
 import { until } from '../../util/until.ts'
-import { type ConvergedState, checkConvergence, findMajorityMaster } from '../checkers/convergence.ts'
+import {
+  CONVERGENCE_TIMEOUT_MS,
+  type ConvergedState,
+  checkConvergence,
+  findMajorityMaster,
+} from '../checkers/convergence.ts'
 import { DeviceChecker } from '../checkers/devices.ts'
 import type { Random } from '../random.ts'
 import { AgentProcess } from './agent-handle.ts'
 import type { AgentSettings } from './agent-settings.ts'
 import { FakeClocks } from './clocks.ts'
 import { MemoryDisks } from './disks.ts'
+import { Firewall } from './firewall.ts'
+import { Pager } from './pager.ts'
+import { ServerDisk } from './server-disk.ts'
 import { UnsyncedTails } from './unsynced-tails.ts'
 
 /** An upper bound; healing stops the attack earlier. */
@@ -35,6 +48,8 @@ export interface TestbedOptions {
   readonly prefix: string
   /** Directory of the bundles. */
   readonly programs: string
+  /** Directory of the bundles that the servers and agents run; default `programs`. */
+  readonly product?: string
   readonly agents: Pick<AgentSettings, 'kind' | 'changesPerSecond' | 'replicas' | 'resends'> & {
     readonly count: number
     /** Chooses the servers that an agent is configured with; default all. */
@@ -42,6 +57,8 @@ export interface TestbedOptions {
   }
   /** The number of polled devices. With any, the servers also run their pollers and notifiers. */
   readonly devices?: number
+  /** The servers run their notifiers, which send to a `Pager`. */
+  readonly pages?: boolean
 }
 
 /**
@@ -51,7 +68,10 @@ export interface TestbedOptions {
 export class Testbed {
   readonly cluster: LabCluster
   readonly network: LabNetwork
+  readonly firewall: Firewall
+  /** The agents' files, and what a server does not keep on its `ServerDisk`. */
   readonly disks = new MemoryDisks()
+  readonly pager: Pager | undefined
   readonly tails: UnsyncedTails
   readonly clocks: FakeClocks | undefined
   readonly agents: readonly AgentProcess[]
@@ -61,11 +81,15 @@ export class Testbed {
   members: readonly string[]
   private readonly devices: readonly LabDevice[]
   private readonly options: TestbedOptions
+  private readonly product: string
+  private readonly serverDisks: ReadonlyMap<LabServer, ServerDisk>
 
   constructor(options: TestbedOptions) {
-    const { folder, prefix, programs, agents } = options
+    const { folder, prefix, programs, product = programs, agents } = options
     mkdirSync(folder, { recursive: true })
     this.options = options
+    this.product = product
+    this.pager = options.pages ? new Pager() : undefined
     const clocks = FakeClocks.create(folder)
     this.clocks = clocks
     this.tails = new UnsyncedTails(folder, programs)
@@ -77,13 +101,14 @@ export class Testbed {
     const { cluster, network } = createNamespacedCluster(
       prefix,
       folder,
-      join(programs, 'netq.cjs'),
+      join(product, 'netq.cjs'),
       environment,
       { moreHosts: deviceHosts },
     )
     this.devices = deviceHosts.map((host) => new LabDevice(network, host))
     this.cluster = cluster
     this.network = network
+    this.firewall = new Firewall(network)
     this.members = cluster.addresses
     const inside = network.inside(AGENTS_ADDRESS)
     const { count, servers = (members) => members, ...kind } = agents
@@ -91,14 +116,29 @@ export class Testbed {
       const host = `agent${i + 1}`
       const journal = join(folder, `${host}.journal`)
       const settings = { ...kind, host, root: join(folder, host), servers: servers(this.members, i), journal }
-      return new AgentProcess(settings, join(programs, 'fault-agent.js'), inside)
+      return new AgentProcess(settings, join(product, 'fault-agent.js'), inside)
     })
     const spare = join(folder, 'ts04')
     cluster.add(
-      new LabServer('ts04', SPARE_ADDRESS, spare, network.inside(SPARE_ADDRESS), environment(SPARE_ADDRESS)),
+      new LabServer(
+        'ts04',
+        SPARE_ADDRESS,
+        spare,
+        network.inside(SPARE_ADDRESS),
+        environment(SPARE_ADDRESS),
+        product,
+      ),
     )
-    const forDevices = deviceHosts.length > 0 ? (['netq-poller', 'netq-notifier'] as const) : []
-    for (const server of cluster.servers) server.extras = ['netq-history', ...forDevices]
+    const hasDevices = deviceHosts.length > 0
+    for (const server of cluster.servers)
+      server.extras = [
+        'netq-history',
+        ...(hasDevices ? (['netq-poller'] as const) : []),
+        ...(hasDevices || options.pages ? (['netq-notifier'] as const) : []),
+      ]
+    this.serverDisks = new Map(
+      cluster.servers.map((server) => [server, new ServerDisk(join(folder, 'images'), server.paths.root)]),
+    )
   }
 
   get servers(): readonly LabServer[] {
@@ -108,13 +148,21 @@ export class Testbed {
   /** Starts the servers, forms the cluster with `config ts add server`, and starts the agents. */
   async start(): Promise<void> {
     this.network.create()
-    for (const { paths } of this.servers) this.disks.mount(paths.root)
+    this.disks.mount(join(this.options.folder, 'images'))
+    for (const [{ paths }, disk] of this.serverDisks) {
+      this.disks.mount(paths.root)
+      this.disks.mount(join(paths.root, 'run'))
+      disk.create()
+    }
     for (const { root } of this.agents) this.disks.mount(root)
     await this.cluster.start()
     await this.cluster.enableHa(this.members)
     await this.waitForConvergence(60_000)
     // The query flood is only a load if it is answered.
     await this.cluster.openReadAccess()
+    await this.pager?.start(this.cluster, this.network)
+    // As on servers that have run for a while, the installation is on the disk.
+    for (const disk of this.serverDisks.values()) disk.sync()
     for (const agent of this.agents) agent.start()
     if (this.devices.length === 0) return
     await Promise.all(this.devices.map((device) => device.start()))
@@ -130,6 +178,10 @@ export class Testbed {
     return this.servers.find((server) => server.address === address)!
   }
 
+  getDisk(server: LabServer): ServerDisk {
+    return this.serverDisks.get(server)!
+  }
+
   get memberServers(): LabServer[] {
     return this.members.map((ip) => this.getServer(ip))
   }
@@ -139,10 +191,11 @@ export class Testbed {
     return this.servers.find(({ address }) => !this.members.includes(address))!
   }
 
-  /** Picks the master half of the time, otherwise a replica. */
-  async pickVictim(random: Random): Promise<{ server: LabServer; label: string }> {
+  /** Picks the master or a replica. */
+  async pickVictim(random: Random, masterProbability = 0.5): Promise<{ server: LabServer; label: string }> {
     const ip = (await findMajorityMaster(this.memberServers)) ?? this.members[0]!
-    const chosen = random.next() < 0.5 ? ip : random.pick(this.members.filter((one) => one !== ip))
+    const chosen =
+      random.next() < masterProbability ? ip : random.pick(this.members.filter((one) => one !== ip))
     const server = this.getServer(chosen)
     return { server, label: `${server.name} (${chosen === ip ? 'master' : 'replica'})` }
   }
@@ -168,6 +221,19 @@ export class Testbed {
     return state!
   }
 
+  /** Gives a server that lost confirmed data time to copy it, before a fault can hit the other copies. */
+  async waitForRepair(): Promise<void> {
+    // The round reports a failure to converge.
+    await this.waitForConvergence(CONVERGENCE_TIMEOUT_MS).catch(() => undefined)
+  }
+
+  /** Runs this build's `netq` on a server, in this process, which is cheap enough for polling. */
+  runNetq(address: string, ...args: readonly string[]): Promise<CommandOutput> {
+    return runNetqInProcess(['--on', this.getServer(address).name, ...args], {
+      NETQ_DEMO: this.cluster.targetsFile,
+    })
+  }
+
   /** Runs `netq` on a server in a child process. */
   netq(on: string, ...args: readonly string[]): RunningCommand {
     return this.cluster.spawnNetq(on, ...args)
@@ -177,10 +243,7 @@ export class Testbed {
   program(server: LabServer, name: string, ...args: readonly string[]): RunningCommand {
     const env = { ...process.env, NETQ_ROOT: server.paths.root, NETQ_ADDRESS: server.address }
     const inside = this.network.inside(server.address)
-    return spawnCommand(
-      [...inside, process.execPath, join(this.options.programs, `${name}.js`), ...args],
-      env,
-    )
+    return spawnCommand([...inside, process.execPath, join(this.product, `${name}.js`), ...args], env)
   }
 
   /** Starts an attack on the first of these servers. */
@@ -204,10 +267,15 @@ export class Testbed {
   }
 
   /**
-   * Kills servers without a packet escaping, so that their peers and agents get no reset.
+   * Kills servers without a packet escaping, so that their peers and agents get no reset. Each disk
+   * keeps only what had reached it.
+   * @param prepareDamage called before a dead server loses its page cache, and its result afterward
    * @returns a function that reconnects one of them and starts it
    */
-  async powerOff(servers: readonly LabServer[]): Promise<(server: LabServer) => Promise<void>> {
+  async powerOff(
+    servers: readonly LabServer[],
+    prepareDamage?: (server: LabServer) => () => void,
+  ): Promise<(server: LabServer) => Promise<void>> {
     const listLinks = ({ address }: LabServer) =>
       this.network.addresses
         .filter((ip) => ip !== address)
@@ -221,7 +289,20 @@ export class Testbed {
     // Freeze first: cutting the links takes long enough for a running server to react to it.
     await Promise.all(servers.map((server) => this.signal(server, 'SIGSTOP')))
     for (const [from, to] of servers.flatMap(listLinks)) this.network.cut(from, to)
-    await Promise.all(servers.map((server) => server.kill()))
+    const crash = async (server: LabServer) => {
+      const disk = this.getDisk(server)
+      disk.thaw()
+      await server.kill()
+      // Nothing is awaited from here on, so that no overlapping fault can start a process in between.
+      const damage = prepareDamage?.(server)
+      disk.replace(disk.capture())
+      const run = join(server.paths.root, 'run')
+      for (const name of readdirSync(run)) rmSync(join(run, name), { recursive: true })
+      damage?.()
+      disk.sync()
+      this.tails.forget(server)
+    }
+    await Promise.all(servers.map(crash))
     return (server) => {
       for (const [from, to] of listLinks(server)) this.network.restore(from, to)
       return server.start()
@@ -231,7 +312,10 @@ export class Testbed {
   /** Removes whatever remains of any fault. */
   async healAll(): Promise<void> {
     this.network.heal()
+    this.firewall.clear()
     for (const server of this.servers) {
+      this.getDisk(server).thaw()
+      this.getDisk(server).free()
       this.disks.free(server.paths.root)
       this.clocks?.set(server.address, 0)
       await this.signal(server, 'SIGCONT')
@@ -246,6 +330,8 @@ export class Testbed {
 
   /** Stops everything. @param saveTo directory in which to save the files of servers and agents */
   async end(saveTo?: string): Promise<void> {
+    for (const disk of this.serverDisks.values()) disk.thaw()
+    this.pager?.stop()
     for (const server of this.servers) await this.signal(server, 'SIGCONT').catch(() => {})
     await Promise.all([
       this.deviceChecker?.stop(),
@@ -254,13 +340,24 @@ export class Testbed {
       ...this.servers.map((server) => server.kill()),
     ])
     this.network.remove()
-    if (saveTo !== undefined) {
-      mkdirSync(saveTo, { recursive: true })
-      for (const { journal } of this.agents) {
-        for (const path of [journal, `${journal}.log`])
-          if (existsSync(path)) cpSync(path, join(saveTo, path.split('/').at(-1)!))
-      }
+    try {
+      if (saveTo !== undefined) this.saveFiles(saveTo)
+    } finally {
+      for (const disk of this.serverDisks.values()) disk.remove()
+      this.disks.remove()
     }
-    this.disks.remove(saveTo)
+  }
+
+  private saveFiles(folder: string): void {
+    const sources = [
+      ...this.servers.map(({ paths }) => paths.root),
+      ...this.agents.flatMap(({ root, journal }) => [root, journal, `${journal}.log`]),
+    ]
+    mkdirSync(folder, { recursive: true })
+    for (const source of sources.filter((path) => existsSync(path))) {
+      // Sockets cannot be copied.
+      const filter = (path: string) => path !== join(source, 'run')
+      cpSync(source, join(folder, basename(source)), { recursive: true, filter })
+    }
   }
 }

@@ -7,6 +7,7 @@ import { type CheckResult, RoundChecker } from '../../../../lab/faults/checkers/
 import { findMajorityMaster } from '../../../../lab/faults/checkers/convergence.ts'
 import { LivenessChecker } from '../../../../lab/faults/checkers/liveness.ts'
 import { Testbed } from '../../../../lab/faults/testbed/testbed.ts'
+import { monotonicMs } from '../../../../lab/verify/agent-journal.ts'
 import { readSecrets } from '../../../../src/config/secrets.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { skip } from '../../../setup/skip.ts'
@@ -104,7 +105,7 @@ describe('RoundChecker with naive writers (negative controls)', () => {
     const { duplicated, faults } = await checked(async () => {
       // The master applies the writes, but its replies are dropped.
       testbed.network.cut(master, AGENTS_ADDRESS)
-      await until('the writers have given up', () => checker.msSinceLastAck() > 7000)
+      await until('the writers have given up', () => monotonicMs() - checker.findLastAckTime() > 7000)
       testbed.network.restore(master, AGENTS_ADDRESS)
       await checker.waitForProgress(30, 20_000)
     })

@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { findNetworkBlocker } from '../../../../lab/cluster/netns.ts'
-import { regressionRounds } from '../../../../lab/faults/regression-seeds.ts'
+import { regressionRounds } from '../../../../lab/faults/regression-rounds.ts'
 import { skip } from '../../../setup/skip.ts'
 import { sample } from '../../../support/thorough.ts'
 
@@ -25,19 +25,18 @@ describe('fault injection run', () => {
 
   it('passes one round and prints its summary', async () => {
     network()
-    const { out, status } = await faults('--seed', '1', '--rounds', '1')
-    expect(out).toMatch(/^S1 R1 +[\d.]+ s {2}CHECK passed: acknowledged \d{3,}, lost 0, duplicated 0, /m)
+    const { out, status } = await faults('--seed', '1', '--rounds', '1', '--episodes', 'short')
+    expect(out).toMatch(/^S1 R1 [\d:.]+ {2}CHECK passed: acknowledged \d{3,}, lost 0, duplicated 0, /m)
     expect(out).toMatch(
-      /\nSeed 1, \d+ min: 1 rounds, \d+ faults, 0 rounds with a violation\.\nChanges: acknowledged \d{3,}, lost 0, duplicated 0, rolled back by a restore \d+\.\nLongest write gap \d+ ms, slowest convergence \d+ ms\.\n$/,
+      /\nSeed 1, \d+ min: 1 rounds, \d+ faults, 0 rounds with a violation\.\nChanges: acknowledged \d{3,}, lost 0, duplicated 0, rolled back by a restore \d+\.\nLongest write gap \d+ ms, slowest convergence \d+ ms\.\nChecks applied: redundancy 0, naming 0, paging 0, recovery 1, true time 1, settings 1\.\n$/,
     )
     expect(status).toBe(0)
   })
 
-  const rounds = sample('regression rounds', regressionRounds, 1, (r) => `seed ${r.seed}, round ${r.round}`)
-  for (const { seed, round, defect } of rounds) {
-    it(`passes regression seed ${seed}, round ${round}: ${defect}`, async () => {
+  for (const round of sample('regression rounds', regressionRounds, 1, ({ defect }) => defect)) {
+    it(`passes the regression round in which ${round.defect}`, async () => {
       network()
-      const { out, status } = await faults('--seed', `${seed}`, '--round', `${round}`, '--rounds', '1')
+      const { out, status } = await faults('--regression', `${regressionRounds.indexOf(round) + 1}`)
       expect(out).toContain('CHECK passed')
       expect(status).toBe(0)
     })

@@ -2,7 +2,8 @@ import { describe, expect, it } from 'vitest'
 import { attackFaults } from '../../../../lab/faults/kinds/attackers.ts'
 import { listFaults } from '../../../../lab/faults/kinds/index.ts'
 import { parseOptions } from '../../../../lab/faults/options.ts'
-import { type FaultSpec, planRound } from '../../../../lab/faults/plan.ts'
+import { type FaultSpec, HELD_ROTATION, planHeldEpisode, planRound } from '../../../../lab/faults/plan.ts'
+import { regressionRounds } from '../../../../lab/faults/regression-rounds.ts'
 
 const faults: readonly FaultSpec[] = listFaults(true)
 const planInjections = (rounds: number) =>
@@ -65,6 +66,37 @@ describe('planRound', () => {
   })
 })
 
+describe('planHeldEpisode', () => {
+  const planKinds = (from: number, rounds: number, pool = faults) =>
+    Array.from({ length: rounds }, (_, i) => planHeldEpisode(7, from + i, pool)?.kind)
+
+  it('holds a latent fault, an impairment and an outage in any turn of the rotation', () => {
+    for (let from = 1; from < 10; from++) {
+      const effects = planKinds(from, HELD_ROTATION.length).map(
+        (kind) => faults.find((one) => one.kind === kind)!.held,
+      )
+      expect(new Set(effects)).toEqual(new Set(['latent', 'impairment', 'outage']))
+    }
+  })
+
+  it('eventually holds every fault that may be held, and no other', () => {
+    const holdable = faults.filter(({ held }) => held !== undefined).map(({ kind }) => kind)
+    expect(new Set(planKinds(1, 600))).toEqual(new Set(holdable))
+  })
+
+  it('holds a chosen kind in every round, if it may be held', () => {
+    const only = (kind: string) => faults.filter((one) => one.kind === kind)
+    expect(new Set(planKinds(1, 4, only('clock jump')))).toEqual(new Set(['clock jump']))
+    expect(planKinds(1, 1, only('switchover'))).toEqual([undefined])
+  })
+})
+
+it('has only known faults in the regression rounds', () => {
+  const known = [...faults, ...attackFaults].map(({ kind }) => kind)
+  const injections = regressionRounds.flatMap(({ episodes }) => episodes.flatMap((one) => one.injections))
+  for (const { kind } of injections) expect(known).toContain(kind)
+})
+
 describe('parseOptions', () => {
   it('parses seed, round and duration', () => {
     expect(parseOptions(['--seed', '5', '--round', '3', '--minutes', '0.5'])).toMatchObject({
@@ -78,5 +110,12 @@ describe('parseOptions', () => {
     expect(parseOptions(['--seeds', '5'])).toBe('--seeds is not an option.')
     expect(parseOptions(['--round', '0'])).toBe('--round needs a valid number, but got 0.')
     expect(parseOptions(['--seed'])).toBe('--seed needs a valid number, but got nothing.')
+    expect(parseOptions(['--episodes', 'long'])).toBe('--episodes needs all, short or held, but got long.')
+    expect(parseOptions(['--regression', '99'])).toMatch(
+      /^--regression needs a number from 1 to \d+, but got 99/,
+    )
+    expect(parseOptions(['--kinds', 'restore,fire'])).toMatch(
+      /but got restore,fire\. The kinds are: kill -9 redis, /,
+    )
   })
 })

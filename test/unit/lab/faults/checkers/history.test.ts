@@ -52,3 +52,18 @@ test('compares the servers with each other after a restore', async () => {
   )
   expect(found).toContain('the histories of ts01 and ts03 differ in agent1 at 20')
 })
+
+test('verifies only the changes since the clocks are right, on top of the earlier ones', async () => {
+  const YEAR_MS = 365 * 86_400_000
+  const wrong = steps.map(({ at, payload }) => ({ at: at > 3 && at < 8 ? at + YEAR_MS : at, payload }))
+  const batches = [{ ...taken[0]!, steps: wrong }]
+  const verify = (one: LabServer, clocksRightSince?: number) =>
+    new HistoryChecker().findViolations([one], batches, '20-0', false, clocksRightSince)
+  const [right, lacking] = [server('ts01', all), server('ts02', all.toSpliced(14, 1))]
+  expect(await verify(right)).not.toEqual([])
+  // With the checker's margin, the times after 7 count.
+  expect(await verify(right, 7 - 15_000)).toEqual([])
+  expect(await verify(lacking, 7 - 15_000)).toContain(
+    'the history of ts02 differs from the journal of agent1 at 15',
+  )
+})

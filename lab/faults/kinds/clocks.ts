@@ -1,0 +1,43 @@
+import type { LabServer } from '../../cluster/server.ts'
+import type { Random } from '../random.ts'
+import type { Testbed } from '../testbed/testbed.ts'
+import { type ActiveFault, activeFault, type Fault } from './fault.ts'
+
+const DAY_S = 86_400
+const STEPS_S = [10, 120, 3600, DAY_S, 365 * DAY_S, 8 * 365 * DAY_S]
+
+function stepClocks(
+  testbed: Testbed,
+  servers: readonly LabServer[],
+  on: string,
+  random: Random,
+): ActiveFault {
+  const seconds = random.pick(STEPS_S) * random.pick([-1, 1])
+  const setClocks = (offset: number) => {
+    for (const { address } of servers) testbed.clocks!.set(address, offset)
+  }
+  setClocks(seconds)
+  const size = Math.abs(seconds) < DAY_S ? `${seconds} s` : `${seconds / DAY_S} days`
+  return activeFault(`${on}: ${seconds > 0 ? '+' : ''}${size}, and back`, () => setClocks(0))
+}
+
+const clockJump: Fault = {
+  kind: 'clock jump',
+  weight: 3,
+  hold: [2000, 20_000],
+  held: 'latent',
+  async begin(testbed, random) {
+    const { server, label } = await testbed.pickVictim(random)
+    return stepClocks(testbed, [server], label, random)
+  },
+}
+
+const clockJumpOfAll: Fault = {
+  kind: 'clock jump of all servers',
+  weight: 1,
+  hold: [2000, 20_000],
+  held: 'latent',
+  begin: async (testbed, random) => stepClocks(testbed, testbed.memberServers, 'all', random),
+}
+
+export const clockFaults: readonly Fault[] = [clockJump, clockJumpOfAll]

@@ -1,0 +1,63 @@
+import { once } from 'node:events'
+import { createServer, type IncomingMessage } from 'node:http'
+import type { AddressInfo, Server } from 'node:net'
+import { json } from 'node:stream/consumers'
+import type { LabCluster } from '../../cluster/cluster.ts'
+import { expectSuccess } from '../../cluster/form.ts'
+import type { LabNetwork } from '../../cluster/netns.ts'
+import { publishInLab } from '../../fabric/port-forward.ts'
+import { monotonicMs } from '../../verify/agent-journal.ts'
+
+/** Below the range of ephemeral ports, and not one of netq's. */
+const WEBHOOK_PORT = 8099
+const WRITES_SUBJECT = 'Cluster cluster writes'
+
+/** A notification that writes have stopped or resumed. */
+export interface Page {
+  /** The monotonic time of its arrival. */
+  readonly time: number
+  readonly recovers: boolean
+  readonly text: string
+}
+
+interface WebhookBody {
+  readonly events: readonly {
+    readonly subject: string
+    readonly message: string
+    readonly recovers: boolean
+  }[]
+}
+
+/** A webhook receiver. It appears on each server's loopback, so that no network fault excuses a notifier. */
+export class Pager {
+  /** In order of arrival. */
+  readonly pages: Page[] = []
+  private readonly server = createServer((request, response) => {
+    this.record(request).then(
+      () => response.writeHead(204).end(),
+      () => response.writeHead(500).end(),
+    )
+  })
+  private readonly listeners: Server[] = []
+
+  /** Starts the receiver, and adds it as a notification channel. */
+  async start(cluster: LabCluster, network: LabNetwork): Promise<void> {
+    await once(this.server.listen(0, '127.0.0.1'), 'listening')
+    const { port } = this.server.address() as AddressInfo
+    for (const address of cluster.addresses)
+      this.listeners.push(await publishInLab(network.inside(address), '127.0.0.1', port, WEBHOOK_PORT))
+    const channel = ['pager', 'url', `http://127.0.0.1:${WEBHOOK_PORT}/`, 'secret', 'the secret of this lab']
+    await expectSuccess(cluster.netq('ts01', 'config', 'ts', 'add', 'notifier', 'webhook', ...channel))
+  }
+
+  stop(): void {
+    for (const listener of [this.server, ...this.listeners]) listener.close()
+    this.server.closeAllConnections()
+  }
+
+  private async record(request: IncomingMessage): Promise<void> {
+    const { events } = (await json(request)) as WebhookBody
+    for (const { subject, message, recovers } of events)
+      if (subject === WRITES_SUBJECT) this.pages.push({ time: monotonicMs(), recovers, text: message })
+  }
+}
