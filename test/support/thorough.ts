@@ -1,4 +1,5 @@
 import { appendFileSync } from 'node:fs'
+import { test } from 'vitest'
 
 /** `NETQ_TEST_THOROUGH=1 npm test` runs long loops in full. The figures in docs/ come from such runs. */
 export const thorough = process.env.NETQ_TEST_THOROUGH === '1'
@@ -12,6 +13,11 @@ export const countRuns = (count: number): number => (quick ? Math.ceil(count * Q
 
 /** Returns the cases of a long loop to run. */
 export const selectCases = <T>(all: readonly T[]): T[] => pickEvenly(all, countRuns(all.length))
+
+/** Declares a test that needs seconds of CPU for the size of its input. Plain `npm test` leaves it out. */
+export function testAtScale(name: string, run: () => unknown, timeoutMs?: number): void {
+  if (!quick) test(name, run, timeoutMs)
+}
 
 const pickEvenly = <T>(all: readonly T[], count: number): T[] =>
   Array.from({ length: count }, (_, i) => all[Math.floor(((i + 0.5) * all.length) / count)]!)

@@ -2,6 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import type { Row, TableChange } from '../../../src/tables/core/table.ts'
 import { findTable, tables } from '../../../src/tables/index.ts'
+import { countRuns } from '../../support/thorough.ts'
 
 /**
  * Formats the event of a change as `severity message`, with `(recovery)` appended if it resolves a problem.
@@ -473,7 +474,7 @@ describe('arbitrary rows', () => {
           expect(event.message.length).toBeLessThan(1000)
           expect(event.about.length).toBeGreaterThan(0)
         }),
-        { numRuns: 300 },
+        { numRuns: countRuns(300) },
       )
     },
   )

@@ -10,6 +10,7 @@ import { tables } from '../../../src/tables/index.ts'
 import type { LinuxTableDefinition } from '../../../src/tables/linux/core/linux-table.ts'
 import { linuxTables } from '../../../src/tables/linux/index.ts'
 import { agent, FakeReader, NOW, show, stored } from '../../support/query/fake-reader.ts'
+import { countRuns } from '../../support/thorough.ts'
 import {
   getFixtureOutputs,
   getFixtureSourceName,
@@ -83,7 +84,7 @@ describe.each(screenFixtureFiles.map((file) => [basename(file), file] as const))
             expect(findMistypedFields(table, row)).toEqual([])
           }
         }),
-        { numRuns: 50 },
+        { numRuns: countRuns(50) },
       )
     },
   )

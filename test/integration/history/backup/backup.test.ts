@@ -38,6 +38,7 @@ import {
 } from '../../../../src/store/history-backup-layout.ts'
 import { decryptWithAge, generateAgeKey } from '../../../support/age.ts'
 import { corruptChunk, readRowsAt } from '../../../support/history/backfill.ts'
+import { countRuns } from '../../../support/thorough.ts'
 
 const PREFIX = `nq:${'ab'.repeat(12)}:`
 const RESTORE_ID = '10.0.0.5-1f'
@@ -217,7 +218,7 @@ test('a restore recovers every point in time, whenever backups, compaction, prun
         expect(restored.listStaged()).toEqual([])
       },
     ),
-    { numRuns: 15 },
+    { numRuns: countRuns(15) },
   )
 })
 

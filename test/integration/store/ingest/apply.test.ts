@@ -10,6 +10,7 @@ import {
 import { isSampleInterfaceName } from '../../../../src/model/protocol/samples.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { startStore } from '../../../support/redis.ts'
+import { countRuns } from '../../../support/thorough.ts'
 
 let store: Awaited<ReturnType<typeof startStore>>
 let network: Redis
@@ -267,7 +268,7 @@ describe('netq_apply', () => {
         if (reply) lastSeq = Number(reply[1])
         for (const row of Object.values(await state())) expect(row).toMatch(/^\{[^\n]*\}$/)
       }),
-      { numRuns: 400 },
+      { numRuns: countRuns(400) },
     )
   })
 
@@ -284,7 +285,7 @@ describe('netq_apply', () => {
           expect(seqs).toEqual(Array.from({ length: lastSeq }, (_, i) => i + 1))
         },
       ),
-      { numRuns: 60 },
+      { numRuns: countRuns(60) },
     )
   })
 })

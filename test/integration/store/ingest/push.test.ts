@@ -17,6 +17,7 @@ import { buildLuaLibrary } from '../../../../src/store/client/lua-library.ts'
 import { BatchRejectedError, IngestSession } from '../../../../src/store/ingest/session.ts'
 import { connect } from '../../../support/connection.ts'
 import { startStore } from '../../../support/redis.ts'
+import { countRuns } from '../../../support/thorough.ts'
 
 let store: Awaited<ReturnType<typeof startStore>>
 let network: Redis
@@ -213,7 +214,7 @@ describe('netq_push', () => {
           expect(stored).toEqual(new Map([...model.rows].sort()))
         },
       ),
-      { numRuns: 150 },
+      { numRuns: countRuns(150) },
     )
   })
 })

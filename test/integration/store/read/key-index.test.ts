@@ -10,6 +10,7 @@ import { formatRowKey, type Row } from '../../../../src/tables/core/table.ts'
 import { findTable } from '../../../../src/tables/index.ts'
 import { NOW, show } from '../../../support/query/fake-reader.ts'
 import { startStore } from '../../../support/redis.ts'
+import { countRuns } from '../../../support/thorough.ts'
 import { until } from '../../../support/until.ts'
 
 let store: Awaited<ReturnType<typeof startStore>>
@@ -156,8 +157,8 @@ test('lookups and counts equal a plain scan after any changes, including invalid
         expect(await query(request, index), JSON.stringify(request)).toEqual(await query(request))
     }
   })
-  await fc.assert(property, { numRuns: 20 })
-}, 60_000)
+  await fc.assert(property, { numRuns: countRuns(20) })
+})
 
 const countRoutes = async (hostname: string, index: KeyIndex) =>
   (await query({ question: 'ip-routes', hostname, args: { count: true } }, index)).count

@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { startStore } from '../../../support/redis.ts'
+import { testAtScale } from '../../../support/thorough.ts'
 
 let store: Awaited<ReturnType<typeof startStore>>
 beforeEach(async () => {
@@ -101,7 +102,7 @@ test("reads megabyte rows in small pages, to stay within Redis' output limit", a
   expect(rows).toHaveLength(30)
 })
 
-test('limits a result to 64 MiB by dropping the largest host, and reports it', async () => {
+testAtScale('limits a result to 64 MiB by dropping the largest host, and reports it', async () => {
   const { admin, secrets } = store
   const { state } = buildStoreKeys(secrets.prefix)
   const long = `1 2 ${JSON.stringify({ interface: 'x'.repeat(1_000_000) })}`

@@ -5,6 +5,7 @@ import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { Spool } from '../../../../src/agent/spool/spool.ts'
 import { FakeStore, recordingLog } from '../../../support/agent/helpers.ts'
+import { countRuns } from '../../../support/thorough.ts'
 
 /** Model state: a spool, the store that it pushes to, and every payload appended so far. */
 class Model {
@@ -132,7 +133,7 @@ function check(capBytes: number, step: fc.Arbitrary<Step>): void {
         model.end()
       }
     }),
-    { numRuns: 150 },
+    { numRuns: countRuns(150) },
   )
 }
 

@@ -8,6 +8,7 @@ import {
 } from '../../../../src/history/read/change-scan.ts'
 import { HistoryDb } from '../../../../src/history/storage/history-db.ts'
 import { HOSTS, type Rows, recordSteps, steps, TABLES } from '../../../support/history/random.ts'
+import { countRuns } from '../../../support/thorough.ts'
 
 const toKey = ({ hostname, table, key }: RowTransition) => `${hostname} ${table} ${key}`
 
@@ -54,6 +55,6 @@ test('applying the changes of a range to its first state yields its last state',
       expect(few.found.filter(isLate)).toEqual(newest.found.filter(isLate))
       db.close()
     }),
-    { numRuns: 200 },
+    { numRuns: countRuns(200) },
   )
 })

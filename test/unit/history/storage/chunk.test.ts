@@ -8,6 +8,7 @@ import { readStateAt } from '../../../../src/history/read/point-in-time-reader.t
 import { decodeChunk, encodeChunk, type RowChange } from '../../../../src/history/storage/chunk.ts'
 import { HistoryDb } from '../../../../src/history/storage/history-db.ts'
 import { HOSTS, recordSteps, steps, TABLES } from '../../../support/history/random.ts'
+import { countRuns } from '../../../support/thorough.ts'
 
 test('the state at every timestamp matches a replay of the log, however much is compacted', () => {
   fc.assert(
@@ -25,7 +26,7 @@ test('the state at every timestamp matches a replay of the log, however much is 
       }
       db.close()
     }),
-    { numRuns: 150 },
+    { numRuns: countRuns(150) },
   )
 })
 

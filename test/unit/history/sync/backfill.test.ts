@@ -7,6 +7,7 @@ import { readExportableRanges } from '../../../../src/history/sync/export.ts'
 import { createLog } from '../../../support/format-fixtures.ts'
 import { backfillFrom, readChanges, readRowsAt } from '../../../support/history/backfill.ts'
 import { recordSteps, steps } from '../../../support/history/random.ts'
+import { countRuns } from '../../../support/thorough.ts'
 
 const scenario = fc.tuple(steps, fc.nat(), fc.nat(), fc.constantFrom(1, 2 ** 20))
 
@@ -30,7 +31,7 @@ test('restores every missed state and change from a peer', async () => {
       expect(changes(incomplete)).toEqual(expected)
       for (const db of [complete, incomplete]) db.close()
     }),
-    { numRuns: 200 },
+    { numRuns: countRuns(200) },
   )
 })
 

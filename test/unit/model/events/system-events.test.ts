@@ -2,6 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { clusterChangeToEvent, toAgentEvent } from '../../../../src/model/events/system-events.ts'
 import type { EventDraft, Row } from '../../../../src/tables/core/table.ts'
+import { countRuns } from '../../../support/thorough.ts'
 
 const formatEvent = (draft: EventDraft | undefined) =>
   draft && `${draft.severity} ${draft.message}${draft.recovers ? ' (over)' : ''}`
@@ -329,7 +330,7 @@ it('produces a single printable line or no event for any row contents', () => {
         expect(event.message.length).toBeLessThan(1000)
       }
     }),
-    { numRuns: 1000 },
+    { numRuns: countRuns(1000) },
   )
 })
 

@@ -6,6 +6,7 @@ import { MAX_CONDITIONS } from '../../../../src/notifier/alerts/condition-table.
 import { NetworkGraph } from '../../../../src/notifier/alerts/network-graph.ts'
 import { AlertTracker } from '../../../../src/notifier/alerts/tracker.ts'
 import { parseNotifierSections } from '../../../../src/notifier/config/parse.ts'
+import { testAtScale } from '../../../support/thorough.ts'
 
 const START = 1_800_000_000_000
 
@@ -679,7 +680,7 @@ describe('grouping', () => {
     expect(simulation.run(11).events.map(({ alert }) => alert.conditionCount)).toEqual([2, 1])
   })
 
-  test('the numbers of alerts and conditions are bounded, and the excess is counted', () => {
+  testAtScale('the numbers of alerts and conditions are bounded, and the excess is counted', () => {
     const links = Array.from({ length: MAX_CONDITIONS + 7 }, (_, i) => link(`leaf${i}`, 'swp1'))
     const simulation = new Simulation().raise(...links).run(11)
     expect(simulation.alerts.length).toBeLessThanOrEqual(501)

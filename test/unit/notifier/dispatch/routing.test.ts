@@ -4,6 +4,7 @@ import { type Event, SEVERITIES } from '../../../../src/notifier/channels/types.
 import { type NotifierSettings, parseNotifierSections } from '../../../../src/notifier/config/parse.ts'
 import { explainRouting, routeEvent } from '../../../../src/notifier/dispatch/routing.ts'
 import { notification } from '../../../support/notifier/receiver.ts'
+import { countRuns } from '../../../support/thorough.ts'
 
 const integrations = `
 notifier-integrations:
@@ -183,7 +184,7 @@ describe('arbitrary events', () => {
         expect(names[0]).toBe('syslog')
         expect(explainRouting(event, settings).lines.at(-1)).toBe(`Sent to: ${names.join(', ')}`)
       }),
-      { numRuns: 500 },
+      { numRuns: countRuns(500) },
     )
   })
 

@@ -8,6 +8,7 @@ import { toCheckFinding } from '../../../../src/validation/engine/evaluate.ts'
 import type { CheckTest } from '../../../../src/validation/engine/types.ts'
 import { NOW, SECOND, show } from '../../../support/query/fake-reader.ts'
 import { HistoryFixture } from '../../../support/query/history-fixture.ts'
+import { countRuns } from '../../../support/thorough.ts'
 
 const MINUTE = 60 * SECOND
 
@@ -191,6 +192,6 @@ it('finds the same start time as running the check at every timestamp', async ()
       const expected = lastPassed === times.length - 1 ? [] : Array(2).fill(times[lastPassed + 1]! / 1000)
       expect(since).toEqual(expected)
     }),
-    { numRuns: 40 },
+    { numRuns: countRuns(40) },
   )
 })

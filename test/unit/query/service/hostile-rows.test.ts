@@ -5,7 +5,7 @@ import type { Row, StoredRow } from '../../../../src/tables/core/table.ts'
 import { tables } from '../../../../src/tables/index.ts'
 import { agent, FakeReader, HOUR, NOW, SECOND, show, stored } from '../../../support/query/fake-reader.ts'
 import { HistoryFixture } from '../../../support/query/history-fixture.ts'
-import { selectCases } from '../../../support/thorough.ts'
+import { selectCases, testAtScale } from '../../../support/thorough.ts'
 
 /*
  * Any host can push arbitrary rows of up to 1 MB each. Query cost must not grow quadratically with their
@@ -74,7 +74,7 @@ it.each(selectCases(queryNames))(
   },
 )
 
-it('checks stay fast and complete when one host has over 10,000 rows in every table', async () => {
+testAtScale('checks stay fast and complete when one host has over 10,000 rows in every table', async () => {
   const row = (i: number): Row => ({
     interface: `swp${i}`,
     type: 'bridge',
@@ -104,7 +104,7 @@ it('checks stay fast and complete when one host has over 10,000 rows in every ta
   expect(unknownNodes).not.toContainEqual(expect.objectContaining({ hostname: 'rogue' }))
 })
 
-it('changes and diff stay fast when a huge list is replaced', async () => {
+testAtScale('changes and diff stay fast when a huge list is replaced', async () => {
   const history = new HistoryFixture(NOW - 5 * HOUR)
   onTestFinished(() => history.close())
   const vni = (replicationList: readonly string[]) => ({
@@ -122,7 +122,7 @@ it('changes and diff stay fast when a huge list is replaced', async () => {
     ).toBeLessThan(MAX_CPU_MS)
 })
 
-it('key-changes stays fast when a huge row is replaced', async () => {
+testAtScale('key-changes stays fast when a huge row is replaced', async () => {
   const history = new HistoryFixture(NOW - 5 * HOUR)
   onTestFinished(() => history.close())
   const { fields } = tables.find(({ name }) => name === 'link')!

@@ -5,6 +5,7 @@ import type { CustomCheck } from '../../../../src/model/settings/custom-check.ts
 import type { Row } from '../../../../src/tables/core/table.ts'
 import { agent, FakeReader, HOUR, NOW, show, stored } from '../../../support/query/fake-reader.ts'
 import { HistoryFixture } from '../../../support/query/history-fixture.ts'
+import { testAtScale } from '../../../support/thorough.ts'
 
 /* These queries must not depend on reading all rows at once, which the store refuses for large hosts. */
 
@@ -125,7 +126,7 @@ it('reads only the hosts and keys that the SQL selects', async () => {
   expect(pages.flatMap(({ rows }) => rows)).toHaveLength(1)
 })
 
-it('aggregates a host with more than 64 MiB of selected values in SQL', async () => {
+testAtScale('aggregates a host with more than 64 MiB of selected values in SQL', async () => {
   const reason = 'x'.repeat(2 ** 20)
   const reader = buildReader({ leaf01: { bgp: buildRows(65, (i) => ({ peerName: `p${i}`, reason })) } })
   const sql = 'select count(*) as n, sum(length(reason)) as chars from bgp'

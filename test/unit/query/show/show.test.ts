@@ -14,6 +14,7 @@ import {
   stored,
 } from '../../../support/query/fake-reader.ts'
 import { captured, getLinuxTable, handwritten } from '../../../support/tables/fixtures.ts'
+import { testAtScale } from '../../../support/thorough.ts'
 
 const interfaces = getLinuxTable('link').parse([handwritten('addr'), handwritten('vlan')])
 const uplinks = interfaces.filter((row) => ['swp1', 'swp2', 'swp10'].includes(String(row.interface)))
@@ -217,7 +218,7 @@ describe('the show command', () => {
     await expect(show(wrong, fabric(), NOW)).rejects.toThrow('invalid IPv4 address or prefix "10.0.0.300"')
   })
 
-  it('renders 200,000 rows from 100 hosts within seconds', async () => {
+  testAtScale('renders 200,000 rows from 100 hosts within seconds', async () => {
     const routes = getLinuxTable('route').parse([captured('route4'), '[]', captured('addr')])
     const hosts = Array.from({ length: 100 }, (_, i) => `leaf${i}`)
     const rows = hosts.flatMap((host) =>

@@ -1,6 +1,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { FakeNetwork, linkLocal } from '../../../support/query/fake-network.ts'
 import { NOW, show } from '../../../support/query/fake-reader.ts'
+import { testAtScale } from '../../../support/thorough.ts'
 
 /** A host with exponentially many paths to one address: each VRF leaks into two others. */
 function createEndlessNetwork(): FakeNetwork {
@@ -21,7 +22,7 @@ function createEndlessNetwork(): FakeNetwork {
   return network.put('vxlan', 'rogue', { ...tunnel, replicationList: [vtep] })
 }
 
-it('truncates an endless trace, and serves other queries meanwhile', async () => {
+testAtScale('truncates an endless trace, and serves other queries meanwhile', async () => {
   const network = createEndlessNetwork()
   const args = {
     mac: '02:00:00:00:00:99',

@@ -3,6 +3,7 @@ import { describe, expect, it, vi } from 'vitest'
 import type { StoredRow } from '../../../../src/tables/core/table.ts'
 import { FakeNetwork, linkLocal } from '../../../support/query/fake-network.ts'
 import { NOW, show } from '../../../support/query/fake-reader.ts'
+import { countRuns } from '../../../support/thorough.ts'
 import { getMac, leafSpine, overlay, traceJson } from '../../query/trace/helpers.ts'
 
 async function check(network: FakeNetwork, hostname?: string) {
@@ -305,7 +306,7 @@ it('fails exactly when a trace between two VTEPs is dropped, under random faults
           verdicts.add((await traceJson(network, `10.0.0.${to}`, `10.0.0.${from}`)).verdict)
       expect((await check(network)).verdict).toBe(verdicts.has('dropped') ? 'failed' : 'passed')
     }),
-    { numRuns: 40 },
+    { numRuns: countRuns(40) },
   )
 })
 
@@ -327,6 +328,6 @@ it('survives missing and mistyped fields', async () => {
       await check(network)
       await traceJson(network, '172.16.10.102', 'server01', { bidir: true })
     }),
-    { numRuns: 40 },
+    { numRuns: countRuns(40) },
   )
 })
