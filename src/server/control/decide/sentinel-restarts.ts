@@ -9,9 +9,18 @@ import {
 import type { ControlAction, ControlDecision, ControlDecisionInput } from './types.ts'
 
 /** Minimum time between restarts for the same removed servers, which may announce themselves again. */
-const MIN_RESTART_INTERVAL_MS = 30_000
+export const MIN_RESTART_INTERVAL_MS = 30_000
+const MAX_RESTART_INTERVAL_MS = 3_600_000
 /** Time that a Sentinel may disagree with the majority. Hello messages correct it within 2 s. */
 const MAX_DISAGREEMENT_MS = 8000
+
+/** Each restart costs a vote for some seconds, so the pause grows fourfold with each that did not help. */
+function isRestartTooSoon({ sinceSentinelRestartMs, sentinelRestarts = 1 }: ControlDecisionInput): boolean {
+  return (
+    sinceSentinelRestartMs <
+    Math.min(MAX_RESTART_INTERVAL_MS, MIN_RESTART_INTERVAL_MS * 4 ** (sentinelRestarts - 1))
+  )
+}
 
 /**
  * Restarts a Sentinel that still knows removed servers, because it would count them toward its majority.
@@ -29,7 +38,7 @@ export function decideStaleSentinelRestart(
   if (isFailoverInProgress(members) || [...members.values()].some((r) => r.sentinel?.masterDown))
     return undefined
   const isRepeat = removedServers.every((ip) => view.restartedFor.includes(ip))
-  if (isRepeat && view.sinceSentinelRestartMs < MIN_RESTART_INTERVAL_MS) return undefined
+  if (isRepeat && isRestartTooSoon(view)) return undefined
   // The restarted Sentinel takes its epoch from the store. With an older epoch, its peers would ignore it.
   if (view.mine.redis!.epoch < view.mine.sentinel!.epoch) return undefined
   if (
@@ -58,7 +67,7 @@ export function decideDisagreeingSentinelRestart(
   // Ignore the local Sentinel's master-down flag, which refers to the old master.
   const isMasterDown = [...members.values()].some((r) => r.ip !== view.self && r.sentinel?.masterDown)
   if (isMasterDown || members.get(sentinelMaster)?.redis?.role !== 'master') return undefined
-  if (view.sinceSentinelRestartMs < MIN_RESTART_INTERVAL_MS) return undefined
+  if (isRestartTooSoon(view)) return undefined
   return toDecision({ do: 'stop-sentinel' }, 'sentinel-astray', {
     watches: sentinel.master,
     master: sentinelMaster,

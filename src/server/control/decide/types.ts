@@ -15,6 +15,8 @@ export interface ControlDecisionInput {
   readonly splitBrainMs: number
   /** Time since the local Sentinel was last stopped for a restart. */
   readonly sinceSentinelRestartMs: number
+  /** The number of restarts since the local Sentinel last stayed in order; undefined for none. */
+  readonly sentinelRestarts?: number
   /** The removed servers that caused that restart. */
   readonly restartedFor: readonly string[]
   /** Time for which the local Redis has followed a master other than the Sentinels' choice. */

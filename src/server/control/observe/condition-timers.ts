@@ -1,6 +1,12 @@
 import type { PeerPollResult, ServerReport } from '../../../model/cluster/server-report.ts'
 import { findReachableSuccessor } from '../decide/blocked-paths.ts'
-import { collectReports, findSentinelMaster, type ReportsByAddress } from '../decide/cluster-facts.ts'
+import {
+  collectReports,
+  findSentinelMaster,
+  listRemovedServers,
+  type ReportsByAddress,
+} from '../decide/cluster-facts.ts'
+import { MIN_RESTART_INTERVAL_MS } from '../decide/sentinel-restarts.ts'
 import type { ControlAction, ControlDecisionInput } from '../decide/types.ts'
 import { RedisRetryPacer } from './redis-retries.ts'
 
@@ -30,6 +36,7 @@ export class ConditionTimers {
   private noQuorumSince: number | undefined
   private appliedConfigKey = ''
   private sentinelRestarted = Number.NEGATIVE_INFINITY
+  private sentinelRestarts = 0
   private switchoverFailed: number | undefined
   private restartedFor: readonly string[] = []
 
@@ -68,6 +75,11 @@ export class ConditionTimers {
     this.wrongMasterSince = isWrongMaster(mine.redis?.follows) ? (this.wrongMasterSince ?? now) : undefined
     const sentinelDisagrees = isWrongMaster(mine.sentinel?.master)
     this.sentinelDisagreesSince = sentinelDisagrees ? (this.sentinelDisagreesSince ?? now) : undefined
+    const isSentinelInOrder =
+      mine.sentinel &&
+      !sentinelDisagrees &&
+      listRemovedServers(mine.sentinel, mine.desired?.order ?? []).length === 0
+    if (isSentinelInOrder && now - this.sentinelRestarted > MIN_RESTART_INTERVAL_MS) this.sentinelRestarts = 0
     this.standaloneSince = mine.desired?.formed ? undefined : (this.standaloneSince ?? now)
     const isUnreachable = findReachableSuccessor(reports, mine.desired?.order ?? []) !== undefined
     this.unreachableSince = isUnreachable ? (this.unreachableSince ?? now) : undefined
@@ -80,6 +92,7 @@ export class ConditionTimers {
       ...(this.localMasterSeen === undefined ? {} : { sinceLocalMasterDiedMs: now - this.localMasterSeen }),
       sinceSentinelRestartMs: now - this.sentinelRestarted,
       restartedFor: this.restartedFor,
+      ...(this.sentinelRestarts > 0 && { sentinelRestarts: this.sentinelRestarts }),
       splitBrainMs: now - (this.splitBrainSince ?? now),
       ...(this.stagedOrphanSince === undefined ? {} : { stagedOrphanMs: now - this.stagedOrphanSince }),
       ...(this.unstaged === undefined ? {} : { unstagedMs: now - this.unstaged.since }),
@@ -102,6 +115,7 @@ export class ConditionTimers {
     if (action.do === 'rewrite-aof') this.retries.recordRewrite()
     if (action.do === 'stop-sentinel') {
       this.sentinelRestarted = this.now()
+      this.sentinelRestarts++
       this.restartedFor = action.removedServers ?? []
     }
   }
