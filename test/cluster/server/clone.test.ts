@@ -20,14 +20,14 @@ test('a clone of a member says so, stays out, and joins with a new identity', as
   const clone = new LabServer('ts04', a.replace(/\d+$/, '8'), join(cluster.folder, 'ts04'))
   const order = [a, b, clone.address]
   await cluster.load()
-  await cluster.getServer('ts03').kill()
   for (const name of ['etc', 'var']) {
     const filter = (path: string) => existsSync(path) && !statSync(path).isSocket()
     cpSync(join(original.paths.root, name), join(clone.paths.root, name), { recursive: true, filter })
   }
   clone.startsNetqdOnDemand = true
   cluster.add(clone)
-  await clone.start()
+  await cluster.start()
+  await cluster.getServer('ts03').kill()
   await until('the clone reports its status', async () => {
     expect(await cluster.showServers('ts04')).toEqual([`${clone.address} unknown - clone or changed address`])
     return true
