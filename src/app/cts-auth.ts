@@ -1,4 +1,5 @@
 import { Daemon, startLoop } from '../platform/daemon/daemon.ts'
+import { SearchingAgentDetector } from '../server/health/searching-agents.ts'
 import { grantRenames } from '../server/hosts/renames.ts'
 import { DeviceAssigner } from '../server/pollers/assigner.ts'
 import { ProbeAssigner } from '../server/probes/assigner.ts'
@@ -73,13 +74,22 @@ export class ClusterDaemon extends Daemon<ClusterDaemonDeps> {
   }
 }
 
-function startAgentLoops(deps: ClusterDaemonDeps, { local, controller }: ControlLoop): void {
+function startAgentLoops(
+  deps: ClusterDaemonDeps,
+  { local, controller, observer, addReportFields }: ControlLoop,
+): void {
   const openStore = async () => ({
     redis: await local.redisWithLongTimeout(),
     keys: buildStoreKeys(controller.secrets.prefix),
     prefix: controller.secrets.prefix,
   })
   startLoop(deps, 'host renames', async () => grantRenames(await openStore().catch(() => undefined)))
+  const searching = new SearchingAgentDetector(async () => {
+    const redis = observer.last?.view.mine.redis
+    return redis?.linkUp && !redis.lost ? local.redisWithLongTimeout() : undefined
+  })
+  addReportFields(() => searching.reportFields)
+  startLoop(deps, 'searching agents', () => searching.poll())
   const probeAssigner = new ProbeAssigner(openStore)
   startLoop(deps, 'probe assignment', () => probeAssigner.poll())
   const deviceAssigner = new DeviceAssigner(openStore, deps.log)

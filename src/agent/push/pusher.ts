@@ -1,7 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Batch } from '../../model/protocol/batch.ts'
 import { formatConnectionName } from '../../model/protocol/connection-name.ts'
-import { HEALTHY_PROBE_INTERVAL_MS } from '../../model/protocol/heartbeat-timing.ts'
 import { OPTIONAL_SAMPLE_KINDS } from '../../model/protocol/samples.ts'
 import { describeUnexpectedError, errorMessage, isProgrammingError, type Logger } from '../../platform/log.ts'
 import { createAgentDialer, type DialOptions, probeTlsSupport } from '../../store/ingest/dial.ts'
@@ -31,6 +30,7 @@ import { MAX_RETRY_DELAY_MS, MasterSearch, withJitter } from './master-search.ts
 import { RefusalBackoff } from './refusal-backoff.ts'
 import { StallWatch } from './stall-watch.ts'
 import { PushStatusReporter } from './status-reporter.ts'
+import { UnreachableReplicaTracker } from './unreachable-replicas.ts'
 
 const MAX_BATCHES_PER_PUSH = 64
 const MIN_HEARTBEAT_INTERVAL_MS = 100
@@ -42,6 +42,8 @@ const MAX_THROTTLE_MS = 10_000
 const HOSTNAME_CONFLICT_RETRY_MS = 10_000
 /** The other servers are probed while connected, so that the status shows a recovery within seconds. */
 const PROBE_INTERVAL_MS = 10_000
+/** With the probe that confirms it, a blocked replica is reported within 30 s. */
+const HEALTHY_PROBE_INTERVAL_MS = 15_000
 
 interface PusherOptions {
   readonly host: string
@@ -86,6 +88,7 @@ export class Pusher {
   private readonly status: PushStatusReporter
   private readonly throttledLog: ThrottledLog
   private readonly refusals = new RefusalBackoff()
+  private readonly unreachable = new UnreachableReplicaTracker()
   private readonly abortController = new AbortController()
   private running: Promise<void> = Promise.resolve()
   private highestSentSeq = 0
@@ -252,7 +255,11 @@ export class Pusher {
         nextHeartbeat = now + heartbeatMs
         lastHeartbeat = now
         // An idle agent learns about server changes only from this response.
-        const request = session.sendHeartbeat(Date.now(), heartbeat.getAgentInfo(), probes?.assignmentVersion)
+        const request = session.sendHeartbeat(
+          Date.now(),
+          { ...heartbeat.getAgentInfo(), ...this.unreachable.info },
+          probes?.assignmentVersion,
+        )
         const info = await this.stallWatch.waitForReply(request, master.ip).catch((error: unknown) => {
           if (!(error instanceof RequestRefusedError)) throw error
           // Batches do not depend on heartbeats, so they keep flowing.
@@ -274,7 +281,7 @@ export class Pusher {
       if (now >= nextProbe || probedServers !== state.servers.join()) {
         nextProbe = now + PROBE_INTERVAL_MS
         probedServers = state.servers.join()
-        void this.probeOtherServers(session.ip).then(async (allAgree) => {
+        void this.probeOtherServers(master).then(async (allAgree) => {
           // A connection can last for months, and TLS may have become available since it was opened.
           if (!master.secure)
             canUpgradeToTls ||= await probeTlsSupport(
@@ -373,11 +380,13 @@ export class Pusher {
   }
 
   /** Updates the status of the other servers. Returns true if all of them follow this master. */
-  private async probeOtherServers(masterIp: string): Promise<boolean> {
-    const { tried, agree } = await this.search.finder.checkOtherServers(masterIp)
+  private async probeOtherServers(master: MasterConnection): Promise<boolean> {
+    const { tried, agree, unreachable } = await this.search.finder.checkOtherServers(master.ip)
+    if (await this.unreachable.update(unreachable, this.deps.state.servers.length, master))
+      this.deps.outbox.requestHeartbeat()
     const { current } = this.status
     // The list is replaced as a whole, so that servers that were removed disappear from the status.
-    if (current?.state === 'connected' && current.master === masterIp && !this.isStopped)
+    if (current?.state === 'connected' && current.master === master.ip && !this.isStopped)
       this.status.publish({ ...current, servers: this.deps.state.servers, tried })
     return agree
   }

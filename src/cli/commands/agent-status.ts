@@ -1,4 +1,3 @@
-import { HEALTHY_PROBE_INTERVAL_MS } from '../../model/protocol/heartbeat-timing.ts'
 import type { AgentStatusFile } from '../../model/protocol/local-api.ts'
 import { readFileIfExists } from '../../platform/files.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
@@ -18,8 +17,8 @@ export interface LocalAgentState {
   readonly newerFormat?: number
 }
 
-/** The agent updates its status each time it polls the other servers. Two missed updates suggest a hang. */
-const MAX_STATUS_AGE_MS = 2 * HEALTHY_PROBE_INTERVAL_MS
+/** Agents of every release update their status at least once a minute. Two missed updates suggest a hang. */
+const MAX_STATUS_AGE_MS = 120_000
 
 /** @param pid PID of the running agent; a status file left by an earlier process is ignored */
 export function readLocalAgentState(paths: InstallPaths, pid: number | undefined): LocalAgentState {

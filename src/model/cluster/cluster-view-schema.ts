@@ -3,7 +3,7 @@ import { decodeServerStatus } from '../messages/server-status.ts'
 import { optionalField, type SchemaOutput, uncheckedField } from '../schemas.ts'
 import { MAX_THROTTLED_ADDRESSES } from './connection-stats.ts'
 import { certificateValiditySchema } from './installed-certificate.ts'
-import { backupStatusSchema } from './server-report.ts'
+import { backupStatusSchema, searchingAgentsSchema } from './server-report.ts'
 
 const bytes = z.number()
 const shortText = z.string().max(2000)
@@ -39,6 +39,7 @@ const server = z
     /** See ServerReport. */
     notifierSilentSeconds: optionalField(z.number()),
     auditBacklog: optionalField(z.number()),
+    searchingAgents: optionalField(searchingAgentsSchema),
     isDrill: optionalField(z.literal(true)),
   })
   .transform(({ status, state, ...rest }) => ({ ...rest, status: decodeServerStatus({ status, state }) }))

@@ -221,6 +221,9 @@ export const revokedSession = z.object({
 /** A report includes at most this many revoked sessions. */
 export const MAX_REVOKED_SESSIONS = 200
 
+export const MAX_SEARCHING_AGENTS = 20
+export const searchingAgentsSchema = z.array(safeTextSchema).max(MAX_SEARCHING_AGENTS)
+
 const policingStatus = z.object({
   held: z.array(z.union([ipSchema, z.cidrv6()])).max(MAX_THROTTLED_ADDRESSES),
   off: optionalField(safeTextSchema),
@@ -278,6 +281,8 @@ export const reportFieldsSchema = z.object({
   notifierSilentSeconds: optionalField(z.number()),
   /** The number of its audit entries that the cluster has not stored yet. Absent before protocol 6. */
   auditBacklog: optionalField(z.number()),
+  /** Agents that keep asking this replica for the master, if any (server/health/searching-agents.ts). */
+  searchingAgents: optionalField(searchingAgentsSchema),
   /** The process that hit its connection limit in the last few seconds. */
   refuses: optionalField(redisProcess),
   policed: optionalField(policingStatus),

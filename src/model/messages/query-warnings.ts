@@ -185,6 +185,11 @@ export const queryWarnings = defineCatalog({
   'probes-off': fixedMessage(
     'Probes are off, so no real packets verify reachability. To turn them on, run: netq config ts set probes on',
   ),
+  'agent-paths-untested': defineMessage(
+    { count: numberFactSchema },
+    (f) =>
+      `The paths from ${pluralize(f.count, 'agent')} to the replicas are untested, because agents before 0.4.0 do not report them.`,
+  ),
   'servers-unknown': defineMessage(
     { why: safeTextSchema },
     (f) => `UNREADABLE: cannot get the status of the telemetry servers: ${f.why}`,

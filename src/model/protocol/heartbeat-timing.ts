@@ -1,8 +1,5 @@
 const MIN_HEARTBEAT_TIMEOUT_MS = 90_000
 
-/** The interval at which a healthy agent probes the other servers and writes its status file. */
-export const HEALTHY_PROBE_INTERVAL_MS = 60_000
-
 /**
  * Returns the silence after which an agent counts as down: three heartbeats, but at least 90 s. After the
  * same time the store may give its hostname to another agent (store/lua/agent-sessions.lua).

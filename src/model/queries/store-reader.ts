@@ -54,6 +54,8 @@ export interface AgentReportedInfo {
   readonly spooledBytes: number
   /** The batches that the store has not acknowledged. Undefined before 0.3.0, and in history. */
   readonly unacknowledgedBatches?: number
+  /** The running replicas that it cannot connect to, if any. Undefined before 0.4.0. */
+  readonly unreachableServers?: readonly string[]
   /** True if the agent collects interface statistics. Older agents do not report this. */
   readonly stats?: boolean
   /** The heartbeat interval, clamped by the store. It defaults to 30 s for older agents. */

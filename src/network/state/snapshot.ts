@@ -272,6 +272,11 @@ export class CheckSnapshot {
     return this.data.at
   }
 
+  /** Not tracked as a read, so only for checks that are never evaluated incrementally. */
+  getAgent(hostname: string): AgentRecord | undefined {
+    return this.data.agents.get(hostname)
+  }
+
   hasAgent(hostname: string): boolean {
     return this.data.agents.has(hostname)
   }

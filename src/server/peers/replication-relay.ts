@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net'
-import { type Duplex, pipeline } from 'node:stream'
+import type { Duplex } from 'node:stream'
 import { FENCED_MASTER_ADDRESS } from '../redis/config.ts'
 
 /** Joins two connections, and closes both when either ends. */
@@ -9,8 +9,9 @@ export function spliceSockets(a: Duplex, b: Duplex): void {
     a.destroy()
     b.destroy()
   }
-  pipeline(a, b, close)
-  pipeline(b, a, close)
+  for (const socket of [a, b]) socket.on('error', close).once('close', close)
+  if (a.destroyed || b.destroyed) close()
+  else a.pipe(b).pipe(a)
 }
 
 /**

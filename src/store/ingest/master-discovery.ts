@@ -117,13 +117,23 @@ export class MasterFinder {
    */
   async checkOtherServers(
     master: string,
-  ): Promise<{ readonly tried: DiscoveryAttempts; readonly agree: boolean }> {
+  ): Promise<{
+    readonly tried: DiscoveryAttempts
+    readonly agree: boolean
+    readonly unreachable: readonly string[]
+  }> {
     const log = new AttemptLog()
     const others = this.servers.filter((server) => server !== master)
     await this.roles.poll(others, undefined, REDIS_COMMAND_TIMEOUT_MS)
     for (const server of others) this.logRole(server, log, false)
     if (this.searchStartedAt === undefined) this.retainStandbys()
-    return { tried: log.attempts, agree: others.every((ip) => this.roles.getLatest(ip)?.follows === master) }
+    return {
+      tried: log.attempts,
+      agree: others.every((ip) => this.roles.getLatest(ip)?.follows === master),
+      unreachable: others.filter(
+        (ip) => !this.roles.getLatest(ip)?.role && !this.roles.getLatest(ip)?.isDenied,
+      ),
+    }
   }
 
   close(): void {

@@ -6,10 +6,12 @@ import { classifyCertificate } from '../../model/cluster/installed-certificate.t
 import { isRedisUnresponsive, serverStatuses } from '../../model/messages/server-status.ts'
 import type { ClusterView } from '../../model/protocol/local-api.ts'
 import { checkSpecs } from '../../model/queries/check-specs.ts'
+import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { type ReportedProblem, toFinding } from '../engine/row-tests.ts'
 import type { CheckDefinition, CheckTest } from '../engine/types.ts'
+import { checkAgentAccess, listUntestedAgentWarnings } from './agent-access.ts'
 
 type Server = ClusterView['servers'][number]
 type Backups = NonNullable<Server['backups']>
@@ -60,7 +62,9 @@ export const clusterCheck: CheckDefinition = {
       if (role !== 'master' || seconds === undefined) return []
       return [`notifier unresponsive for ${formatAge(seconds * 1000)}: no notifications are being sent`]
     }),
+    createServerTest('Agent Access', (server, _view, _at, snapshot) => checkAgentAccess(server, snapshot)),
   ],
+  listWarnings: (_, snapshot) => listUntestedAgentWarnings(snapshot),
 }
 
 function checkIdentity({ certificateEnd: end }: Server, at: number): Problem[] {
@@ -99,7 +103,12 @@ function checkBackups({ role, backups }: Server, { servers }: ClusterView, at: n
 /** Creates a test that runs on each server. An unresponsive server is reported as unknown. */
 function createServerTest(
   name: string,
-  findProblems: (server: Server, view: ClusterView, at: number) => readonly Problem[],
+  findProblems: (
+    server: Server,
+    view: ClusterView,
+    at: number,
+    snapshot: CheckSnapshot,
+  ) => readonly Problem[],
 ): CheckTest {
   return {
     name,
@@ -108,7 +117,7 @@ function createServerTest(
       const server = snapshot.servers!.servers.find((candidate) => candidate.server === address)!
       const problems = isRedisUnresponsive(server.status)
         ? [{ unknown: `server is not responding: ${serverStatuses.format(server.status)}` }]
-        : findProblems(server, snapshot.servers!, snapshot.at)
+        : findProblems(server, snapshot.servers!, snapshot.at, snapshot)
       return { checked: 1, findings: problems.map((problem) => toFinding(problem)) }
     },
   }

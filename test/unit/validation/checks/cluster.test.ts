@@ -15,7 +15,13 @@ const DAY = 24 * HOUR
 type Server = ClusterView['servers'][number]
 
 /** Runs a check with overrides for the replica 10.0.0.6. */
-async function check(changed: Partial<Server>, name = 'cluster', args = {}, master: Partial<Server> = {}) {
+async function check(
+  changed: Partial<Server>,
+  name = 'cluster',
+  args = {},
+  master: Partial<Server> = {},
+  leaf = agent('leaf01'),
+) {
   const servers = [
     { ...healthyServer('10.0.0.5', 'master'), ...master },
     { ...healthyServer('10.0.0.6'), ...changed },
@@ -23,7 +29,7 @@ async function check(changed: Partial<Server>, name = 'cluster', args = {}, mast
   ]
   const view = async () => ({ self: '10.0.0.5', formed: true, servers })
   const request = { question: `check-${name}`, args }
-  return show(request, new FakeReader([agent('leaf01')]), NOW, undefined, [], view)
+  return show(request, new FakeReader([leaf]), NOW, undefined, [], view)
 }
 
 it('passes with three healthy servers', async () => {
@@ -106,6 +112,38 @@ it('fails for an unresponsive notifier only on the master', async () => {
   const { body, exit } = await check({}, 'cluster', {}, { notifierSilentSeconds: 40 })
   expect(exit).toBe(1)
   expect(body).toMatch(/^10\.0\.0\.5 +notifier unresponsive for 40s: no notifications are being sent /m)
+})
+
+it.each<[string, Partial<Server>, ReturnType<typeof agent>, string[]]>([
+  ['a replica', {}, agent('leaf01', {}, { unreachableServers: ['10.0.0.6'] }), ['10.0.0.6']],
+  [
+    'the master',
+    { searchingAgents: ['leaf01', 'unknown'] },
+    agent('leaf01', { seen: NOW - 20 * SECOND }),
+    ['10.0.0.5'],
+  ],
+  [
+    'the master, until just now',
+    { searchingAgents: ['leaf01'] },
+    agent('leaf01', { seen: NOW - SECOND }),
+    [],
+  ],
+  [
+    'a replica, and is down itself',
+    {},
+    agent('leaf01', { seen: NOW - HOUR }, { unreachableServers: ['10.0.0.6'] }),
+    [],
+  ],
+])('an agent that cannot reach %s', async (_, replica, leaf, failed) => {
+  const { body, exit } = await check(replica, 'cluster', { json: true }, {}, leaf)
+  const reason = 'cannot be reached from leaf01: check ports 6379 and 6380'
+  expect(JSON.parse(body).failedNodes).toMatchObject(failed.map((hostname) => ({ hostname, reason })))
+  expect(exit).toBe(failed.length)
+})
+
+it('passes with an older agent, and says that its paths are untested', async () => {
+  const { exit, warnings } = await check({}, 'cluster', {}, {}, agent('leaf01', {}, { protocol: 14 }))
+  expect([exit, ...warnings.map(({ code }) => code)]).toEqual([0, 'agent-paths-untested'])
 })
 
 it('does not pass if the servers cannot be queried', async () => {

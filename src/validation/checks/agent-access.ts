@@ -1,0 +1,36 @@
+import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
+import type { ClusterView } from '../../model/protocol/local-api.ts'
+import { PROTOCOL_VERSION, PROTOCOL_VERSIONS } from '../../model/protocol/version.ts'
+import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+
+/** An agent that reached the master more recently than this has found it again. */
+const MIN_SILENCE_MS = 10_000
+const MAX_LISTED_AGENTS = 5
+
+/** Returns a finding if running agents cannot connect to this server. */
+export function checkAgentAccess(
+  { server, role }: ClusterView['servers'][number],
+  snapshot: CheckSnapshot,
+): string[] {
+  const searching = new Set(snapshot.servers!.servers.flatMap(({ searchingAgents = [] }) => searchingAgents))
+  const hostnames = snapshot.hostnames.filter((hostname) => {
+    const { info, seen } = snapshot.getAgent(hostname)!
+    if (role === 'master') return searching.has(hostname) && snapshot.at - seen > MIN_SILENCE_MS
+    return info.unreachableServers?.includes(server) && snapshot.getLiveness(hostname)?.status === 'Fresh'
+  })
+  if (hostnames.length === 0) return []
+  const more = hostnames.length - MAX_LISTED_AGENTS
+  const names = `${hostnames.slice(0, MAX_LISTED_AGENTS).join(', ')}${more > 0 ? ` and ${more} more` : ''}`
+  return [`cannot be reached from ${names}: check ports 6379 and 6380`]
+}
+
+/** Earlier agents do not report the replicas that they cannot reach. */
+export function listUntestedAgentWarnings(snapshot: CheckSnapshot): QueryWarning[] {
+  const count = snapshot.hostnames.filter((hostname) => {
+    const { protocol = PROTOCOL_VERSION } = snapshot.getAgent(hostname)!.info
+    return protocol < PROTOCOL_VERSIONS.recovery && !snapshot.isPolled(hostname)
+  }).length
+  return count > 0 && snapshot.servers?.formed
+    ? [queryWarnings.create('agent-paths-untested', { count })]
+    : []
+}
