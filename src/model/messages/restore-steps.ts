@@ -2,14 +2,14 @@ import { z } from 'zod'
 import { nameListSchema, optionalField, safeNameSchema, safeTextSchema } from '../schemas.ts'
 import { defineMessage, fixedMessage } from './catalog.ts'
 
-/** In the order of the plan. */
+/** In the order of the plan. None starts with "Restored", by which scripts recognize success. */
 const ACTION_LABELS = {
-  restored: 'Restored',
-  merged: 'Merged with the backup',
-  adopted: 'Adopted from the backup',
-  replaced: "Replaced by the backup's",
-  deleted: 'Deleted, because the backup has none',
-  kept: 'Kept',
+  restored: 'To restore',
+  merged: 'To merge with the backup',
+  adopted: 'To adopt from the backup',
+  replaced: "To replace with the backup's",
+  deleted: 'To delete, because the backup has none',
+  kept: 'To keep',
   never: 'Never restored',
 } as const
 
