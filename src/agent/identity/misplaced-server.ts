@@ -3,7 +3,7 @@ import { z } from 'zod'
 import { findMisplacement } from '../../model/cluster/misplacement.ts'
 import { readFileIfExists } from '../../platform/files.ts'
 import { callDaemon } from '../../platform/net/rpc-client.ts'
-import { readServerAddresses } from '../../platform/net/server-addresses.ts'
+import { isAddressMissing, readServerAddresses } from '../../platform/net/server-addresses.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import { parseJsonObject } from '../../platform/versioned-files.ts'
 
@@ -19,7 +19,8 @@ const memberStateSchema = z.object({
 export async function isOnMisplacedServer(paths: InstallPaths): Promise<boolean> {
   try {
     const state = memberStateSchema.parse(parseJsonObject(readFileIfExists(paths.clusterState)))
-    const { address } = readServerAddresses(paths)
+    const configured = readServerAddresses(paths)
+    const address = (await isAddressMissing(configured)) ? undefined : configured.address
     const local = Object.values(networkInterfaces()).flatMap((list = []) => list.map((one) => one.address))
     if ((address === undefined ? local : [address]).some((ip) => !findMisplacement(state, ip))) return false
   } catch {

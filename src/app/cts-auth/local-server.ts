@@ -3,7 +3,7 @@ import { hostname } from 'node:os'
 import { dirname } from 'node:path'
 import type { DaemonDeps } from '../../platform/daemon/daemon.ts'
 import { lockDirectory } from '../../platform/lock.ts'
-import type { ServerAddresses } from '../../platform/net/server-addresses.ts'
+import { isAddressMissing, type ServerAddresses } from '../../platform/net/server-addresses.ts'
 import { requireSupportedFileFormats } from '../../platform/versioned-files.ts'
 import { ClusterState } from '../../server/peers/cluster-state.ts'
 import { listLocalAddresses, waitForLocalAddress } from '../../server/peers/local-address.ts'
@@ -49,6 +49,9 @@ export async function loadLocalServer({
   ensureHttpsCertificate(paths, identity, log.warning, listCertificateNames(configuredAddress))
   const state = new ClusterState(paths)
   state.load(log.warning)
-  const address = configuredAddress ?? (await waitForLocalAddress(state, log))
+  // A clone also has its original's NETQ_ADDRESS.
+  const isCopied =
+    state.desired?.formed && (await isAddressMissing({ address: configuredAddress, bindAddress }))
+  const address = (isCopied ? undefined : configuredAddress) ?? (await waitForLocalAddress(state, log))
   return { identity, state, addresses: { address, bindAddress }, self: address ?? '127.0.0.1' }
 }

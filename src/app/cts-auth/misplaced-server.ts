@@ -52,10 +52,11 @@ export async function isolateMisplacedServer(
   )
 
   // The member's address may only have been slow to appear.
-  const isOwnAddress = (ip: string) => state.desired?.order.includes(ip) && !state.findMisplacement(ip)
+  const isOwnAddress = (ip: string) =>
+    (configuredAddress ?? ip) === ip && state.desired?.order.includes(ip) && !state.findMisplacement(ip)
   startLoop(deps, 'address check', async () => {
     systemd.alive(message)
-    if (configuredAddress === undefined && listLocalAddresses().some(isOwnAddress)) {
+    if (listLocalAddresses().some(isOwnAddress)) {
       log.info('restarting: this server has its address again')
       deps.restart()
     }

@@ -22,6 +22,8 @@ export const serverStatuses = defineCatalog({
     (f) => `unreachable${f.why ? `: ${unreachableReasons.format(f.why)}` : ''}`,
   ),
   'not-configured': fixedMessage('not configured'),
+  /** It has a member's state at another address. */
+  misplaced: fixedMessage('clone or changed address'),
   waiting: fixedMessage('waiting'),
   starting: fixedMessage('starting'),
   loading: fixedMessage('loading'),

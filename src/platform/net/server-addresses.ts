@@ -1,3 +1,4 @@
+import { createSocket } from 'node:dgram'
 import { isIP, isIPv6 } from 'node:net'
 import { parseEnv } from 'node:util'
 import { toPrintable } from '../../text/format/table.ts'
@@ -53,6 +54,16 @@ export const getListenAddress = ({ address, bindAddress }: ServerAddresses): str
 export function getBoundAddress({ address, bindAddress }: ServerAddresses): string | undefined {
   if (bindAddress === undefined) return address
   return isWildcardAddress(bindAddress) ? undefined : bindAddress
+}
+
+/** True if the server must bind its announced address, but this machine does not have it. */
+export async function isAddressMissing({ address, bindAddress }: ServerAddresses): Promise<boolean> {
+  if (address === undefined || bindAddress !== undefined) return false
+  const socket = createSocket(isIPv6(address) ? 'udp6' : 'udp4')
+  return new Promise<boolean>((resolve) => {
+    socket.once('error', ({ code }: NodeJS.ErrnoException) => resolve(code === 'EADDRNOTAVAIL'))
+    socket.bind(0, address, () => resolve(false))
+  }).finally(() => socket.close())
 }
 
 /** Calls `listen` with the address to listen on. On a kernel without IPv6, `::` falls back to `0.0.0.0`. */

@@ -17,7 +17,7 @@ export function answerAsMisplaced(
 ): void {
   const why = unreachableReasons.create('member-identity', misplacement)
   const reason = unreachableReasons.toMessage(why)
-  const status = serverStatuses.create('said', { sentence: 'clone or changed address' })
+  const status = serverStatuses.create('misplaced')
   const rows = [
     { server: misplacement.server, role: 'unknown', master: '-', replicas: [], silentReplicas: [], status },
   ]
