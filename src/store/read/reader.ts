@@ -18,6 +18,7 @@ import type {
   StoreHealth,
   StoreReader,
 } from '../../model/queries/store-reader.ts'
+import { nameListSchema } from '../../model/schemas.ts'
 import type { PendingAgent } from '../../model/settings/enrollment.ts'
 import type { ValidationStatus } from '../../model/settings/scheduled-validation.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
@@ -229,6 +230,7 @@ function parseAgentRecord(hostname: string, hash: Record<string, string>): Agent
   const unreadable = parseUnreadableTables(reported.unreadable)
   const leftOut = Object.entries(reported.leftOut ?? {}).filter(([, rows]) => Number.isSafeInteger(rows))
   const { unacknowledgedBatches } = reported
+  const unreachableServers = nameListSchema.safeParse(reported.unreachableServers).data
   const labels = parseReportedLabels(reported.labels)
   const info: AgentReportedInfo = {
     version: typeof reported.version === 'string' ? reported.version : '',
@@ -245,6 +247,7 @@ function parseAgentRecord(hostname: string, hash: Record<string, string>): Agent
     ...(unreadable === undefined ? {} : { unreadable }),
     ...(leftOut.length === 0 ? {} : { leftOut: Object.fromEntries(leftOut) as Record<string, number> }),
     ...(number('configWarnings') > 0 ? { configWarnings: number('configWarnings') } : {}),
+    ...(unreachableServers && { unreachableServers }),
     ...(labels && { labels }),
     ...parseDeviceInfo(reported),
     ...(typeof reported.stats === 'boolean' ? { stats: reported.stats } : {}),
