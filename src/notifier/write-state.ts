@@ -57,7 +57,11 @@ export function getWriteOutageReason(view: ClusterView): string | undefined {
   const masters = listLiveMasters(view)
   if (masters.some(({ status }) => !isWriteOutage(status))) return undefined
   if (masters[0]) return `${masters[0].server}: ${serverStatuses.format(masters[0].status)}`
-  return 'the cluster has no master, or the master is not responding'
+  const damaged = view.servers
+    .filter(({ status }) => status.code === 'data-damaged')
+    .map(({ server }) => server)
+  const cause = damaged.length === 0 ? '' : `; the Redis data is damaged on ${damaged.join(', ')}`
+  return `the cluster has no master, or the master is not responding${cause}`
 }
 
 /** Returns why the local master refuses writes, if it does. */

@@ -29,6 +29,7 @@ export const serverStatuses = defineCatalog({
   loading: fixedMessage('loading'),
   'redis-silent': fixedMessage('Redis does not answer'),
   'redis-down': fixedMessage('Redis is down'),
+  'data-damaged': fixedMessage('Redis data is damaged'),
   'disk-failing': fixedMessage('disk full or failing'),
   syncing: defineMessage(
     { percent: optionalField(numberFactSchema), bytes: optionalField(numberFactSchema) },
@@ -86,7 +87,12 @@ const WRITE_OUTAGE_CODES: ReadonlySet<StatusCode> = new Set([
   'no-writes-memory',
   'no-writes-replica',
 ])
-const UNRESPONSIVE_CODES: ReadonlySet<StatusCode> = new Set(['unreachable', 'redis-silent', 'redis-down'])
+const UNRESPONSIVE_CODES: ReadonlySet<StatusCode> = new Set([
+  'unreachable',
+  'redis-silent',
+  'redis-down',
+  'data-damaged',
+])
 /** Statuses that resolve without operator action. */
 const TRANSIENT_CODES: ReadonlySet<StatusCode> = new Set([
   ...(['loading', 'starting', 'waiting', 'syncing', 'tilt', 'stale', 'stale-sentinel'] as const),

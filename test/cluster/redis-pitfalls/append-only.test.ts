@@ -1,44 +1,144 @@
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { appendFileSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import type { LabServer } from '../../../lab/cluster/server.ts'
+import { readFileIfExists } from '../../../src/platform/files.ts'
+import { readSyncedPosition, SYNCED_POSITION_FILE } from '../../../src/store/aof/synced-position.ts'
 import { rig, useRigPerTest } from '../../support/failover-rig-hooks.ts'
+import { SECRET, WebhookReceiver } from '../../support/receiver.ts'
 import { until } from '../../support/until.ts'
 
 useRigPerTest()
 
-/** Inserts text between two commands in the middle of a stopped server's AOF. */
-function insert({ paths }: LabServer, text: string): void {
-  const directory = join(paths.redisData, 'appendonlydir')
-  const name = readdirSync(directory).find((file) => file.endsWith('.incr.aof'))!
-  const bytes = readFileSync(join(directory, name))
-  const at = bytes.indexOf('*1\r\n$5\r\nMULTI', bytes.length / 2)
+const toDirectory = ({ paths }: LabServer) => join(paths.redisData, 'appendonlydir')
+const findIncrement = (server: LabServer) =>
+  join(toDirectory(server), readdirSync(toDirectory(server)).findLast((file) => file.endsWith('.incr.aof'))!)
+const config = (server: LabServer, ...words: string[]) =>
+  rig.cluster.netq(server.name, 'config', 'ts', ...words)
+
+/** Inserts text before the last confirmed transaction of a stopped server's AOF. */
+function insert(server: LabServer, text: string): void {
+  const bytes = readFileSync(findIncrement(server))
+  const at = bytes.lastIndexOf('*1\r\n$5\r\nMULTI', readSyncedPosition(toDirectory(server))!.offset - 1)
   expect(at).toBeGreaterThan(0)
   writeFileSync(
-    join(directory, name),
+    findIncrement(server),
     Buffer.concat([bytes.subarray(0, at), Buffer.from(text), bytes.subarray(at)]),
   )
 }
 
+/** Waits until the servers have confirmed two more heartbeats as on disk. */
+async function waitForSync(servers: readonly LabServer[] = rig.cluster.servers): Promise<void> {
+  const readMarker = (server: LabServer) => readSyncedPosition(toDirectory(server))?.version.marker ?? 0
+  const marker = Math.max(...servers.map(readMarker))
+  await until('the data is on disk', () => servers.every((server) => readMarker(server) > marker + 1))
+}
+
+/** Returns the content of the increment in a server's only archive of this kind. */
+function readArchived({ paths }: LabServer, kind: string): Buffer {
+  const [archive, ...more] = readdirSync(paths.archive).filter((name) => name.startsWith(`${kind}_`))
+  expect(more).toEqual([])
+  const directory = join(paths.archive, archive!)
+  return readFileSync(join(directory, readdirSync(directory).findLast((name) => name.endsWith('.incr.aof'))!))
+}
+
 const readLog = ({ paths }: LabServer) => readFileSync(paths.logs['cts-auth'], 'utf8')
 
-test('servers with AOF holes from a full disk restart with all acknowledged data', async () => {
+test('servers with AOF holes and torn ends restart with all acknowledged data', async () => {
   await rig.form()
+  const { servers } = rig.cluster
   const load = await rig.load({ kind: 'agent', count: 3 })
-  await until('there is something to lose', async () => (await load.acknowledged()) > 300)
-  await Promise.all(rig.cluster.servers.map((server) => server.kill()))
-  for (const server of rig.cluster.servers) insert(server, '\0'.repeat(100))
-  for (const server of rig.cluster.servers) await server.start()
+  await waitForSync()
+  await Promise.all(servers.map((server) => server.kill()))
+  const originals = servers.map((server) => {
+    insert(server, '\0'.repeat(100))
+    appendFileSync(findIncrement(server), `*3\r\n$3\r\nSET\r\n$90\r\nab${'\0'.repeat(5000)}garbage`)
+    for (const path of [server.paths.redisConfig, server.paths.sentinelConfig])
+      writeFileSync(path, '\0\0garbage')
+    return readFileSync(findIncrement(server))
+  })
+  for (const server of servers) await server.start()
   await rig.waitUntilHealthy()
-  for (const server of rig.cluster.servers)
+  for (const [i, server] of servers.entries()) {
     expect(readLog(server)).toContain('append-only file: removed 100 zero bytes')
+    expect(readArchived(server, 'torn').equals(originals[i]!)).toBe(true)
+  }
   await rig.expectNothingLost(load)
 })
 
-test('a replica with a corrupt AOF archives it and resyncs, but waits while the master lacks a majority', async () => {
+test('damaged servers copy an intact one by themselves; without one they page, and one command repairs them', async () => {
+  const receiver = new WebhookReceiver()
+  await receiver.start()
+  onTestFinished(() => receiver.stop())
+  const { servers } = rig.cluster
+  const [first, second, third] = servers as [LabServer, LabServer, LabServer]
+  third.extras = ['netq-notifier']
+  await rig.form()
+  const hook = ['add', 'notifier', 'webhook', 'hook', 'url', receiver.url, 'secret', SECRET]
+  expect(await config(first, ...hook)).toMatchObject({ status: 0 })
+  await until(
+    'the notifier has a copy',
+    () => !!readFileIfExists(third.paths.notifierSettings)?.includes('hook'),
+  )
+  const load = await rig.load({ kind: 'agent', count: 3 })
+  await waitForSync()
+  await Promise.all([first, second].map((server) => server.kill()))
+  await third.kill()
+  for (const server of [first, second]) insert(server, 'garbage')
+  for (const server of servers) await server.start()
+  expect(await rig.waitUntilHealthy()).toBe(third.address)
+  await rig.expectNothingLost(load)
+  expect((await config(first, 'repair', 'data', 'yes')).out).toContain('Nothing was changed')
+
+  await waitForSync()
+  await Promise.all(servers.map((server) => server.kill()))
+  for (const server of servers) insert(server, 'garbage')
+  const original = readFileSync(findIncrement(second))
+  // As if the first outage had never been reported.
+  rmSync(third.paths.notifierAlarm, { force: true })
+  for (const server of servers) await server.start()
+  await until('the outage is reported', () =>
+    receiver.events.some(({ message }) =>
+      /writes have stopped: .* the Redis data is damaged on/.test(message),
+    ),
+  )
+  await until('the status names the cause', async () =>
+    (await rig.showServers(first.name)).every((row) => row.endsWith(' Redis data is damaged')),
+  )
+  expect((await config(first, 'repair', 'data')).out).toMatch(/The store goes back to \d{4}-/)
+  expect(readFileSync(findIncrement(second)).equals(original)).toBe(true)
+  expect(await config(first, 'repair', 'data', 'yes')).toMatchObject({ status: 0 })
+  await rig.waitUntilHealthy()
+  expect(readArchived(second, 'salvaged').equals(original)).toBe(true)
+  await rig.expectNothingLost(load)
+})
+
+test('a single server starts after a torn end, and after damage only by command', async () => {
+  const [server, ...others] = rig.cluster.servers as [LabServer, ...LabServer[]]
+  const restart = async (change: () => void, status: string) => {
+    await server.kill()
+    change()
+    await server.start()
+    await until(status, async () => (await config(server, 'show', 'server')).out.includes(` ${status} `))
+  }
+  await rig.cluster.start()
+  await Promise.all(others.map((other) => other.kill()))
+  await waitForSync([server])
+  await restart(() => appendFileSync(findIncrement(server), 'garbage'), 'ok')
+  const base = readdirSync(toDirectory(server)).find((name) => name.includes('.base.'))!
+  await restart(
+    () => writeFileSync(join(toDirectory(server), base), 'REDIS0009garbage'),
+    'Redis data is damaged',
+  )
+  const { status, out } = await config(server, 'repair', 'data', 'yes')
+  expect([status, out]).toEqual([0, expect.stringContaining('The store starts empty')])
+  await waitForSync([server])
+})
+
+test('a replica with a corrupt AOF of release 0.3.0 resyncs, but waits while the master lacks a majority', async () => {
   await rig.form()
   const load = await rig.load({ kind: 'agent', count: 3 })
-  await until('there is something to lose', async () => (await load.acknowledged()) > 300)
+  await waitForSync()
   const [first, second, broken] = rig.cluster.servers as [LabServer, LabServer, LabServer]
   const doing = async () =>
     (await rig.cluster.netq(broken.name, 'config', 'ts', 'show', 'server', 'config')).out
@@ -47,11 +147,10 @@ test('a replica with a corrupt AOF archives it and resyncs, but waits while the 
   await second.kill()
   await broken.kill()
   insert(broken, 'garbage')
+  rmSync(join(toDirectory(broken), SYNCED_POSITION_FILE))
   await broken.start()
   await until('the corruption is reported', async () =>
-    /Redis exited \d+ times while loading its data, which is corrupt: see \S+cts-redis\.log/.test(
-      await doing(),
-    ),
+    /the Redis data is damaged \(\S+\.incr\.aof\)/.test(await doing()),
   )
   expect(readdirSync(broken.paths.redisData)).toContain('appendonlydir')
 
@@ -66,7 +165,7 @@ test('a replica with a corrupt AOF archives it and resyncs, but waits while the 
   expect(readLog(first)).not.toContain('is corrupt and was moved')
 })
 
-test('a replica with a corrupt manifest does the same, and only one archive is kept', async () => {
+test('a replica with a corrupt manifest recovers, and only one archive is kept', async () => {
   await rig.form()
   const [, , broken] = rig.cluster.servers as [LabServer, LabServer, LabServer]
   const archives: string[] = []

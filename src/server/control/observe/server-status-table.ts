@@ -168,6 +168,7 @@ function determineStatus(
   const master = cluster.reports.get(cluster.master ?? '')
   const { create } = serverStatuses
   if (!desired && cluster.servers > 1) return create('not-configured')
+  if (!redis && report.damage) return create('data-damaged')
   // A full disk makes a replica exit, load and sync in turn, so it comes before those states.
   if (redis?.role !== 'master' && (isDiskFull || redis?.syncFailure === 'disk')) return create('disk-failing')
   if (!redis) return create(redisProblem ? 'redis-silent' : 'redis-down')
