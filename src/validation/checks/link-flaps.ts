@@ -99,9 +99,10 @@ function readHostFlaps(hostname: string, from: number, range: AvailableHistoryRa
 function explainIncomplete(hostname: string, from: number, { file, to, ...range }: AvailableHistoryRange) {
   const end = file.metadata.readCheckpoint()?.until ?? 0
   if (end < to - HISTORY_LAG_MS) return `history ends ${formatAge(to - end)} ago`
-  const gaps = file.metadata.readGaps().filter((gap) => gap.from < to)
-  const loss = range.losses.find((one) => one.hostname === hostname && one.until > from)
-  if (loss) return `changes were lost ${formatAge(to - loss.from)} ago`
+  const losses = range.losses.flatMap((loss) =>
+    loss.hostname === hostname ? { ...loss, why: 'its changes were lost' } : [],
+  )
+  const gaps = [...file.metadata.readGaps(), ...losses].filter((gap) => gap.from < to)
   const ongoing = gaps.find(({ until }) => until > to)
   if (ongoing) return ongoing.why
   const intactStart = file.metadata.readIntactStart(hostname, to)(linkTable.name)
