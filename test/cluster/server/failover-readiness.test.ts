@@ -70,7 +70,7 @@ test('a server that only the agents cannot reach fails check cluster, and nothin
   for (const blocked of [b, a]) {
     dropPackets(blocked, `ip saddr ${AGENTS_ADDRESS}`)
     await until(`check cluster names ${blocked}`, async () => {
-      expect((await netq(a, 'check cluster')).out).toMatch(new RegExp(`${blocked} +cannot be reached from`))
+      expect((await netq(a, 'check cluster')).out).toMatch(new RegExp(`${blocked} +cannot be reached by`))
       return true
     })
     expect((await netq(b, 'config ts check')).out).toMatch(`in order: ${a} is the master`)
