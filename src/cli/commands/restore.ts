@@ -25,7 +25,7 @@ const declareKeyedRestore = (path: string, summary: string): AdminCommandSpecs[s
   }),
 })
 
-/** Each option has its own route, because an older cts-auth would ignore it in the body, and restore anyway. */
+/** Each option has its own route, because an older cts-auth would ignore it in the body and restore. */
 export const restoreCommands: AdminCommandSpecs = {
   'config ts restore <file> [yes]': {
     summary: 'Replace the stored data with a backup, without stopping the cluster',

@@ -6,7 +6,7 @@ import { SCALAR_SETTINGS } from './scalar-settings.ts'
  * What a restore does with one thing in the store:
  * - `replace`: the backup's takes its place.
  * - `merge`: the backup adds what is missing.
- * - `adopt`: a setting. The backup's is used if the cluster has none, or if the operator replaces the settings.
+ * - `adopt`: a setting. The backup's is used if the cluster has none, or with `replace-settings`.
  * - `fill`: the backup's is used if the cluster has none, except in a drill.
  * - `keep`: it describes this cluster, so the backup's is dropped.
  * - `never`: the backup's is dropped, because it could grant access that has since been revoked.
@@ -65,7 +65,7 @@ export function listRestoreItems(): RestoreItem[] {
 }
 
 /**
- * Release 0.3.0 marked an operator's choice only for alert notifications. Any other scalar setting also counts
- * as chosen if it differs from the value of a new cluster.
+ * Release 0.3.0 marked an operator's choice only for alert notifications. Any other scalar setting also
+ * counts as chosen if it differs from the value of a new cluster.
  */
 export const isChoiceAlwaysMarked = ({ name }: ScalarSetting): boolean => name === 'alert-notifications'

@@ -13,7 +13,7 @@ import { readScalarSetting } from '../../store/settings/scalar.ts'
 import { compareRecords, formatRecordNames, toSettingRecords } from './setting-records.ts'
 
 /** A store, or a loaded backup. */
-export interface PrefixedStore {
+interface PrefixedStore {
   readonly redis: Redis
   readonly prefix: string
 }

@@ -108,8 +108,8 @@ local function reconcile_revocations()
 end
 
 -- Replaces the agents' data and the servers' observations with the staged keys, and treats every other key by
--- its rule. The owners of currently known hosts stay. Counters and log IDs never move backward. A drill begins
--- in the same call that brings its settings, so nothing can act on them first.
+-- its rule. The owners of currently known hosts stay. Counters and log IDs never move backward. A drill
+-- begins in the same call that brings its settings, so nothing can act on them first.
 local function swap(id, name)
   local cluster = CONTROL .. 'cluster'
   local mode = call('HGET', STAGED .. 'c:cluster', 'mode') or 'data'
