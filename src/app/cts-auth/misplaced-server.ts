@@ -24,8 +24,8 @@ const CONNECTION_LIMITS = {
 const IDLE_TIMEOUT_MS = 5000
 
 /**
- * Runs in place of the control loop and the peer API on a server that has a member's state at another address.
- * Without Redis and Sentinel, it cannot replicate, vote, notify or poll.
+ * Runs in place of the control loop and the peer API on a server that has a member's state at another
+ * address. Without Redis and Sentinel, it cannot replicate, vote, notify or poll.
  */
 export async function isolateMisplacedServer(
   deps: ClusterDaemonDeps,

@@ -14,8 +14,8 @@ export interface Misplacement {
 }
 
 /**
- * Detects that a member's state is in use at another address. A member pins the certificates of the others and
- * never its own, which also reveals a clone at the address of a different member.
+ * Detects that a member's state is in use at another address. A member pins the certificates of the others
+ * and never its own, which also reveals a clone at the address of a different member.
  */
 export function findMisplacement({ desired, pins }: MemberState, server: string): Misplacement | undefined {
   if (!desired?.formed) return undefined
