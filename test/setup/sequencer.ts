@@ -79,9 +79,14 @@ export const SLOWEST = [
 
 export default class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    return (await super.sort(files)).sort((a, b) => rank(a) - rank(b))
+    return (await super.sort(files)).sort(
+      (a, b) => Number(isUnit(a)) - Number(isUnit(b)) || rank(a) - rank(b),
+    )
   }
 }
+
+/** The unit tier runs in one piece, because a worker that changes tier loads all modules anew. */
+const isUnit = ({ project }: TestSpecification): boolean => project.name === 'unit'
 
 function rank({ moduleId }: TestSpecification): number {
   const index = SLOWEST.findIndex((name) => moduleId.endsWith(`/${name}.test.ts`))

@@ -26,6 +26,7 @@ import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { skip } from '../../../setup/skip.ts'
 import { createSelfSigned } from '../../../support/notifier/certificate.ts'
 import { startStore } from '../../../support/redis.ts'
+import { countRuns } from '../../../support/thorough.ts'
 
 let redis: Awaited<ReturnType<typeof startStore>>
 let store: NotifierStore
@@ -178,7 +179,7 @@ describe('NotifierSettingsSync', () => {
     const other = new NotifierSettingsSync(paths, createLog('test', 'error'))
     write(0, filters('f0'))
     await sync(0)
-    for (let n = 1; n <= 100; n++) {
+    for (let n = 1; n <= countRuns(100); n++) {
       const text = JSON.stringify({ 'notifier-filters': [{ name: `f${n}`, output: ['None'] }] })
       expect(await store.publish(n, text, ['syslog'])).toBe(n + 1)
       const now = await store.settings()

@@ -20,6 +20,7 @@ import { HistoryFixture } from '../../../support/query/history-fixture.ts'
 import { createAlert, createAlertingStatus } from '../../../support/query/sample-alerts.ts'
 import { requiredArgs } from '../../../support/required-args.ts'
 import { type RestResponse, TestQueryServer } from '../../../support/rest.ts'
+import { selectCases } from '../../../support/thorough.ts'
 import { readAllFixtureRows } from '../../tables/shown.ts'
 import { leafSpine } from '../trace/helpers.ts'
 
@@ -259,7 +260,7 @@ describe('the OpenAPI document', () => {
     expect(schemas.flatMap(([name, schema]) => listUntyped(name, schema))).toEqual([])
   })
 
-  it.each(storeQueries)('describes the response of %s', async (question) => {
+  it.each(selectCases(storeQueries))('describes the response of %s', async (question) => {
     const document = buildOpenApiDocument() as {
       components: object
       paths: Record<
