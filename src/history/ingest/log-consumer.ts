@@ -231,12 +231,12 @@ export class ChangeLogConsumer {
     return 0
   }
 
-  /** A heartbeat from before the end of the history means a step of the clock only if it is a new one. */
+  /** A heartbeat from before the end of the history means a step of the clock only while they advance. */
   private async isHeartbeatOutdated({ redis, keys }: StoreHandle, until: number): Promise<boolean> {
     const now = Number(await redis.hget(keys.cluster, 'marker-time'))
-    const isNew = now !== (this.lastHeartbeat ?? now)
+    const advanceMs = now - (this.lastHeartbeat ?? now)
     this.lastHeartbeat = now
-    return now < until - CLOCK_TOLERANCE_MS && !isNew
+    return now < until - CLOCK_TOLERANCE_MS && (advanceMs <= 0 || advanceMs > CLOCK_TOLERANCE_MS)
   }
 
   private logGap({ from, until, why }: HistoryGap): void {

@@ -194,6 +194,16 @@ test('a history that 0.3.0 has recorded a year ahead records again', async () =>
   expect(listChanges().at(-1)).toBe(1504)
 })
 
+test('a baseline waits for a heartbeat that advances, and then follows the corrected clock', async () => {
+  const { handle, setClocks, run, change, readAt, before } = await startHistory()
+  setClocks(YEAR_S)
+  await change(1502)
+  setClocks(0)
+  await handle.redis.hset(handle.keys.cluster, 'restored', 'id 1 a.gz')
+  await run(6)
+  expect([await readAt(await change(1503)), await readAt(before)]).toEqual([1503, 1501])
+})
+
 test('a step long ago does not explain a later step back', async () => {
   const { db, setClocks, pass, run, change, readAt } = await startHistory()
   pass(60)
