@@ -243,3 +243,22 @@ test('limits the series of one host', async () => {
   )
   expect(logged).toEqual([expect.stringMatching(/^rogue reported more than 2000 disks and modules/)])
 })
+
+test('records again after a sample from a clock that was a year ahead', async () => {
+  const { gauges } = databases[0]!
+  const future = END + 365 * 24 * 60 * MINUTE
+  await gauges.saveProgress(future)
+  const time = END + 1000
+  const times = new Map([
+    ['dead', future],
+    ['leaf03', time],
+  ])
+  const fakeReader = {
+    readTimes: async (kind) => (kind === 'resources' ? times : new Map()),
+    readSamples: async (kind, hosts) =>
+      hosts.map((hostname) => ({ kind, hostname, time: times.get(hostname), data: buildResources(1) })),
+  }
+  await new GaugeRecorder({ reader: fakeReader, store: gauges, onGap() {}, log }).step()
+  expect(await gauges.readProgress()).toBe(time)
+  expect([...(await gauges.readResourcesAt(time, ['leaf03'])).keys()]).toEqual(['leaf03'])
+})

@@ -11,16 +11,17 @@ const PROGRESS_INTERVAL_MS = 1000
 
 /** Runs an on-demand backup of this server's store and history, and returns the exit status. */
 export async function createBackupNow(paths: InstallPaths, emit: EmitProgress): Promise<number> {
-  const previous = listBackups(paths)[0]
+  const earlier = listBackups(paths)
   const startedMs = Date.now()
   const progress = new ProgressReporter(emit)
   const buildStep = (elapsed: { seconds?: number }) => progressSteps.create('backing-up', elapsed)
   progress.reportWaiting(buildStep)
   const timer = setInterval(() => progress.remindIfQuiet(buildStep), PROGRESS_INTERVAL_MS)
   const succeeded = await triggerBackup(paths).finally(() => clearInterval(timer))
-  const [newest] = listBackups(paths)
-  // A run that fails may still have encrypted the previous backup, which adds a suffix to its name.
-  if (!newest || (previous && newest.name.startsWith(previous.name)))
+  // A run that fails may still have encrypted earlier backups, which adds a suffix to their names. One of
+  // them may also be dated in the future.
+  const newest = listBackups(paths).find(({ name }) => !earlier.some((file) => name.startsWith(file.name)))
+  if (!newest)
     return emitFinalSteps(
       emit,
       EXIT_STATUS.negative,

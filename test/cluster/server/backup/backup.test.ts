@@ -163,6 +163,18 @@ describe('on a standalone server', () => {
     config('')
   })
 
+  test('a backup that is dated a year ahead neither hides the next one nor makes one due', async () => {
+    const future = join(server.paths.olderBackups, formatBackupName('master', Date.now() + 365 * DAY_MS))
+    copyFileSync(listBackups(server.paths)[0]!.path, future)
+    const { out, status } = await cluster.netq('ts01', 'config', 'ts', 'backup')
+    const after = names()
+    expect(status).toBe(0)
+    expect(out).toContain(`Created backup ${join(server.paths.backup, after[1]!)} (`)
+    expect(await runOn(server, 'cts-backup', '--due')).toMatchObject({ status: 0 })
+    expect(names()).toEqual(after)
+    rmSync(future)
+  })
+
   test('does not overwrite a backup from the same second', async () => {
     const [first] = listBackups(server.paths)
     const taken = [0, 1, 2, 3, 4, 5, 6, 7, 8, 9].map((s) => formatBackupName('master', Date.now() + s * 1000))

@@ -69,3 +69,12 @@ test('a slow flap pages three times', () => {
   const sent = listSent(Array.from({ length: 8 }, (_, i) => ['server a', 'ERROR', i * 900, i * 900 + 20]))
   expect(sent.map((line) => line.split(' ')[1])).toEqual(['ERROR', 'INFO', 'ERROR', 'INFO', 'ERROR', 'INFO'])
 })
+
+test('does not hold a recovery until a clock that was ahead has been reached', () => {
+  const damper = new ClusterDamper()
+  const common = { id: '', hostname: 'ts', type: 'Cluster', subject: 'Cluster ts server a', message: '' }
+  const recovery: Event = { ...common, time: 4e10 + 1000, severity: 'INFO', recovers: true }
+  damper.admit({ ...common, time: 4e10, severity: 'ERROR', recovers: false }, true)
+  expect(damper.admit(recovery, true)).toBe(false)
+  expect(damper.listDue(0)).toEqual([recovery])
+})
