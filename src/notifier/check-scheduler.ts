@@ -48,14 +48,15 @@ export class CheckScheduler {
       validations.every((validation) => validation.name !== name),
     )
     await store.writeObservations(deleted.map((name) => toObservation(name, undefined)))
-    const { writableSince } = await this.local.reader().health()
+    const { writableSince, markerTime } = await this.local.reader().health()
     for (const validation of validations) {
       const last = results.get(validation.name)
       // Built-in validations do not run immediately, because a starting server is busy.
       const since = last?.at ?? (validation.created === 0 ? writableSince : undefined)
       const now = Date.now()
-      // `writableSince` is 0 until a newly promoted master has set it.
-      const isSettled = writableSince > 0 && now - writableSince > SETTLE_TIME_MS
+      // `writableSince` is 0 until a newly promoted master has set it. A step of the clock resets it, but
+      // only with the next heartbeat.
+      const isSettled = writableSince > 0 && markerTime - writableSince > SETTLE_TIME_MS
       if (!isValidationDue(validation, since, now) || (validation.created === 0 && !isSettled)) continue
       const outcome = await this.runCheck(validation)
       if (outcome.verdict === 'unknown' && !isSettled) continue
