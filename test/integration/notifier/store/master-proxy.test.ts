@@ -139,6 +139,7 @@ test('records notifications from a write outage once, in batches', async () => {
     )
     pendingRecords.add(records)
     await pendingRecords.flush(record)
+    await pendingRecords.written
   }
   expect(batchSizes).toEqual([50, 50, 1, 50, 50, 1])
   const shown = await (await redis.reader()).notifications()
