@@ -18,6 +18,7 @@ import { ActionExecutor } from '../../server/control/act/executor.ts'
 import { openKeyFiles } from '../../server/control/act/key-files.ts'
 import { KeyRotator } from '../../server/control/act/key-rotator.ts'
 import { ClusterController, withWatchdog } from '../../server/control/controller.ts'
+import { isCutOffReplica } from '../../server/control/decide/blocked-paths.ts'
 import { collectReports } from '../../server/control/decide/cluster-facts.ts'
 import type { ControlDecisionInput } from '../../server/control/decide/types.ts'
 import { createHostEnvironment } from '../../server/control/host-environment.ts'
@@ -126,6 +127,8 @@ export async function createControlLoop(
     prefix: () => controller.secrets.prefix,
     listPeers: () => (state.desired?.formed ? state.desired.order.filter((ip) => ip !== self) : []),
     findReport: (ip) => observer.last && collectReports(observer.last.view).get(ip),
+    isIndispensable: (ip) =>
+      observer.last !== undefined && isCutOffReplica(ip, collectReports(observer.last.view)),
     flushPeer: (ip, position) => peers!.flush(ip, position),
     onFlushed: () => dataGuard.settle(),
   })

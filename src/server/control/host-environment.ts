@@ -10,7 +10,6 @@ import { connectRedis } from '../../store/client/connection.ts'
 import { REDIS_PORT, toTlsPort } from '../../store/client/constants.ts'
 import type { PeerClient } from '../peers/client.ts'
 import type { ClusterState } from '../peers/cluster-state.ts'
-import { probePath } from '../peers/path-probe.ts'
 import { ReplicationRelay } from '../peers/replication-relay.ts'
 import type { AdminConnections } from '../redis/admin-connections.ts'
 import { formatRedisConfig, formatSentinelConfig, parseSentinelEpoch } from '../redis/config.ts'
@@ -24,6 +23,7 @@ import { writeSafetyCopy } from './act/safety-copy.ts'
 import type { ControlEnvironment, RedisFiles } from './environment.ts'
 import { probeLocalServices } from './observe/local-probe.ts'
 import { MasterLossDetector } from './observe/master-loss-detector.ts'
+import { probePath } from './observe/path-probe.ts'
 
 interface HostDeps {
   readonly paths: InstallPaths

@@ -1,7 +1,7 @@
 import { listEngineProblems } from '../../model/cluster/engine-mix.ts'
 import { CLUSTER_HEALTH_STATES, type ClusterHealth, createUnknownHealth } from '../../model/cluster/health.ts'
+import { listHiddenBlockedPaths, listUntestedPaths } from '../../model/cluster/path-problems.ts'
 import { healthReasons } from '../../model/messages/health-reasons.ts'
-import { listHiddenBlockedPaths, listUntestedPaths } from './path-problems.ts'
 import { evaluateProbe, getFreshObservation, type ProbeResult, probeMasterWritable } from './probes.ts'
 import type { ClusterObservation, HealthSnapshot } from './types.ts'
 

@@ -21,6 +21,8 @@ interface DiskFlusherDeps {
   listPeers(): readonly string[]
   /** Returns the control loop's last report of a server, which may be this one. */
   findReport(ip: string): ServerReport | undefined
+  /** True for a peer that must have a setting itself, even if a majority has it. */
+  isIndispensable?(ip: string): boolean
   flushPeer(ip: string, position: ReplicationPosition): Promise<void>
   /** Called when this server has on disk what the master had. */
   onFlushed?(): void
@@ -52,7 +54,11 @@ export class DiskFlusher {
   /** Resolves once a majority has on disk everything that the local Redis has applied. */
   async flushMajority(): Promise<void> {
     const redis = await this.deps.local.redisWithLongTimeout()
-    await waitForMajority(this.startFlushes(await readReplicationPosition(redis)))
+    const position = await readReplicationPosition(redis)
+    const { listPeers, isIndispensable } = this.deps
+    const [peers, flushes] = [listPeers(), this.startFlushes(position)]
+    const required = flushes.slice(1).filter((_, i) => isIndispensable?.(peers[i]!))
+    await Promise.all([waitForMajority(flushes), ...required])
   }
 
   /** Master only: makes the preceding writes survive a power loss. Rejects if that cannot be confirmed. */

@@ -4,7 +4,6 @@ import { type Clock, SYSTEM_CLOCK } from '../../platform/clock.ts'
 import { connectRedis, type RedisConnectOptions } from '../../store/client/connection.ts'
 import { REDIS_PORT } from '../../store/client/constants.ts'
 import { RedisInfo } from '../../store/client/redis-info.ts'
-import type { ReplicationRelay } from '../peers/replication-relay.ts'
 
 /** Redis resumes writes by itself after this time. Shorter than Sentinel's down-after time. */
 const WRITE_PAUSE_MS = 900
@@ -59,6 +58,7 @@ export async function demoteMaster(
  * request is harmless, because a master that has resumed writes is past the offset.
  * @param ip the candidate's address
  * @param isAwaited returns whether the master is still waiting for the response
+ * @param relay the loopback port through which the candidate may follow the master
  */
 export async function promoteWhenCaughtUp(
   candidate: Redis,
@@ -67,7 +67,7 @@ export async function promoteWhenCaughtUp(
   offset: number,
   isAwaited: () => boolean = () => true,
   clock: Clock = SYSTEM_CLOCK,
-  relay?: Pick<ReplicationRelay, 'findMaster'>,
+  relay?: { findMaster(port: number): string | undefined },
 ): Promise<void> {
   for (const deadline = clock.monotonicNow() + CATCH_UP_TIMEOUT_MS; ; ) {
     const info = new RedisInfo(await candidate.info('replication'))

@@ -2,6 +2,7 @@ import { masterAddressReplySchema } from '../../model/protocol/redis-replies.ts'
 import { validateWithSchema } from '../../model/schemas.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { formatEndpoint } from '../../text/net/endpoint.ts'
+import { isAccessDenied } from '../client/connection.ts'
 import { SENTINEL_MASTER_NAME, SENTINEL_PORT } from '../client/constants.ts'
 import { type DialedConnection, dialPlaintext, REDIS_COMMAND_TIMEOUT_MS, type RedisDialer } from './dial.ts'
 import { RolePoller } from './role-poller.ts'
@@ -41,6 +42,8 @@ export interface MasterConnection extends DialedConnection {
 
 /** A failover ends within this time, so the Sentinels are spared a connection from every agent meanwhile. */
 const ASK_SENTINELS_AFTER_MS = 1500
+/** Exceeds the usual MTU. Every agent sends it, so it does not cover jumbo frames. */
+const LARGE_PAYLOAD = 'x'.repeat(2000)
 
 /**
  * Finds the master as an unauthenticated client. It first asks every Redis for its role, and accepts a master
@@ -115,9 +118,7 @@ export class MasterFinder {
    * Queries the other servers for status output, and reports whether all replicate from this master. This
    * also reopens the standby connections, and keeps them from timing out. Never rejects.
    */
-  async checkOtherServers(
-    master: string,
-  ): Promise<{
+  async checkOtherServers(master: string): Promise<{
     readonly tried: DiscoveryAttempts
     readonly agree: boolean
     readonly unreachable: readonly string[]
@@ -126,19 +127,25 @@ export class MasterFinder {
     const others = this.servers.filter((server) => server !== master)
     await this.roles.poll(others, undefined, REDIS_COMMAND_TIMEOUT_MS)
     for (const server of others) this.logRole(server, log, false)
+    const isUsable = await Promise.all(others.map((ip) => this.passesLargePackets(ip)))
     if (this.searchStartedAt === undefined) this.retainStandbys()
     return {
       tried: log.attempts,
       agree: others.every((ip) => this.roles.getLatest(ip)?.follows === master),
-      unreachable: others.filter(
-        (ip) => !this.roles.getLatest(ip)?.role && !this.roles.getLatest(ip)?.isDenied,
-      ),
+      unreachable: others.filter((_, i) => !isUsable[i]),
     }
   }
 
   close(): void {
     this.roles.reset()
     this.pool.close()
+  }
+
+  /** False if the server did not answer its last query, or a path with a wrong MTU drops a full packet. */
+  private async passesLargePackets(ip: string): Promise<boolean> {
+    const { role, isDenied = false } = this.roles.getLatest(ip) ?? {}
+    if (role === undefined) return isDenied
+    return this.pool.send(ip, this.port, 'PING', LARGE_PAYLOAD).then(() => true, isAccessDenied)
   }
 
   private retainStandbys(): void {

@@ -1,4 +1,5 @@
 import { listEngineProblems } from '../../../model/cluster/engine-mix.ts'
+import { listHiddenBlockedPaths, listUntestedPaths } from '../../../model/cluster/path-problems.ts'
 import type { ServerReport } from '../../../model/cluster/server-report.ts'
 import { controllerReasons } from '../../../model/messages/controller-reasons.ts'
 import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
@@ -25,7 +26,6 @@ import {
   type StoredRoles,
   toServersJson,
 } from '../../control/observe/server-status-table.ts'
-import { listHiddenBlockedPaths, listUntestedPaths } from '../../health/path-problems.ts'
 import { type ClusterPollResult, pollCluster } from '../core/cluster-poll.ts'
 import type { AdminCommandDeps } from '../core/deps.ts'
 import { type LocalStoreDeps, openLocalStore } from '../core/forward-to-master.ts'

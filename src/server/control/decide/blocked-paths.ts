@@ -7,9 +7,9 @@ import { type ReportsByAddress, toDecision } from './cluster-facts.ts'
 import type { ControlDecision, ControlDecisionInput } from './types.ts'
 
 /*
- * The rules that follow from the servers' path tests (observe/path-tester.ts). The server with the newest data
- * always wins an election, even if nobody can connect to it. It then hands the role over, once its successor
- * has that data.
+ * The rules that follow from the servers' path tests (observe/path-tester.ts). The server with the newest
+ * data always wins an election, even if nobody can connect to it. It then hands the role over, once its
+ * successor has that data.
  */
 
 const isPortBlocked = (from: ServerReport, to: string, ...ports: readonly number[]): boolean =>
@@ -44,11 +44,23 @@ export function isSentinelBypassed(members: ReportsByAddress, master: string | u
   const [a, b, third] = [...members.values()].filter(({ ip }) => ip !== master)
   if (!a?.redis?.everLinked || !b?.redis?.everLinked || third || !a.blockedPaths || !b.blockedPaths)
     return false
-  const ports = [
-    ...a.blockedPaths.filter(({ server }) => server === b.ip),
-    ...b.blockedPaths.filter(({ server }) => server === a.ip),
-  ].map(({ port }) => port)
-  return ports.length > 0 && !ports.includes(PEER_PORT)
+  const isEitherBlocked = (port: number) => isPortBlocked(a, b.ip, port) || isPortBlocked(b, a.ip, port)
+  return isEitherBlocked(REDIS_PORT) && !isEitherBlocked(PEER_PORT)
+}
+
+/**
+ * True for a running replica that could not copy what only the other one has, not even through the relay.
+ * Sentinel may promote it all the same, so a setting is safe only once this replica has it.
+ */
+export function isCutOffReplica(ip: string, reports: ReportsByAddress): boolean {
+  const replica = reports.get(ip)
+  if (!replica?.redis) return false
+  return (replica.desired?.order ?? []).some(
+    (other) =>
+      other !== replica.redis!.follows &&
+      isPortBlocked(replica, other, REDIS_PORT) &&
+      isPeerPortBlocked(replica, other),
+  )
 }
 
 /**
@@ -73,31 +85,45 @@ export function findReachableSuccessor(
   )
 }
 
-/** True if this replica should copy the master's data through port 9001, in order to replace it. */
-function needsRelay(replica: ServerReport, master: ServerReport): boolean {
-  const isOnline = filterResponsiveReplicas(master.redis!.replicas).some(({ ip }) => ip === replica.ip)
-  return isPortBlocked(replica, master.ip, REDIS_PORT) && (replica.redis!.isRelayed === true || !isOnline)
+/**
+ * True if this replica should follow the master through port 9001: to replace it, or so that writes go on.
+ */
+function needsRelay(
+  replica: ServerReport,
+  master: ServerReport,
+  members: ReportsByAddress,
+  order: readonly string[],
+): boolean {
+  if (master.redis?.role !== 'master' || !master.blockedPaths) return false
+  const hasDirectReplica = filterResponsiveReplicas(master.redis.replicas).some(
+    ({ ip }) => !members.get(ip)?.redis?.isRelayed,
+  )
+  const successor = findReachableSuccessor(members, order) ?? replica
+  return isPortBlocked(replica, master.ip, REDIS_PORT) && !hasDirectReplica && successor.ip === replica.ip
 }
 
-/** Connects the successor of an unreachable master through the relay, and disconnects any other replica. */
+/** Connects a replica through the relay, or directly again. */
 export function decideRelay(
-  { mine, self }: ControlDecisionInput,
+  { mine }: ControlDecisionInput,
   members: ReportsByAddress,
   order: readonly string[],
   master: string,
 ): ControlDecision | undefined {
   const { follows, isRelayed = false } = mine.redis!
-  const report = members.get(master)
-  const isWanted =
-    report?.redis?.role === 'master' &&
-    findReachableSuccessor(members, order)?.ip === self &&
-    needsRelay(mine, report)
+  const isWanted = members.has(master) && needsRelay(mine, members.get(master)!, members, order)
   if (follows !== master || isWanted === isRelayed) return undefined
   return isWanted
     ? toDecision({ do: 'follow', master, isRelayed: true }, 'relaying', { server: master })
     : toDecision({ do: 'follow', master }, 'following', { server: master })
 }
 
-/** True while a full sync runs through the relay. The master's Sentinel would end it after 4 s. */
-export const isSyncingThroughRelay = (members: ReportsByAddress): boolean =>
-  [...members.values()].some(({ redis }) => redis?.isRelayed && redis.syncing !== undefined)
+/**
+ * True while the relay must outlast the 4 s after which the master's Sentinel would end it: during a full
+ * sync, or because no replica can take over.
+ */
+export function isRelayLasting(members: ReportsByAddress, order: readonly string[]): boolean {
+  return [...members.values()].some(
+    ({ redis }) =>
+      redis?.isRelayed && (redis.syncing !== undefined || !findReachableSuccessor(members, order)),
+  )
+}

@@ -1,5 +1,5 @@
 import { type ControllerReason, controllerReasons } from '../../../model/messages/controller-reasons.ts'
-import { decideRelay, isRedisBlocked, isSentinelBypassed, isSyncingThroughRelay } from './blocked-paths.ts'
+import { decideRelay, isRedisBlocked, isRelayLasting, isSentinelBypassed } from './blocked-paths.ts'
 import {
   collectMemberReports,
   collectReports,
@@ -182,7 +182,7 @@ function decideMember(view: ControlDecisionInput, order: readonly string[]): Con
   if (maintenance) return maintenance
   const startsSentinel = master !== undefined && !mine.sentinel && !mine.sentinelProblem
   const sentinelDue =
-    startsSentinel && !isSyncingThroughRelay(members) && isReadyForSentinel(view, members, master)
+    startsSentinel && !isRelayLasting(members, order) && isReadyForSentinel(view, members, master)
   const priority = choosePriority(view, members, sentinelMaster ?? master)
   if (
     !redis.syncFailed &&
@@ -209,7 +209,7 @@ function decideMember(view: ControlDecisionInput, order: readonly string[]): Con
       if (!isMasterInNewerEpoch(self, members))
         return toDecision({ do: 'finish-switchover' }, 'took-over', { server: sentinelMaster })
     }
-    if (mine.sentinel && isSyncingThroughRelay(members))
+    if (mine.sentinel && isRelayLasting(members, order))
       return toDecision({ do: 'stop-sentinel' }, 'relay-syncing')
     if (sentinelDue) return toDecision(toStartSentinelAction(members, self), 'watching-replicas')
     // Before the settings, which a master without a replica cannot write.

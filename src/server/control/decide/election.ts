@@ -166,8 +166,8 @@ function findSuccessor(replicas: readonly ServerReport[], order: readonly string
 
 /**
  * Returns the server with the newest data. Among equals it prefers one that the others can connect to, then
- * the one that the most can sync from, and then the server list order. A release that reports no engine goes by
- * the order alone, so it keeps a tie that it wins that way, and is given no other.
+ * the one that the most can sync from, and then the server list order. A release that reports no engine goes
+ * by the order alone, so it keeps a tie that it wins that way, and is given no other.
  */
 function chooseMaster(
   candidates: readonly ServerReport[],
@@ -190,6 +190,11 @@ function chooseMaster(
   return reachable ?? ranked[0]!
 }
 
+/** True if this replica has voted, or its Sentinel knows `promoted`, in a later epoch than its master's. */
+const isSuperseded = ({ voted, redis, sentinel }: ServerReport, promoted: string | undefined): boolean =>
+  voted > redis!.epoch ||
+  (sentinel !== undefined && sentinel.master === promoted && sentinel.epoch > redis!.epoch)
+
 /**
  * Follows a newly promoted master at once, because it rejects writes until then. During a failover Sentinel
  * reads roles only once a second before it repoints the other replica.
@@ -202,7 +207,8 @@ export function decideFollowPromoted(
   const redis = mine.redis!
   const [promoted] = masters
   // Redis reports the link to a silent master as up for 20 s.
-  const isLinked = redis.linkUp && !redis.lost
+  // One that only stalled could resume, and acknowledge writes with this replica that its successor lacks.
+  const isLinked = redis.linkUp && !redis.lost && !isSuperseded(mine, promoted)
   if (redis.follows === undefined || isLinked || promoted === undefined || promoted === self) return undefined
   if (masters.includes(redis.follows) || masters.length > 1) return undefined
   const isBySentinels = [...members.values()].some(

@@ -31,7 +31,9 @@ export interface ControlDecisionInput {
   readonly standaloneMs?: number
   /** Time since a switchover from this server last failed; undefined if none has. */
   readonly sinceFailedSwitchoverMs?: number
-  /** Time for which no other server could connect to the master; undefined if one can, or none can replace it. */
+  /**
+   * Time for which no other server could connect to the master; undefined if one can, or none can replace it.
+   */
   readonly masterUnreachableMs?: number
   /** True while the local replica must not start another full sync, because the last ones failed. */
   readonly shouldPauseSync?: boolean

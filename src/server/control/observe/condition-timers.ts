@@ -1,4 +1,5 @@
 import type { PeerPollResult, ServerReport } from '../../../model/cluster/server-report.ts'
+import { filterResponsiveReplicas } from '../../../store/client/replication.ts'
 import { findReachableSuccessor } from '../decide/blocked-paths.ts'
 import {
   collectReports,
@@ -84,6 +85,7 @@ export class ConditionTimers {
     const isUnreachable = findReachableSuccessor(reports, mine.desired?.order ?? []) !== undefined
     this.unreachableSince = isUnreachable ? (this.unreachableSince ?? now) : undefined
     this.retries.observe(mine.redis)
+    const lacksReplica = masters.some(({ redis }) => filterResponsiveReplicas(redis!.replicas).length === 0)
     return {
       self,
       mine,
@@ -103,7 +105,9 @@ export class ConditionTimers {
         ? {}
         : { sinceFailedSwitchoverMs: now - this.switchoverFailed }),
       ...(this.unreachableSince === undefined ? {} : { masterUnreachableMs: now - this.unreachableSince }),
-      ...(this.retries.shouldPauseSync(mine.isDiskFull === true) ? { shouldPauseSync: true } : {}),
+      ...(this.retries.shouldPauseSync(mine.isDiskFull === true, lacksReplica)
+        ? { shouldPauseSync: true }
+        : {}),
       ...(this.retries.isRewriteDue ? { isRewriteDue: true } : {}),
       isConfigApplied: this.appliedConfigKey === toConfigKey(mine),
     }

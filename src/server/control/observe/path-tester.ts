@@ -32,8 +32,8 @@ export class PathTester {
   private readonly probe: ControlEnvironment['probePath']
   private readonly clock: Clock
   private peers = new Map<string, PeerState>()
-  /** Servers need not allow the agents' TLS port among each other, so it counts only once it has worked. */
-  private readonly openTlsPorts = new Set<string>()
+  /** Servers need not allow the agents' TLS port among each other, so it counts once it has worked to any. */
+  private hasTlsPortWorked = false
 
   constructor({ probePath, clock }: Pick<ControlEnvironment, 'probePath' | 'clock'>) {
     this.probe = probePath
@@ -51,6 +51,7 @@ export class PathTester {
       // What failed while a server was down says nothing about its paths.
       const hasReturned = report !== undefined && !known?.hasReport
       const paths = new Map([...(known?.paths ?? [])].filter(([, { isConfirmed }]) => isConfirmed))
+      if (report?.redis?.onlyTls) paths.delete(toTlsPort(REDIS_PORT))
       for (const port of listPortsToTest(mine, report)) {
         const earlier = hasReturned ? paths.get(port) : known?.paths.get(port)
         const state = earlier ?? { nextTestAt: Number.NEGATIVE_INFINITY }
@@ -83,9 +84,9 @@ export class PathTester {
     state.nextTestAt = Number.POSITIVE_INFINITY
     const problem = (await this.probe(ip, port)) ?? known
     const isTlsPort = port === toTlsPort(REDIS_PORT)
-    if (isTlsPort && !problem) this.openTlsPorts.add(ip)
+    this.hasTlsPortWorked ||= isTlsPort && !problem
     const { since = startedAt, count = 0 } = state.failure ?? {}
-    const hasFailed = problem !== undefined && (!isTlsPort || this.openTlsPorts.has(ip))
+    const hasFailed = problem !== undefined && (!isTlsPort || this.hasTlsPortWorked)
     state.failure = hasFailed ? { since, count: count + 1, problem } : undefined
     state.isConfirmed = hasFailed && state.isConfirmed === true
     state.nextTestAt = this.clock.monotonicNow() + (hasFailed ? FAILING_TEST_INTERVAL_MS : TEST_INTERVAL_MS)

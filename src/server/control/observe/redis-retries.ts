@@ -68,10 +68,12 @@ export class RedisRetryPacer {
     return this.sync.lacksSpace ? 'disk' : 'unknown'
   }
 
-  shouldPauseSync(isDiskFull: boolean): boolean {
+  /** @param isNeeded true if writes wait for this replica */
+  shouldPauseSync(isDiskFull: boolean, isNeeded = false): boolean {
     if (!this.sync) return false
     if (isDiskFull) return this.now() - this.sync.lastAt < FULL_DISK_RETRY_DELAY_MS
-    return this.syncFailure !== undefined && !isRetryDue(this.sync, this.now(), MAX_SYNC_RETRY_DELAY_MS)
+    const maxDelayMs = isNeeded ? MIN_RETRY_DELAY_MS : MAX_SYNC_RETRY_DELAY_MS
+    return this.syncFailure !== undefined && !isRetryDue(this.sync, this.now(), maxDelayMs)
   }
 
   get isRewriteDue(): boolean {

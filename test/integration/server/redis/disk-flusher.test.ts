@@ -19,13 +19,14 @@ beforeEach(async () => {
 /** Each peer is named after its behavior. */
 type Peer = 'confirms' | 'fails' | 'hangs' | 'is old'
 
-function createFlusher(peers: readonly Peer[]): DiskFlusher {
+function createFlusher(peers: readonly Peer[], indispensable?: Peer): DiskFlusher {
   const toProtocol = (ip: string) => (ip === 'is old' ? PROTOCOL_VERSIONS.explicitVersion : PROTOCOL_VERSION)
   return new DiskFlusher({
     local: { paths: store.paths, redisWithLongTimeout: async () => store.admin },
     prefix: () => store.secrets.prefix,
     listPeers: () => peers,
     findReport: (ip) => ({ protocol: toProtocol(ip), redis: { role: 'master' } }) as ServerReport,
+    isIndispensable: (ip) => ip === indispensable,
     async flushPeer(ip) {
       if (ip === 'hangs') await new Promise(() => {})
       if (ip !== 'confirms') throw new Error('no disk')
@@ -48,6 +49,11 @@ test.each<[Peer[], number, number]>([
     expect((await session.hello(Date.now())).flush).toEqual({ marker: 7, onMajority, onAll })
   },
 )
+
+test('a setting also waits for a replica that is cut off from the other', async () => {
+  await expect(createFlusher(['confirms', 'fails'], 'fails').commit()).rejects.toThrow('no disk')
+  await createFlusher(['confirms', 'fails'], 'confirms').commit()
+})
 
 test('a setting is committed by a majority, under a new marker that an election prefers', async () => {
   await createFlusher(['confirms', 'hangs']).commit()

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { serverStatuses } from '../../../../src/model/messages/server-status.ts'
+import { isCutOffReplica } from '../../../../src/server/control/decide/blocked-paths.ts'
 import { buildServerStatusRows } from '../../../../src/server/control/observe/server-status-table.ts'
 import { findClusterProblem } from './simulator/health.ts'
 import { createCluster } from './simulator/operations.ts'
@@ -71,14 +72,26 @@ describe('the status', () => {
     expect(await readStatuses(world, A)).toEqual(['ok', 'ok', 'ok'])
   })
 
-  test("ignores the agents' TLS port if the servers could never use it", async () => {
+  test.each([
+    [THREE, /^ok$/],
+    [[B], /^blocked .* 6380$/],
+  ])("counts the agents' TLS port only if some server allows it (closed on %j)", async (closed, status) => {
     const world = await createCluster(1)
-    world.closePorts(B, [TLS])
+    for (const ip of closed) world.closePorts(ip, [TLS])
     for (const ip of THREE) {
       world.server(ip).killDaemon()
       world.server(ip).boot()
     }
     await world.run(DETECTION_MS)
+    expect(await readStatuses(world, A)).toEqual(['ok', expect.stringMatching(status), 'ok'])
+  })
+
+  test('forgets the TLS port once clear text is refused, which closes it', async () => {
+    const world = await createCluster(1)
+    world.closePorts(B, [TLS])
+    await world.run(DETECTION_MS)
+    world.server(A).redis!.write({ clearText: 'refused' })
+    await world.run(30_000)
     expect(await readStatuses(world, A)).toEqual(['ok', 'ok', 'ok'])
   })
 
@@ -142,12 +155,47 @@ describe.each(SEEDS)('with seed %i', (seed) => {
     expect(await world.runUntilResolved(30_000, () => findClusterProblem(world, THREE))).toBeUndefined()
   })
 
+  test('writes go on through the relay if neither of the last two servers can reach the other', async () => {
+    const world = await createCluster(seed)
+    world.closePorts(B, [REDIS], C)
+    world.closePorts(C, [REDIS], B)
+    await world.run(DETECTION_MS)
+    await delayReplicaC(world)
+    world.server(A).crash()
+    world.server(C).lag = 0
+    await expectWritesOn(world, B)
+    expect(world.events.filter((line) => line.includes('follow: cannot connect')).length).toBeLessThan(3)
+    world.heal()
+    world.server(A).boot()
+    expect(await world.runUntilResolved(30_000, () => findClusterProblem(world, THREE))).toBeUndefined()
+  })
+
+  test('no replica stays with a stalled master once it is replaced', async () => {
+    const world = await createClusterWithClosedReplica([REDIS])
+    world.server(A).redis!.frozenUntil = Number.POSITIVE_INFINITY
+    while (listMasters(world).length === 0) await world.run(100)
+    await world.run(2000)
+    expect(THREE.filter((ip) => world.server(ip).redis!.follows === A)).toEqual([])
+  })
+
   test('the master stays if one replica can reach it', async () => {
     const world = await createCluster(seed)
     world.closePorts(A, [REDIS, SENTINEL], C)
     await world.run(DETECTION_MS)
     await expectWritesOn(world, A)
   })
+})
+
+test.each([
+  [[REDIS], []],
+  [[REDIS, PEER], [C]],
+])('with the ports %j of a replica closed, a setting must reach %j', async (ports, required) => {
+  const world = await createCluster(1)
+  world.closePorts(B, ports)
+  await world.run(DETECTION_MS)
+  const reports = await Promise.all([B, C].map((ip) => world.server(ip).daemon!.controller.report()))
+  const byAddress = new Map(reports.map((report) => [report.ip, report]))
+  expect([B, C].filter((ip) => isCutOffReplica(ip, byAddress))).toEqual(required)
 })
 
 test('a switchover waits for a closed port of the successor', async () => {

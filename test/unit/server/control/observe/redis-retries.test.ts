@@ -35,6 +35,12 @@ test('failing full syncs become ever rarer, but never stop', () => {
   expect(failSyncs(3600)).toBe(12)
 })
 
+test('the pause is short while writes wait for this replica', () => {
+  failSyncs(3600)
+  now += 5000
+  expect([pacer.shouldPauseSync(false), pacer.shouldPauseSync(false, true)]).toEqual([true, false])
+})
+
 test('a full disk pauses syncs after one failure, and free space ends the pause', () => {
   expect(failSyncs(25, { isDiskFull: true })).toBe(1)
   expect(pacer.shouldPauseSync(false)).toBe(false)

@@ -154,7 +154,7 @@ export class FakePeerClient {
   }
 }
 
-/** See server/peers/path-probe.ts. */
+/** See server/control/observe/path-probe.ts. */
 const PROBE_TIMEOUT_MS = 2000
 
 /** A fake of probePath. */

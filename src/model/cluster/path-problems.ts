@@ -1,7 +1,6 @@
-import type { ServerSummary } from '../../model/cluster/engine-mix.ts'
-import { type HealthReason, healthReasons } from '../../model/messages/health-reasons.ts'
-import { PROTOCOL_VERSION, PROTOCOL_VERSIONS } from '../../model/protocol/version.ts'
-import type { ServerObservation } from './types.ts'
+import { type HealthReason, healthReasons } from '../messages/health-reasons.ts'
+import { PROTOCOL_VERSION, PROTOCOL_VERSIONS } from '../protocol/version.ts'
+import type { ServerSummary } from './engine-mix.ts'
 
 /** Lists the blocked paths to the servers whose status shows a more urgent problem. */
 export function listHiddenBlockedPaths(servers: readonly ServerSummary[]): HealthReason[] {
@@ -13,7 +12,7 @@ export function listHiddenBlockedPaths(servers: readonly ServerSummary[]): Healt
 /** Names the members that test no paths. That changes no exit status, so that a rolling upgrade goes on. */
 export function listUntestedPaths(
   members: readonly ServerSummary[],
-  reports: ReadonlyMap<string, ServerObservation>,
+  reports: ReadonlyMap<string, { readonly protocol?: number }>,
 ): HealthReason[] {
   const servers = members
     .map(({ server }) => server)

@@ -1,9 +1,9 @@
 import { once } from 'node:events'
 import { createConnection } from 'node:net'
-import type { PathProblem } from '../../model/cluster/blocked-paths.ts'
-import { PEER_PORT } from '../../model/protocol/peer.ts'
-import { connectRedis, RedisConnectError } from '../../store/client/connection.ts'
-import type { PeerTlsOptions } from '../redis/switchover.ts'
+import type { PathProblem } from '../../../model/cluster/blocked-paths.ts'
+import { PEER_PORT } from '../../../model/protocol/peer.ts'
+import { connectRedis, RedisConnectError } from '../../../store/client/connection.ts'
+import type { PeerTlsOptions } from '../../redis/switchover.ts'
 
 /** Allows for one lost SYN. */
 const TIMEOUT_MS = 2000

@@ -1,12 +1,12 @@
 import { once } from 'node:events'
 import { createConnection, createServer } from 'node:net'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import { PEER_PORT } from '../../../../src/model/protocol/peer.ts'
-import { probePath } from '../../../../src/server/peers/path-probe.ts'
-import { spliceSockets } from '../../../../src/server/peers/replication-relay.ts'
-import { REDIS_PORT } from '../../../../src/store/client/constants.ts'
-import { freshAddresses } from '../../../support/addresses.ts'
-import { startStore } from '../../../support/redis.ts'
+import { PEER_PORT } from '../../../../../src/model/protocol/peer.ts'
+import { probePath } from '../../../../../src/server/control/observe/path-probe.ts'
+import { spliceSockets } from '../../../../../src/server/peers/replication-relay.ts'
+import { REDIS_PORT } from '../../../../../src/store/client/constants.ts'
+import { freshAddresses } from '../../../../support/addresses.ts'
+import { startStore } from '../../../../support/redis.ts'
 
 let store: Awaited<ReturnType<typeof startStore>>
 beforeAll(async () => {
