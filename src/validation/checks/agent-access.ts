@@ -21,7 +21,9 @@ export function checkAgentAccess(
   if (hostnames.length === 0) return []
   const more = hostnames.length - MAX_LISTED_AGENTS
   const names = `${hostnames.slice(0, MAX_LISTED_AGENTS).join(', ')}${more > 0 ? ` and ${more} more` : ''}`
-  return [`cannot be reached by the agent${hostnames.length > 1 ? 's' : ''} on ${names}: check ports 6379 and 6380`]
+  return [
+    `cannot be reached by the agent${hostnames.length > 1 ? 's' : ''} on ${names}: check ports 6379 and 6380`,
+  ]
 }
 
 /** Earlier agents do not report the replicas that they cannot reach. */
