@@ -298,6 +298,9 @@ export class Testbed {
       disk.replace(disk.capture())
       const run = join(server.paths.root, 'run')
       for (const name of readdirSync(run)) rmSync(join(run, name), { recursive: true })
+      // The damage may need space. An overlapping fault fills the disk again.
+      disk.free()
+      disk.sync()
       damage?.()
       disk.sync()
       this.tails.forget(server)

@@ -1,4 +1,4 @@
-import { readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { readFileIfExists } from '../../../src/platform/files.ts'
 import { AOF_DIRECTORY, parseAofManifest, readAofManifest } from '../../../src/store/aof/format.ts'
@@ -18,6 +18,15 @@ export function findNewestAofFile({ paths }: LabServer): string {
     directory,
     parseAofManifest(readAofManifest(directory)).findLast((name) => name.endsWith('.incr.aof'))!,
   )
+}
+
+/** False while a repair or a first sync has left the server without an increment. */
+function hasAofFile(server: LabServer): boolean {
+  try {
+    return existsSync(findNewestAofFile(server))
+  } catch {
+    return false
+  }
 }
 
 /** Returns a file's content with the damage from an offset on. */
@@ -69,10 +78,11 @@ export class UnsyncedTails {
    * @returns the number of damaged bytes, and a function that writes them once the cache is lost
    */
   prepareDamage(server: LabServer, fraction: number, damage: TailDamage, random: Random) {
+    if (!hasAofFile(server)) return { bytes: 0, apply: () => {} }
     const { path, size, from } = this.findTail(server, fraction)
     const content = damageTail(readFileSync(path), from, damage, random)
     const apply = () => {
-      if (findNewestAofFile(server) === path) writeFileSync(path, content)
+      if (hasAofFile(server) && findNewestAofFile(server) === path) writeFileSync(path, content)
     }
     return { bytes: size - from, apply }
   }
