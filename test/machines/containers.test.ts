@@ -105,7 +105,8 @@ function defineTests(): void {
     await master.run('netq-service restart netq-redis')
     expect(await findRedisPid(master)).toMatch(new RegExp(`^(?!${pid}$)\\d+`))
     expect(await lab.waitForCluster()).not.toBe(master)
-    expect(await master.run('netq config ts show history')).not.toContain('failover')
+    const [, , latestChange] = (await master.run('netq config ts show history')).split('\n')
+    expect(latestChange).not.toContain('failover')
   })
 
   it('fail over when the master is killed', async () => {

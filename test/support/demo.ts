@@ -51,7 +51,7 @@ export async function startDemo(
   owner?: User,
 ): Promise<RunningDemo> {
   const cwd = clone()
-  const asOwner = owner ? asUser(owner, []) : []
+  const asOwner = owner ? asUser(owner, ['env', `TMPDIR=${cwd}`]) : []
   if (owner) {
     chmodSync(tmpdir(), 0o711)
     execFileSync('chown', ['--recursive', '--no-dereference', String(owner.uid), cwd])
