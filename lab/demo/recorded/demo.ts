@@ -45,12 +45,12 @@ export class RecordedDemo {
     const { cluster } = this
     const recording = readRecording()
     const [healthy, change, outage, repair, fault] = recording
-    if (healthy!.changes.some(({ host }) => host === this.liveHost))
+    const player = new RecordingPlayer(recording, join(cluster.folder, 'agents'), cluster.addresses)
+    this.player = player
+    if (this.liveHost !== undefined && player.hasNode(this.liveHost))
       throw new Error(
         `this machine is named ${this.liveHost}, like a recorded node. Nothing was started. Use --recorded, or no option.`,
       )
-    const player = new RecordingPlayer(recording, join(cluster.folder, 'agents'), cluster.addresses)
-    this.player = player
     await this.startServers(progress, hasConsole)
     process.stdout.write(`Replaying a recording of ${player.nodeCount} nodes:\n`)
     await progress.step(healthy!.title, async () => {
@@ -113,7 +113,9 @@ export class RecordedDemo {
   /** Waits until an alert about this node fires and has a cause, and any earlier alert has resolved. */
   private waitForAlert(node: string): Promise<void> {
     return until(`only an alert about ${node} fires, and has a cause`, async () => {
-      const { alerts } = await this.read<{ alerts: AlertJson[] }>('show alerts firing')
+      const firing = await this.read<{ alerts: AlertJson[] }>('show alerts firing')
+      // A busy or nearly full machine also raises alerts about the servers.
+      const alerts = firing.alerts.filter(({ hostname }) => this.player?.hasNode(hostname))
       return alerts.length > 0 && alerts.every(({ hostname, cause }) => hostname === node && cause !== null)
     })
   }

@@ -32,6 +32,10 @@ export class RecordingPlayer {
     return this.nodes.size
   }
 
+  hasNode(host: string): boolean {
+    return this.nodes.has(host)
+  }
+
   /** Starts the agents with the initial state, and waits until the server has it. */
   async start(): Promise<void> {
     this.apply(this.initial.changes, this.initial.startedAt)
