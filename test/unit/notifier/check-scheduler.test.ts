@@ -12,7 +12,7 @@ function fakeConnections(writableSince: number, written: unknown[]): NotifierRed
     readObservations: async () => ({}),
     writeObservations: async (observations: readonly unknown[]) => void written.push(...observations),
   }
-  const reader = { health: async () => ({ writableSince }) }
+  const reader = { health: async () => ({ writableSince, markerTime: Date.now() }) }
   return { store: async () => store, reader: () => reader } as unknown as NotifierRedisConnections
 }
 
