@@ -273,7 +273,11 @@ describe('email channel', () => {
     const backlog = channel.createBacklog!('')
     await backlog.send([notification(1)], neverAborted)
     expect(mailTo(1).createBacklog!(backlog.serialize()).isDue()).toBe(false)
-    vi.advanceTimersByTime(5 * 24 * 3_600_000 + 1)
+    vi.advanceTimersByTime(5 * 24 * 3_600_000 + 60_000)
+    await backlog.drain(neverAborted)
+    // So far only the clock has jumped.
+    expect(backlog.takeSettled()).toEqual([])
+    vi.spyOn(process, 'uptime').mockReturnValue(process.uptime() + 5 * 24 * 3600 + 60)
     await backlog.drain(neverAborted)
     expect(backlog.takeSettled()).toEqual([
       {
