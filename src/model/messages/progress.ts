@@ -459,7 +459,7 @@ export const progressSteps = defineCatalog({
   'repair-plan': defineMessage(
     { servers: nameListSchema, until: optionalField(numberFactSchema) },
     (f) =>
-      `${f.until ? `The store goes back to ${formatIsoSeconds(f.until)}. Later settings are lost, and so are later changes that the agents no longer hold.` : 'The store starts empty, with the default settings. Restore a backup afterward.'} The damaged files are kept on ${joinAnd(f.servers)}.`,
+      `${f.until ? `The store goes back to ${formatIsoSeconds(f.until)}. Later settings are lost, and so are later changes that the agents no longer hold.` : 'The store starts empty, with the default settings. Restore a backup afterward.'} The damaged files are kept on ${f.servers.join(', ')}.`,
   ),
   repaired: defineMessage(
     { ...server, archive: optionalField(safeTextSchema) },
