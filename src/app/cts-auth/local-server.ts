@@ -39,12 +39,13 @@ export async function loadLocalServer({
   log,
   shutdownHooks,
 }: ClusterDaemonDeps): Promise<LocalServer> {
-  // First, because a second cts-auth would rewrite the keys and the state of the one that is running.
+  requireSupportedFileFormats(paths, 'cts-auth')
+  // Before any write, because a second cts-auth would rewrite the keys and the state of the one that is
+  // running.
   const runDir = dirname(paths.ctsAuthSocket)
   mkdirSync(runDir, { recursive: true })
   const wording = { label: 'the runtime directory', advice: 'only one cts-auth can run on a server' }
   shutdownHooks.add('instance lock', lockDirectory(runDir, log, wording))
-  requireSupportedFileFormats(paths, 'cts-auth')
   const identity = loadOrCreateTlsIdentity(paths, log.warning)
   ensureHttpsCertificate(paths, identity, log.warning, listCertificateNames(configuredAddress))
   const state = new ClusterState(paths)
