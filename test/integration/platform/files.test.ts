@@ -166,10 +166,11 @@ it('only known modules rename files, because an unsynced rename is undone by a p
     name.endsWith('.ts'),
   )
   const renaming = files.filter((name) => /\brename(Sync)?\(/.test(readFileSync(join(source, name), 'utf8')))
-  // A lock lasts for one boot, a corrupt file would be quarantined again, and the other two sync their
+  // A lock lasts for one boot, a corrupt file would be quarantined again, and the others sync their
   // renames.
   expect(renaming.sort()).toEqual([
     'history/maintenance/corruption-recovery.ts',
+    'notifier/state-file.ts',
     'platform/files.ts',
     'platform/lock.ts',
     'server/backup/create.ts',

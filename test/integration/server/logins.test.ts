@@ -52,7 +52,7 @@ async function restore(...fields: (readonly [key: string, field: string, value: 
 
 async function isReportedOpen(): Promise<boolean | undefined> {
   const fakeSupervisor = { running: async (name: string) => name === 'redis' }
-  const local = { redis: async () => admin }
+  const local = { paths: store.paths, redis: async () => admin }
   return (await probeLocalServices(fakeSupervisor as never, local as never, store.secrets.prefix)).redis!
     .isStillOpen
 }

@@ -513,7 +513,7 @@ describe('in a demo with several servers', () => {
     child.stdout.on('data', (chunk) => (out += chunk))
     await new Promise((resolve) => child.on('close', resolve))
     expect(out).toBe(
-      'declare -a COMPREPLY=([0]="api-token" [1]="audit-syslog" [2]="backup-recipient" [3]="blueprint" [4]="certificate" [5]="enrollment-token" [6]="imported-labels" [7]="intent" [8]="label" [9]="notifier" [10]="server" [11]="site" [12]="snapshot" [13]="sso" [14]="suppression" [15]="validation")\n',
+      'declare -a COMPREPLY=([0]="api-token" [1]="audit-syslog" [2]="backup-recipient" [3]="blueprint" [4]="certificate" [5]="drill" [6]="enrollment-token" [7]="imported-labels" [8]="intent" [9]="label" [10]="notifier" [11]="server" [12]="site" [13]="snapshot" [14]="sso" [15]="suppression" [16]="validation")\n',
     )
   })
 })

@@ -216,6 +216,7 @@ describe('completion', () => {
         'learn',
         'notifier',
         'renew',
+        'repair',
         'reset-cluster',
         'restart',
         'restore',
