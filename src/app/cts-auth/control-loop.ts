@@ -12,14 +12,15 @@ import { createSupervisor, type ServiceSupervisor } from '../../platform/daemon/
 import { DamagedFileError, quarantineFile } from '../../platform/files.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
+import { pollCluster } from '../../server/api/core/cluster-poll.ts'
 import type { AuditRecorder } from '../../server/audit/recorder.ts'
 import { ClusterKeyStore } from '../../server/control/act/cluster-key-store.ts'
 import { ActionExecutor } from '../../server/control/act/executor.ts'
 import { openKeyFiles } from '../../server/control/act/key-files.ts'
 import { KeyRotator } from '../../server/control/act/key-rotator.ts'
 import { ClusterController, withWatchdog } from '../../server/control/controller.ts'
-import { isCutOffReplica } from '../../server/control/decide/blocked-paths.ts'
 import { collectReports } from '../../server/control/decide/cluster-facts.ts'
+import { listRequiredCopies } from '../../server/control/decide/required-copies.ts'
 import type { ControlDecisionInput } from '../../server/control/decide/types.ts'
 import { createHostEnvironment } from '../../server/control/host-environment.ts'
 import { ControlLoopObserver } from '../../server/health/loop-observer.ts'
@@ -127,8 +128,10 @@ export async function createControlLoop(
     prefix: () => controller.secrets.prefix,
     listPeers: () => (state.desired?.formed ? state.desired.order.filter((ip) => ip !== self) : []),
     findReport: (ip) => observer.last && collectReports(observer.last.view).get(ip),
-    isIndispensable: (ip) =>
-      observer.last !== undefined && isCutOffReplica(ip, collectReports(observer.last.view)),
+    listRequiredCopies: async () => {
+      const poll = await pollCluster({ controller })
+      return listRequiredCopies(poll.mine, collectReports(poll))
+    },
     flushPeer: (ip, position) => peers!.flush(ip, position),
     onFlushed: () => dataGuard.settle(),
   })

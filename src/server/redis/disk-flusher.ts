@@ -21,8 +21,8 @@ interface DiskFlusherDeps {
   listPeers(): readonly string[]
   /** Returns the control loop's last report of a server, which may be this one. */
   findReport(ip: string): ServerReport | undefined
-  /** True for a peer that must have a setting itself, even if a majority has it. */
-  isIndispensable?(ip: string): boolean
+  /** Returns the peers that must have a setting too, because a failover could promote them without it. */
+  listRequiredCopies?(): Promise<readonly string[]>
   flushPeer(ip: string, position: ReplicationPosition): Promise<void>
   /** Called when this server has on disk what the master had. */
   onFlushed?(): void
@@ -54,21 +54,25 @@ export class DiskFlusher {
   /** Resolves once a majority has on disk everything that the local Redis has applied. */
   async flushMajority(): Promise<void> {
     const redis = await this.deps.local.redisWithLongTimeout()
-    const position = await readReplicationPosition(redis)
-    const { listPeers, isIndispensable } = this.deps
-    const [peers, flushes] = [listPeers(), this.startFlushes(position)]
-    const required = flushes.slice(1).filter((_, i) => isIndispensable?.(peers[i]!))
-    await Promise.all([waitForMajority(flushes), ...required])
+    await waitForMajority(this.startFlushes(await readReplicationPosition(redis)))
   }
 
-  /** Master only: makes the preceding writes survive a power loss. Rejects if that cannot be confirmed. */
+  /** Master only: makes the preceding writes survive a power loss and a failover, or rejects. */
   async commit(): Promise<void> {
+    const { local, listPeers, listRequiredCopies } = this.deps
+    let risk = 'a power loss'
     try {
+      const redis = await local.redisWithLongTimeout()
       // Without a new marker, an election could not tell the servers that have these writes from the others.
-      await callStoreFunction(await this.deps.local.redisWithLongTimeout(), 'netq_advance')
-      await this.flushMajority()
+      await callStoreFunction(redis, 'netq_advance')
+      const position = await readReplicationPosition(redis)
+      const [peers, flushes] = [listPeers(), this.startFlushes(position)]
+      await waitForMajority(flushes)
+      risk = 'a failover'
+      const required = peers.length > 0 ? await listRequiredCopies?.() : []
+      await Promise.all(peers.map((ip, i) => required?.includes(ip) && flushes[i + 1]))
     } catch (error) {
-      const problem = `the change is in effect, but a power loss could undo it: ${errorMessage(error)}`
+      const problem = `the change is in effect, but ${risk} could undo it: ${errorMessage(error)}`
       throw new Error(problem, { cause: error })
     }
   }

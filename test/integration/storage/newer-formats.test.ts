@@ -146,7 +146,11 @@ test('a newer store is not reported to the control loop, queried, or copied into
   const keys = buildStoreKeys(secrets.prefix)
   const services = { running: async (name: string) => (name === 'redis' ? { pid: 1 } : undefined) }
   const report = () =>
-    probeLocalServices(services as never, { redis: async () => admin } as never, secrets.prefix)
+    probeLocalServices(
+      services as never,
+      { paths: store.paths, redis: async () => admin } as never,
+      secrets.prefix,
+    )
   await admin.hset(keys.cluster, 'format', '1')
   expect(await report()).toMatchObject({ redis: { role: 'master' } })
   await admin.hset(keys.cluster, 'format', '2')

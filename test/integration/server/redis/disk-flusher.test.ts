@@ -19,14 +19,14 @@ beforeEach(async () => {
 /** Each peer is named after its behavior. */
 type Peer = 'confirms' | 'fails' | 'hangs' | 'is old'
 
-function createFlusher(peers: readonly Peer[], indispensable?: Peer): DiskFlusher {
+function createFlusher(peers: readonly Peer[], ...required: Peer[]): DiskFlusher {
   const toProtocol = (ip: string) => (ip === 'is old' ? PROTOCOL_VERSIONS.explicitVersion : PROTOCOL_VERSION)
   return new DiskFlusher({
     local: { paths: store.paths, redisWithLongTimeout: async () => store.admin },
     prefix: () => store.secrets.prefix,
     listPeers: () => peers,
     findReport: (ip) => ({ protocol: toProtocol(ip), redis: { role: 'master' } }) as ServerReport,
-    isIndispensable: (ip) => ip === indispensable,
+    listRequiredCopies: async () => required,
     async flushPeer(ip) {
       if (ip === 'hangs') await new Promise(() => {})
       if (ip !== 'confirms') throw new Error('no disk')
@@ -50,8 +50,10 @@ test.each<[Peer[], number, number]>([
   },
 )
 
-test('a setting also waits for a replica that is cut off from the other', async () => {
-  await expect(createFlusher(['confirms', 'fails'], 'fails').commit()).rejects.toThrow('no disk')
+test('a setting also waits for a replica that a failover could promote', async () => {
+  await expect(createFlusher(['confirms', 'fails'], 'fails').commit()).rejects.toThrow(
+    'a failover could undo it: no disk',
+  )
   await createFlusher(['confirms', 'fails'], 'confirms').commit()
 })
 
