@@ -154,7 +154,16 @@ export class KeyRotator {
     const { verified } = this
     const admin = await this.deps.local[service]()
     const [known, now] = [verified.get(admin), this.deps.clock.monotonicNow()]
-    if (known?.secrets === secrets && now < known.until) return true
+    if (known?.secrets === secrets) {
+      if (now < known.until) return true
+      verified.set(admin, { secrets, until: now + VERIFY_INTERVAL_MS })
+      // In the background, so that a busy Redis neither delays the report nor looks changed.
+      planCredentialChanges(service, admin, secrets).then(
+        ({ commands }) => commands.length > 0 && verified.delete(admin),
+        () => {},
+      )
+      return true
+    }
     if ((await planCredentialChanges(service, admin, secrets)).commands.length > 0) return false
     verified.set(admin, { secrets, until: now + VERIFY_INTERVAL_MS })
     return true
