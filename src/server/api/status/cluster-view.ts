@@ -1,6 +1,6 @@
 import { encodeServerStatus } from '../../../model/messages/server-status.ts'
 import type { ClusterView } from '../../../model/protocol/local-api.ts'
-import { readMasterChanges } from '../../control/observe/failover-history.ts'
+import { readLastMasterChange } from '../../control/observe/failover-history.ts'
 import { buildServerStatusRows } from '../../control/observe/server-status-table.ts'
 import { parseCertificateValidity } from '../../pki/x509.ts'
 import { pollCluster } from '../core/cluster-poll.ts'
@@ -16,8 +16,8 @@ export async function fetchClusterView(
   const { prefix } = controller.secrets
   // The view matters most when Redis is down or hangs, so it neither needs nor waits for it.
   const readLastChange = async () =>
-    localReport.redis ? readMasterChanges(await local.redis(), prefix, 1) : []
-  const [lastChange] = await readLastChange().catch(() => [])
+    localReport.redis ? readLastMasterChange(await local.redis(), prefix) : undefined
+  const lastChange = await readLastChange().catch(() => undefined)
   return {
     self,
     formed: localReport.desired?.formed === true,

@@ -32,33 +32,60 @@ const RESEND_WINDOW_MS = 30_000
  */
 export async function readMasterChanges(redis: Redis, prefix: string, count = 100): Promise<MasterChange[]> {
   const keys = buildStoreKeys(prefix)
-  const events = (await redis.xrevrange(keys.events, '+', '-', 'COUNT', count)) as [string, string[]][]
   const changes: MasterChange[] = []
-  for (const [id, flat] of events) {
-    const fields = parseFieldPairs(flat)
-    const time = getEntryTime({ id, clockTime: Number(fields.get('at') ?? parseEntryTime(id)) })
-    const leadMs = Number(fields.get('lead') ?? 0)
-    const last = Number(fields.get('last') || 0)
-    const range = [last + leadMs, time + leadMs + RESEND_WINDOW_MS] as const
-    const entries =
-      last > 0
-        ? ((await redis.xrange(keys.log, ...range, 'COUNT', 20_000)) as RawStreamEntry[])
-            .map(parseLogEntry)
-            // Skip the servers' own entries, which the new master writes as soon as it is promoted.
-            .filter(({ seq }) => seq !== 0)
-        : []
-    const points = [last, ...entries.map(getEntryTime).filter((t) => t <= time), time]
-    changes.push({
-      time,
-      from: fields.get('from') ?? '',
-      to: fields.get('to') ?? '',
-      why: fields.get('why') ?? '',
-      epoch: Number(fields.get('epoch') ?? 0),
-      ...(last > 0 && fields.get('from') ? computeWriteGap(points, fields.get('why') ?? '') : {}),
-      resent: entries.filter((entry) => entry.resent).length,
-    })
-  }
+  for (const event of await redis.xrevrange(keys.events, '+', '-', 'COUNT', count))
+    changes.push(await readMasterChange(redis, keys.log, event, RESEND_WINDOW_MS))
   return changes
+}
+
+const lastChanges = new WeakMap<Redis, { readonly id: string; readonly change: MasterChange }>()
+
+/**
+ * Reads the newest master change, without its resent batches. Every notifier polls it, so the log entries
+ * around it are read only once per connection.
+ */
+export async function readLastMasterChange(
+  redis: Redis,
+  prefix: string,
+): Promise<Omit<MasterChange, 'resent'> | undefined> {
+  const keys = buildStoreKeys(prefix)
+  const [event] = await redis.xrevrange(keys.events, '+', '-', 'COUNT', 1)
+  if (!event) return undefined
+  const known = lastChanges.get(redis)
+  if (known?.id === event[0]) return known.change
+  const change = await readMasterChange(redis, keys.log, event, 0)
+  lastChanges.set(redis, { id: event[0], change })
+  return change
+}
+
+async function readMasterChange(
+  redis: Redis,
+  logKey: string,
+  [id, flat]: RawStreamEntry,
+  resendWindowMs: number,
+): Promise<MasterChange> {
+  const fields = parseFieldPairs(flat)
+  const time = getEntryTime({ id, clockTime: Number(fields.get('at') ?? parseEntryTime(id)) })
+  const leadMs = Number(fields.get('lead') ?? 0)
+  const last = Number(fields.get('last') || 0)
+  const range = [last + leadMs, time + leadMs + resendWindowMs] as const
+  const entries =
+    last > 0
+      ? ((await redis.xrange(logKey, ...range, 'COUNT', 20_000)) as RawStreamEntry[])
+          .map(parseLogEntry)
+          // Skip the servers' own entries, which the new master writes as soon as it is promoted.
+          .filter(({ seq }) => seq !== 0)
+      : []
+  const points = [last, ...entries.map(getEntryTime).filter((t) => t <= time), time]
+  return {
+    time,
+    from: fields.get('from') ?? '',
+    to: fields.get('to') ?? '',
+    why: fields.get('why') ?? '',
+    epoch: Number(fields.get('epoch') ?? 0),
+    ...(last > 0 && fields.get('from') ? computeWriteGap(points, fields.get('why') ?? '') : {}),
+    resent: entries.filter((entry) => entry.resent).length,
+  }
 }
 
 export function formatFailoverHistory(changes: readonly MasterChange[]): string {

@@ -2,6 +2,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { MASTER_CHANGE_CAUSES } from '../../../../../src/model/messages/failover-causes.ts'
 import {
   formatFailoverHistory,
+  readLastMasterChange,
   readMasterChanges,
   toFailoverHistoryJson,
 } from '../../../../../src/server/control/observe/failover-history.ts'
@@ -84,4 +85,14 @@ test('records a reelection after a full stop once, and ignores a mere epoch chan
     stopped: true,
     epoch: 4,
   })
+})
+
+test('reads the log once for the last change, however often it is polled', async () => {
+  const countLogReads = async () =>
+    /cmdstat_xrange:calls=(\d+)/.exec(await redis.admin.info('commandstats'))![1]
+  const [newest] = await readMasterChanges(redis.admin, redis.secrets.prefix)
+  expect(await readLastMasterChange(redis.admin, redis.secrets.prefix)).toEqual(newest)
+  const before = await countLogReads()
+  expect(await readLastMasterChange(redis.admin, redis.secrets.prefix)).toEqual(newest)
+  expect(await countLogReads()).toBe(before)
 })
