@@ -13,6 +13,7 @@ import {
   mkdtempSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   writeFileSync,
 } from 'node:fs'
@@ -59,7 +60,10 @@ async function main(args: string[]): Promise<void> {
         writeControl(name, staging, { version, arch })
         normalize(staging, time)
         mkdirSync(target, { recursive: true })
-        pack(staging, file, time)
+        // Another test run may be installing the previous file.
+        const partial = `${file}.${process.pid}`
+        pack(staging, partial, time)
+        renameSync(partial, file)
       })
       process.stdout.write(`${file}\n`)
     }

@@ -1,5 +1,4 @@
 import { existsSync, writeFileSync } from 'node:fs'
-import { constants, getPriority } from 'node:os'
 import { loadLibrary } from '../../src/platform/native/ffi.ts'
 
 /**
@@ -9,8 +8,8 @@ import { loadLibrary } from '../../src/platform/native/ffi.ts'
  * other sessions, so reaper.ts stops these processes.
  */
 const GROUP = '/proc/self/autogroup'
-/** The weight of three services, which only root may set. A run under `nice -n 19` gets only idle time. */
-const NICE = getPriority() === constants.priority.PRIORITY_LOW ? '19' : '-5'
+/** The weight of three services. Only root may set it. */
+const NICE = '-5'
 
 // setsid fails for later files of the same process, which already leads a session.
 const isNew = existsSync(GROUP) && (await loadLibrary('libc.so.6')).func('int setsid()')() > 0
