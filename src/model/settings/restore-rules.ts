@@ -11,7 +11,7 @@ import { SCALAR_SETTINGS } from './scalar-settings.ts'
  * - `keep`: it describes this cluster, so the backup's is dropped.
  * - `never`: the backup's is dropped, because it could grant access that has since been revoked.
  */
-export type RestoreRule = 'replace' | 'merge' | 'adopt' | 'fill' | 'keep' | 'never'
+type RestoreRule = 'replace' | 'merge' | 'adopt' | 'fill' | 'keep' | 'never'
 
 export interface RestoreItem {
   /** Its name in the plan. Several keys may share one. */
