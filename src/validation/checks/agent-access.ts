@@ -2,10 +2,10 @@ import { type QueryWarning, queryWarnings } from '../../model/messages/query-war
 import type { ClusterView } from '../../model/protocol/local-api.ts'
 import { PROTOCOL_VERSION, PROTOCOL_VERSIONS } from '../../model/protocol/version.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import { formatShortList } from '../../text/format/short-list.ts'
 
 /** An agent that reached the master more recently than this has found it again. */
 const MIN_SILENCE_MS = 10_000
-const MAX_LISTED_AGENTS = 5
 
 /** Returns a finding if running agents cannot connect to this server. */
 export function checkAgentAccess(
@@ -19,8 +19,7 @@ export function checkAgentAccess(
     return info.unreachableServers?.includes(server) && snapshot.getLiveness(hostname)?.status === 'Fresh'
   })
   if (hostnames.length === 0) return []
-  const more = hostnames.length - MAX_LISTED_AGENTS
-  const names = `${hostnames.slice(0, MAX_LISTED_AGENTS).join(', ')}${more > 0 ? ` and ${more} more` : ''}`
+  const names = formatShortList(hostnames)
   return [
     `cannot be reached by the agent${hostnames.length > 1 ? 's' : ''} on ${names}: check ports 6379 and 6380`,
   ]
