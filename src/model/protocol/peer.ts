@@ -168,6 +168,7 @@ export const peerRequestSchemas = {
     z.object({ step: z.enum(RESTORE_STAGING_STEPS), id: idSchema }),
     z.object({
       writes: z.array(z.tuple([z.enum(STAGING_REDIS_COMMANDS), z.string()], z.string())).max(100_000),
+      id: idSchema.optional(),
     }),
   ]),
   /** Notifier reads and writes that a replica forwards to the master's store. */

@@ -21,5 +21,5 @@ export type StagedRedisWrite = readonly [
 /** The master's store, as the target for staging a backup. */
 export interface RestoreStagingTarget {
   step(step: RestoreStagingStep, id: string): Promise<void>
-  write(commands: readonly StagedRedisWrite[]): Promise<void>
+  write(commands: readonly StagedRedisWrite[], id: string): Promise<void>
 }

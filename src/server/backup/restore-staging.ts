@@ -15,7 +15,7 @@ import { scanKeys } from './store-summary.ts'
 const PAGE_SIZE = 500
 /** Most keys are small, so round trips dominate unless keys are copied concurrently. */
 const MAX_CONCURRENT_KEYS = 32
-/** Interval for reporting progress and waiting for a replica, whose output buffer must not overflow. */
+/** Interval for waiting for a replica, whose output buffer must not overflow. */
 const PROGRESS_INTERVAL_MS = 500
 /** Time for a replica to acknowledge the staged data. */
 export const STAGING_REPLICA_TIMEOUT_MS = 10_000
@@ -45,9 +45,12 @@ export class LocalRestoreStaging implements RestoreStagingTarget {
       )
   }
 
-  async write(commands: readonly StagedRedisWrite[]): Promise<void> {
+  /** @param id missing only in the requests of release 0.3.0 and earlier */
+  async write(commands: readonly StagedRedisWrite[], id: string | undefined): Promise<void> {
     const pipeline = this.master.pipeline()
     for (const [name, key, ...args] of commands) pipeline.call(name, this.prefix + key, ...args)
+    // This step removes the writes again if their restore was dropped while it stalled.
+    if (id !== undefined) pipeline.call('FCALL', 'netq_restore', 0, 'stage', id)
     for (const [error] of (await pipeline.exec()) ?? []) if (error) throw error
   }
 }
@@ -60,6 +63,8 @@ export interface RestoreStagingRequest {
   readonly id: string
   /** The default is `data`. */
   readonly mode?: RestoreMode
+  /** Called before each write. Throws to abandon the staging. */
+  readonly requireWanted?: () => void
 }
 
 /**
@@ -89,7 +94,7 @@ export async function stageBackupForRestore(staging: RestoreStagingRequest): Pro
       writes.push(['HSET', key, field!, await readScalarSetting(backup, scalar)])
   // A master of release 0.3.0 looks for this setting here.
   if (await readAlertNotifications(backup)) writes.push(['SET', 'c:alert-notifications', 'on'])
-  await staging.to.write(writes)
+  await staging.to.write(writes, staging.id)
   await stager.step('ready')
   return done.size - excludedCount
 }
@@ -97,7 +102,7 @@ export async function stageBackupForRestore(staging: RestoreStagingRequest): Pro
 /** Stages the end of a drill, which is the restore of an empty store. */
 export async function stageDrillEnd(to: RestoreStagingTarget, id: string): Promise<void> {
   await to.step('begin', id)
-  await to.write([['HSET', 'c:cluster', 'mode', 'end-drill']])
+  await to.write([['HSET', 'c:cluster', 'mode', 'end-drill']], id)
   await to.step('ready', id)
 }
 
@@ -161,7 +166,8 @@ class Stager {
   }
 
   private async write(commands: readonly StagedRedisWrite[]): Promise<void> {
-    await this.staging.to.write(commands)
+    this.staging.requireWanted?.()
+    await this.staging.to.write(commands, this.staging.id)
     if (Date.now() - this.lastProgressAt < PROGRESS_INTERVAL_MS) return
     this.lastProgressAt = Date.now()
     await this.step('stage')

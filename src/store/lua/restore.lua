@@ -158,7 +158,7 @@ end
 -- netq_restore begin|stage|ready|fence|drop|swap id [name]
 -- Runs one step of a restore (src/server/backup/README.md). Fails with STALE if another restore is staged.
 -- - begin: discards any staged keys, and starts staging `id`
--- - stage: records that staging is still in progress
+-- - stage: follows each write, and records that staging is still in progress
 -- - ready: marks staging as complete; a replica that has this mark has all staged keys
 -- - fence: rejects agent writes from now on
 -- - drop: aborts, leaving the store unchanged
@@ -168,6 +168,11 @@ local function restore(_, args)
   local cluster = CONTROL .. 'cluster'
   local staged = call('HGET', cluster, 'staged')
   if step ~= 'begin' and staged ~= id then
+    -- The late writes of a dropped restore would stay for good, or become part of the next one.
+    if step == 'stage' then
+      unlink_all(STAGED .. '*')
+      call('HDEL', cluster, 'staged', 'staged-at', 'ready', 'fence')
+    end
     return redis.error_reply('STALE the staged backup is no longer in the store')
   end
   if step == 'begin' then

@@ -39,7 +39,7 @@ export class RemoteRestoreStaging implements RestoreStagingTarget {
     return this.request({ step, id })
   }
 
-  async write(commands: readonly StagedRedisWrite[]): Promise<void> {
+  async write(commands: readonly StagedRedisWrite[], id: string): Promise<void> {
     const written = commands.map(
       (write) =>
         new Promise<void>((resolve, reject) => {
@@ -48,11 +48,11 @@ export class RemoteRestoreStaging implements RestoreStagingTarget {
           this.queue.push({ write, bytes, done })
         }),
     )
-    void this.flush()
+    void this.flush(id)
     await Promise.all(written)
   }
 
-  private async flush(): Promise<void> {
+  private async flush(id: string): Promise<void> {
     if (this.isSending) return
     this.isSending = true
     while (this.queue.length > 0) {
@@ -65,7 +65,7 @@ export class RemoteRestoreStaging implements RestoreStagingTarget {
       const writes = batch.map(
         ({ write: [name, key, ...args] }): EncodedWrite => [name, key, ...args.map(toLatin1)],
       )
-      const error = await this.request({ writes }).then(
+      const error = await this.request({ writes, id }).then(
         () => undefined,
         (reason: unknown) => reason,
       )
@@ -88,7 +88,8 @@ export async function handleRestoreStagingRequest(
   const stage = new LocalRestoreStaging(await local.redisWithLongTimeout(), prefix, true)
   if ('step' in body) return stage.step(body.step, body.id)
   const toBuffer = (text: string) => Buffer.from(text, 'latin1')
-  await stage.write(body.writes.map(([name, key, ...args]) => [name, key, ...args.map(toBuffer)]))
+  const writes = body.writes.map(([name, key, ...args]) => [name, key, ...args.map(toBuffer)] as const)
+  await stage.write(writes, body.id)
 }
 
 function toLatin1(part: string | Buffer): string {

@@ -92,7 +92,8 @@ export async function restoreBackup(
     await history.plan(path, contents.prefix, identities)
     if (!request.yes) return EXIT_NEEDS_CONFIRMATION
     await history.stage(identities)
-    await stageAndPropose(deps, { backup, contents, master, id, name, mode }, emit, isClientConnected)
+    const job = { backup, prefix: contents.prefix, master, id, name, mode }
+    await stageAndPropose(deps, job, emit, isClientConnected)
   } catch (error) {
     history.discard()
     const problem = errorMessage(error)
@@ -230,7 +231,7 @@ async function describeItems(
 
 interface StagingJob {
   readonly backup: Redis
-  readonly contents: StoreSummary
+  readonly prefix: string
   readonly master: ServerReport
   readonly id: string
   readonly name: string
@@ -239,17 +240,20 @@ interface StagingJob {
 
 async function stageAndPropose(
   deps: RestoreDeps,
-  { backup, contents, master, id, name, mode }: StagingJob,
+  { backup, prefix, master, id, name, mode }: StagingJob,
   emit: EmitProgress,
   isClientConnected: ClientConnectedCheck,
 ): Promise<void> {
   requireMemory(new RedisInfo(await backup.info('memory')).requireNumber('used_memory'), master)
-  const stage = await openStage(deps, master)
-  const keys = await stageBackupForRestore({ from: backup, prefix: contents.prefix, to: stage, id, mode })
+  // Loading and staging can take 25 s on a busy machine, and the operator may give up meanwhile.
+  const requireWanted = () => {
+    if (!isClientConnected()) throw new Error(changeBlockers.format(changeBlockers.create('asker-left')))
+  }
+  const to = await openStage(deps, master)
+  const keys = await stageBackupForRestore({ from: backup, prefix, to, id, mode, requireWanted })
   emit(progressSteps.create('brought', { keys, server: master.ip }))
-  // Loading and staging can take 25 s on a busy machine, and the operator may have given up meanwhile.
-  if (!isClientConnected()) throw new Error(changeBlockers.format(changeBlockers.create('asker-left')))
   await requireDrillState(deps, mode)
+  requireWanted()
   proposeRestore(deps, master, id, name)
 }
 
