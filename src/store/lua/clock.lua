@@ -70,7 +70,9 @@ local function trim_stream(name, keep_from, lead)
   end
   if cutoff <= 0 then return end
   -- Record the newest entry that may be trimmed: a consumer that has not reached it has missed entries.
-  local lost = name == 'log' and call('XREVRANGE', stream, int(cutoff - 1), '-', 'COUNT', 1)[1]
-  if lost then call('HSET', cluster, 'log-lost', lost[1]) end
+  -- XRANGE goes first, because an XREVRANGE that finds nothing walks the whole stream.
+  if name == 'log' and call('XRANGE', stream, '-', int(cutoff - 1), 'COUNT', 1)[1] then
+    call('HSET', cluster, 'log-lost', call('XREVRANGE', stream, int(cutoff - 1), '-', 'COUNT', 1)[1][1])
+  end
   call('XTRIM', stream, 'MINID', '~', int(cutoff), 'LIMIT', MAX_TRIM_ENTRIES)
 end
