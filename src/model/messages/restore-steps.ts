@@ -1,6 +1,10 @@
 import { z } from 'zod'
-import { nameListSchema, optionalField, safeNameSchema, safeTextSchema } from '../schemas.ts'
+import { toPrintable } from '../../text/format/table.ts'
+import { nameListSchema, optionalField, safeNameSchema } from '../schemas.ts'
 import { defineMessage, fixedMessage } from './catalog.ts'
+
+/** Not limited like other texts, because the plan names every record. */
+const recordNamesSchema = z.string().transform(toPrintable)
 
 /** In the order of the plan. None starts with "Restored", by which scripts recognize success. */
 const ACTION_LABELS = {
@@ -21,7 +25,7 @@ export const restoreSteps = {
   'restore-plan': defineMessage(
     {
       action: z.enum(RESTORE_ACTIONS),
-      items: z.array(z.object({ name: safeNameSchema, detail: optionalField(safeTextSchema) })).readonly(),
+      items: z.array(z.object({ name: safeNameSchema, detail: optionalField(recordNamesSchema) })).readonly(),
     },
     (f) =>
       `${ACTION_LABELS[f.action]}: ${f.items.map(({ name, detail }) => (detail ? `${name} (${detail})` : name)).join(', ')}.`,

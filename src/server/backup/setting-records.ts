@@ -1,15 +1,16 @@
+import { isDeepStrictEqual } from 'node:util'
 import type { StoredLabels } from '../../model/labels/stored-labels.ts'
 import type { RestoreItem } from '../../model/settings/restore-rules.ts'
-import { formatShortList } from '../../text/format/short-list.ts'
 
 /** The parts of a setting that an operator knows by name, each with its stored text. */
 export type SettingRecords = ReadonlyMap<string, string>
 
 type StoredHash = Readonly<Record<string, string>>
 
+const FILTER_NOUN = 'filter'
 const NOTIFIER_NOUNS: Readonly<Record<string, string>> = {
   'notifier-integrations': 'channel',
-  'notifier-filters': 'filter',
+  'notifier-filters': FILTER_NOUN,
   'notifier-silences': 'silence',
 }
 
@@ -37,11 +38,19 @@ export function toSettingRecords({ key }: RestoreItem, hash: StoredHash): Settin
   )
 }
 
+/** Filters are the only records whose order matters: the first match routes an event. */
+const listSharedFilters = (records: SettingRecords, other: SettingRecords): string[] =>
+  [...records.keys()].filter((name) => name.startsWith(`${FILTER_NOUN} `) && other.has(name))
+
 /** Lists the names of the records that turn `current` into `saved`. */
 export function compareRecords(current: SettingRecords, saved: SettingRecords) {
+  const changed = [...saved.keys()].filter(
+    (name) => current.has(name) && current.get(name) !== saved.get(name),
+  )
+  const isReordered = !isDeepStrictEqual(listSharedFilters(current, saved), listSharedFilters(saved, current))
   return {
     added: [...saved.keys()].filter((name) => !current.has(name)),
-    changed: [...saved.keys()].filter((name) => current.has(name) && current.get(name) !== saved.get(name)),
+    changed: isReordered ? [...changed, 'the order of the filters'] : changed,
     removed: [...current.keys()].filter((name) => !saved.has(name)),
   }
 }
@@ -50,5 +59,5 @@ export function compareRecords(current: SettingRecords, saved: SettingRecords) {
 export const formatRecordNames = (lists: Readonly<Record<string, readonly string[]>>): string =>
   Object.entries(lists)
     .filter(([, names]) => names.length > 0)
-    .map(([label, names]) => `${label} ${formatShortList(names.toSorted())}`.trim())
+    .map(([label, names]) => `${label} ${names.toSorted().join(', ')}`.trim())
     .join('; ')

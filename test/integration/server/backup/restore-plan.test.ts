@@ -197,6 +197,30 @@ describe('settings', () => {
     })
   })
 
+  test('the plan names every record that it deletes or changes', async () => {
+    const names = [...'abcdefg']
+    await store.admin.hset(keys.devices, Object.fromEntries(names.map((name) => [name, '{}'])))
+    expect(await plan('settings')).toContainEqual({
+      name: 'devices',
+      action: 'deleted',
+      detail: names.join(', '),
+    })
+  })
+
+  test.each([
+    ['b a', 'replaced', 'changes the order of the filters'],
+    ['c a b', 'replaced', 'adds filter c'],
+    ['a b', 'kept', ''],
+  ])('with the filters %s in place of a b, the notifier is %s', async (saved, action, detail) => {
+    const toText = (names: string) =>
+      JSON.stringify({ 'notifier-filters': names.split(' ').map((name) => ({ name })) })
+    await store.admin.hset(keys.settings, 'text', toText('a b'))
+    await backup.admin.hset(keys.settings, 'text', toText(saved))
+    expect(await plan('settings')).toContainEqual(
+      expect.objectContaining({ name: 'notifier', action, detail }),
+    )
+  })
+
   test('a choice that release 0.3.0 left unmarked is kept', async () => {
     await store.admin.hset(keys.cluster, 'probes', 'on', 'alert-severity', 'fixed')
     expect(await listByAction('data', 'kept')).toEqual(expect.arrayContaining(['probes', 'alert-severity']))
