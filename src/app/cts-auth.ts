@@ -13,7 +13,7 @@ import { type ControlLoop, createControlLoop, startControlLoop } from './cts-aut
 import { createHealthSources, serveHealth } from './cts-auth/health.ts'
 import { type ClusterDaemonDeps, loadLocalServer } from './cts-auth/local-server.ts'
 import { startLoginLoops } from './cts-auth/logins.ts'
-import { isolateMisplacedServer } from './cts-auth/misplaced-server.ts'
+import { isolateMisplacedServer, startAddressChangeCheck } from './cts-auth/misplaced-server.ts'
 import { createNotifierSettings } from './cts-auth/notifier.ts'
 import { servePeers } from './cts-auth/peer-server.ts'
 import { createRateLimits, startPolicing } from './cts-auth/rate-limits.ts'
@@ -55,6 +55,7 @@ export class ClusterDaemon extends Daemon<ClusterDaemonDeps> {
     await servePeers(deps, control, limits, notifier)
     await serveHealth(deps, server, health, limits)
 
+    startAddressChangeCheck(deps, control)
     startLoop(deps, 'notifier settings sync', () => notifier.sync())
     startAuditLoops(deps, control, audit)
     startLoop(deps, 'connection limiter', () => limits.connectionLimiter.poll())

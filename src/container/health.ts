@@ -1,9 +1,9 @@
-import { get } from 'node:http'
 import { networkInterfaces, uptime } from 'node:os'
 import { join } from 'node:path'
 import { HEALTH_PORT } from '../model/protocol/local-api.ts'
 import { CONTAINER_PATHS } from '../platform/daemon/container.ts'
 import { readFileIfExists, replaceStatusFile } from '../platform/files.ts'
+import { fetchProbeStatus } from '../platform/net/health-client.ts'
 import type { ServiceName } from '../platform/service-catalog.ts'
 
 /** The health check fails if the entry point has not renewed its verdict for this long. */
@@ -31,21 +31,8 @@ export function writeHealthVerdict(path: string, problems: readonly string[]): v
 export async function isLocalStoreUp(boundAddress: string | undefined): Promise<boolean> {
   const local = Object.values(networkInterfaces()).flatMap((list = []) => list.map(({ address }) => address))
   for (const host of boundAddress === undefined ? local : [boundAddress]) {
-    const status = await fetchHealthStatus(host)
+    const status = await fetchProbeStatus({ host, port: HEALTH_PORT, path: '/health' }, PROBE_TIMEOUT_MS)
     if (status !== undefined) return status === 200
   }
   return false
-}
-
-/** Resolves to undefined if there is no response. */
-function fetchHealthStatus(host: string): Promise<number | undefined> {
-  return new Promise((resolve) => {
-    const options = {
-      host,
-      port: HEALTH_PORT,
-      path: '/health',
-      signal: AbortSignal.timeout(PROBE_TIMEOUT_MS),
-    }
-    get(options, (response) => resolve(response.resume().statusCode)).on('error', () => resolve(undefined))
-  })
 }

@@ -3,7 +3,12 @@ import { hostname } from 'node:os'
 import { dirname } from 'node:path'
 import type { DaemonDeps } from '../../platform/daemon/daemon.ts'
 import { lockDirectory } from '../../platform/lock.ts'
-import { isAddressMissing, type ServerAddresses } from '../../platform/net/server-addresses.ts'
+import type { Logger } from '../../platform/log.ts'
+import {
+  getBoundAddress,
+  isAddressMissing,
+  type ServerAddresses,
+} from '../../platform/net/server-addresses.ts'
 import { requireSupportedFileFormats } from '../../platform/versioned-files.ts'
 import { ClusterState } from '../../server/peers/cluster-state.ts'
 import { listLocalAddresses, waitForLocalAddress } from '../../server/peers/local-address.ts'
@@ -50,9 +55,23 @@ export async function loadLocalServer({
   ensureHttpsCertificate(paths, identity, log.warning, listCertificateNames(configuredAddress))
   const state = new ClusterState(paths)
   state.load(log.warning)
-  // A clone also has its original's NETQ_ADDRESS.
-  const isCopied =
-    state.desired?.formed && (await isAddressMissing({ address: configuredAddress, bindAddress }))
-  const address = (isCopied ? undefined : configuredAddress) ?? (await waitForLocalAddress(state, log))
-  return { identity, state, addresses: { address, bindAddress }, self: address ?? '127.0.0.1' }
+  const addresses = await resolveAddresses({ address: configuredAddress, bindAddress }, state, log)
+  return { identity, state, addresses, self: addresses.address ?? '127.0.0.1' }
+}
+
+/** A clone has its original's NETQ_ADDRESS and NETQ_BIND_ADDRESS, so they count only if they can be bound. */
+async function resolveAddresses(
+  configured: ServerAddresses,
+  state: ClusterState,
+  log: Logger,
+): Promise<ServerAddresses> {
+  const isCopied = async () => state.desired?.formed === true && (await isAddressMissing(configured))
+  if (configured.address !== undefined && !(await isCopied())) return configured
+  const address = await waitForLocalAddress(state, log)
+  // The bound address may have come up during the wait.
+  if (!(await isCopied())) return { ...configured, address: configured.address ?? address }
+  log.warning(
+    `this machine does not have the address ${getBoundAddress(configured)}: check NETQ_ADDRESS and NETQ_BIND_ADDRESS`,
+  )
+  return address !== undefined && state.findMisplacement(address) ? { address } : { ...configured, address }
 }

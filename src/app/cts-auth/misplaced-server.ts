@@ -7,7 +7,8 @@ import { unreachableReasons } from '../../model/messages/unreachable-reasons.ts'
 import { PEER_PORT } from '../../model/protocol/peer.ts'
 import { startLoop } from '../../platform/daemon/daemon.ts'
 import { errorMessage } from '../../platform/log.ts'
-import { listenOnServerAddress } from '../../platform/net/server-addresses.ts'
+import { isAddressMissing, listenOnServerAddress } from '../../platform/net/server-addresses.ts'
+import { AddressChangeDetector } from '../../server/peers/address-change.ts'
 import { listLocalAddresses } from '../../server/peers/local-address.ts'
 import type { ControlLoop } from './control-loop.ts'
 import type { ClusterDaemonDeps } from './local-server.ts'
@@ -32,7 +33,7 @@ export async function isolateMisplacedServer(
   { identity, addresses, services, state }: ControlLoop,
   misplacement: Misplacement,
 ): Promise<void> {
-  const { log, systemd, shutdownHooks, configuredAddress } = deps
+  const { log, systemd, shutdownHooks, configuredAddress, bindAddress } = deps
   const reason = unreachableReasons.create('member-identity', misplacement)
   const message = unreachableReasons.format(reason)
   log.error(message)
@@ -46,18 +47,32 @@ export async function isolateMisplacedServer(
   ).setTimeout(IDLE_TIMEOUT_MS)
   limitConnections(server, CONNECTION_LIMITS)
   shutdownHooks.add('peer server', async () => server.close().closeAllConnections())
-  // A clone may have a NETQ_BIND_ADDRESS that is not its own. The operator must still get its status.
+  // The operator must get this server's status even without the port.
   await listenOnServerAddress(addresses, (host) => once(server.listen(PEER_PORT, host), 'listening')).catch(
     (error: unknown) => log.warning(`cannot open port ${PEER_PORT}: ${errorMessage(error)}`),
   )
 
   // The member's address may only have been slow to appear.
-  const isOwnAddress = (ip: string) =>
-    (configuredAddress ?? ip) === ip && state.desired?.order.includes(ip) && !state.findMisplacement(ip)
+  const isOwnAddress = (ip: string) => state.desired?.order.includes(ip) && !state.findMisplacement(ip)
   startLoop(deps, 'address check', async () => {
     systemd.alive(message)
-    if (listLocalAddresses().some(isOwnAddress)) {
+    const candidates = configuredAddress === undefined ? listLocalAddresses() : [configuredAddress]
+    const address = candidates.find(isOwnAddress)
+    if (address !== undefined && !(await isAddressMissing({ address, bindAddress }))) {
       log.info('restarting: this server has its address again')
+      deps.restart()
+    }
+    return ADDRESS_POLL_INTERVAL_MS
+  })
+}
+
+/** Restarts cts-auth once a member's address has changed. The next process finds that it is misplaced. */
+export function startAddressChangeCheck(deps: ClusterDaemonDeps, { addresses, state }: ControlLoop): void {
+  const detector = new AddressChangeDetector(addresses, state)
+  startLoop(deps, 'address change check', async () => {
+    const address = await detector.findNewAddress(performance.now())
+    if (address !== undefined) {
+      deps.log.warning(`restarting: this server has lost its address, and now has ${address}`)
       deps.restart()
     }
     return ADDRESS_POLL_INTERVAL_MS

@@ -56,9 +56,10 @@ export function getBoundAddress({ address, bindAddress }: ServerAddresses): stri
   return isWildcardAddress(bindAddress) ? undefined : bindAddress
 }
 
-/** True if the server must bind its announced address, but this machine does not have it. */
-export async function isAddressMissing({ address, bindAddress }: ServerAddresses): Promise<boolean> {
-  if (address === undefined || bindAddress !== undefined) return false
+/** True if the server must bind one address, but this machine does not have it. */
+export async function isAddressMissing(addresses: ServerAddresses): Promise<boolean> {
+  const address = getBoundAddress(addresses)
+  if (address === undefined) return false
   const socket = createSocket(isIPv6(address) ? 'udp6' : 'udp4')
   return new Promise<boolean>((resolve) => {
     socket.once('error', ({ code }: NodeJS.ErrnoException) => resolve(code === 'EADDRNOTAVAIL'))

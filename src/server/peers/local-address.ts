@@ -43,7 +43,7 @@ export async function waitForLocalAddress(
 }
 
 /** Returns the local address of the route to `ip`, if there is one. Connecting a UDP socket sends nothing. */
-function findSourceAddress(ip: string): Promise<string | undefined> {
+export function findSourceAddress(ip: string): Promise<string | undefined> {
   const socket = createSocket(isIPv6(ip) ? 'udp6' : 'udp4')
   return new Promise<string | undefined>((resolve) => {
     socket.once('error', () => resolve(undefined))

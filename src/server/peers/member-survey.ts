@@ -1,5 +1,9 @@
+import { HEALTH_PORT } from '../../model/protocol/local-api.ts'
+import { fetchProbeStatus } from '../../platform/net/health-client.ts'
 import type { PeerClient } from './client.ts'
 import type { ClusterState } from './cluster-state.ts'
+
+const PROBE_TIMEOUT_MS = 1500
 
 export interface MemberSurveyDeps {
   readonly self: string
@@ -14,9 +18,11 @@ interface MemberSurvey {
   readonly absent: readonly string[]
   /** The member that presents this server's certificate. */
   readonly original: string | undefined
+  /** True if a running member reports that it is the master and accepts writes. */
+  readonly acceptsWrites: boolean
 }
 
-/** Finds the running members from a misplaced server. It sends no request, which they would refuse. */
+/** Finds the running members from a misplaced server. Their peer API would refuse its requests. */
 export async function surveyMembers({
   self,
   state,
@@ -29,5 +35,11 @@ export async function surveyMembers({
   const running = others.filter(
     (ip, i) => ip === original || (shown[i] !== undefined && shown[i] === state.pin(ip)),
   )
-  return { running, absent: others.filter((ip) => !running.includes(ip)), original }
+  const acceptsWrites = (await Promise.all(running.map((ip) => probeMember(ip, '/primary')))).includes(true)
+  return { running, absent: others.filter((ip) => !running.includes(ip)), original, acceptsWrites }
+}
+
+/** Returns true if the member passes this health probe. */
+export async function probeMember(host: string, path: '/primary' | '/health'): Promise<boolean> {
+  return (await fetchProbeStatus({ host, port: HEALTH_PORT, path }, PROBE_TIMEOUT_MS)) === 200
 }

@@ -54,9 +54,16 @@ test('a clone of a member says so, stays out, and joins with a new identity', as
   // With one member left, the clone could have the only copy of what its original acknowledged.
   await original.services.stop('cts-auth')
   const refused = await ts('ts04', 'renew', 'identity', 'yes')
-  expect([refused.status, refused.out + refused.err]).toEqual([1, expect.stringContaining(`not ${b}, ${c}`)])
+  expect([refused.status, refused.out + refused.err]).toEqual([
+    1,
+    expect.stringContaining(`no response from ${b}, ${c}`),
+  ])
   await original.services.start('cts-auth')
-  await cluster.waitUntilResponsive('ts02')
+  await until('the clone finds its original, and that the cluster accepts writes', async () => {
+    expect(await callDaemon(clone.paths.ctsAuthSocket, '/v1/view')).toMatchObject({ acceptsWrites: true })
+    expect((await ts('ts04', 'renew', 'identity')).out).toContain(`It is a clone of ${b}`)
+    return true
+  })
 
   const renewed = await ts('ts04', 'renew', 'identity', 'yes')
   expect(renewed).toMatchObject({ status: 0, out: expect.stringContaining(`It is a clone of ${b}`) })

@@ -10,7 +10,7 @@ import type { Logger } from '../../../platform/log.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
 import type { ClusterKeyStore } from '../../control/act/cluster-key-store.ts'
 import { quorumSize } from '../../control/decide/cluster-facts.ts'
-import { type MemberSurveyDeps, surveyMembers } from '../../peers/member-survey.ts'
+import { type MemberSurveyDeps, probeMember, surveyMembers } from '../../peers/member-survey.ts'
 import { moveDataToArchive } from '../../redis/data-directory.ts'
 import { streamSteps } from '../core/stream-steps.ts'
 
@@ -69,12 +69,13 @@ async function renewIdentity(
 }
 
 /**
- * Throws unless the cluster has all that this server may have acknowledged: its original runs, or a majority.
+ * Throws unless the cluster has all that this server may have acknowledged: its original has loaded its
+ * data, or a majority accepts writes. Members that merely run may be waiting for this server's data.
  * @returns the address of the original, if this server is a clone of a running one
  */
 async function requireOtherCopies(deps: MemberSurveyDeps): Promise<string | undefined> {
-  const { running, absent, original } = await surveyMembers(deps)
-  if (original !== undefined || running.length >= quorumSize(deps.state.requireMember().order.length))
-    return original
+  const { running, absent, original, acceptsWrites } = await surveyMembers(deps)
+  if (acceptsWrites && running.length >= quorumSize(deps.state.requireMember().order.length)) return original
+  if (original !== undefined && (await probeMember(original, '/health'))) return original
   throw new ApiError(apiErrors.create('data-still-needed', { absent }))
 }

@@ -35,10 +35,12 @@ export function answerAsMisplaced(
           .type('text/plain')
           .send(`${formatClusterHealth(health, isJson)}${EXIT_LINE_PREFIX}${health.exit}\n`)
       }
-      case '/v1/view':
+      case '/v1/view': {
+        const { running, acceptsWrites } = await surveyMembers(deps)
         // If no member runs, as when all have lost their addresses, the notifier must raise the alarm.
-        if ((await surveyMembers(deps)).running.length > 0)
-          return reply.send({ self: deps.self, formed: false, servers: [] })
+        if (running.length > 0)
+          return reply.send({ self: deps.self, formed: false, servers: [], acceptsWrites })
+      }
     }
     throw new ApiError(apiErrors.create('server-misplaced', { why }))
   })
