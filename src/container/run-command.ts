@@ -22,7 +22,7 @@ export function runProgram(
   })
 }
 
-/** Makes a master hand over, so that stopping its Redis causes a switchover and not a failover. */
+/** Demotes a master, so that stopping its Redis causes a switchover and not a failover. */
 export function stepDown(): Promise<ProgramResult> {
   return runProgram(['netq', 'config', 'ts', 'step-down'], AbortSignal.timeout(STEP_DOWN_TIMEOUT_MS))
 }

@@ -26,7 +26,7 @@ interface Observation {
   readonly pid: number | undefined
   readonly heartbeat: string
   readonly unchangedMs: number
-  /** How long this process has not answered on its socket. */
+  /** How long this process has not responded on its socket. */
   readonly silentMs: number
 }
 

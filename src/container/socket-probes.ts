@@ -18,7 +18,7 @@ const PROBES: Partial<Record<ServiceName, (paths: InstallPaths) => boolean | Pro
   'netq-poller': (paths) => isSocketInUse(paths.pollerSocket),
 }
 
-/** Returns those of the services that have a socket and do not answer on it. */
+/** Returns those of the services that have a socket and do not respond on it. */
 export async function findSilentServices(
   paths: InstallPaths,
   names: readonly ServiceName[],

@@ -85,7 +85,7 @@ export default class LongestFirst extends BaseSequencer {
   }
 }
 
-/** The unit tier runs in one piece, because a worker that changes tier loads all modules anew. */
+/** The unit tier runs in one piece, because a worker that changes tier reloads all modules. */
 const isUnit = ({ project }: TestSpecification): boolean => project.name === 'unit'
 
 function rank({ moduleId }: TestSpecification): number {

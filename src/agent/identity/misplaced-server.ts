@@ -27,7 +27,7 @@ export async function isOnMisplacedServer(paths: InstallPaths): Promise<boolean>
     // This is not a server, or its files are damaged, which cts-auth reports.
     return false
   }
-  // NETQ_ADDRESS may be set for cts-auth alone, which answers this only if it is in its place.
+  // NETQ_ADDRESS may be set for cts-auth alone, which serves this only if it is not misplaced.
   return callDaemon(paths.ctsAuthSocket, '/v1/others').then(
     () => false,
     () => true,

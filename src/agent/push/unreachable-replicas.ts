@@ -16,7 +16,7 @@ export class UnreachableReplicaTracker {
   }
 
   /**
-   * @param failed the servers that did not answer a probe
+   * @param failed the servers that did not respond to a probe
    * @param members the size of the cluster
    * @returns whether `info` has changed
    */

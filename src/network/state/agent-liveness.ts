@@ -105,7 +105,7 @@ function evaluateHeartbeats(agent: AgentRecord, health: StoreHealth, at: number)
   const { writableSince } = health
   const rottenAfterMs = computeHeartbeatTimeoutMs(info.heartbeatMs)
   if (agent.isRestored && at - Math.max(seen, writableSince) < rottenAfterMs)
-    return { status: 'Waiting', reason: 'not heard from since a backup was restored' }
+    return { status: 'Waiting', reason: 'no heartbeat since a backup was restored' }
   if (at - seen < rottenAfterMs)
     return { status: 'Fresh', reason: `last heartbeat ${formatAge(at - seen)} ago` }
   // Count master heartbeats as well, which is independent of clocks. Otherwise setting the master's clock

@@ -6,7 +6,7 @@ import type { Logger } from '../../platform/log.ts'
 import type { ClusterState } from './cluster-state.ts'
 
 const NETWORK_WAIT_MS = 20_000
-/** Short enough for a clone to tell its notifier what it is, before that reports an outage. */
+/** Short enough for a clone to report to its notifier what it is, before that reports an outage. */
 const MEMBER_WAIT_MS = 3000
 
 /**

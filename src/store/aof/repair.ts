@@ -60,7 +60,7 @@ export async function cutAof(dataDirectory: string, { lengths, files }: AofCut):
       await replaceWith(path, bytes === 0 ? Readable.from([]) : createReadStream(path, { end: bytes - 1 }))
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'ENOSPC') throw error
-      // Without room for a copy, the original survives in two parts.
+      // Without space for a copy, the original survives in two parts.
       await replaceWith(`${path}.tail`, createReadStream(path, { start: bytes }))
       await truncate(path, bytes)
     }

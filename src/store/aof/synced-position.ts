@@ -70,7 +70,7 @@ export function createSyncedPosition(directory: string): void {
   replaceRecord(directory, { serial: 0, ...files, ...EMPTY_EXTENT, version: NO_DATA_VERSION })
 }
 
-/** Two recordings at once could overwrite both slots. */
+/** Two concurrent recordings could overwrite both slots. */
 let lastRecording: Promise<unknown> = Promise.resolve()
 
 /**

@@ -81,7 +81,7 @@ local function reconcile_devices()
 end
 
 -- A backup is no sign of life, and its heartbeat counts and times may be those of another cluster. A node
--- counts as restored until it is heard, and a polled device until it answers at another time than this.
+-- counts as restored until its next heartbeat, and a polled device until it responds at another time.
 local function mark_hosts_restored(now)
   for _, host in ipairs(call('SMEMBERS', DATA .. 'hosts')) do
     local key = agent_key(host)

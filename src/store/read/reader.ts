@@ -269,7 +269,7 @@ function parseAgentRecord(hostname: string, hash: Record<string, string>): Agent
   }
 }
 
-/** A poller continues from the state in the backup, so a device that is `ok` must also have answered. */
+/** A poller continues from the state in the backup, so a device that is `ok` must also have responded. */
 function isUnheardSinceRestore(
   { restored, heard }: Record<string, string>,
   { device }: AgentReportedInfo,

@@ -234,7 +234,7 @@ describe('write outage alarm', () => {
     expect(getWriteOutageReason(alone('Redis does not answer'))).toContain('the master is not responding')
   })
 
-  test('a former master does not hide the new one, and a reinstalled server does not stand in for one', () => {
+  test('a previous master does not hide the new one, and a reinstalled server does not stand in for one', () => {
     const former = server('10.0.0.5', 'master', 'no writes: no replica')
     expect(getWriteOutageReason(view(former, server('10.0.0.6', 'master')))).toBeUndefined()
     for (const status of ['not configured', 'waiting'])
@@ -255,7 +255,7 @@ describe('write outage alarm', () => {
     ['a writable master without cts-auth', undefined, master, undefined],
     ['a master without cts-auth that refuses writes', undefined, { ...master, refusal: 'full' }, true],
     ['a server without cts-auth and Redis', undefined, undefined, false],
-  ])('judges the writes as %s', (_, seen, local, isCertain) => {
+  ])('evaluates the writes as %s', (_, seen, local, isCertain) => {
     expect(findWriteProblem(seen, local)?.isCertain).toBe(isCertain)
   })
 

@@ -23,7 +23,7 @@ const CONTACTING_ROUTES: ReadonlySet<string> = new Set([
 
 type DrillDeps = AdminCommandDeps & { readonly paths: InstallPaths }
 
-/** Refuses the commands that would break the silence of a drill, from the moment that it is staged. */
+/** Refuses the commands that would break the silence of a drill, as soon as it is staged. */
 export function refuseContactDuringDrill(api: FastifyInstance, deps: LocalStoreDeps): void {
   api.addHook('preHandler', async ({ routeOptions: { url = '' } }) => {
     if (!CONTACTING_ROUTES.has(url)) return
@@ -56,7 +56,7 @@ export async function requireDrillState(deps: DrillDeps, mode: RestoreMode): Pro
   if (uses.length > 0) throw new ApiError(apiErrors.create('drill-needs-spare', { uses }))
 }
 
-/** Lists the signs that somebody relies on this server. */
+/** Lists the signs that this server is in use. */
 async function listUses({ state, paths }: DrillDeps, store: StoreHandle): Promise<string[]> {
   const { redis, keys } = store
   const nodes = await listOtherNodes(store, paths)

@@ -8,7 +8,7 @@ import type { ControlDecision, ControlDecisionInput } from './types.ts'
 
 /*
  * The rules that follow from the servers' path tests (observe/path-tester.ts). The server with the newest
- * data always wins an election, even if nobody can connect to it. It then hands the role over, once its
+ * data always wins an election, even if no server can connect to it. It then switches over, once its
  * successor has that data.
  */
 
@@ -75,7 +75,7 @@ export function findReachableSuccessor(
   const [master, rival] = reports.filter(({ redis }) => redis!.role === 'master')
   if (!master?.blockedPaths || rival) return undefined
   const replicas = reports.filter((report) => report !== master)
-  // A replica whose cts-auth is restarting cannot say whether its path works.
+  // A replica whose cts-auth is restarting cannot report whether its path works.
   const hasUnknownReplica = filterResponsiveReplicas(master.redis!.replicas).some(
     ({ ip }) => !members.has(ip),
   )

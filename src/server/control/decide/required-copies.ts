@@ -3,7 +3,7 @@ import { isCutOffReplica } from './blocked-paths.ts'
 import { quorumSize, type ReportsByAddress } from './cluster-facts.ts'
 
 /**
- * Lists the peers that must have a setting before the master reports it as saved, besides any majority. A
+ * Lists the peers that must have a setting before the master reports it as saved, on top of a majority. A
  * failover normally promotes the replica with the newest data, but not one that has already chosen, or that
  * cannot see both replicas.
  * @param reports taken after a majority has confirmed the setting

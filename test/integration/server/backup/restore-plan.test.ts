@@ -269,9 +269,9 @@ describe('a node of the backup', () => {
 
   test.each([
     ["whose heartbeat count is the cluster's", -3_600_000],
-    ['that was heard just before the backup', 0],
-    ['that was heard by a clock that ran ahead', 3_600_000],
-  ])('%s is Fresh only once it is heard', async (_, offsetMs) => {
+    ['that sent a heartbeat just before the backup', 0],
+    ['whose heartbeat was dated by a clock that ran ahead', 3_600_000],
+  ])('%s is Fresh only after its next heartbeat', async (_, offsetMs) => {
     await saveNode({ seen: Date.now() + offsetMs })
     await restore()
     expect([await readStatus(), await readStatus(100_000)]).toEqual(['Waiting', 'Rotten'])
@@ -279,7 +279,7 @@ describe('a node of the backup', () => {
     expect(await readStatus()).toBe('Fresh')
   })
 
-  test('that is polled is Fresh only once it answers, although its poller continues from the backup', async () => {
+  test('that is polled is Fresh only once it responds, although its poller continues from the backup', async () => {
     const toInfo = (answered: number) =>
       JSON.stringify({
         device: {

@@ -6,7 +6,7 @@ const LAST_ACK_S = 100
 const page = (second: number, recovers = false) => ({ time: second * 1000, recovers, text: '' })
 
 /** Samples an outage once a second. */
-function judge(
+function evaluate(
   seconds: number,
   pages: ReturnType<typeof page>[],
   vary: (second: number) => Partial<OutageSample> = () => ({}),
@@ -21,29 +21,29 @@ function judge(
 }
 
 it('reports an outage of 30 s without a page, once', () => {
-  expect(judge(29, [])).toBe('not applied')
-  expect(judge(90, [])).toEqual(['paging: no write for 30 s and no page, although a notifier runs'])
+  expect(evaluate(29, [])).toBe('not applied')
+  expect(evaluate(90, [])).toEqual(['paging: no write for 30 s and no page, although a notifier runs'])
 })
 
 it('accepts a new page, or an incident that is still open', () => {
-  expect(judge(30, [page(110)])).toEqual([])
-  expect(judge(30, [page(90)])).toEqual([])
+  expect(evaluate(30, [page(110)])).toEqual([])
+  expect(evaluate(30, [page(90)])).toEqual([])
 })
 
 it('does not accept the page of an incident that was closed', () => {
-  expect(judge(30, [page(80), page(90, true)])).toHaveLength(1)
-  expect(judge(30, [page(90), page(101, true)])).toHaveLength(1)
+  expect(evaluate(30, [page(80), page(90, true)])).toHaveLength(1)
+  expect(evaluate(30, [page(90), page(101, true)])).toHaveLength(1)
 })
 
 it('applies only once one notifier has run for 30 s', () => {
-  expect(judge(90, [], () => ({ notifiers: [] }))).toBe('not applied')
+  expect(evaluate(90, [], () => ({ notifiers: [] }))).toBe('not applied')
   const restarts = (second: number) => ({ notifiers: [second < 20 ? 1 : 2] })
-  expect(judge(49, [], restarts)).toBe('not applied')
-  expect(judge(50, [], restarts)).toHaveLength(1)
+  expect(evaluate(49, [], restarts)).toBe('not applied')
+  expect(evaluate(50, [], restarts)).toHaveLength(1)
 })
 
 it('does not count the time in which the agents were blocked', () => {
   const blocked = (second: number) => ({ areAgentsBlocked: second <= 20 })
-  expect(judge(49, [], blocked)).toBe('not applied')
-  expect(judge(50, [], blocked)).toHaveLength(1)
+  expect(evaluate(49, [], blocked)).toBe('not applied')
+  expect(evaluate(50, [], blocked)).toHaveLength(1)
 })
