@@ -13,6 +13,7 @@ import { CheckSource } from './checks/check-source.ts'
 import { formatOwnConsoleUrl } from './dispatch/console-link.ts'
 import { DeliveryRecordBuffer } from './dispatch/delivery-record-buffer.ts'
 import { NotificationDispatcher } from './dispatch/dispatcher.ts'
+import { PeerWriteProbe } from './peer-writes.ts'
 import { NotifierStateFile } from './state-file.ts'
 import {
   type AgentStatusGetter,
@@ -71,6 +72,7 @@ export class Notifier {
   private readonly fallbackSettings = new SettingsCache()
   private readonly savedSettings: NotifierStateFile<VersionedSettings>
   private readonly savedAlarm: NotifierStateFile<WriteOutage>
+  private readonly peerProbe: PeerWriteProbe
   private hasReceivers = false
   /** False while the cluster may still be starting. */
   private hasSeenWrites = false
@@ -88,6 +90,7 @@ export class Notifier {
     this.pendingRecords = new DeliveryRecordBuffer(deps.paths.notifierUnrecorded, deps.log)
     this.savedSettings = new NotifierStateFile(deps.paths.notifierSettings, deps.log)
     this.savedAlarm = new NotifierStateFile(deps.paths.notifierAlarm, deps.log)
+    this.peerProbe = new PeerWriteProbe(deps.paths.notifierPeers, deps.log)
     const refreshSettings = (store: NotifierStore) =>
       this.settings.refresh(store, () => this.local.reader().agents())
     this.dispatcher = new NotificationDispatcher(this.local, deps.log, deps.paths.notifierLog, {
@@ -137,7 +140,8 @@ export class Notifier {
     await Promise.all(this.loops.map((loop) => loop.stop()))
     await Promise.all([this.alerts.stop(), this.dispatcher.close()])
     this.local.close()
-    await Promise.all([this.savedSettings.written, this.savedAlarm.written, this.pendingRecords.written])
+    const files = [this.savedSettings, this.savedAlarm, this.peerProbe, this.pendingRecords]
+    await Promise.all(files.map(({ written }) => written))
   }
 
   /** Polls the state that is not in the change log. The alarm needs neither cts-auth nor Redis. */
@@ -148,6 +152,7 @@ export class Notifier {
     const [seen, local] = await Promise.all([viewCall.catch(() => {}), localRead.catch(() => {})])
     // A clone, or a server at a new address, is in no cluster. The members report on theirs.
     if (seen?.servers.length === 0) return
+    if (seen) this.peerProbe.updatePeers(seen)
     let agents: Promise<AgentRecord[]> | undefined
     const readAgents = () => (agents ??= this.local.reader().agents())
     try {
@@ -228,7 +233,10 @@ export class Notifier {
       local?.master && !view
         ? await this.local.connectForAlerts().then(readWriteRefusal).catch(errorMessage)
         : undefined
-    const problem = findWriteProblem(view, local && { isMaster: local.master, hasNewHeartbeat, refusal })
+    const found = findWriteProblem(view, local && { isMaster: local.master, hasNewHeartbeat, refusal })
+    // Without cts-auth, the fault may be this server's alone.
+    const isRefuted = found !== undefined && !view && !local?.master && (await this.peerProbe.confirmWrites())
+    const problem = isRefuted ? undefined : found
     this.hasSeenWrites ||= problem === undefined
     const isCertain = problem?.isCertain === true && this.hasSeenWrites
     const event = this.alarm.evaluate(problem?.reason, heartbeatMs, Date.now(), isCertain)

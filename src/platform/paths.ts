@@ -79,6 +79,8 @@ export function resolvePaths(root: string) {
     notifierAlarm: under('var/lib/cts/notifier/alarm.json'),
     /** A copy of the notifier's settings, for alarms while no Redis runs. */
     notifierSettings: under('var/lib/cts/notifier/settings.json'),
+    /** The other members' addresses, which the notifier asks while cts-auth is down. */
+    notifierPeers: under('var/lib/cts/notifier/peers.json'),
     notifierUnrecorded: under('var/lib/cts/notifier/unrecorded.json'),
     /** Written by netq-history, read by netqd. */
     history: under('var/lib/cts/history/history.db'),

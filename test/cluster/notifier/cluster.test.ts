@@ -2,6 +2,7 @@ import { once } from 'node:events'
 import { appendFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
+import { setTimeout as delay } from 'node:timers/promises'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { readSecrets } from '../../../src/config/secrets.ts'
 import { readProxyEnvironment } from '../../../src/notifier/proxy-environment.ts'
@@ -326,6 +327,19 @@ describe('notifier in a cluster', () => {
       'the lost server is reported',
       /^CLUSTER: replica \S+: status changed from ok to unreachable/,
     )
+  })
+
+  test('a server without cts-auth and Redis reports an outage only once the others stop writing', async () => {
+    await cluster.form()
+    await addWebhook('ts01')
+    const { paths, services } = cluster.getServer('ts03')
+    await until('the notifier knows the receiver', () => 'hook' in (readNotifierStatus(paths)?.lanes ?? {}))
+    for (const name of ['cts-auth', 'redis'] as const) await services.stop(name)
+    // Longer than the alarm's delay and a poll.
+    await delay(19_000)
+    expect(receiver.events.filter(({ message }) => /writes have stopped/.test(message))).toEqual([])
+    await Promise.all(['ts01', 'ts02'].map((name) => cluster.getServer(name).kill()))
+    await waitForEvent('the outage is reported', /^CLUSTER: writes have stopped: no master can be found/)
   })
 
   test('reports a write outage when every Redis hangs', async () => {
