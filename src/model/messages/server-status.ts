@@ -81,27 +81,52 @@ export function stripVolatileFacts(status: ServerStatus): ServerStatus {
   }
 }
 
-const WRITE_OUTAGE_CODES: ReadonlySet<StatusCode> = new Set([
-  'no-writes',
-  'no-writes-disk',
-  'no-writes-memory',
-  'no-writes-replica',
-])
-const UNRESPONSIVE_CODES: ReadonlySet<StatusCode> = new Set([
-  'unreachable',
-  'redis-silent',
-  'redis-down',
-  'data-damaged',
-])
+/** What each status says about the writes of a master. A master that is `possible` raises no alarm. */
+const WRITES_BY_CODE: Readonly<Record<StatusCode, 'unresponsive' | 'refused' | 'possible'>> = {
+  unreachable: 'unresponsive',
+  'redis-silent': 'unresponsive',
+  'redis-down': 'unresponsive',
+  'data-damaged': 'unresponsive',
+  'no-writes': 'refused',
+  'no-writes-disk': 'refused',
+  'no-writes-memory': 'refused',
+  'no-writes-replica': 'refused',
+  loading: 'refused',
+  ok: 'possible',
+  unknown: 'possible',
+  'not-configured': 'possible',
+  misplaced: 'possible',
+  waiting: 'possible',
+  starting: 'possible',
+  'disk-failing': 'possible',
+  syncing: 'possible',
+  'sync-failing': 'possible',
+  'rewrite-failing': 'possible',
+  'too-little-memory': 'possible',
+  blocked: 'possible',
+  'cannot-load-sync': 'possible',
+  fenced: 'possible',
+  'link-down': 'possible',
+  'follows-another': 'possible',
+  stale: 'possible',
+  'not-heard': 'possible',
+  'sentinel-silent': 'possible',
+  'sentinel-down': 'possible',
+  tilt: 'possible',
+  'stale-sentinel': 'possible',
+  'no-quorum': 'possible',
+  'refuses-connections': 'possible',
+  said: 'possible',
+}
 /** Statuses that resolve without operator action. */
 const TRANSIENT_CODES: ReadonlySet<StatusCode> = new Set([
   ...(['loading', 'starting', 'waiting', 'syncing', 'tilt', 'stale', 'stale-sentinel'] as const),
   'not-configured',
 ])
 
-export const isWriteOutage = ({ code }: ServerStatus) => WRITE_OUTAGE_CODES.has(code)
+export const isWriteOutage = ({ code }: ServerStatus) => WRITES_BY_CODE[code] === 'refused'
 
-export const isRedisUnresponsive = ({ code }: ServerStatus) => UNRESPONSIVE_CODES.has(code)
+export const isRedisUnresponsive = ({ code }: ServerStatus) => WRITES_BY_CODE[code] === 'unresponsive'
 
 /** Returns 0 for healthy, 1 for transient, 2 if an operator must act, and undefined for unknown. */
 export function toStatusSeverity(code: StatusCode): 0 | 1 | 2 | undefined {

@@ -168,7 +168,8 @@ function determineStatus(
   const master = cluster.reports.get(cluster.master ?? '')
   const { create } = serverStatuses
   if (!desired && cluster.servers > 1) return create('not-configured')
-  if (!redis && report.damage) return create('data-damaged')
+  if (report.damage) return create('data-damaged')
+  if (!redis && isDiskFull && ip === cluster.master) return create('no-writes-disk')
   // A full disk makes a replica exit, load and sync in turn, so it comes before those states.
   if (redis?.role !== 'master' && (isDiskFull || redis?.syncFailure === 'disk')) return create('disk-failing')
   if (!redis) return create(redisProblem ? 'redis-silent' : 'redis-down')

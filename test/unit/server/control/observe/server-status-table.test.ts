@@ -5,6 +5,7 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import { buildHealthSnapshot } from '../../../../../src/app/cts-auth/health-snapshot.ts'
 import type { PeerPollResult } from '../../../../../src/model/cluster/server-report.ts'
 import { serverStatuses } from '../../../../../src/model/messages/server-status.ts'
+import { getWriteOutageReason } from '../../../../../src/notifier/write-state.ts'
 import { resolvePaths } from '../../../../../src/platform/paths.ts'
 import {
   formatPendingChanges,
@@ -70,6 +71,17 @@ test.each([
   ['cannot rewrite its append-only file', { redis: replica({ rewriteFailed: true }) }],
 ] as const)('names the cause: %s', (status, report) => {
   expect(statuses(buildRows({ [C]: report }))).toEqual(['ok', 'ok', status])
+})
+
+test.each([
+  ['is down on a full disk', { redis: undefined, isDiskFull: true }, true],
+  ['hangs on a full disk', { redis: undefined, redisProblem: 'timeout', isDiskFull: true }, true],
+  ['is down with damaged data', { redis: undefined, damage: { file: 'base' } }, true],
+  ['is loading', { redis: asMaster({ loading: true }) }, true],
+  ['still writes to a full disk', { redis: asMaster({ markerTime: NOW }), isDiskFull: true }, false],
+])('the alarm tells whether writes have stopped if the master %s', (_, report, isOutage) => {
+  const servers = buildRows({ [A]: report })
+  expect(getWriteOutageReason({ self: A, formed: true, servers }) !== undefined).toBe(isOutage)
 })
 
 test('a replica needs the memory for the rows, but not for the log', () => {
