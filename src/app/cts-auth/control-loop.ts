@@ -83,7 +83,10 @@ export async function createControlLoop(
     ? TLS_SERVICES
     : findOutdatedServices(paths)
   const handover = new RedisFileHandover(paths, services)
-  const dataGuard = new RedisDataGuard(paths, log)
+  const dataGuard: RedisDataGuard = new RedisDataGuard(paths, log, {
+    readHeartbeatMs: async () => (await controller.report()).redis?.markerTime ?? 0,
+    stop: () => services.stop('redis'),
+  })
   const environment = createHostEnvironment({
     paths,
     services,
@@ -133,6 +136,7 @@ export async function createControlLoop(
       return listRequiredCopies(poll.mine, collectReports(poll))
     },
     flushPeer: (ip, position) => peers!.flush(ip, position),
+    isDamaged: () => dataGuard.reportFields.damage !== undefined,
     onFlushed: () => dataGuard.settle(),
   })
   const addReportFields = (read: () => Partial<ServerReport>) => void reportSources.push(read)

@@ -17,3 +17,7 @@ export const dataDamageSchema = z.object({
   /** The time of the last heartbeat before the damage, in epoch milliseconds. Absent if nothing is intact. */
   intactUntil: optionalField(z.number()),
 })
+
+/** What a server had confirmed when it archived damaged data, and up to when that archive is intact. */
+export type OwedData = SchemaOutput<typeof owedDataSchema>
+export const owedDataSchema = dataVersionSchema.extend({ intactUntil: dataDamageSchema.shape.intactUntil })

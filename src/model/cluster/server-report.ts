@@ -17,7 +17,7 @@ import {
 import { blockedPathsSchema } from './blocked-paths.ts'
 import { clusterKeyReportSchema } from './cluster-key.ts'
 import { type ClientThrottlingStatus, MAX_THROTTLED_ADDRESSES } from './connection-stats.ts'
-import { dataDamageSchema, dataVersionSchema } from './data-version.ts'
+import { dataDamageSchema, owedDataSchema } from './data-version.ts'
 import { storeEngineSchema } from './engine.ts'
 import { certificateValiditySchema } from './installed-certificate.ts'
 
@@ -268,7 +268,7 @@ export const reportFieldsSchema = z.object({
   /** The damage that keeps Redis from being started. */
   damage: optionalField(dataDamageSchema),
   /** What this server had confirmed when it gave up damaged data. Set until it has a copy on disk again. */
-  owed: optionalField(dataVersionSchema),
+  owed: optionalField(owedDataSchema),
   /** True if the file system of the store has no space left, whether or not Redis runs. */
   isDiskFull: optionalField(z.boolean()),
   /** The other members' ports that this server cannot use. Absent before protocol 15, which tests none. */

@@ -112,6 +112,7 @@ export const controllerReasons = defineCatalog({
   'copy-damaged': serverMessage(
     (f) => `the local Redis data cannot be loaded; archiving it and resyncing from ${f.server}`,
   ),
+  'damaged-running': fixedMessage('Redis was started on damaged data; stopping it'),
   'stopped-leaderless': fixedMessage(
     'Redis is not running, and no other server is the master; starting Redis',
   ),
@@ -194,6 +195,9 @@ export const controllerReasons = defineCatalog({
     (f) => `waiting until ${f.from} can connect to the Redis of ${f.server}`,
   ),
   'sync-failed': fixedMessage('the full sync could not be loaded; excluding this server from failovers'),
+  'behind-confirmed': serverMessage(
+    (f) => `this server lacks data that ${f.server} lost to damage; excluding it from failovers`,
+  ),
   reloading: serverMessage(
     (f) =>
       `no master; restarting the Redis on ${f.server} to reload the data that a failed sync removed from memory`,

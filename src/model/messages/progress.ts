@@ -456,6 +456,11 @@ export const progressSteps = defineCatalog({
     (f) =>
       `  ${f.server}: unknown, because it is down or loading. If its data is intact, start it and wait instead`,
   ),
+  'repair-needs-all': defineMessage(
+    { servers: nameListSchema },
+    (f) =>
+      `No server that responds has usable data, and an empty store starts only with all three servers. Start or reinstall ${f.servers.join(', ')}, and run the command again. Nothing was changed.`,
+  ),
   'repair-plan': defineMessage(
     { servers: nameListSchema, until: optionalField(numberFactSchema) },
     (f) =>

@@ -14,7 +14,7 @@ import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
 import { buildUserPrefix, readRedisAccount, removeAsServiceUser } from '../../platform/accounts.ts'
 import { BUNDLE_DIR } from '../../platform/daemon/supervisor.ts'
-import { syncDirectory } from '../../platform/files.ts'
+import { listDirectory, syncDirectory } from '../../platform/files.ts'
 import type { Logger } from '../../platform/log.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import {
@@ -113,6 +113,22 @@ export function moveDataToArchive(paths: InstallPaths, kind: ArchiveKind = 'redi
     for (const dir of [paths.archive, dirname(paths.redisData)]) syncDirectory(dir)
   }
   return directory
+}
+
+/** Returns the path of the damaged data that was last moved to the archive, if it is still there. */
+export function findDamagedArchive(paths: InstallPaths): string | undefined {
+  return listDirectory(paths.archive)
+    .filter((name) => name.startsWith('damaged_'))
+    .sort()
+    .map((name) => join(paths.archive, name))
+    .findLast((path) => existsSync(join(path, AOF_DIRECTORY)))
+}
+
+/** Exchanges the data of a stopped Redis for an archive that moveDataToArchive has made. */
+export function moveDataFromArchive(paths: InstallPaths, archive: string): void {
+  moveDataToArchive(paths)
+  renameSync(archive, paths.redisData)
+  for (const dir of [paths.archive, dirname(paths.redisData)]) syncDirectory(dir)
 }
 
 /**

@@ -1,7 +1,12 @@
 import { lstatSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { type DataDamage, type DataVersion, dataVersionSchema } from '../../model/cluster/data-version.ts'
+import {
+  type DataDamage,
+  type DataVersion,
+  type OwedData,
+  owedDataSchema,
+} from '../../model/cluster/data-version.ts'
 import type { ServerReport } from '../../model/cluster/server-report.ts'
 import { listDirectory, readIfRegularFile, replaceFile, syncDirectory } from '../../platform/files.ts'
 import type { Logger } from '../../platform/log.ts'
@@ -15,7 +20,9 @@ import {
   type AofProblem,
   checkAsRedisUser,
   findAofProblem,
+  findDamagedArchive,
   hardLinkDataToArchive,
+  moveDataFromArchive,
   moveDataToArchive,
   prepareDataDirectory,
   runAofRepair,
@@ -24,6 +31,12 @@ import {
 /** Reading gigabytes takes longer than the control loop may block. */
 const MAX_INSPECTION_WAIT_MS = 5000
 
+interface GuardedRedis {
+  /** Returns the time of the last heartbeat in its data, or 0 if it has none. */
+  readHeartbeatMs(): Promise<number>
+  stop(): Promise<void>
+}
+
 /**
  * Decides what happens to the data of a stopped Redis. It cuts off what a power loss has torn, keeps Redis
  * from loading damaged data, and remembers what this server had confirmed when it gives such data up.
@@ -31,18 +44,20 @@ const MAX_INSPECTION_WAIT_MS = 5000
 export class RedisDataGuard {
   private readonly paths: InstallPaths
   private readonly log: Logger
+  private readonly redis: GuardedRedis
   private readonly directory: string
   /** Holds while the files stay as they are. */
   private inspection: { readonly files: string; readonly result: Promise<AofInspection> } | undefined
   private damage: DataDamage | undefined
-  private owed: DataVersion | undefined
+  private owed: OwedData | undefined
   private isSalvaging = false
 
-  constructor(paths: InstallPaths, log: Logger) {
+  constructor(paths: InstallPaths, log: Logger, redis: GuardedRedis) {
     this.paths = paths
     this.log = log
+    this.redis = redis
     this.directory = join(paths.redisData, AOF_DIRECTORY)
-    this.owed = dataVersionSchema.safeParse(parseJsonObject(readIfRegularFile(paths.redisOwed))).data
+    this.owed = owedDataSchema.safeParse(parseJsonObject(readIfRegularFile(paths.redisOwed))).data
   }
 
   get reportFields(): Pick<ServerReport, 'damage' | 'owed'> {
@@ -91,7 +106,9 @@ export class RedisDataGuard {
    * @param source the data that replaces it, which stands in if the files do not say what was confirmed
    */
   giveUp(source: DataVersion): string {
-    const owed = this.owed ?? readSyncedPosition(this.directory)?.version ?? source
+    const { epoch, marker } = this.owed ?? readSyncedPosition(this.directory)?.version ?? source
+    const intactUntil = this.damage?.intactUntil
+    const owed = { epoch, marker, ...(intactUntil !== undefined && { intactUntil }) }
     replaceFile(this.paths.redisOwed, JSON.stringify(owed))
     this.owed = owed
     this.damage = undefined
@@ -112,7 +129,7 @@ export class RedisDataGuard {
     if (this.isSalvaging) throw new Error('the Redis data is already being repaired')
     this.isSalvaging = true
     try {
-      const { damage, cut } = this.damage ? await this.inspect() : {}
+      const { damage, cut } = this.damage ? await this.inspect() : await this.recallArchive()
       const archive = damage && (cut ? hardLinkDataToArchive : moveDataToArchive)(this.paths, 'salvaged')
       if (damage && cut) await this.applyCut(cut, NO_DATA_VERSION)
       this.settle()
@@ -122,6 +139,17 @@ export class RedisDataGuard {
     } finally {
       this.isSalvaging = false
     }
+  }
+
+  /** Brings back the data that this server gave up, if its intact part is newer than the current data. */
+  private async recallArchive(): Promise<AofInspection> {
+    const archive = findDamagedArchive(this.paths)
+    const intactUntil = this.owed?.intactUntil
+    if (!archive || !intactUntil || intactUntil <= (await this.redis.readHeartbeatMs())) return {}
+    await this.redis.stop()
+    moveDataFromArchive(this.paths, archive)
+    // Data with an intact part has a usable base. The argument covers files without a synced position.
+    return this.inspect(async () => false)
   }
 
   private async applyCut(cut: AofCut, version: DataVersion): Promise<void> {

@@ -24,6 +24,8 @@ interface DiskFlusherDeps {
   /** Returns the peers that must have a setting too, because a failover could promote them without it. */
   listRequiredCopies?(): Promise<readonly string[]>
   flushPeer(ip: string, position: ReplicationPosition): Promise<void>
+  /** True while the files lack confirmed data. A flush would record them as complete. */
+  isDamaged?(): boolean
   /** Called when this server has on disk what the master had. */
   onFlushed?(): void
 }
@@ -42,7 +44,8 @@ export class DiskFlusher {
 
   /** Resolves once this server has everything up to `position` on disk. */
   async flushLocal(position: ReplicationPosition): Promise<void> {
-    const { local, prefix, onFlushed } = this.deps
+    const { local, prefix, isDamaged, onFlushed } = this.deps
+    if (isDamaged?.()) throw new Error('the Redis data is damaged')
     const redis = await local.redisWithLongTimeout()
     await flushAof(redis, local.paths.redisData, position, WRITE_TIMEOUT_MS, async () => {
       const [epoch = 0, marker = 0] = (await readHeartbeat(redis, prefix()))?.map(Number) ?? []

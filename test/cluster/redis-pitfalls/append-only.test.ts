@@ -1,4 +1,4 @@
-import { appendFileSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { appendFileSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import type { LabServer } from '../../../lab/cluster/server.ts'
@@ -111,6 +111,31 @@ test('damaged servers copy an intact one by themselves; without one they page, a
   await rig.waitUntilHealthy()
   expect(readArchived(second, 'salvaged').equals(original)).toBe(true)
   await rig.expectNothingLost(load)
+})
+
+test('servers that gave up their data for a copy that is then lost are repaired from their archives', async () => {
+  await rig.form()
+  const [first, second, third] = rig.cluster.servers as [LabServer, LabServer, LabServer]
+  const damaged = [first, second]
+  await waitForSync()
+  await Promise.all(damaged.map((server) => server.kill()))
+  await third.kill()
+  for (const server of damaged) insert(server, 'garbage')
+  const original = readFileSync(findIncrement(second))
+  for (const server of damaged) await server.start()
+  await until('the damage is found', async () =>
+    /(data is damaged.*){2}/s.test((await config(first, 'show', 'server')).out),
+  )
+  await third.start()
+  await until('both have given up', () => damaged.every(({ paths }) => existsSync(paths.redisOwed)))
+  await third.kill()
+  await until('both run empty', async () =>
+    /( fenced .*){2}/s.test((await config(first, 'show', 'server')).out),
+  )
+  const { status, out } = await config(first, 'repair', 'data', 'yes')
+  expect([status, out]).toEqual([0, expect.stringContaining('The store goes back to')])
+  await waitForSync(damaged)
+  expect(readArchived(second, 'salvaged').equals(original)).toBe(true)
 })
 
 test('a single server starts after a torn end, and after damage only by command', async () => {

@@ -37,9 +37,17 @@ export async function repairDamagedData(
   if (stuck.length === 0)
     return emitFinalSteps(emit, EXIT_STATUS.success, progressSteps.create('nothing-to-repair'))
 
-  for (const server of desired?.formed ? desired.order : [deps.self])
-    emit(describeCopy(server, members.get(server)))
+  const servers = desired?.formed ? desired.order : [deps.self]
+  for (const server of servers) emit(describeCopy(server, members.get(server)))
   const newest = Math.max(...[...members.values()].map((report) => findIntactTime(report) ?? 0))
+  const absent = servers.filter((server) => !members.has(server))
+  // Empty servers elect no master without the third (decide/election.ts).
+  if (newest === 0 && absent.length > 0)
+    return emitFinalSteps(
+      emit,
+      EXIT_STATUS.negative,
+      progressSteps.create('repair-needs-all', { servers: absent }),
+    )
   emit(progressSteps.create('repair-plan', { servers: stuck, ...(newest > 0 && { until: newest }) }))
   if (!confirmed) return EXIT_NEEDS_CONFIRMATION
 
@@ -58,8 +66,8 @@ export async function repairDamagedData(
 }
 
 /** Returns the time up to which a server's data is intact, in epoch milliseconds, if it has any. */
-const findIntactTime = ({ redis, damage }: ServerReport) =>
-  (redis ? redis.markerTime : damage?.intactUntil) || undefined
+const findIntactTime = ({ redis, damage, owed }: ServerReport) =>
+  (damage ? damage.intactUntil : Math.max(redis?.markerTime ?? 0, owed?.intactUntil ?? 0)) || undefined
 
 function describeCopy(server: string, report: ServerReport | undefined): ProgressStep {
   const damage = report?.redis ? undefined : report?.damage

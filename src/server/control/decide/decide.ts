@@ -15,7 +15,7 @@ import {
   type ReportsByAddress,
   toDecision,
 } from './cluster-facts.ts'
-import { findRepairSource } from './damaged-data.ts'
+import { findRepairSource, findUnpaidServer } from './damaged-data.ts'
 import {
   canElectSuccessor,
   decideElection,
@@ -64,7 +64,9 @@ const toReason = controllerReasons.create
  * (server/control/act/executor.ts), so a partial partition cannot elect two masters.
  */
 export function decideNextAction(view: ControlDecisionInput): ControlDecision {
-  const desired = view.mine.desired
+  const { desired, damage, redis } = view.mine
+  // An operator can start the unit, and Redis loads a truncated file without complaint.
+  if (damage && redis) return toDecision({ do: 'stop-redis' }, 'damaged-running')
   if (!desired) return decideStandalone(view)
   if (!desired.formed) return decideFormation(view, desired.order)
   return decideMember(view, desired.order)
@@ -183,9 +185,14 @@ function decideMember(view: ControlDecisionInput, order: readonly string[]): Con
   const startsSentinel = master !== undefined && !mine.sentinel && !mine.sentinelProblem
   const sentinelDue =
     startsSentinel && !isRelayLasting(members, order) && isReadyForSentinel(view, members, master)
+  // Two Sentinels suffice to promote a replica, even if the only other copy of a confirmed write is gone.
+  const unpaid = redis.role === 'replica' ? findUnpaidServer(mine, [...members.values()]) : undefined
+  if (unpaid && redis.priority !== 0)
+    return toDecision({ do: 'prioritize', priority: 0 }, 'behind-confirmed', { server: unpaid.ip })
   const priority = choosePriority(view, members, sentinelMaster ?? master)
   if (
     !redis.syncFailed &&
+    !unpaid &&
     redis.priority !== priority &&
     !(sentinelMaster !== self && redis.role === 'master')
   )

@@ -67,7 +67,7 @@ export function decideElection(
   sentinelMaster: string | undefined,
 ): ControlDecision {
   const { mine, self } = view
-  const present = [...reports.values()].filter((r) => r.redis && !r.redis.loading)
+  const present = [...reports.values()].filter((r) => r.redis && !r.redis.loading && !r.damage)
   // Sentinel handles replicas that have just lost their master, and promotes the best one. It cannot if the
   // Sentinels disagree on which master was lost.
   const canSentinelsFailOver =
@@ -131,11 +131,10 @@ export function decideFastFailover(
   if ([...members.values()].some((r) => isActivelyFailingOver(r) && r.redis?.priority !== 0)) return undefined
   const agreed = order.filter((ip) => members.has(ip) && hasLostMaster(members.get(ip)!))
   if (agreed.length < quorumSize(order.length)) return undefined
+  const replicas = agreed.map((ip) => members.get(ip)!)
+  if (!hasConfirmedData(replicas, members)) return undefined
   const facts = { server: sentinelMaster, seenBy: agreed }
-  const successor = findSuccessor(
-    agreed.map((ip) => members.get(ip)!),
-    order,
-  )
+  const successor = findSuccessor(replicas, order)
   if (successor === self)
     return toDecision({ do: 'take-over', epoch: findHighestEpoch(members) + 1 }, 'replacing-here', facts)
   if (successor !== undefined) return noAction('replacing-there', { server: sentinelMaster, by: successor })
@@ -148,6 +147,10 @@ export function decideFastFailover(
   if (eligible[0] !== self) return noAction('replacing-there', { server: sentinelMaster, by: eligible[0] })
   return toDecision({ do: 'fail-over', from: sentinelMaster }, 'replacing-here', facts)
 }
+
+/** True if one of the replicas has all that any member confirmed before it gave up damaged data. */
+const hasConfirmedData = (replicas: readonly ServerReport[], members: ReportsByAddress): boolean =>
+  replicas.some((replica) => !findUnpaidServer(replica, [...members.values()]))
 
 /** True if these replicas elect a successor themselves when they lose their master. */
 export const canElectSuccessor = (replicas: readonly ServerReport[]): boolean =>
@@ -245,7 +248,7 @@ export function decideFailoverRequest(self: string, members: ReportsByAddress): 
   const peers = [...members.values()].filter((r) => r.ip !== self)
   if (peers.some(isActivelyFailingOver)) return undefined
   const replicas = peers.filter((r) => r.redis?.role === 'replica')
-  if (!replicas.some((r) => r.redis!.everLinked)) return undefined
+  if (!replicas.some((r) => r.redis!.everLinked) || !hasConfirmedData(replicas, members)) return undefined
   const eligible = replicas.filter((r) => r.sentinel && !r.sentinel.tilt && r.sentinel.replicas > 0)
   const helper = eligible.find((r) => r.redis!.everLinked) ?? eligible[0]
   if (!helper) return undefined

@@ -19,7 +19,7 @@ beforeEach(async () => {
 /** Each peer is named after its behavior. */
 type Peer = 'confirms' | 'fails' | 'hangs' | 'is old'
 
-function createFlusher(peers: readonly Peer[], ...required: Peer[]): DiskFlusher {
+function createFlusher(peers: readonly Peer[], required: Peer[] = [], isDamaged = false): DiskFlusher {
   const toProtocol = (ip: string) => (ip === 'is old' ? PROTOCOL_VERSIONS.explicitVersion : PROTOCOL_VERSION)
   return new DiskFlusher({
     local: { paths: store.paths, redisWithLongTimeout: async () => store.admin },
@@ -27,6 +27,7 @@ function createFlusher(peers: readonly Peer[], ...required: Peer[]): DiskFlusher
     listPeers: () => peers,
     findReport: (ip) => ({ protocol: toProtocol(ip), redis: { role: 'master' } }) as ServerReport,
     listRequiredCopies: async () => required,
+    isDamaged: () => isDamaged,
     async flushPeer(ip) {
       if (ip === 'hangs') await new Promise(() => {})
       if (ip !== 'confirms') throw new Error('no disk')
@@ -51,10 +52,10 @@ test.each<[Peer[], number, number]>([
 )
 
 test('a setting also waits for a replica that a failover could promote', async () => {
-  await expect(createFlusher(['confirms', 'fails'], 'fails').commit()).rejects.toThrow(
+  await expect(createFlusher(['confirms', 'fails'], ['fails']).commit()).rejects.toThrow(
     'a failover could undo it: no disk',
   )
-  await createFlusher(['confirms', 'fails'], 'confirms').commit()
+  await createFlusher(['confirms', 'fails'], ['confirms']).commit()
 })
 
 test('a setting is committed by a majority, under a new marker that an election prefers', async () => {
@@ -63,4 +64,8 @@ test('a setting is committed by a majority, under a new marker that an election 
   await expect(createFlusher(['fails', 'fails']).commit()).rejects.toThrow(
     'the change is in effect, but a power loss could undo it: too few servers have the data on disk (no disk)',
   )
+})
+
+test('a server with damaged data confirms nothing', async () => {
+  await expect(createFlusher([], [], true).flushMajority()).rejects.toThrow('the Redis data is damaged')
 })

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import type { ServerReport } from '../../../../../src/model/cluster/server-report.ts'
 import { decideNextAction } from '../../../../../src/server/control/decide/decide.ts'
 import {
@@ -7,15 +7,18 @@ import {
   B,
   C,
   following,
+  lost,
   member,
   redis,
+  sentinel,
   view,
 } from '../../../../support/server/model/reports.ts'
 
 const confirmed = { epoch: 2, marker: 50 }
 const file = 'appendonly.aof.1.incr.aof'
 const damaged = (ip: string) => member(ip, { damage: { file, confirmed } })
-const loaded = (ip: string, epoch: number, marker: number) => member(ip, { redis: redis({ epoch, marker }) })
+const loaded = (ip: string, epoch: number, marker: number, priority = 100) =>
+  member(ip, { redis: redis({ epoch, marker, priority }) })
 const emptied = (ip: string) =>
   member(ip, { owed: confirmed, redis: redis({ epoch: 0, marker: 0, applied: 0, clusterId: '' }) })
 
@@ -46,7 +49,7 @@ test('without a record of what was confirmed, a replica is no source', () => {
 test('a server that gave up its data helps to elect only one that has all of it', () => {
   expect(decide(loaded(A, 2, 50), emptied(B)).action.do).toBe('promote')
   for (const others of [[emptied(B)], [emptied(B), emptied(C)]])
-    expect(decide(loaded(A, 2, 49), ...others)).toMatchObject({
+    expect(decide(loaded(A, 2, 49, 0), ...others)).toMatchObject({
       action: { do: 'nothing' },
       reason: { code: 'confirmed-data-missing', facts: { server: B } },
     })
@@ -56,4 +59,40 @@ test('the first Sentinel does not wait for a damaged server, which may need the 
   const master = member(A, { redis: asMaster({ replicas: [{ ip: B, lag: 0, offset: 0 }] }) })
   const others = [member(B, { redis: following(A) }), member(C, { damage: { file } })]
   expect(decide(master, ...others).action.do).toBe('start-sentinel')
+})
+
+test('a Redis that an operator has started on damaged data is stopped, and has no vote', () => {
+  const started = { ...damaged(B), redis: redis({ epoch: 2, marker: 40 }) }
+  expect(decide(started, loaded(A, 2, 45)).action.do).toBe('stop-redis')
+  expect(decideNextAction(view([member(B, { ...started, desired: undefined })])).action.do).toBe('stop-redis')
+  expect(decide(loaded(A, 2, 45), started).reason.code).toBe('waiting-for-majority')
+})
+
+describe('when the master dies while a server that gave up its data is still empty', () => {
+  const orphan = { lost: 'refused', epoch: 2 } as const
+  const empty = member(A, {
+    owed: confirmed,
+    redis: lost(C, { ...orphan, epoch: 0, marker: 0, clusterId: '', everLinked: false }),
+  })
+  const replica = (marker: number, priority: number) =>
+    member(B, { redis: lost(C, { ...orphan, marker, priority }), sentinel: sentinel(C) })
+  const dead = member(C, { sentinel: sentinel(C) })
+  const act = (...reports: [ServerReport, ...ServerReport[]]) =>
+    decideNextAction(view(reports, { sinceLocalMasterDiedMs: 2000 })).action
+
+  test('a replica with the confirmed data takes over', () => {
+    expect(act(replica(50, 100), empty, dead).do).toBe('fail-over')
+    expect(act(dead, replica(50, 100), empty).do).toBe('request-failover')
+    expect(act(replica(50, 0), empty, dead)).toEqual({ do: 'prioritize', priority: 100 })
+  })
+
+  test('no server asks Sentinel to promote one without it', () => {
+    expect(act(replica(49, 0), empty, dead).do).toBe('nothing')
+    expect(act(dead, replica(49, 0), empty).do).toBe('nothing')
+  })
+
+  test('Sentinel cannot promote one without it by itself', () => {
+    expect(act(replica(49, 100), empty, dead)).toEqual({ do: 'prioritize', priority: 0 })
+    expect(act(empty, replica(49, 0), dead)).toEqual({ do: 'prioritize', priority: 0 })
+  })
 })
