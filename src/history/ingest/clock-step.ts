@@ -14,6 +14,8 @@ const STEP_MEMORY_MS = 86_400_000
 const MIN_HOLD_MS = 600_000
 /** A later step forward is not taken for the correction of a step back. */
 const MAX_RETURN_DELAY_MS = 3_600_000
+/** A step forward by this much more or less than a step back still returns from it. */
+const RETURN_TOLERANCE_MS = 15_000
 const MAX_JUMPS = 20
 const GAP_REASON = "the master's clock was wrong"
 
@@ -25,6 +27,14 @@ interface Jump {
   readonly isStep: boolean
 }
 
+/** What was recorded after `from` was moved back by `backMs`, when the clock stepped to `reading`. */
+interface Undo {
+  readonly from: number
+  readonly backMs: number
+  readonly reading: number
+  readonly jumps: readonly Jump[]
+}
+
 /** Stored as JSON. */
 interface ClockState {
   jumps: Jump[]
@@ -32,6 +42,8 @@ interface ClockState {
   hold?: { readonly first: number; readonly last: number; readonly gapFrom: number } | undefined
   /** The times that the clock has passed twice, when it last caught up. */
   repeated?: GapRange | undefined
+  /** The latest move of the history, if the jumps that it undid may have been outages. */
+  undone?: Undo | undefined
 }
 
 /** What the readings of one transaction are compared with. Times are in ms since the epoch. */
@@ -45,7 +57,8 @@ export interface ClockContext {
 /**
  * Keeps the times in the history in order while the master's clock steps, and marks the periods in which it
  * was wrong as gaps. A step back means one of two things:
- * - It undoes a jump, so the clock was ahead. What was recorded since the jump is moved back.
+ * - It undoes a jump, so the clock was ahead. What was recorded since the jump is moved back, and forward
+ *   again if the jump may have been an outage and the clock returns.
  * - It leads into recorded time, so the clock is probably wrong now. The history holds still, and puts every
  *   change at its end, until the clock returns or catches up.
  *
@@ -86,7 +99,7 @@ export class HistoryClock {
     if (stepMs < 0) {
       if (!this.undoJumps(reading)) this.hold(reading)
     } else if (hold && reading - hold.last <= CLOCK_TOLERANCE_MS) this.catchUp(hold.first, reading)
-    else this.jumpTo(reading)
+    else if (!this.redoJumps(reading)) this.jumpTo(reading)
     this.save()
     return this.until
   }
@@ -119,7 +132,9 @@ export class HistoryClock {
       this.addGap(repeated.until - 1, to)
       state.repeated = undefined
     } else if (hold || isStep) this.addGap(hold ? from - 1 : from, to)
-    if (isRecent) state.jumps = [...state.jumps, { from, to, isStep: isStep && !hold }].slice(-MAX_JUMPS)
+    // Unless it is kept, a step that happened while this history was not recording could not be undone.
+    if (isRecent || isStep || to - from > MAX_RETURN_DELAY_MS)
+      state.jumps = [...state.jumps, { from, to, isStep: isStep && !hold }].slice(-MAX_JUMPS)
     this.hasStepped ||= isRecent
     this.until = to
   }
@@ -171,7 +186,26 @@ export class HistoryClock {
       return Math.max(from, Math.min(reading, ms, ms - movedMs))
     })
     this.addGap(from, reading + 1)
+    // The return from a short step cannot be told from a failover.
+    const isUncertain = !jumps[index]!.isStep && backMs > RECENT_MS
+    state.undone = isUncertain ? { from, backMs, reading, jumps: jumps.slice(index) } : undefined
     state.jumps = state.jumps.filter(({ to }) => to <= from)
+    this.hasStepped = true
+    this.until = reading
+    return true
+  }
+
+  /** Moves the history forward again if the step to `reading` returns from the latest undo. */
+  private redoJumps(reading: number): boolean {
+    const { state, until } = this
+    const { undone } = state
+    if (!undone || this.isHolding || until - undone.reading > MAX_RETURN_DELAY_MS) return false
+    if (Math.abs(reading - until - undone.backMs) > RETURN_TOLERANCE_MS) return false
+    redateHistory(this.db, undone.from, (ms) => ms + Math.min(undone.backMs, reading - until))
+    // Either step may have been the wrong one, and the undo has replaced the gaps of this period.
+    this.addGap(undone.from, reading)
+    state.jumps = [...state.jumps.filter(({ to }) => to <= undone.from), ...undone.jumps]
+    state.undone = undefined
     this.hasStepped = true
     this.until = reading
     return true

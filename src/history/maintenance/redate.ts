@@ -1,3 +1,4 @@
+import { CLOCK_TOLERANCE_MS } from '../../platform/clock.ts'
 import { decodeChunk, encodeChunk } from '../storage/chunk.ts'
 import { OPEN_RANGE_END } from '../storage/coverage-metadata.ts'
 import { getNextPosition, LOG_ID_PREFIX } from '../storage/entry-position.ts'
@@ -6,12 +7,12 @@ import type { HistoryDb } from '../storage/history-db.ts'
 type TimeMap = (ms: number) => number
 
 /**
- * Moves what was recorded after `from` to earlier times, and drops the gaps among it.
+ * Moves what was recorded after `from` to other times, and drops the gaps among it.
  * Call it in a transaction.
- * @param toEarlier keeps the order, and returns no time before `from`
+ * @param toNewTime keeps the order, moves all times in one direction, and returns no time before `from`
  */
-export function redateHistory(db: HistoryDb, from: number, toEarlier: TimeMap): void {
-  const move: TimeMap = (ms) => (ms > from ? toEarlier(ms) : ms)
+export function redateHistory(db: HistoryDb, from: number, toNewTime: TimeMap): void {
+  const move: TimeMap = (ms) => (ms > from ? toNewTime(ms) : ms)
   const { sql, metadata } = db
   redateEntries(db, from, move)
   redateChunks(db, from, move)
@@ -30,17 +31,29 @@ export function redateHistory(db: HistoryDb, from: number, toEarlier: TimeMap): 
   )
 }
 
+/** A change is never later than its record. It moves forward with one that was made at once. */
+function moveChangeTime(changed: number, at: number, movedAt: number): number {
+  const isFollowing = movedAt > at && at - changed <= CLOCK_TOLERANCE_MS
+  return Math.min(isFollowing ? changed + movedAt - at : changed, movedAt)
+}
+
 function redateEntries({ sql }: HistoryDb, from: number, move: TimeMap): void {
   const [kept] = sql.all('select ms, n from entry where ms <= ? order by ms desc, n desc limit 1', from)
   let position = kept ? `${kept.ms}-${kept.n}` : '0-0'
-  for (const { id, ms } of sql.all('select id, ms from entry where ms > ? order by id', from)) {
-    position = getNextPosition(position, move(Number(ms)))
+  const entries = sql.all('select id, ms, changed from entry where ms > ? order by id', from).map((row) => {
+    position = getNextPosition(position, move(Number(row.ms)))
+    const [ms = 0, n = 0] = position.split('-').map(Number)
+    const changed = moveChangeTime(Number(row.changed), Number(row.ms), ms)
+    return { id: Number(row.id), ms, n, changed, isLater: ms > Number(row.ms) }
+  })
+  // Positions are unique, so an entry must not move onto one that has yet to move.
+  if (entries[0]?.isLater) entries.reverse()
+  for (const { id, ms, n, changed } of entries)
     sql.run(
-      `update entry set ms = ?1, n = ?2, changed = min(changed, ?1),
-         text = iif(instr(text, ?3) > 0, text, text || ?3 || ms || '-' || n) where id = ?4`,
-      ...[...position.split('-').map(Number), LOG_ID_PREFIX, Number(id)],
+      `update entry set ms = ?1, n = ?2, changed = ?3,
+         text = iif(instr(text, ?4) > 0, text, text || ?4 || ms || '-' || n) where id = ?5`,
+      ...[ms, n, changed, LOG_ID_PREFIX, id],
     )
-  }
 }
 
 function redateChunks(db: HistoryDb, from: number, move: TimeMap): void {
@@ -56,10 +69,12 @@ function redateChunks(db: HistoryDb, from: number, move: TimeMap): void {
     const { base, changes } = decodeChunk(bytes as Uint8Array, Number(id))
     if (Number(ms) <= from && changes.every(({ at }) => at <= from)) continue
     for (const [key, { taken, changed, row }] of base)
-      base.set(key, { taken: move(taken), changed: Math.min(changed, move(taken)), row })
+      base.set(key, { taken: move(taken), changed: moveChangeTime(changed, taken, move(taken)), row })
     const moved = changes.map((change) => {
       const at = move(change.at)
-      return at === change.at ? change : { ...change, at, changed: Math.min(change.changed, at) }
+      return at === change.at
+        ? change
+        : { ...change, at, changed: moveChangeTime(change.changed, change.at, at) }
     })
     const values = [move(Number(ms)), encodeChunk({ base, changes: moved }), Number(id)]
     db.sql.run('update piece set ms = ?, bytes = ? where id = ?', ...values)

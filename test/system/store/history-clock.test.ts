@@ -101,6 +101,43 @@ test.each([YEAR_S, -YEAR_S])('a server that was down during an error of %i s cat
   expect(listChanges()).toEqual([1501, 1502, 1503])
 })
 
+test('a server that starts long after the clock went ahead follows the correction', async () => {
+  const { setClocks, run, change, readAt, listChanges, before, stop, start } = await startHistory()
+  stop()
+  setClocks(YEAR_S)
+  await change(1502)
+  await run(70)
+  start()
+  await run(4)
+  setClocks(0)
+  await run(2)
+  const after = await change(1503)
+  expect([await readAt(before), await readAt(after)]).toEqual([1501, 1503])
+  expect(listChanges()).toEqual([1501, 1502, 1503])
+})
+
+test('what followed an outage has its true time again after a step back into that outage', async () => {
+  const { db, setClocks, pass, run, change, readAt, listChanges, before } = await startHistory()
+  pass(10 * 3600)
+  await run(2)
+  const morning = [await change(1502), await change(1503)]
+  compactHostLog(db, 'leaf01', morning[0]!)
+  setClocks(-7200)
+  await run(10)
+  setClocks(0)
+  await run(2)
+  const after = await change(1504)
+  for (const [i, at] of morning.entries()) {
+    const found: unknown[] = []
+    forEachTransition(db, 'leaf01', ['link'], { from: at - 2000, to: at }, ({ after, changed }) =>
+      found.push([JSON.parse(after!).mtu, at - changed! < 2000]),
+    )
+    expect(found).toEqual([[1502 + i, true]])
+  }
+  expect(await Promise.all([before, morning[1]!, after].map(readAt))).toEqual([1501, 'doubt', 1504])
+  expect(listChanges()).toEqual([1501, 1502, 1503, 1504])
+})
+
 test('moves back what was compacted or taken as a baseline, over two steps and a restart', async () => {
   const { db, handle, setClocks, run, change, readAt, listChanges, before, start } = await startHistory()
   setClocks(YEAR_S, YEAR_S)
