@@ -7,6 +7,9 @@ import type { HistoryDb } from './history-db.ts'
  * Those records are not compacted, and backfill and backups copy them, also between releases.
  */
 
+/** The store is read after the log, so its times may be later than the history's end by this much. */
+const MAX_LEAD_MS = 60_000
+
 const toLossId = (hostname: string, reportedAt: number) => `${hostname} ${reportedAt}`
 
 /** @param exceptMs the time of a record that is about to be replaced */
@@ -28,7 +31,7 @@ export function readLosses(db: HistoryDb, from: number, to: number): ChangeLoss[
     .sort((a, b) => b.from - a.from)
 }
 
-/** Returns the losses that are new to the history, or whose end has changed. */
+/** Returns the losses that are new to the history, or whose period has changed. */
 export function findUnrecordedLosses(
   db: HistoryDb,
   agents: readonly AgentRecord[],
@@ -36,6 +39,7 @@ export function findUnrecordedLosses(
 ): ChangeLoss[] {
   const recorded = readAllLosses(db, now)
   const changed: ChangeLoss[] = []
+  const isFuture = (ms: number) => ms > now + MAX_LEAD_MS
   for (const { hostname, initialized, losses = [] } of agents)
     for (const loss of losses) {
       const { reportedAt, reason, repairedAt } = loss
@@ -43,19 +47,19 @@ export function findUnrecordedLosses(
       recorded.delete(toLossId(hostname, reportedAt))
       const knownEnd = known?.until ?? OPEN_LOSS_END
       // A master of release 0.3.0 records only the start of a full sync.
-      const until = repairedAt ?? (initialized > reportedAt ? Math.min(initialized, knownEnd) : OPEN_LOSS_END)
-      if (until === known?.until) continue
-      changed.push({
-        hostname,
-        from: known?.from ?? findStart(db, hostname, loss),
-        until,
-        reportedAt,
-        reason,
-      })
+      const end = repairedAt ?? (initialized > reportedAt ? Math.min(initialized, knownEnd) : OPEN_LOSS_END)
+      // The estimate stays when the clock has reached the wrong time.
+      const isEndEstimated =
+        end !== OPEN_LOSS_END && (known?.isEndEstimated || isFuture(end) || end < reportedAt)
+      const until = isEndEstimated ? Math.min(knownEnd, now) : end
+      const start = known?.from ?? findStart(db, hostname, loss)
+      const from = isEndEstimated || isFuture(start) ? Math.min(start, now, until - 1) : start
+      if (until === known?.until && from === known.from) continue
+      changed.push({ hostname, from, until, ...(isEndEstimated && { isEndEstimated }), reportedAt, reason })
     }
   // A decommission or a restore can remove a loss before its repair.
-  const abandoned = [...recorded.values()].filter(({ until }) => until === OPEN_LOSS_END)
-  return [...changed, ...abandoned.map((loss) => ({ ...loss, until: now }))]
+  const abandoned = [...recorded.values()].filter(({ until }) => isFuture(until))
+  return [...changed, ...abandoned.map((loss) => ({ ...loss, from: Math.min(loss.from, now), until: now }))]
 }
 
 /** A restore or a decommission removes batches from the store, but not from a history that has seen them. */

@@ -25,6 +25,8 @@ export interface ChangeLoss {
   readonly from: number
   /** OPEN_LOSS_END until a full sync has restored the state. */
   readonly until: number
+  /** Set if a wrong clock has dated the repair. `until` is then when the history noticed that. */
+  readonly isEndEstimated?: true
   readonly reportedAt: number
   readonly reason: string
 }

@@ -7,7 +7,7 @@ import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
 import { compactHostLog } from '../../../src/history/ingest/compactor.ts'
 import { ChangeLogConsumer } from '../../../src/history/ingest/log-consumer.ts'
 import { HistoryDb } from '../../../src/history/storage/history-db.ts'
-import { readLosses } from '../../../src/history/storage/lost-changes.ts'
+import { findUnrecordedLosses, readLosses } from '../../../src/history/storage/lost-changes.ts'
 import { isCoveredByAlerts } from '../../../src/model/alerts/alert-event.ts'
 import { changeToEvent } from '../../../src/model/events/events.ts'
 import { batchLineEncoders } from '../../../src/model/protocol/batch.ts'
@@ -20,6 +20,7 @@ import { backfillFrom } from '../../support/history/backfill.ts'
 import { startStore } from '../../support/redis.ts'
 
 const REASON = 'the spool was full'
+const YEAR_MS = 365 * 86_400_000
 const ignore = () => {}
 const log = { info: ignore, warning: ignore, error: ignore, debug: ignore }
 let store: Awaited<ReturnType<typeof startStore>>
@@ -94,6 +95,28 @@ test('a loss lasts from when the host was last complete until its full sync', as
   const repaired = await markTime()
   await catchUp()
   expect([idle, away, unrepaired, repaired].map(isLostAt)).toEqual([false, true, true, false])
+})
+
+test.each([
+  ['repair', { repairedAt: YEAR_MS }],
+  ['whole period', { from: YEAR_MS, reportedAt: YEAR_MS, repairedAt: YEAR_MS + 1 }],
+  ['report', { from: YEAR_MS, reportedAt: YEAR_MS }],
+  ['repair, backward', { repairedAt: -YEAR_MS }],
+])('a loss ends in the present if a wrong clock has dated its %s', async (_, errors) => {
+  const { db, catchUp } = createHistory()
+  await pushGap()
+  await pushFullSync()
+  const [loss] = JSON.parse((await store.admin.hget(keys.agent('leaf01'), 'lost'))!)
+  const start = loss.from
+  for (const [key, errorMs] of Object.entries(errors)) loss[key] += errorMs
+  await store.admin.hset(keys.agent('leaf01'), 'lost', JSON.stringify([loss]))
+  await catchUp()
+  const corrected = await markTime()
+  const losses = readLosses(db, start, corrected)
+  expect(losses).toHaveLength(1)
+  expect(losses[0]!.until).toBeLessThan(corrected)
+  const agents = await new LocalStoreReader(connection).agents()
+  expect(findUnrecordedLosses(db, agents, corrected + 2 * YEAR_MS)).toEqual([])
 })
 
 test('a loss outlives the store and compaction, and reaches a new server by backfill', async () => {
