@@ -158,6 +158,21 @@ export interface AlertingStatus {
   readonly problems: readonly string[]
   /** See `OutageState`. */
   readonly outagesRecordedUntil?: number
+  readonly clockSteps?: ClockSteps
+}
+
+/** Moves the times after `afterMs` by `byMs`. */
+export interface TimeShift {
+  readonly afterMs: number
+  readonly byMs: number
+}
+
+/** The steps of the master's clock that may yet be undone. Times are in epoch milliseconds. */
+export interface ClockSteps {
+  /** A step forward, or an outage. */
+  readonly jump?: { readonly from: number; readonly to: number }
+  /** Reverts the latest step back. `takenAt` is the time of that step, if it undid a part of a jump. */
+  readonly undo?: TimeShift & { readonly takenAt?: number }
 }
 
 /** With an older status, or none, nothing evaluates alerts, and a list without alerts proves nothing. */

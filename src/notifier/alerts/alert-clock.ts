@@ -1,9 +1,13 @@
+import type { AlertingStatus, ClockSteps, TimeShift } from '../../model/alerts/alert.ts'
+
 /** Smaller steps back are left to the tracker, and shorter pauses are no jumps. */
 const TOLERANCE_MS = 5000
 /** A step forward by this much more or less than a step back still undoes it: a failover may lie between. */
 const RETURN_TOLERANCE_MS = 15_000
 /** For this long, a jump is remembered in preference to a smaller one. */
 const JUMP_MEMORY_MS = 86_400_000
+/** A later step forward does not restore a jump that was undone. */
+const MAX_RETURN_DELAY_MS = 3_600_000
 /** After a longer step back, a time that is still in the past was taken before the clock went wrong. */
 const LARGE_STEP_MS = 86_400_000
 
@@ -13,41 +17,48 @@ const TIME_KEYS: ReadonlySet<string> = new Set([
   ...['detectedAt', 'revisedAt', 'firedAt', 'clearedAt', 'resolvedAt'],
 ])
 
-/** Moves the times after `afterMs` by `byMs`. */
-export interface TimeShift {
-  readonly afterMs: number
-  readonly byMs: number
-}
-
 /**
  * Follows the steps of the master's clock. The times of alerts and outages move with a step back, so that no
  * wait lasts until the clock has caught up, and move again if that step is undone.
  */
 export class AlertClock {
+  /** Stored with the status, so that the next engine can follow the correction. */
+  steps: ClockSteps | undefined
   private last: number | undefined
-  private jump: { readonly from: number; readonly to: number } | undefined
-  private undo: TimeShift | undefined
 
-  /**
-   * @param previous the last reading, which is that of another master after a failover
-   * @returns the shift that the stored times need, if any
-   */
-  follow(now: number, previous = this.last ?? now): TimeShift | undefined {
-    const { jump, undo } = this
+  /** Continues from the last reading of another engine, as after a failover. */
+  resume({ time, clockSteps }: Pick<AlertingStatus, 'time' | 'clockSteps'>): void {
+    this.last = time
+    this.steps = clockSteps
+  }
+
+  /** Returns the shift that the stored times need, if any. */
+  follow(now: number): TimeShift | undefined {
+    const { jump, undo } = this.steps ?? {}
+    const previous = this.last ?? now
     const stepMs = now - previous
     this.last = now
     if (Math.abs(stepMs) <= TOLERANCE_MS) return undefined
     const jumpMs = jump && previous - jump.to < JUMP_MEMORY_MS ? jump.to - jump.from : 0
     if (stepMs > 0) {
-      const isReturn = undo && Math.abs(stepMs - undo.byMs) <= Math.min(RETURN_TOLERANCE_MS, undo.byMs / 4)
-      if (isReturn) this.undo = undefined
-      else if (stepMs > jumpMs) this.jump = { from: previous, to: now }
+      const isReturn =
+        undo &&
+        Math.abs(stepMs - undo.byMs) <= Math.min(RETURN_TOLERANCE_MS, undo.byMs / 4) &&
+        previous - (undo.takenAt ?? previous) < MAX_RETURN_DELAY_MS
+      if (isReturn) {
+        const kept = undo.takenAt === undefined ? jump : { from: undo.afterMs, to: now }
+        this.steps = kept && { jump: kept }
+      } else if (stepMs > jumpMs) this.steps = { ...this.steps, jump: { from: previous, to: now } }
       return isReturn ? undo : undefined
     }
-    this.jump = this.undo = undefined
-    if (jump && -stepMs <= jumpMs + TOLERANCE_MS) return { afterMs: jump.from, byMs: stepMs }
+    if (jump && -stepMs <= jumpMs + TOLERANCE_MS) {
+      // A longer jump may have been an outage, and this step the wrong one.
+      const isUncertain = jumpMs + stepMs > RETURN_TOLERANCE_MS
+      this.steps = isUncertain ? { undo: { afterMs: jump.from, byMs: -stepMs, takenAt: now } } : undefined
+      return { afterMs: jump.from, byMs: stepMs }
+    }
     const afterMs = -stepMs > LARGE_STEP_MS ? now : 0
-    this.undo = { afterMs: Math.max(0, afterMs + stepMs), byMs: -stepMs }
+    this.steps = { undo: { afterMs: Math.max(0, afterMs + stepMs), byMs: -stepMs } }
     return { afterMs, byMs: stepMs }
   }
 }

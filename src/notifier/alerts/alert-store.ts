@@ -91,8 +91,8 @@ export class AlertStore {
   }
 
   /** Returns when a master last evaluated the alerts, by its own clock. */
-  async readEvaluationTime(): Promise<number | undefined> {
-    return (await readAlertingStatus({ redis: this.redis, keys: this.keys }))?.time
+  readStatus(): Promise<AlertingStatus | undefined> {
+    return readAlertingStatus({ redis: this.redis, keys: this.keys })
   }
 
   async readRevision(): Promise<string> {

@@ -118,7 +118,9 @@ export class AlertEngine {
       this.term.unsaved = undefined
     }
     const isOwn = this.term?.saved.revision === revision
-    const shift = this.clock.follow(now, isOwn ? undefined : await store.readEvaluationTime())
+    const status = isOwn ? undefined : await store.readStatus()
+    if (status) this.clock.resume(status)
+    const shift = this.clock.follow(now)
     if (this.term && isOwn && !shift) return this.term
     await this.stop()
     const saved = await store.load()
@@ -207,6 +209,7 @@ export class AlertEngine {
       ...(pendingChecks.length > 0 && { pendingChecks }),
       problems,
       ...(recordedUntil !== undefined && { outagesRecordedUntil: recordedUntil }),
+      ...(this.clock.steps && { clockSteps: this.clock.steps }),
     }
   }
 }

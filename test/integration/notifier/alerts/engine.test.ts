@@ -349,6 +349,8 @@ test.each([
   [60_000, false],
   [YEAR_MS, false],
   [YEAR_MS, true],
+  [8 * 3_600_000, true],
+  [-8 * 3_600_000, true],
   [-60_000, false],
   [-YEAR_MS, false],
 ])(

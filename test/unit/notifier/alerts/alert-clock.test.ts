@@ -22,3 +22,13 @@ test('times that an earlier release has left in the future become the present, a
   const record = toRecord(NOW - 9000, NOW)
   expect(shiftTimes(record, NOW)).toBe(record)
 })
+
+test('what followed an outage has its true time again after a step back into that outage', () => {
+  const clock = new AlertClock()
+  const [morning, errorMs] = [NOW + 10 * 3_600_000, 7_200_000]
+  for (const time of [NOW, morning, morning + 4000]) clock.follow(time)
+  let record = toRecord(NOW - 9000, morning + 3000)
+  for (const time of [morning + 4000 - errorMs, morning + 4000])
+    record = shiftTimes(record, time, clock.follow(time))
+  expect(record).toEqual(toRecord(NOW - 9000, morning + 3000))
+})
