@@ -109,7 +109,7 @@ export class StatsBackfill {
   /** Fetches the newest day first, since recent samples are queried most. */
   private async fillFrom(server: string, before: number, signal: AbortSignal): Promise<number> {
     const { store, peers, retentionDays } = this.deps
-    // Skip the oldest hour, which InfluxDB may already be deleting.
+    // Skip the oldest hour, which may be about to expire.
     const retainedSince = Date.now() - retentionDays * DAY_MS + 60 * MINUTE_MS
     const gapStart = (await store.readGapStart?.(before)) ?? 0
     const begin = Math.max(retainedSince, gapStart - MAX_SAMPLE_SKEW_MS)

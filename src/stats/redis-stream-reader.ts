@@ -1,9 +1,11 @@
 import { requireServiceSecrets } from '../config/secrets.ts'
 import { parseStatsEntry, type StatsStreamEntry } from '../model/protocol/samples.ts'
+import { toSettledTime } from '../platform/clock.ts'
 import type { InstallPaths } from '../platform/paths.ts'
 import { createReaderConnection, type LocalRedisConnection } from '../store/client/local-connection.ts'
 import { AdaptivePageSize } from '../store/client/paging.ts'
 import { type RedisStreamPage, readStreamPage } from '../store/client/stream.ts'
+import { readSettledTime } from '../store/read/store-clock.ts'
 
 /** For switches with 54 ports, this is 2,700 points. */
 const MAX_ENTRIES_PER_READ = 50
@@ -37,6 +39,11 @@ export class StatsStreamReader {
       ({ lines }) => lines.length,
     )
     return { ...part!, ...read }
+  }
+
+  /** Returns the time by which samples expire, in ms since the epoch. Rejects if Redis is unavailable. */
+  async readSettledTime(): Promise<number> {
+    return readSettledTime(await this.connection.get(), toSettledTime(Date.now()))
   }
 
   close(): void {

@@ -29,9 +29,11 @@ export interface StatsStore extends SampleArchive {
   readonly gauges: GaugeStore
   /** Creates the administrator and the read-only user with these passwords, if they do not exist. */
   ensureUsers(admin: string, reader: string): Promise<void>
-  /** Creates the database if necessary, and sets its retention. */
+  /** Creates the database if necessary, and prepares it for this retention. It deletes nothing by itself. */
   ensureDatabase(retentionDays: number): Promise<void>
-  /** Returns the error if some samples, such as expired ones, are rejected for good. Writes the rest. */
+  /** Deletes the counters and gauges from before a time in ms since the epoch. Its last days may stay. */
+  deleteBefore(cutoff: number): Promise<void>
+  /** Returns the error if some samples are rejected for good. Writes the rest. */
   writeEntries(entries: readonly StatsStreamEntry[]): Promise<string | undefined>
   /** Returns undefined before the first write. Rejects if the database is missing or has a newer format. */
   readCheckpoint(): Promise<StatsCheckpoint | undefined>

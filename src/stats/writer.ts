@@ -12,6 +12,8 @@ const IDLE_INTERVAL_MS = 1000
  * master, whose IDs can overlap with them by as much as the servers' clocks differ.
  */
 const FAILOVER_REWIND_MS = 10 * 60 * 1000
+const EXPIRY_INTERVAL_MS = 10 * 60 * 1000
+const DAY_MS = 86_400_000
 
 const INITIAL_CHECKPOINT: StatsCheckpoint = { id: '0-0', replid: '' }
 
@@ -29,13 +31,15 @@ interface StatsWriterDeps {
 /**
  * Copies the statistics stream from the local Redis to the local InfluxDB. Each step reads the checkpoint,
  * writes the next entries, and only then advances the checkpoint. After a crash samples may be written twice,
- * which is harmless because a series has one point per timestamp, but none are lost.
+ * which is harmless because a series has one point per timestamp, but none are lost. It also
+ * applies the retention.
  */
 export class StatsWriter {
   private readonly deps: StatsWriterDeps
   private readonly limiter: CardinalityLimiter
   private readonly rejections: RejectionLog
   private ready = false
+  private lastExpiryMs = Number.NEGATIVE_INFINITY
 
   constructor(deps: StatsWriterDeps) {
     this.deps = deps
@@ -68,6 +72,8 @@ export class StatsWriter {
     this.ready = true
     const previous = (await store.readCheckpoint()) ?? INITIAL_CHECKPOINT
     const page = await stream.readAfter(previous.id)
+    // Expiry comes before the write, which fails while the disk is full.
+    await this.expireSamples()
     const { replid, oldestRetainedId: oldest } = page
     const gap = oldest !== undefined && isEntryBefore(previous.id, oldest) ? oldest : undefined
     const masterChanged = previous.replid !== '' && previous.replid !== replid
@@ -85,6 +91,13 @@ export class StatsWriter {
         `the statistics stream starts at ${formatEntryTime(gap)}; backfilling earlier samples from the other servers`,
       )
     return isLastPage ? IDLE_INTERVAL_MS : 0
+  }
+
+  private async expireSamples(): Promise<void> {
+    const { stream, store, retentionDays } = this.deps
+    if (performance.now() - this.lastExpiryMs < EXPIRY_INTERVAL_MS) return
+    this.lastExpiryMs = performance.now()
+    await store.deleteBefore((await stream.readSettledTime()) - retentionDays * DAY_MS)
   }
 }
 

@@ -49,13 +49,14 @@ export class InfluxStore implements StatsStore {
   }
 
   async ensureDatabase(days: number): Promise<void> {
-    // Changing the retention deletes samples, so the format is checked first. The database may not exist yet.
+    // A database of a newer format must stay unchanged. The database may not exist yet.
     await this.readCheckpoint().catch((error: unknown) => {
       if (error instanceof NewerFormatError) throw error
     })
-    // InfluxDB expires whole shards. These are its default shard durations, which ALTER does not recompute.
+    // Samples expire in whole shards. These are InfluxDB's default shard durations for each retention.
     const shard = days < 2 ? '1h' : days <= 180 ? '1d' : '7d'
-    const retention = `DURATION ${days}d REPLICATION 1 SHARD DURATION ${shard}`
+    // InfluxDB would apply a duration by its own clock, and delete everything if that is briefly far ahead.
+    const retention = `DURATION INF REPLICATION 1 SHARD DURATION ${shard}`
     await this.influx
       .query(`CREATE DATABASE "${INFLUX_DATABASE}" WITH ${retention} NAME "${SAMPLES_RETENTION_POLICY}"`)
       // The database exists with a different retention.
@@ -68,6 +69,18 @@ export class InfluxStore implements StatsStore {
     await this.influx.query(
       `CREATE RETENTION POLICY "${STATE_RETENTION_POLICY}" ON "${INFLUX_DATABASE}" DURATION INF REPLICATION 1`,
     )
+  }
+
+  async deleteBefore(cutoff: number): Promise<void> {
+    const [series = []] = await this.influx.query('SHOW SHARDS')
+    for (const { columns, values = [] } of series)
+      for (const row of values) {
+        const shard = Object.fromEntries(columns.map((column, i) => [column, String(row[i])]))
+        const hasSamples =
+          shard.database === INFLUX_DATABASE && shard.retention_policy === SAMPLES_RETENTION_POLICY
+        if (hasSamples && Date.parse(shard.end_time!) <= cutoff)
+          await this.influx.query(`DROP SHARD ${shard.id}`)
+      }
   }
 
   writeEntries(entries: readonly StatsStreamEntry[]): Promise<string | undefined> {

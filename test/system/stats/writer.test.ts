@@ -1,12 +1,13 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, describe, expect, it, test } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it, test, vi } from 'vitest'
 import { writeSecrets } from '../../../src/config/secrets.ts'
 import { BackgroundLoop } from '../../../src/platform/daemon/background-loop.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
 import { findRangesToFetch } from '../../../src/stats/backfill.ts'
 import { CardinalityLimiter, MAX_INTERFACES_PER_HOST } from '../../../src/stats/cardinality-limit.ts'
+import { InfluxClient } from '../../../src/stats/influx/client.ts'
 import { csvToLineProtocol, entryToLineProtocol } from '../../../src/stats/influx/line-protocol.ts'
 import { InfluxStore } from '../../../src/stats/influx/store.ts'
 import { StatsStreamReader } from '../../../src/stats/redis-stream-reader.ts'
@@ -15,6 +16,8 @@ import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { hasInflux, needsInflux, TestInflux } from '../../support/influx.ts'
 import { startStore } from '../../support/redis.ts'
 import { until } from '../../support/until.ts'
+
+const DAY_MS = 86_400_000
 
 describe('line protocol', () => {
   it('includes every counter at full precision', () => {
@@ -181,17 +184,45 @@ describe('netq-stats-pushd', () => {
     expect(await database.listGaps()).toEqual([])
   })
 
-  it('drops samples older than the retention, logs that once, and writes the rest', async () => {
+  it('deletes samples older than the retention, but not by a clock that has just jumped', async () => {
+    await influx.start()
+    const client = new InfluxClient(influx.place)
+    // Release 0.3.0 left the retention to InfluxDB.
+    await database.ensureUsers(...influx.passwords())
+    await client.query('CREATE DATABASE netq WITH DURATION 30d NAME netq')
+    const now = Date.now()
+    const [expired, retained, ahead] = [now - 32 * DAY_MS, now - 29 * DAY_MS, now + 365 * DAY_MS]
+    await add(`${now}-0`, expired)
+    await add(`${now}-1`, retained)
+    await createWriter().step()
+    expect(await times()).toEqual([expired, retained])
+    const policies = await client.queryRows('SHOW RETENTION POLICIES ON netq')
+    expect(policies.map(([, duration]) => duration)).toEqual(['0s', '0s'])
+
+    const { cluster } = buildStoreKeys(store.secrets.prefix)
+    await store.admin.hset(cluster, 'marker-time', ahead, 'clock-jump', `${ahead} ${ahead - now}`)
+    const clock = vi.spyOn(Date, 'now').mockReturnValue(ahead)
+    await createWriter()
+      .step()
+      .finally(() => clock.mockRestore())
+    expect(await times()).toEqual([retained])
+    expect(await database.readCheckpoint()).toMatchObject({ id: `${now}-1` })
+    await add(`${now}-2`, expired)
+    await createWriter().step()
+    expect(await times()).toEqual([expired, retained])
+  })
+
+  it('drops samples that InfluxDB rejects, logs that once, and writes the rest', async () => {
     await influx.start()
     const now = Date.now() - 1000
     const one = createWriter()
     for (let i = 0; i < 3; i++) {
-      await add(`${now + 2 * i}-0`, now - 31 * 86_400_000 - i, 'swp2')
+      await add(`${now + 2 * i}-0`, 10 ** 15 + i, 'swp2')
       await add(`${now + 2 * i + 1}-0`, now + i)
       await one.step()
     }
     expect(await times()).toEqual([now, now + 1, now + 2])
-    expect(logged.filter((message) => message.includes('points beyond retention policy'))).toHaveLength(1)
+    expect(logged.filter((message) => message.includes('dropped samples'))).toHaveLength(1)
   })
 
   it('waits for a stopped InfluxDB, logs that once, and loses nothing', async () => {
