@@ -1,10 +1,13 @@
+import type { HistoryAccess } from '../../history/read/history-access.ts'
+import { readLosses } from '../../history/storage/lost-changes.ts'
 import { isUnexpectedError } from '../../http/unexpected-error.ts'
 import { ApiError } from '../../model/messages/errors.ts'
 import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
 import { parseEntryTime } from '../../model/protocol/entry-id.ts'
-import { errorMessage } from '../../platform/log.ts'
+import { errorMessage, isProgrammingError } from '../../platform/log.ts'
 import type { SampleTimeRange } from '../../stats/sample-archive.ts'
 import type { StatsStore } from '../../stats/store.ts'
+import { buildLossWarnings } from '../../store/read/replica-staleness.ts'
 import type { QueryParams } from './handler.ts'
 import { parseTimeRange } from './time-range.ts'
 
@@ -53,4 +56,20 @@ export async function explainStatisticsFailure<T>(subject: string, read: () => P
 export function buildLagWarnings(newest: number | undefined, storedUntil: number): QueryWarning[] {
   if (newest === undefined || newest - storedUntil < LAG_WARNING_THRESHOLD_MS) return []
   return [queryWarnings.create('samples-late', { seconds: (newest - storedUntil) / 1000 })]
+}
+
+/** Warns of lost batches, which carried counters too. Statistics stay readable without the history. */
+export function readLossWarnings(
+  history: HistoryAccess,
+  { from, to }: SampleTimeRange,
+  hostnames: readonly string[],
+  now: number,
+): QueryWarning[] {
+  try {
+    const losses = readLosses(history.readUsage(now).file, from, to - 1)
+    return buildLossWarnings(losses, (hostname) => hostnames.includes(hostname))
+  } catch (error) {
+    if (isProgrammingError(error)) throw error
+    return []
+  }
 }

@@ -71,7 +71,7 @@ async function showInterfaceRates(params: QueryParams, sources: QueryDataSources
   const steps = planSteps(args, now, 'interfaces')
   // The first increase of the range begins at a sample before it.
   const widened = { from: Math.max(0, steps.from - MAX_SAMPLE_SPACING_MS), to: steps.to }
-  const { items, warnings } = await readSelectedInterfaces(params, sources, now, (filter) =>
+  const { items, warnings } = await readSelectedInterfaces(params, sources, steps, now, (filter) =>
     sources.statistics.readSamples(widened, filter),
   )
   requirePointLimit(items.length * steps.count)

@@ -1,7 +1,7 @@
 import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
 import { isReplicaStale } from '../../model/protocol/heartbeat-timing.ts'
 import type { AgentRecord } from '../../model/queries/store-reader.ts'
-import type { InterfaceFilter, InterfaceKey } from '../../stats/sample-archive.ts'
+import type { InterfaceFilter, InterfaceKey, SampleTimeRange } from '../../stats/sample-archive.ts'
 import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
 import { createNameFilter } from '../../tables/core/filters.ts'
 import { linkTable } from '../../tables/link/link.ts'
@@ -12,13 +12,14 @@ import {
   type QueryDataSources,
   type QueryParams,
 } from '../core/handler.ts'
-import { buildLagWarnings, readStatistics } from '../core/interface-usage.ts'
+import { buildLagWarnings, readLossWarnings, readStatistics } from '../core/interface-usage.ts'
 import { buildNotFoundWarnings } from '../core/not-found-warnings.ts'
 
 /** Reads the statistics of the interfaces that a query selects, in order and with their warnings. */
 export async function readSelectedInterfaces<T extends InterfaceKey>(
   { hostname, selectedHosts, args }: QueryParams,
-  { store, statistics }: QueryDataSources,
+  { store, statistics, history }: QueryDataSources,
+  range: SampleTimeRange,
   now: number,
   read: (filter: InterfaceFilter) => Promise<T[]>,
 ): Promise<{ items: T[]; warnings: QueryWarning[] }> {
@@ -41,6 +42,7 @@ export async function readSelectedInterfaces<T extends InterfaceKey>(
   const warnings = [
     ...buildReplicaWarnings(health, now),
     ...(isReplicaStale(health, now) ? [] : buildLagWarnings(streamEnd, storedUntil)),
+    ...readLossWarnings(history, range, hostnames, now),
     ...notFound,
     ...buildStatsAgentWarnings(agents, hostname),
   ]

@@ -91,7 +91,7 @@ export const interfaceStatsHandler = defineQuery(
 async function showInterfaceStats(params: QueryParams, sources: QueryDataSources, now: number) {
   const { args } = params
   const range = parseStatsRange(args, now)
-  const { items: usages, warnings } = await readSelectedInterfaces(params, sources, now, (filter) =>
+  const { items: usages, warnings } = await readSelectedInterfaces(params, sources, range, now, (filter) =>
     sources.statistics.readUsage(range, filter),
   )
   if (args.json === true) return { json: toStatsJson(usages, range, warnings), warnings }

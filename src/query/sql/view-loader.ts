@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import { forEachTransition } from '../../history/read/change-scan.ts'
 import { parseTransition } from '../../history/read/parsed-change.ts'
 import { type Alert, involvesHost } from '../../model/alerts/alert.ts'
@@ -25,7 +26,7 @@ import {
   type QueryParams,
   readSelectedHosts,
 } from '../core/handler.ts'
-import { parseStatsRange, readStatistics } from '../core/interface-usage.ts'
+import { parseStatsRange, readLossWarnings, readStatistics } from '../core/interface-usage.ts'
 import type { ViewRowSender } from './engine-client.ts'
 import { findPushableConditions } from './pushdown.ts'
 import {
@@ -163,7 +164,7 @@ export class SqlViewLoader {
     sql: string,
     hostnames: readonly string[],
   ): Promise<Record<string, unknown>[]> {
-    const { statistics } = this.sources
+    const { statistics, history } = this.sources
     const conditions = findPushableConditions(sql, INTERFACE_STATS_VIEW.name, INTERFACE_STATS_VIEW.fields)
     const createMatcher = (wanted: string) => (value: string) =>
       conditions.every(({ field, mayMatch }) => field !== wanted || mayMatch(value))
@@ -173,6 +174,10 @@ export class SqlViewLoader {
     }
     const range = parseStatsRange(this.params.args, this.at)
     const { items } = await readStatistics(statistics, () => statistics.readUsage(range, filter))
+    const lost = readLossWarnings(history, range, filter.hostnames, this.at)
+    // A view of changes may have reported the same losses.
+    if (!this.rangeWarnings.some((warning) => isDeepStrictEqual(warning, lost[0])))
+      this.rangeWarnings.push(...lost)
     return items.map(({ totals, from, to, ...usage }) => ({
       ...usage,
       ...totals,

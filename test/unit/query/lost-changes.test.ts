@@ -33,6 +33,30 @@ test.each([
   expect((await query(question, { ...args, ...between('55m', '45m') })).isLost).toBe(false)
 })
 
+test.each([
+  ['interface-stats', {}],
+  ['interface-rates', {}],
+  ['query', { sql: 'select * from interface_stats' }],
+])('%s warns of lost counters, and works without a history', async (question, args) => {
+  const fakeStatistics = {
+    readCheckpoint: async () => undefined,
+    readUsage: async () => [],
+    readSamples: async () => [],
+  }
+  const store = Object.assign(recorded.history.openAt(NOW, NOW), { statsEnd: async () => undefined })
+  const isLost = async (range: object, hostname: string, history?: typeof recorded.history) => {
+    const request = { question, hostname, args: { ...args, ...range } }
+    const { warnings = [] } = await show(request, store, NOW, history, [], undefined, {
+      statistics: fakeStatistics as never,
+    })
+    return warnings.some(({ code }) => code === 'changes-lost')
+  }
+  expect(await isLost(between('35m', '30m'), 'leaf01', recorded.history)).toBe(true)
+  expect(await isLost(between('35m', '30m'), 'leaf02', recorded.history)).toBe(false)
+  expect(await isLost(between('15m', '5m'), 'leaf01', recorded.history)).toBe(false)
+  expect(await isLost(between('35m', '30m'), 'leaf01')).toBe(false)
+})
+
 test('the state of that time warns, and only for that host', async () => {
   const isLost = async (at: number, hostname: string) => (await query('agents', {}, at, hostname)).isLost
   expect([await isLost(from, 'leaf01'), await isLost(from, 'leaf02'), await isLost(until, 'leaf01')]).toEqual(
