@@ -169,8 +169,8 @@ async function runEdit(deps: NotifierApiDeps, change: NotifierConfigEdit): Promi
   const reader = deps.local.reader()
   const nodes = value ? await reader.agents() : []
   const notes = value ? vetRuleValue(value, nodes) : []
-  const { result, settings, view } = await editSettings(deps, (sections) =>
-    applyNotifierEdit(sections, change, Date.now()),
+  const { result, settings, view } = await editSettings(deps, (sections, _, settledNow) =>
+    applyNotifierEdit(sections, change, Date.now(), settledNow),
   )
   const filter = settings.filters.find(({ name }) => change.do === 'add-filter' && name === change.name)
   if (value) notes.push(...(await describeRule(filter?.rule ?? Object.fromEntries([value]), nodes, reader)))
@@ -182,7 +182,7 @@ async function runEdit(deps: NotifierApiDeps, change: NotifierConfigEdit): Promi
 /** Applies an edit to the cluster-wide settings, after syncing any manual change to the local netq.yml. */
 export async function editSettings<Result>(
   deps: NotifierApiDeps,
-  apply: (sections: RawNotifierSections, previous: string) => Result,
+  apply: (sections: RawNotifierSections, previous: string, settledNow: number) => Result,
 ): Promise<{ result: Result; settings: NotifierSettings; view: ClusterView }> {
   const { settingsSync } = deps
   for (;;) {
@@ -195,7 +195,7 @@ export async function editSettings<Result>(
       const master = await deps.master(view)
       const { version, text } = await master.settings()
       const sections = (text === '' ? {} : JSON.parse(text)) as RawNotifierSections
-      const result = apply(sections, text)
+      const result = apply(sections, text, await store.readSettledTime())
       const { sections: valid, settings } = await validateSections(sections)
       await master.publish(version, serializeSections(valid))
       return { result, settings, view }

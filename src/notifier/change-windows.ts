@@ -17,9 +17,14 @@ export class ChangeWindowEditor {
 
   async open(change: PlannedChange, until: number): Promise<void> {
     const rule = buildNodeRule(change.nodes!, undefined, await this.deps.local.reader().agents())
-    await editSettings(this.deps, (sections) => {
+    await editSettings(this.deps, (sections, _, settledNow) => {
       removeSilence(sections, change)
-      appendSilence(sections, { rule, until, comment: toComment(change), by: change.by }, Date.now())
+      appendSilence(
+        sections,
+        { rule, until, comment: toComment(change), by: change.by },
+        Date.now(),
+        settledNow,
+      )
       requireSilenceLimit(sections)
     })
   }

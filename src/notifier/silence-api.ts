@@ -86,16 +86,17 @@ async function addSilence(deps: SilenceApiDeps, body: object, by: string): Promi
   // A plain silence must work during an upgrade. The audit log has its author in any case.
   const hasAuthor = Boolean(comment) || window.from > now || (await deps.canStoreAuthor())
   const silence = { rule, ...window, ...(comment && { comment }), ...(hasAuthor && { by }) }
-  const { result: entry } = await editSettings(deps, (sections) => {
-    const added = appendSilence(sections, silence, now)
+  const { result: entry } = await editSettings(deps, (sections, _, settledNow) => {
+    const added = appendSilence(sections, silence, now, settledNow)
     requireSilenceLimit(sections)
     return added
   })
   const words = 'rule' in request ? request.rule : [request.hostnames, request.interface]
   const facts = { name: entry.name, target: toPrintable(words.join(' ').trim()), until: entry.until }
-  const result = entry.from
-    ? commandResults.create('silence-scheduled', { ...facts, from: entry.from })
-    : commandResults.create('silence-started', facts)
+  const result =
+    entry.from && window.from > now
+      ? commandResults.create('silence-scheduled', { ...facts, from: entry.from })
+      : commandResults.create('silence-started', facts)
   return {
     silences: [toSilenceJson(toSilence(entry), selectRuleHosts(rule, nodes), now)],
     results: [result, ...warnings, ...(await describeRule(rule, nodes, reader))],

@@ -6,6 +6,7 @@ import { commandResults } from '../messages/command-results.ts'
 import { ApiError, apiErrors } from '../messages/errors.ts'
 import { PROTOCOL_VERSIONS } from '../protocol/version.ts'
 import {
+  MAX_CREATION_LEAD_MS,
   type NamedSettingDefinition,
   type NamedSettingRecord,
   namedRecordSchema,
@@ -34,8 +35,9 @@ const MAX_LIFETIME_MS = 10 * 366 * 86_400_000
 export const isRestrictedToken = ({ scopes, until }: ApiToken): boolean =>
   scopes !== undefined || until !== undefined
 
-export const isExpiredToken = ({ until }: Pick<ApiToken, 'until'>, now: number): boolean =>
-  until !== undefined && until <= now
+/** A token from the future counts as expired, because it would outlive its lifetime by the clock's error. */
+export const isExpiredToken = ({ created = 0, until }: Partial<ApiToken>, now: number): boolean =>
+  until !== undefined && (until <= now || created > now + MAX_CREATION_LEAD_MS)
 
 export const apiTokenSetting: NamedSettingDefinition<ApiToken> = {
   noun: 'api-token',

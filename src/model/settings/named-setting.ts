@@ -87,3 +87,6 @@ export interface NamedSettingDefinition<T extends NamedSettingRecord = NamedSett
   /** Printed instead of an empty listing. */
   readonly emptyText?: string
 }
+
+/** A setting that expires is not in effect while it is dated further ahead: a wrong clock has created it. */
+export const MAX_CREATION_LEAD_MS = 300_000

@@ -99,10 +99,11 @@ export function changeRule(
   hasDevices: boolean,
 ): ThresholdRule {
   const event = requireThresholdEvent(rule.eventId)
-  const { isDefault, threshold, recovery, suppressedUntil, ...kept } = rule
+  const { isDefault, threshold, recovery, suppressedUntil, suppressedAt, ...kept } = rule
   const { severity = rule.severity, isActive = rule.isActive, forMs = rule.durationMs } = request
   if (forMs > MAX_DURATION_MS) rejectRule('The duration can be at most 24h')
   const until = request.suppressSeconds === undefined ? suppressedUntil : now + request.suppressSeconds * 1000
+  const start = request.suppressSeconds === undefined ? suppressedAt : now
   return {
     ...kept,
     ...(request.scope === undefined ? {} : parseScope(request.scope, event, hasDevices)),
@@ -111,7 +112,9 @@ export function changeRule(
     durationMs: forMs,
     channels: changeChannels(rule, request),
     ...changeLimits(rule, request, event),
-    ...(until !== undefined && until > now ? { suppressedUntil: until } : {}),
+    ...(until !== undefined && until > now
+      ? { suppressedUntil: until, ...(start && { suppressedAt: start }) }
+      : {}),
   }
 }
 

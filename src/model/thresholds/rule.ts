@@ -1,7 +1,12 @@
 import { z } from 'zod'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { SEVERITIES, type Severity } from '../events/notifications.ts'
-import { type NamedSettingRecord, namedRecordSchema, type SettingStorage } from '../settings/named-setting.ts'
+import {
+  MAX_CREATION_LEAD_MS,
+  type NamedSettingRecord,
+  namedRecordSchema,
+  type SettingStorage,
+} from '../settings/named-setting.ts'
 
 export const MAX_RULE_CHANNELS = 20
 export const MAX_SCOPE_PATTERN_CHARS = 253
@@ -24,11 +29,18 @@ export interface ThresholdRule extends NamedSettingRecord {
   readonly durationMs: number
   /** In epoch milliseconds. */
   readonly suppressedUntil?: number
+  /** When the suppression began. Absent if a release before 0.4.0 has stored it. */
+  readonly suppressedAt?: number
   /** The integrations to notify. If empty, the notifier's filters decide. */
   readonly channels: readonly string[]
   /** Set for a default rule that no operator has changed. It is never stored. */
   readonly isDefault?: true
 }
+
+export const isSuppressed = (
+  { suppressedAt = 0, suppressedUntil = 0 }: ThresholdRule,
+  now: number,
+): boolean => suppressedAt <= now + MAX_CREATION_LEAD_MS && now < suppressedUntil
 
 export const thresholdSetting: SettingStorage<ThresholdRule> = {
   noun: 'tca',
@@ -46,6 +58,7 @@ export const thresholdSetting: SettingStorage<ThresholdRule> = {
     recovery: z.exactOptional(z.number()),
     durationMs: z.int().min(0),
     suppressedUntil: z.exactOptional(z.int()),
+    suppressedAt: z.exactOptional(z.int()),
     channels: z.array(z.string().max(200)).max(MAX_RULE_CHANNELS),
   }),
   maxRecords: 100,

@@ -2,7 +2,7 @@ import type { Silence, SilenceEntry } from '../../model/events/silence.ts'
 import { type CommandResult, commandResults } from '../../model/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import type { NotifierConfigEdit } from '../../model/protocol/local-api.ts'
-import { toSettledTime } from '../../platform/clock.ts'
+import { MAX_CREATION_LEAD_MS } from '../../model/settings/named-setting.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 
 /** The notifier's sections of netq.yml as plain, unvalidated values. */
@@ -26,6 +26,7 @@ export function applyNotifierEdit(
   sections: RawNotifierSections,
   edit: NotifierConfigEdit,
   now: number,
+  settledNow = now,
 ): CommandResult {
   switch (edit.do) {
     case 'add-integration':
@@ -33,7 +34,7 @@ export function applyNotifierEdit(
     case 'add-filter':
       return addFilter(sections, edit)
     case 'add-silence':
-      return addSilence(sections, edit, now)
+      return addSilence(sections, edit, now, settledNow)
     case 'set-loglevel':
       setKey(sections, 'log_level', edit.level)
       return commandResults.create('log-level-set', { level: edit.level })
@@ -128,29 +129,42 @@ const isAllOrNone = (word: unknown) => /^(none|all)$/i.test(String(word))
 /** Use a filter to drop events permanently. */
 const MAX_SILENCE_MS = 366 * 24 * 3600 * 1000
 
-function addSilence(sections: RawNotifierSections, edit: Edit<'add-silence'>, now: number): CommandResult {
+function addSilence(
+  sections: RawNotifierSections,
+  edit: Edit<'add-silence'>,
+  now: number,
+  settledNow: number,
+): CommandResult {
   const { until: end, forMs = 0 } = edit
   const [key, value] = edit.rule
-  const { name, until } = appendSilence(sections, { rule: { [key]: value }, until: end ?? now + forMs }, now)
+  const silence = { rule: { [key]: value }, until: end ?? now + forMs }
+  const { name, until } = appendSilence(sections, silence, now, settledNow)
   return commandResults.create('silence-added', { name, key, value, until })
 }
 
-/** Adds a silence under the first free name, and drops those that have ended. */
+/**
+ * Adds a silence under the first free name, and drops those that have ended.
+ * @param settledNow the time without recent jumps of the clock
+ */
 export function appendSilence(
   sections: RawNotifierSections,
   silence: Omit<Silence, 'name'>,
   now: number,
+  settledNow: number,
 ): SilenceEntry {
   const { from = now, until, ...rest } = silence
   if (until <= now) throw new ApiError(apiErrors.create('silence-past'))
   if (until - Math.max(from, now) > MAX_SILENCE_MS) throw new ApiError(apiErrors.create('silence-long'))
   const items = (sections['notifier-silences'] ?? []).filter(
-    (item) => Date.parse(String(item.until)) > toSettledTime(now),
+    (item) => Date.parse(String(item.until)) > settledNow,
   )
   const used = new Set(items.map(({ name }) => name))
   let n = 1
   while (used.has(`silence-${n}`)) n += 1
-  const times = { ...(from > now && { from: formatIsoSeconds(from) }), until: formatIsoSeconds(until) }
+  // If the clock is ahead, a silence without a start would be in effect from the correction until its end.
+  const mayBeAhead = now - settledNow > MAX_CREATION_LEAD_MS
+  const start = from > now ? from : mayBeAhead && now - MAX_CREATION_LEAD_MS
+  const times = { ...(start && { from: formatIsoSeconds(start) }), until: formatIsoSeconds(until) }
   const entry = { name: `silence-${n}`, ...rest, ...times }
   sections['notifier-silences'] = [...items, entry]
   return entry

@@ -5,12 +5,14 @@ import type { DeliveryRecord } from '../../model/events/notifications.ts'
 import { type ChangeLogEntry, parseLogEntry, type RawStreamEntry } from '../../model/protocol/batch.ts'
 import { isEntryBefore, parseEntryTime } from '../../model/protocol/entry-id.ts'
 import { type ScheduledValidation, validationSetting } from '../../model/settings/scheduled-validation.ts'
+import { toSettledTime } from '../../platform/clock.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { createNotifierConnection, type LocalRedisConnection } from '../../store/client/local-connection.ts'
 import { readAlertingStatus, readAlertNotifications } from '../../store/read/alerts.ts'
 import { type PollerRecord, readPollers } from '../../store/read/pollers.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
+import { readSettledTime } from '../../store/read/store-clock.ts'
 import { holdsDrill } from '../../store/settings/drill.ts'
 import { readNamedRecords } from '../../store/settings/read.ts'
 import { parseCursor } from '../dispatch/cursor.ts'
@@ -99,6 +101,11 @@ export class NotifierStore {
   /** Returns true if the integrations get alerts in place of the events that alerts cover. */
   hasAlertNotifications(): Promise<boolean> {
     return readAlertNotifications({ redis: this.redis, keys: this.keys })
+  }
+
+  /** Returns the time without the recent jumps of this server's clock and the master's. */
+  readSettledTime(): Promise<number> {
+    return readSettledTime({ redis: this.redis, keys: this.keys }, toSettledTime(Date.now()))
   }
 
   /** Returns true if the alert engine has reported recently, or could not have because writes were down. */

@@ -5,6 +5,7 @@ import {
   type HostMeasurements,
   type Measurement,
 } from '../../model/thresholds/measurements.ts'
+import { isSuppressed } from '../../model/thresholds/rule.ts'
 import { Breach, isBeyond, type Reading } from './breach.ts'
 import { type CompiledRule, parseBreachKey } from './conditions.ts'
 import { CountWindow } from './count-window.ts'
@@ -66,7 +67,8 @@ export class ThresholdEvaluator {
     const conditions: AlertCondition[] = []
     for (const { breaches } of this.hosts.values())
       for (const [id, byLabel] of breaches) {
-        if ((this.rules.get(id)?.rule.suppressedUntil ?? 0) > now) continue
+        const rule = this.rules.get(id)?.rule
+        if (rule && isSuppressed(rule, now)) continue
         for (const breach of byLabel.values()) if (breach.isActive(now)) conditions.push(breach.condition)
       }
     return conditions

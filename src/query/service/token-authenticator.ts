@@ -60,7 +60,11 @@ export class TokenAuthenticator {
     const headers = buildChallenge('invalid_token')
     if (!grant)
       throw new HttpError(401, 'unknown-token', 'Unknown API token. It may have been deleted.', headers)
-    const detail = `API token ${grant.name} expired at ${formatIsoSeconds(grant.until!)}. To create a new one, run: netq config ts add api-token ${grant.name}`
+    const problem =
+      grant.until! <= Date.now()
+        ? `expired at ${formatIsoSeconds(grant.until!)}`
+        : `is dated ${formatIsoSeconds(grant.created!)}, so a server's clock is or was wrong`
+    const detail = `API token ${grant.name} ${problem}. To create a new one, run: netq config ts add api-token ${grant.name}`
     throw new HttpError(401, 'expired-token', detail, headers)
   }
 

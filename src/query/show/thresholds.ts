@@ -3,6 +3,7 @@ import { type QueryWarning, queryWarnings } from '../../model/messages/query-war
 import { builtinQueries } from '../../model/queries/specs.ts'
 import { buildCoverageWarnings, type RuleCoverage } from '../../model/thresholds/coverage.ts'
 import { OBJECT_KINDS, type ObjectKind } from '../../model/thresholds/events.ts'
+import { isSuppressed } from '../../model/thresholds/rule.ts'
 import { createNameFilter, getStringArgument } from '../../tables/core/filters.ts'
 import { formatDuration } from '../../text/format/duration.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
@@ -119,7 +120,7 @@ function toRecord({ rule, event, matches }: RuleCoverage, now: number) {
     threshold: event?.fixedThreshold === undefined ? (rule.threshold ?? null) : null,
     unit: event?.unit ?? null,
     thresholdType: rule.threshold === undefined ? 'vendor_set' : 'user_set',
-    suppressUntil: suppressedUntil > now ? suppressedUntil / 1000 : null,
+    suppressUntil: isSuppressed(rule, now) ? suppressedUntil / 1000 : null,
     recovery: rule.recovery ?? null,
     duration: rule.durationMs / 1000,
     matches,

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import Fastify, { type FastifyInstance } from 'fastify'
-import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
+import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest'
 import { buildCommands } from '../../../src/cli/commands/index.ts'
 import { findCommand } from '../../../src/cli/parse/match.ts'
 import { batchLineEncoders } from '../../../src/model/protocol/batch.ts'
@@ -185,6 +185,21 @@ test('a rule in netq.yml that cannot match loads with a warning, and blocks no c
   expect(overview).toContain("line 2: no event has the type BGP. Write 'BgpSession'")
   expect(overview).toContain('no node matches the rule hostname exit01')
 })
+
+test.each(['silence leaf01 for 1h', `${ADD} silence hostname leaf01 for 1h`])(
+  '`%s` suppresses nothing after the correction of a clock that was ahead',
+  async (command) => {
+    const { cluster } = buildStoreKeys(redis.secrets.prefix)
+    const errorMs = 365 * 86_400_000
+    const ahead = Date.now() + errorMs
+    await redis.admin.hset(cluster, 'marker-time', ahead, 'clock-jump', `${ahead} ${errorMs}`)
+    const clock = vi.spyOn(Date, 'now').mockReturnValue(ahead)
+    const output = await netq(command).finally(() => clock.mockRestore())
+    await redis.admin.hdel(cluster, 'marker-time', 'clock-jump')
+    expect(output).not.toContain(' from ')
+    expect([await isSilenced('leaf01', ahead - 10_000), await isSilenced('leaf01')]).toEqual([true, false])
+  },
+)
 
 test('an older server gets only the keys that it knows', async () => {
   protocol = PROTOCOL_VERSIONS.initial

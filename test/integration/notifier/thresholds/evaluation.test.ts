@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs'
-import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
+import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { parseDriverCounters, toHardwareCounters } from '../../../../src/agent/sample/driver-counters.ts'
 import {
   InterfaceCounterSampler,
@@ -181,6 +181,8 @@ describe('a rule', () => {
   })
 
   test('that is suppressed raises nothing new, and ends an open alert only on its recovery', async () => {
+    // A suppression does not reach far back.
+    now = Date.now() - 120_000
     await addTca(`${CPU} tca_name cpu threshold 90`)
     await cpu(95)
     await addTca('tca_id cpu suppress_until 60')
@@ -188,6 +190,15 @@ describe('a rule', () => {
     expect(await cpu(10, 95)).toBe('')
     await addTca('tca_id cpu suppress_until 0')
     expect(await poll()).toBe('cpu firing')
+  })
+
+  test('that was suppressed while the clock was ahead fires', async () => {
+    now = Date.now() - 120_000
+    await addTca(`${CPU} tca_name cpu threshold 90`)
+    const clock = vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 86_400_000)
+    await addTca('tca_id cpu suppress_until 60').finally(() => clock.mockRestore())
+    await addTca('tca_id cpu threshold 80')
+    expect(await cpu(95)).toBe('cpu firing')
   })
 
   test('follows the filters once all of its channels are deleted', async () => {

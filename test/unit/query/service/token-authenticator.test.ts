@@ -62,6 +62,14 @@ it('a stream needs the scope of its query, and ends when its token expires', asy
   expect(await text(stream)).toBe('event: answer\ndata: {}\n\n')
 })
 
+it('a token with an end is refused while it is dated in the future', async () => {
+  const [created, until] = [Date.now() + 86_400_000, Date.now() + 2 * 86_400_000]
+  limits = { created, until }
+  expect(JSON.parse((await get('bgp')).body).detail).toContain("a server's clock is or was wrong")
+  for (limits of [{ created }, { created: Date.now() + 60_000, until }])
+    expect((await get('bgp')).status).toBe(200)
+})
+
 it('an expired token is refused with its expiry, and every result is recorded', async () => {
   await get('no-such-query')
   await get('bgp', 'other')
