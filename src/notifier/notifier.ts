@@ -150,8 +150,7 @@ export class Notifier {
     const viewCall = callDaemon(this.deps.paths.ctsAuthSocket, '/v1/view', {}, undefined, options)
     const localRead = this.readLocalState()
     const [seen, local] = await Promise.all([viewCall.catch(() => {}), localRead.catch(() => {})])
-    // A clone, or a server at a new address, is in no cluster. The members report on theirs.
-    if (seen?.servers.length === 0) return
+    if (seen?.servers.length === 0) return this.withdrawAlarm(seen.acceptsWrites === true)
     if (seen) this.peerProbe.updatePeers(seen)
     let agents: Promise<AgentRecord[]> | undefined
     const readAgents = () => (agents ??= this.local.reader().agents())
@@ -239,9 +238,26 @@ export class Notifier {
     const problem = isRefuted ? undefined : found
     this.hasSeenWrites ||= problem === undefined
     const isCertain = problem?.isCertain === true && this.hasSeenWrites
-    const event = this.alarm.evaluate(problem?.reason, heartbeatMs, Date.now(), isCertain)
+    this.updateAlarm(problem?.reason, isCertain)
+  }
+
+  /**
+   * A clone, or a server at a new address, leaves alarms to the members that it reaches. An earlier one may
+   * have been delivered, so its recovery follows, but not while that could resolve the members' own alarm.
+   */
+  private async withdrawAlarm(acceptsWrites: boolean): Promise<void> {
+    this.alarm.suspend(this.dispatcher.hasUnsentDirect)
+    this.dispatcher.dropDirectFailures()
+    if (!acceptsWrites) return
+    if (!this.hasReceivers) await this.applySavedSettings()
+    this.updateAlarm(undefined)
+  }
+
+  /** @param reason undefined if writes succeed */
+  private updateAlarm(reason: string | undefined, isCertain?: boolean): void {
+    const event = this.alarm.evaluate(reason, this.lastHeartbeatMs, Date.now(), isCertain)
     if (event) this.dispatcher.sendDirect(event)
-    if (!this.dispatcher.releaseDirect(Date.now(), problem === undefined)) this.alarm.ended = undefined
+    if (!this.dispatcher.releaseDirect(Date.now(), reason === undefined)) this.alarm.ended = undefined
     const { reported, ended } = this.alarm
     const unsent = this.dispatcher.hasUnsentDirect && ({ isUnsent: true } as const)
     this.savedAlarm.write(reported ? { ...reported, ...unsent } : ended)

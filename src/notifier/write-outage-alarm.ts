@@ -37,6 +37,16 @@ export class WriteOutageAlarm {
   }
 
   /**
+   * Makes the next failure wait for the full delay. A reported outage still gets its recovery.
+   * @param isUnsent true if a receiver lacks the alarm, which that failure then raises again
+   */
+  suspend(isUnsent: boolean): void {
+    this.since = undefined
+    this.heartbeatAtStart = 0
+    if (this.reported && isUnsent) this.reported = { ...this.reported, isUnsent }
+  }
+
+  /**
    * @param reason the reason that writes fail, or undefined if they succeed
    * @param lastHeartbeatMs the time of the last master heartbeat, in milliseconds since the epoch
    * @param isCertain false to wait longer; see WriteProblem

@@ -76,6 +76,10 @@ export class NotificationDispatcher {
     }
   }
 
+  dropDirectFailures(): void {
+    for (const { queue } of this.running.values()) queue.dropDirectFailures()
+  }
+
   get hasUnsentDirect(): boolean {
     return this.running.values().some(({ queue }) => queue.hasUnsentDirect)
   }

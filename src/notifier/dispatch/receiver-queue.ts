@@ -71,7 +71,7 @@ export interface ReceiverQueueDeps {
 export class ReceiverQueue {
   readonly integration: string
   private readonly deps: ReceiverQueueDeps
-  private readonly direct: Notification[] = []
+  private direct: Notification[] = []
   private readonly pageSize = new AdaptivePageSize(MAX_ENTRIES_PER_READ)
   private readonly flapDetector = new FlapDetector()
   private readonly rateLimiter = new HostRateLimiter()
@@ -113,6 +113,11 @@ export class ReceiverQueue {
     else this.direct.push({ event, filter })
   }
 
+  /** Drops the queued direct events, except for recoveries. One that is being sent may still arrive. */
+  dropDirectFailures(): void {
+    this.direct = this.direct.filter(({ event }) => event.recovers)
+  }
+
   get hasUnsentDirect(): boolean {
     return this.direct.length > 0 || this.directBacklog?.problem !== undefined
   }
@@ -151,9 +156,11 @@ export class ReceiverQueue {
     const settled = this.takeSettledRecords(this.directBacklog)
     if (settled.length > 0) this.deps.record(settled)
     if (this.direct.length === 0 || performance.now() < this.notBefore) return
-    const sent = await this.deliver(this.directBacklog, this.direct.slice(0, MAX_BATCH_SIZE), signal)
+    const batch = this.direct.slice(0, MAX_BATCH_SIZE)
+    const sent = await this.deliver(this.directBacklog, batch, signal)
     const tries = this.failures + 1
-    const done = this.direct.splice(0, sent.accepted + (sent.refused ? 1 : 0))
+    const done = batch.slice(0, sent.accepted + (sent.refused ? 1 : 0))
+    this.direct = this.direct.filter((notification) => !done.includes(notification))
     this.recordResult(sent)
     if (done.length === 0) return
     const records = done.map((notification, i) =>
