@@ -1,7 +1,7 @@
-import { get } from 'node:http'
 import { z } from 'zod'
 import { type ClusterView, HEALTH_PORT } from '../model/protocol/local-api.ts'
 import type { Logger } from '../platform/log.ts'
+import { fetchProbeStatus } from '../platform/net/health-client.ts'
 import { NotifierStateFile } from './state-file.ts'
 
 const PROBE_TIMEOUT_MS = 1000
@@ -40,12 +40,7 @@ export class PeerWriteProbe {
     return (await Promise.all(['/primary', '/replica'].map(passesAnywhere))).every(Boolean)
   }
 
-  private fetchProbe(host: string, path: string): Promise<boolean> {
-    return new Promise((resolve) => {
-      const signal = AbortSignal.timeout(PROBE_TIMEOUT_MS)
-      get({ host, port: this.port, path, signal, agent: false }, (response) =>
-        resolve(response.resume().statusCode === 200),
-      ).on('error', () => resolve(false))
-    })
+  private async fetchProbe(host: string, path: string): Promise<boolean> {
+    return (await fetchProbeStatus({ host, port: this.port, path }, PROBE_TIMEOUT_MS)) === 200
   }
 }

@@ -6,7 +6,7 @@ export function fetchProbeStatus(
   timeoutMs: number,
 ): Promise<number | undefined> {
   return new Promise((resolve) => {
-    const options = { ...target, signal: AbortSignal.timeout(timeoutMs) }
+    const options = { ...target, agent: false, signal: AbortSignal.timeout(timeoutMs) }
     get(options, (response) => resolve(response.resume().statusCode)).on('error', () => resolve(undefined))
   })
 }
