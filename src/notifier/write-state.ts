@@ -20,8 +20,8 @@ export interface WriteProblem {
 }
 
 /**
- * Judges the cluster's writes by whichever sources respond. Returns undefined only on evidence that writes
- * succeed: this may be the last notifier that runs.
+ * Evaluates the cluster's writes by whichever sources respond. Returns undefined only on evidence that
+ * writes succeed: this may be the last notifier that runs.
  * @param view undefined if cts-auth does not respond
  * @param local undefined if the local Redis does not respond
  */

@@ -141,7 +141,7 @@ export class MasterFinder {
     this.pool.close()
   }
 
-  /** False if the server did not respond to its last query, or a path with a wrong MTU drops a full packet. */
+  /** False if the server did not respond to its last query, or a wrong MTU drops a full packet. */
   private async passesLargePackets(ip: string): Promise<boolean> {
     const { role, isDenied = false } = this.roles.getLatest(ip) ?? {}
     if (role === undefined) return isDenied

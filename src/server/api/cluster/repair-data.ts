@@ -51,7 +51,7 @@ export async function repairDamagedData(
   emit(progressSteps.create('repair-plan', { servers: stuck, ...(newest > 0 && { until: newest }) }))
   if (!confirmed) return EXIT_NEEDS_CONFIRMATION
 
-  // All at once, so that no election ends before the server with the most data takes part.
+  // Concurrently, so that no election ends before the server with the most data takes part.
   const results = await Promise.allSettled(
     stuck.map((ip) => (ip === deps.self ? deps.acceptDataLoss() : deps.peers!.acceptDataLoss(ip))),
   )

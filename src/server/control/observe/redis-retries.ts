@@ -24,9 +24,9 @@ function isRetryDue({ since, lastAt }: FailureStreak, now: number, maxDelayMs: n
 }
 
 /**
- * Paces the operations of the local Redis that keep failing. Redis repeats a failed full sync immediately, and
- * each attempt makes the master fork. It repeats a failed rewrite only after up to an hour, and reports the
- * failure until then.
+ * Paces the operations of the local Redis that keep failing. Redis repeats a failed full sync immediately,
+ * and each attempt makes the master fork. It repeats a failed rewrite only after up to an hour, and reports
+ * the failure until then.
  */
 export class RedisRetryPacer {
   private readonly now: () => number
