@@ -62,6 +62,6 @@ export const clusterViewSchema = z.object({
   formed: z.boolean(),
   servers: z.array(server).max(10),
   lastChange: optionalField(masterChange),
-  /** Only from a misplaced server, which lists no servers: true if a member reports that it accepts writes. */
+  /** Only from a misplaced server, which lists no servers: true if a member accepts writes. */
   acceptsWrites: optionalField(z.boolean()),
 })
