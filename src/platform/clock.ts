@@ -17,13 +17,13 @@ export const SYSTEM_CLOCK: Clock = {
   },
 }
 
-/** A jump of a clock is believed once it has lasted this long. */
+/** A jump of a clock is trusted once it has lasted this long. */
 export const CLOCK_SETTLE_MS = 3_600_000
 /** Clocks that differ by no more than this agree. */
 export const CLOCK_TOLERANCE_MS = 5000
 
 const readStartTime = () => Date.now() - 1000 * process.uptime()
-/** When this process started, by the clock as it was last believed. */
+/** When this process started, by the clock as it was last trusted. */
 let settledStartTime = readStartTime()
 let jump = { sizeMs: 0, seenAt: 0 }
 
