@@ -2,7 +2,7 @@ import { beforeAll, expect, test, vi } from 'vitest'
 import { Random } from '../../../../lab/faults/random.ts'
 import { AlertPipeline } from '../../../support/notifier/alert-pipeline.ts'
 import { FakeFabric, getLoopback, LEAVES, listPeers, NODES } from '../../../support/notifier/fake-fabric.ts'
-import { countRuns, sample } from '../../../support/thorough.ts'
+import { countRuns, sample, selectCases } from '../../../support/thorough.ts'
 
 const SEEDS = sample(
   'sequences of overlapping faults',
@@ -183,7 +183,7 @@ class Trial {
   }
 }
 
-test.each([...new Set([...REGRESSION_SEEDS, ...SEEDS])])(
+test.each([...new Set([...selectCases(REGRESSION_SEEDS), ...SEEDS])])(
   'overlapping faults, repairs, silences and failovers hide no outage: seed %i',
   async (seed) => {
     const trial = new Trial(seed)

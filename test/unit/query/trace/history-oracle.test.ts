@@ -5,7 +5,7 @@ import type { IntervalRecord } from '../../../../src/model/protocol/trace-histor
 import type { Row } from '../../../../src/tables/core/table.ts'
 import { BEGIN, RecordedNetwork } from '../../../support/history/recorded-network.ts'
 import type { FakeNetwork } from '../../../support/query/fake-network.ts'
-import { selectCases, thorough } from '../../../support/thorough.ts'
+import { countRuns, selectCases, thorough } from '../../../support/thorough.ts'
 import { centralGateway, getMac, leafSpine, overlay } from './helpers.ts'
 
 /** The ways in which a row can go wrong, besides being deleted. */
@@ -162,7 +162,7 @@ test.each(selectCases(CASES))(
     )
     await fc.assert(property, {
       endOnFailure: true,
-      ...(thorough ? { numRuns: 100 } : { numRuns: 6, seed: 1 }),
+      ...(thorough ? { numRuns: 100 } : { numRuns: Math.max(2, countRuns(6)), seed: 1 }),
     })
     expect(states.size).toBeGreaterThan(2)
   },
