@@ -90,7 +90,7 @@ export class AlertStore {
     }
   }
 
-  /** Returns when a master last evaluated the alerts, by its own clock. */
+  /** Returns the status of the last evaluation, which another master may have written. */
   readStatus(): Promise<AlertingStatus | undefined> {
     return readAlertingStatus({ redis: this.redis, keys: this.keys })
   }
