@@ -1,3 +1,4 @@
+import { networkInterfaces } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { OutageJson } from '../../../src/model/outages/outage-json.ts'
@@ -8,7 +9,7 @@ import { createFirstBackups } from '../backups.ts'
 import { formatHints } from '../hints.ts'
 import type { Progress } from '../progress.ts'
 import { RecordingPlayer } from './player.ts'
-import { readRecording } from './recording.ts'
+import { findSharedAddresses, readRecording } from './recording.ts'
 
 const RECORDED_NOTICE =
   'Recorded data: this demo replayed a recording of a lab network. Its nodes do not change any more.'
@@ -32,7 +33,8 @@ export class RecordedDemo {
   /** @param liveHost the hostname of an agent that the caller starts after the replay */
   constructor(folder: string, addresses: readonly string[], program: string, liveHost?: string) {
     this.liveHost = liveHost
-    this.notice = liveHost === undefined ? RECORDED_NOTICE : `${RECORDED_NOTICE} Only ${liveHost} is live.`
+    this.notice =
+      liveHost === undefined ? RECORDED_NOTICE : `${RECORDED_NOTICE} ${describeLiveHost(liveHost)}`
     const environment = () => ({ NETQ_CONSOLE_NOTICE: this.notice })
     this.cluster = new LabCluster(folder, addresses, program, undefined, environment)
   }
@@ -127,6 +129,16 @@ export class RecordedDemo {
   private async read<Result>(command: string): Promise<Result> {
     return JSON.parse(await this.run(`${command} json`)) as Result
   }
+}
+
+/** The recording uses common private addresses, so this machine can cause an alert that needs explaining. */
+function describeLiveHost(host: string): string {
+  const addresses = Object.values(networkInterfaces()).flatMap((list = []) =>
+    list.map(({ address }) => address),
+  )
+  const shared = findSharedAddresses(readRecording(), addresses)
+  const duplicate = ` It shares ${shared.join(', ')} with the recording, so netq reports a duplicate address.`
+  return `Only ${host} is live.${shared.length > 0 ? duplicate : ''}`
 }
 
 /** @param netq the command that runs the CLI */

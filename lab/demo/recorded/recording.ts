@@ -43,3 +43,11 @@ export function readRecording(file = BUILT_FILE): Recording {
   }
   return steps
 }
+
+/** Returns those of a machine's addresses that a recorded node has too, apart from loopback addresses. */
+export function findSharedAddresses(recording: Recording, addresses: readonly string[]): string[] {
+  const recorded = recording
+    .flatMap(({ changes }) => changes)
+    .flatMap(({ table, row }) => (table === 'address' && row ? [String(row.address).split('/')[0]] : []))
+  return addresses.filter((address) => recorded.includes(address) && !/^(127\.|::1$)/.test(address))
+}

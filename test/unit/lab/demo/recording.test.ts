@@ -1,6 +1,11 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { formatRecording, RECORDING_FILE, readRecording } from '../../../../lab/demo/recorded/recording.ts'
+import {
+  findSharedAddresses,
+  formatRecording,
+  RECORDING_FILE,
+  readRecording,
+} from '../../../../lab/demo/recorded/recording.ts'
 import { scrubRecording } from '../../../../lab/demo/recorded/scrub.ts'
 import { findTable } from '../../../../src/tables/index.ts'
 
@@ -33,4 +38,9 @@ test('the tables that describe the hardware are scrubbed', () => {
   const change = (table: string) => ({ afterMs: 0, host: 'leaf01', table, key: 'x', row: null })
   const [step] = scrubRecording([{ title: '', startedAt: 0, changes: ['cpu', 'link', 'board'].map(change) }])
   expect(step!.changes).toEqual([change('link')])
+})
+
+test('the addresses that a machine shares with the recording are found, apart from loopback', () => {
+  const addresses = ['127.0.0.1', '::1', '10.0.0.2', '10.0.0.200', 'fd00::2']
+  expect(findSharedAddresses(recording, addresses)).toEqual(['10.0.0.2', 'fd00::2'])
 })
