@@ -1,7 +1,7 @@
-import { networkInterfaces } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { OutageJson } from '../../../src/model/outages/outage-json.ts'
+import { listLocalAddresses } from '../../../src/server/peers/local-address.ts'
 import { LabCluster } from '../../cluster/cluster.ts'
 import { expectSuccess, formCluster } from '../../cluster/form.ts'
 import { until } from '../../util/until.ts'
@@ -9,7 +9,7 @@ import { createFirstBackups } from '../backups.ts'
 import { formatHints } from '../hints.ts'
 import type { Progress } from '../progress.ts'
 import { RecordingPlayer } from './player.ts'
-import { findSharedAddresses, readRecording } from './recording.ts'
+import { findSharedAddresses, type Recording, readRecording } from './recording.ts'
 
 const RECORDED_NOTICE =
   'Recorded data: this demo replayed a recording of a lab network. Its nodes do not change any more.'
@@ -28,13 +28,16 @@ export class RecordedDemo {
   /** Says which data is not live. The console shows it above every page. */
   readonly notice: string
   private readonly liveHost: string | undefined
+  private readonly recording = readRecording()
   private player: RecordingPlayer | undefined
 
   /** @param liveHost the hostname of an agent that the caller starts after the replay */
   constructor(folder: string, addresses: readonly string[], program: string, liveHost?: string) {
     this.liveHost = liveHost
     this.notice =
-      liveHost === undefined ? RECORDED_NOTICE : `${RECORDED_NOTICE} ${describeLiveHost(liveHost)}`
+      liveHost === undefined
+        ? RECORDED_NOTICE
+        : `${RECORDED_NOTICE} ${describeLiveHost(liveHost, this.recording)}`
     const environment = () => ({ NETQ_CONSOLE_NOTICE: this.notice })
     this.cluster = new LabCluster(folder, addresses, program, undefined, environment)
   }
@@ -44,8 +47,7 @@ export class RecordedDemo {
    * so this takes real time. Each step waits for the server's conclusion, which a slow machine cannot skip.
    */
   async start(progress: Progress, hasConsole: boolean): Promise<void> {
-    const { cluster } = this
-    const recording = readRecording()
+    const { cluster, recording } = this
     const [healthy, change, outage, repair, fault] = recording
     const player = new RecordingPlayer(recording, join(cluster.folder, 'agents'), cluster.addresses)
     this.player = player
@@ -132,11 +134,8 @@ export class RecordedDemo {
 }
 
 /** The recording uses common private addresses, so this machine can cause an alert that needs explaining. */
-function describeLiveHost(host: string): string {
-  const addresses = Object.values(networkInterfaces()).flatMap((list = []) =>
-    list.map(({ address }) => address),
-  )
-  const shared = findSharedAddresses(readRecording(), addresses)
+function describeLiveHost(host: string, recording: Recording): string {
+  const shared = findSharedAddresses(recording, listLocalAddresses())
   const duplicate = ` It shares ${shared.join(', ')} with the recording, so netq reports a duplicate address.`
   return `Only ${host} is live.${shared.length > 0 ? duplicate : ''}`
 }

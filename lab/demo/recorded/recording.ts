@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { BUNDLE_DIR, PACKAGE_ROOT } from '../../../src/platform/install-location.ts'
 import type { Row } from '../../../src/tables/core/table.ts'
+import { isLoopbackOrLinkLocal } from '../../../src/tables/l3/route.ts'
 
 export const RECORDING_FILE = join(PACKAGE_ROOT, 'lab/demo/recorded/fabric.jsonl')
 /** The build copies it here, for the npm package. */
@@ -44,10 +45,10 @@ export function readRecording(file = BUILT_FILE): Recording {
   return steps
 }
 
-/** Returns those of a machine's addresses that a recorded node has too, apart from loopback addresses. */
+/** Returns those of a machine's addresses that a recorded node has too, apart from those of local scope. */
 export function findSharedAddresses(recording: Recording, addresses: readonly string[]): string[] {
   const recorded = recording
     .flatMap(({ changes }) => changes)
     .flatMap(({ table, row }) => (table === 'address' && row ? [String(row.address).split('/')[0]] : []))
-  return addresses.filter((address) => recorded.includes(address) && !/^(127\.|::1$)/.test(address))
+  return addresses.filter((address) => recorded.includes(address) && !isLoopbackOrLinkLocal(address))
 }
