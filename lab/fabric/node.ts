@@ -1,24 +1,54 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { once } from 'node:events'
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { type CommandOutput, spawnCommand } from '../cluster/run-cli.ts'
+import { ensureLabCache } from '../machines/base-image.ts'
+
+/** The directories of which each node has its own version. */
+const PRIVATE_PLACES = ['etc', 'var', 'run']
+
+/** This file runs from lab/fabric, or in a bundle in dist. */
+const CHECKOUT = join(import.meta.dirname, import.meta.filename.endsWith('.ts') ? '../..' : '..')
 
 /**
  * Init of node $1 with its files under $2: own hostname, /proc and /sys, an empty /run, and overlays on /etc
- * and /var. It exits when its creator closes standard input; as PID 1 it takes all processes, namespaces and
- * mounts with it. SIGCHLD is ignored so that the kernel reaps orphans.
+ * and /var. The other arguments are directories below those three that the node shares with this machine.
+ * The mounts are assembled aside and then moved into place, where they may hide their own sources.
+ *
+ * It exits when its creator closes standard input; as PID 1 it takes all processes, namespaces and mounts
+ * with it. SIGCHLD is ignored so that the kernel reaps orphans.
  */
-const INIT_SCRIPT = `
-echo "$1" >/proc/sys/kernel/hostname &&
-mount -t sysfs sysfs /sys &&
+const INIT_SCRIPT = `set -e
+mount() { command mount --no-mtab --no-canonicalize "$@"; }
+echo "$1" >/proc/sys/kernel/hostname
+cd "$2"
+shift 2
+mount -t sysfs sysfs /sys
 for place in etc var; do
-  mount -t overlay overlay -o "lowerdir=/$place,upperdir=$2/$place,workdir=$2/.work/$place" "/$place" || exit
-done &&
-mount --bind "$2/run" /run &&
-echo ready &&
+  mount -t overlay overlay -o "lowerdir=/$place,upperdir=$place,workdir=.work/$place" ".work/staged/$place"
+done
+mount --bind run .work/staged/run
+for shared; do
+  mkdir -p ".work/staged$shared"
+  mount --bind "$shared" ".work/staged$shared"
+done
+for place in ${PRIVATE_PLACES.join(' ')}; do mount --move ".work/staged/$place" "/$place"; done
+cd /
+mkdir -p "\${TMPDIR:-/tmp}"
+echo ready
 exec env --ignore-signal=CHLD cat >/dev/null`
+
+/** Lists the directories that the lab's commands use, and that the private places of a node would hide. */
+function listSharedDirectories(root: string): string[] {
+  const used = [CHECKOUT, join(CHECKOUT, 'node_modules'), dirname(process.execPath), ensureLabCache()]
+  return [...used, dirname(root)]
+    .filter((path) => existsSync(path))
+    .map((path) => realpathSync(path))
+    .filter((path) => PRIVATE_PLACES.some((place) => path.startsWith(`/${place}/`)))
+    .sort()
+}
 
 /** A fabric node: a set of namespaces in which commands can be run. */
 export class LabNode {
@@ -39,8 +69,8 @@ export class LabNode {
     const { name, root } = this
     // Remove the runtime state of an earlier node.
     for (const directory of ['run', '.work']) rmSync(join(root, directory), { recursive: true, force: true })
-    for (const directory of ['etc', 'var', 'run', '.work/etc', '.work/var'])
-      mkdirSync(join(root, directory), { recursive: true })
+    for (const parent of ['', '.work', '.work/staged'])
+      for (const place of PRIVATE_PLACES) mkdirSync(join(root, parent, place), { recursive: true })
     this.write('etc/hostname', `${name}\n`)
     // Agents are identified by their machine ID.
     this.write('etc/machine-id', `${createHash('md5').update(root).digest('hex')}\n`)
@@ -54,7 +84,8 @@ export class LabNode {
       '--mount-proc',
       '--kill-child',
     ]
-    const node = spawn('unshare', [...namespaces, 'sh', '-c', INIT_SCRIPT, 'lab-node', name, root], {
+    const init = ['sh', '-c', INIT_SCRIPT, 'lab-node', name, root, ...listSharedDirectories(root)]
+    const node = spawn('unshare', [...namespaces, ...init], {
       stdio: ['pipe', 'pipe', 'pipe'],
       cwd: '/',
     })
