@@ -38,7 +38,7 @@ import { abortWhenSessionEnds } from './stream-guard.ts'
 /** Rate limit on login attempts and answers to prompts, per client address. */
 const LOGIN_RATE = { burst: 10, perSecond: 0.1 }
 const MAX_LOGIN_BYTES = 4096
-/** Separate, so that single sign-on cannot use up the password logins. A login has two steps. */
+/** For each step of single sign-on, so that starts use up neither completions nor password logins. */
 const SSO_RATE = { burst: 60, perSecond: 1 }
 /** Some providers have codes of several kilobytes. */
 const MAX_SSO_BYTES = 16_384
@@ -104,7 +104,8 @@ class ConsoleHandler {
   private readonly deps: ConsoleHandlerDeps
   private readonly statusCache = new Map<string, { fetchedAt: number; result: Promise<object> }>()
   private readonly loginRate = new ClientRateLimit(LOGIN_RATE.burst, LOGIN_RATE.perSecond)
-  private readonly ssoRate = new ClientRateLimit(SSO_RATE.burst, SSO_RATE.perSecond)
+  private readonly ssoStartRate = new ClientRateLimit(SSO_RATE.burst, SSO_RATE.perSecond)
+  private readonly ssoFinishRate = new ClientRateLimit(SSO_RATE.burst, SSO_RATE.perSecond)
   private readonly commands = new ConsoleCommandRunner()
 
   constructor(deps: ConsoleHandlerDeps) {
@@ -227,7 +228,7 @@ class ConsoleHandler {
 
   private async startSso(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const address = getClientAddress(request)
-    if (!this.ssoRate.tryTake(address, performance.now())) return sendRateLimited(response, SSO_RATE)
+    if (!this.ssoStartRate.tryTake(address, performance.now())) return sendRateLimited(response, SSO_RATE)
     const { origin, returnTo } = await readSsoBody(request)
     const result = await this.deps.sessions.startSso({ origin, returnTo }, address)
     if (!result.ok) return this.refuseSso(response, address, result.why)
@@ -238,7 +239,7 @@ class ConsoleHandler {
 
   private async finishSso(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const address = getClientAddress(request)
-    if (!this.ssoRate.tryTake(address, performance.now())) return sendRateLimited(response, SSO_RATE)
+    if (!this.ssoFinishRate.tryTake(address, performance.now())) return sendRateLimited(response, SSO_RATE)
     const { query } = await readSsoBody(request)
     const pending = getCookie(request, SSO_COOKIE)
     const result = await this.deps.sessions.finishSso({ pending, query }, address)

@@ -12,12 +12,12 @@ const alice = async () => ({ user: 'alice', administers: false })
 
 type Sessions = ConsoleHandlerDeps['sessions']
 
-async function startConsole(fetchAccount: Sessions['fetchAccount'], logIn?: Sessions['logIn']) {
+async function startConsole(fetchAccount: Sessions['fetchAccount'], others: Partial<Sessions> = {}) {
   const paths = resolvePaths(mkdtempSync(join(tmpdir(), 'co-')))
   const errors: string[] = []
   const log = { debug() {}, info() {}, warning() {}, error: (message: string) => void errors.push(message) }
   const server = createServer(
-    createConsoleListener({ paths, log, sessions: { fetchAccount, logIn } } as never),
+    createConsoleListener({ paths, log, sessions: { fetchAccount, ...others } } as never),
   )
   await once(server.listen(0, '127.0.0.1'), 'listening')
   onTestFinished(() => {
@@ -25,8 +25,8 @@ async function startConsole(fetchAccount: Sessions['fetchAccount'], logIn?: Sess
     rmSync(paths.root, { recursive: true })
   })
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/api/v1/agents?count=true`
-  const postLogin = (body: object) =>
-    fetch(new URL('/console/session', url), {
+  const postLogin = (body: object, path = '/console/session') =>
+    fetch(new URL(path, url), {
       method: 'POST',
       headers: { 'sec-fetch-site': 'same-origin' },
       body: JSON.stringify(body),
@@ -117,7 +117,7 @@ test.each([
 test('a prompt sets no cookie, and answers count toward the rate limit of logins', async () => {
   const prompt = { conversation: 'c', text: 'Code:', echo: true }
   const logIn = vi.fn(async () => ({ ok: false as const, why: 'more', prompt }))
-  const { postLogin } = await startConsole(alice, logIn)
+  const { postLogin } = await startConsole(alice, { logIn })
   const response = await postLogin({ user: 'alice', password: 'secret' })
   expect(response.headers.has('set-cookie')).toBe(false)
   expect(await response.json()).toMatchObject({ status: 403, code: 'login-prompt', facts: { prompt } })
@@ -125,4 +125,16 @@ test('a prompt sets no cookie, and answers count toward the rate limit of logins
   const responses = await Promise.all(Array.from({ length: 10 }, () => postLogin(answer)))
   expect(responses.map(({ status }) => status).sort()).toEqual([...Array(9).fill(403), 429])
   expect(logIn).toHaveBeenLastCalledWith(answer, '127.0.0.1')
+})
+
+test('starts of single sign-on do not use up the completions of their address', async () => {
+  vi.useFakeTimers({ toFake: ['performance'] })
+  onTestFinished(() => void vi.useRealTimers())
+  const { postLogin } = await startConsole(alice, {
+    startSso: async () => ({ ok: true, url: 'https://login.example.net', pending: 'p' }),
+    finishSso: async () => ({ ok: true, ...(await alice()), role: 'reader', session: 's', returnTo: '/' }),
+  })
+  const starts = await Promise.all(Array.from({ length: 61 }, () => postLogin({}, '/console/sso/start')))
+  expect(starts.filter(({ status }) => status === 429)).toHaveLength(1)
+  expect((await postLogin({}, '/console/sso/finish')).status).toBe(200)
 })

@@ -18,8 +18,11 @@ import { buildLoginUrl, fetchClaims } from './provider.ts'
 import { listRedirectUris } from './redirect-uris.ts'
 import { SsoRefusal } from './refusal.ts'
 
-/** Logins that wait for the provider's API, per server. Those that wait for their user cost nothing. */
-const MAX_CONCURRENT_LOGINS = 16
+/**
+ * Steps of each kind that wait for the provider's API, per server. Any client can send starts, so they must
+ * not take the slots of users who return from the provider.
+ */
+const MAX_CONCURRENT_STEPS = 16
 /** Beyond this many, and on the other servers, a replay fails because the provider redeems a code once. */
 const MAX_USED_STATES = 10_000
 
@@ -59,14 +62,14 @@ class SsoLoginHandler {
   private readonly deps: SsoLoginDeps
   /** Oldest first. */
   private readonly usedStates = new Set<string>()
-  private activeLogins = 0
+  private readonly activeSteps = { start: 0, finish: 0 }
 
   constructor(deps: SsoLoginDeps) {
     this.deps = deps
   }
 
   start(body: unknown, address: string | undefined): Promise<SsoStartResponse> {
-    return this.runStep(address, async (setting, key) => {
+    return this.runStep('start', address, async (setting, key) => {
       const { origin, returnTo } = startSchema.parse(Object(body))
       const allowed = listRedirectUris(setting, this.deps.listServers())
       const redirectUri = allowed.find((uri) => uri === origin + SSO_CALLBACK_PATH)
@@ -80,7 +83,7 @@ class SsoLoginHandler {
   }
 
   finish(body: unknown, address: string | undefined): Promise<SsoFinishResponse> {
-    return this.runStep(address, async (setting, key) => {
+    return this.runStep('finish', address, async (setting, key) => {
       const { pending, query } = finishSchema.parse(Object(body))
       const login = unsealLogin(pending, key, Date.now())
       if (!login || new URLSearchParams(query).get('state') !== login.state || !this.useState(login.state)) {
@@ -101,16 +104,17 @@ class SsoLoginHandler {
     })
   }
 
-  /** Applies the limit on concurrent logins, and turns a refusal into a response and an audit entry. */
+  /** Applies the limit on concurrent steps, and turns a refusal into a response and an audit entry. */
   private async runStep<const T>(
+    kind: 'start' | 'finish',
     address: string | undefined,
     step: (setting: SsoSetting, sealKey: Buffer) => Promise<T>,
   ): Promise<T | { ok: false; why: string }> {
     const setting = await this.deps.fetchSetting()
     if (!setting) return { ok: false, why: 'single sign-on is not set up' }
-    if (this.activeLogins >= MAX_CONCURRENT_LOGINS)
+    if (this.activeSteps[kind] >= MAX_CONCURRENT_STEPS)
       return { ok: false, why: 'too many concurrent logins: try again in a few seconds' }
-    this.activeLogins += 1
+    this.activeSteps[kind] += 1
     try {
       return await step(setting, deriveSealKey(this.deps.getClusterKey(), setting.revision))
     } catch (error) {
@@ -119,7 +123,7 @@ class SsoLoginHandler {
       this.deps.audit.record({ ...LOGIN_EVENT, ...person, address, result: 'denied', code })
       return { ok: false, why: message }
     } finally {
-      this.activeLogins -= 1
+      this.activeSteps[kind] -= 1
     }
   }
 

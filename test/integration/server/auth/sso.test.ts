@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
-import { createServer } from 'node:http'
+import { createServer, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
@@ -238,6 +238,19 @@ describe('a login', () => {
     const results = await Promise.all(Array.from({ length: 20 }, () => start()))
     expect(results.filter(({ why }) => /did not respond within 5 s/.test(why))).toHaveLength(16)
     expect(results.filter(({ why }) => /too many concurrent/.test(why))).toHaveLength(4)
+  })
+
+  it('finishes while starts that wait for the provider hold all their slots', async () => {
+    const { provider, first, start, authorize } = await setUp()
+    const callback = await authorize()
+    const waiting: ServerResponse[] = []
+    provider.overrides[DISCOVERY_PATH] = (_, response) => void waiting.push(response)
+    const starts = Array.from({ length: 16 }, () => start())
+    await expect.poll(() => waiting.length, { timeout: 60_000 }).toBe(16)
+    delete provider.overrides[DISCOVERY_PATH]
+    expect(await first.post(SSO_FINISH_PATH, callback)).toMatchObject({ ok: true, user: 'sso:alice' })
+    for (const response of waiting) response.destroy()
+    await Promise.all(starts)
   })
 })
 
