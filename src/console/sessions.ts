@@ -23,19 +23,35 @@ const CACHE_TTL_MS = 5000
 /** Sessions belong to human users, so there are few. */
 const MAX_CACHED_SESSIONS = 1000
 /**
- * Rate limits on cts-auth lookups of unknown session tokens, which any client can invent. The per-address
+ * Rate limits on cts-auth calls about unknown session tokens, which any client can invent. The per-address
  * limit keeps one client from exhausting the total, which matters after a console restart, when every session
  * is unknown.
  */
-const LOOKUP_RATE = { burst: 100, perSecond: 20 }
+const TOTAL_RATE = { burst: 100, perSecond: 20 }
 const ADDRESS_RATE = { burst: 20, perSecond: 4 }
+const LOGOUT_RETRY_INTERVAL_MS = 1000
+
+/** Returns a function that throws if the client, or all clients together, have exceeded those limits. */
+function createUnknownTokenLimit(): (address: string) => void {
+  const total = new TokenBucket(TOTAL_RATE.burst, TOTAL_RATE.perSecond)
+  const perAddress = new ClientRateLimit(ADDRESS_RATE.burst, ADDRESS_RATE.perSecond)
+  return (address) => {
+    const now = performance.now()
+    if (!(perAddress.tryTake(address, now) && total.tryTake('', now)))
+      throw new OverloadedError('Too many requests with invalid sessions. Try again shortly.', 1)
+  }
+}
 
 /** Caches the sessions issued by cts-auth. The console itself lacks the privileges to verify credentials. */
 export class ConsoleSessionCache {
   private readonly paths: InstallPaths
   private readonly cache = new Map<string, { readonly account: ConsoleAccount; readonly expiresAt: number }>()
-  private readonly lookupRate = new TokenBucket(LOOKUP_RATE.burst, LOOKUP_RATE.perSecond)
-  private readonly addressRate = new ClientRateLimit(ADDRESS_RATE.burst, ADDRESS_RATE.perSecond)
+  /** The client's address by token, for the logouts that cts-auth has not confirmed. */
+  private readonly pendingLogouts = new Map<string, string>()
+  private retryTimer: NodeJS.Timeout | undefined
+  private readonly limitLookups = createUnknownTokenLimit()
+  /** Separate, so that lookups cannot use up the logouts. */
+  private readonly limitLogouts = createUnknownTokenLimit()
 
   constructor(paths: InstallPaths) {
     this.paths = paths
@@ -70,11 +86,10 @@ export class ConsoleSessionCache {
    * @param address the client's IP address
    */
   async fetchAccount(session: string, address: string): Promise<SessionLookupResponse> {
-    const now = performance.now()
+    if (this.pendingLogouts.has(session)) return {}
     const cached = this.cache.get(session)
-    if (cached && now < cached.expiresAt) return cached.account
-    if (!cached && !(this.addressRate.tryTake(address, now) && this.lookupRate.tryTake('', now)))
-      throw new OverloadedError('Too many requests with invalid sessions. Try again shortly.', 1)
+    if (cached && performance.now() < cached.expiresAt) return cached.account
+    if (!cached) this.limitLookups(address)
     const account = await callCtsAuth<SessionLookupResponse>(
       this.paths,
       '/v1/log-in/session',
@@ -97,10 +112,36 @@ export class ConsoleSessionCache {
     })
   }
 
-  /** Ends a session: immediately on this server, and within a few seconds on the others. */
+  /**
+   * Ends a session: immediately on this server, and within a few seconds on the others. The session is not
+   * looked up first, because one that is refused now, such as an `unwatched` one, can become valid again.
+   * Rejects if cts-auth is unavailable, and then keeps trying, because the browser has dropped the token.
+   */
   async logOut(session: string, address: string): Promise<void> {
-    if ((await this.fetchAccount(session, address)).user === undefined) return
-    await callCtsAuth(this.paths, '/v1/log-in/end', { session }, { address })
+    const isKnown = this.cache.delete(session)
+    if (!isKnown) this.limitLogouts(address)
+    if (isKnown || this.pendingLogouts.size < MAX_CACHED_SESSIONS) this.pendingLogouts.set(session, address)
+    await this.sendLogout(session, address)
+  }
+
+  private async sendLogout(session: string, address: string): Promise<void> {
+    try {
+      await callCtsAuth(this.paths, '/v1/log-in/end', { session }, { address })
+    } catch (error) {
+      this.retryTimer ??= setTimeout(() => this.retryLogouts(), LOGOUT_RETRY_INTERVAL_MS).unref()
+      throw error
+    }
+    // A concurrent lookup may have cached the session again.
     this.cache.delete(session)
+    this.pendingLogouts.delete(session)
+  }
+
+  private async retryLogouts(): Promise<void> {
+    this.retryTimer = undefined
+    try {
+      for (const [session, address] of this.pendingLogouts) await this.sendLogout(session, address)
+    } catch {
+      // The failed logout has scheduled the next round.
+    }
   }
 }
