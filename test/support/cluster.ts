@@ -6,6 +6,7 @@ import { LabServer } from '../../lab/cluster/server.ts'
 import { createSyntheticAgent, type SyntheticAgent } from '../../lab/cluster/synthetic-agent.ts'
 import { removeFolder, runCleanups } from '../../lab/util/cleanup.ts'
 import { WriteRecorder } from '../../lab/verify/recorder.ts'
+import { HistoryDb } from '../../src/history/storage/history-db.ts'
 import { resolvePaths } from '../../src/platform/paths.ts'
 import { freshAddresses } from './addresses.ts'
 import { until } from './until.ts'
@@ -103,6 +104,16 @@ export class TestCluster extends LabCluster {
       })
     }
     await Promise.all(this.servers.map(keep))
+  }
+
+  /** Returns the time up to which a server has recorded its history. */
+  readHistoryEnd(name: string): number {
+    const file = new HistoryDb(this.getServer(name).paths.history, true)
+    try {
+      return file.metadata.readCheckpoint()?.until ?? 0
+    } finally {
+      file.close()
+    }
   }
 
   async waitUntilHealthy(name: string): Promise<void> {

@@ -52,11 +52,13 @@ export async function readBaselineRows({ redis, keys }: StoreHandle, db: History
   }
   chunks.push(...(await readLearnedBaseline({ redis, keys }, db)))
   const [last] = (await redis.xrevrange(keys.log, '+', '-', 'COUNT', 1)) as RawStreamEntry[]
-  const heartbeatMs = Number((await redis.hget(keys.cluster, 'marker-time')) ?? 0)
-  const lastMs = last ? getEntryTime(parseLogEntry(last)) : 0
-  // The newest entry may be from a clock that has since been corrected.
-  const isFuture = lastMs > Math.max(heartbeatMs, Date.now()) + CLOCK_TOLERANCE_MS
-  const startMs = isFuture ? heartbeatMs : Math.max(heartbeatMs, lastMs)
+  const [heartbeat, restore] = await redis.hmget(keys.cluster, 'marker-time', 'restored')
+  const heartbeatMs = Number(heartbeat ?? 0)
+  // A restore changes the rows without a log entry, up to a second after the last heartbeat.
+  const writeTimes = [last ? getEntryTime(parseLogEntry(last)) : 0, Number(restore?.split(' ')[1] ?? 0)]
+  // Either may be from a clock that has since been corrected.
+  const latestMs = Math.max(heartbeatMs, Date.now()) + CLOCK_TOLERANCE_MS
+  const startMs = Math.max(heartbeatMs, ...writeTimes.filter((ms) => ms <= latestMs))
   const replid = new RedisInfo(await redis.info('replication')).text('master_replid') ?? ''
   return {
     chunks,

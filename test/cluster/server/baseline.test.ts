@@ -112,6 +112,10 @@ test('a route that is lost everywhere fails through a failover, a restart and a 
     .toMatch(RegExp(`succeeded +netq config ts accept loss id=${id}`))
   await waitForCheck(undefined, NAMES, 'around', afterAcceptance)
 
+  // What a server has not recorded when the restore replaces the log becomes a gap.
+  await until('the acceptance is in every history', () =>
+    NAMES.every((name) => cluster.readHistoryEnd(name) > Date.parse(afterAcceptance)),
+  )
   // The backup is older than the acceptance.
   await run('ts01', `config ts restore ${listBackups(cluster.getServer('ts01').paths)[0]!.name} yes`)
   await waitForCheck(LOST_PREFIX)

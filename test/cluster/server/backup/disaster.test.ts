@@ -2,7 +2,6 @@ import { cpSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { HistoryDb } from '../../../../src/history/storage/history-db.ts'
 import { listBackups } from '../../../../src/server/backup/files.ts'
 import { TestCluster } from '../../../support/cluster.ts'
 import { until } from '../../../support/until.ts'
@@ -30,15 +29,6 @@ async function showInterfaces(cluster, name, at = undefined) {
   }))
 }
 
-function readHistoryEnd({ paths }) {
-  const file = new HistoryDb(paths.history, true)
-  try {
-    return file.metadata.readCheckpoint().until
-  } finally {
-    file.close()
-  }
-}
-
 test('after the loss of all three disks, a restore brings back the state and `around` on every server', async () => {
   const offsite = mkdtempSync(join(tmpdir(), 'off-'))
   onTestFinished(() => rmSync(offsite, { recursive: true }))
@@ -53,7 +43,7 @@ test('after the loss of all three disks, a restore brings back the state and `ar
       const [then, now] = [await showInterfaces(lost, 'ts02', at), await showInterfaces(lost, 'ts02')]
       expect(then).toEqual(now)
       expected.set(at, then)
-      return readHistoryEnd(lost.getServer('ts02')) > at
+      return lost.readHistoryEnd('ts02') > at
     })
     const { out, status } = await lost.netq('ts02', 'config', 'ts', 'backup')
     expect(out).toContain('Backed up the history to ')

@@ -181,6 +181,25 @@ test('retains the history from before a restore', async () => {
   expect(db.metadata.readGaps().map(({ why }) => why)).toEqual(['a backup was restored'])
 })
 
+test('a restore between two heartbeats does not replace the history since the first', async () => {
+  const push = await registerAgent('leaf01')
+  await push(put(1500))
+  const consumer = new ChangeLogConsumer({ get: async () => ({ redis: store.admin, keys }) }, db, log)
+  await catchUp(consumer)
+  await waitForNextMs()
+  const changedAt = await push(put(9000))
+  while ((await consumer.step()) === 0);
+  await waitForNextMs()
+  const restoredAt = Date.now()
+  await store.admin.hset(keys.state('link', 'leaf01'), 'swp1', '1 1 {"interface":"swp1","mtu":1234}')
+  await store.admin.del(keys.log)
+  await store.admin.hset(keys.cluster, 'restored', `id ${restoredAt} a.gz`)
+  while ((await consumer.step()) === 0);
+  expect(await readMtusAt(changedAt)).toEqual(['leaf01 swp1 9000'])
+  expect(await readMtusAt(restoredAt)).toEqual(['leaf01 swp1 1234'])
+  expect(db.metadata.readGaps()).toMatchObject([{ from: changedAt, until: restoredAt }])
+})
+
 test('takes a new baseline when the newest chunk of a table is corrupt, and retains the rest', async () => {
   const [push, other] = [await registerAgent('leaf01'), await registerAgent('leaf02')]
   await push(put(1500), put(1500, 'swp2'))
