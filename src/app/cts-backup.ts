@@ -1,5 +1,6 @@
 import { spawnSync } from 'node:child_process'
 import { appendFileSync, mkdirSync, statSync } from 'node:fs'
+import { setTimeout as delay } from 'node:timers/promises'
 import { type BackupSettings, readNetqConfig } from '../config/netq-yml.ts'
 import { readServiceSecrets } from '../config/secrets.ts'
 import { backUpHistory } from '../history/backup/create.ts'
@@ -22,6 +23,8 @@ const STORE_RESERVE_FACTOR = 6
  * itself on a full disk.
  */
 const HISTORY_RESERVE_FRACTION = 0.1
+const RETRY_PERIOD_MS = 60_000
+const FIRST_RETRY_MS = 1000
 
 /**
  * `cts-backup` creates a backup now. `cts-backup --due`, which the timer runs every 5 minutes, does so only
@@ -35,15 +38,36 @@ export async function runBackupCommand(argv: readonly string[], paths: InstallPa
   }
   const log = createLog('cts-backup', 'info', (line) => appendToLogFile(paths, line))
   try {
-    return await runBackups(paths, log, argv.includes('--due') && !consumeBackupRequest(paths))
+    const ifDue = argv.includes('--due') && !consumeBackupRequest(paths)
+    const { backup: settings } = await readNetqConfig(paths)
+    const run = () => runBackups(paths, settings, log, ifDue)
+    return await (ifDue ? retryBriefly(run, log) : run())
   } catch (error) {
     log.error(`backup failed: ${errorMessage(error)}`)
     return EXIT_STATUS.negative
   }
 }
 
-async function runBackups(paths: InstallPaths, log: Logger, ifDue: boolean): Promise<number> {
-  const { backup: settings } = await readNetqConfig(paths)
+/** Redis restarts and resynchronizes when its server joins a cluster, which must not fail the unit. */
+async function retryBriefly(run: () => Promise<number>, log: Logger): Promise<number> {
+  const deadline = performance.now() + RETRY_PERIOD_MS
+  for (let pauseMs = FIRST_RETRY_MS; ; pauseMs *= 2) {
+    try {
+      return await run()
+    } catch (error) {
+      if (performance.now() + pauseMs > deadline) throw error
+      log.debug(`retrying the backup: ${errorMessage(error)}`)
+      await delay(pauseMs)
+    }
+  }
+}
+
+async function runBackups(
+  paths: InstallPaths,
+  settings: BackupSettings,
+  log: Logger,
+  ifDue: boolean,
+): Promise<number> {
   const secrets = readServiceSecrets(paths)
   if (!secrets) throw new Error('this host is not a telemetry server: cts-auth has never run on it')
   let status: number = EXIT_STATUS.success

@@ -2,12 +2,17 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { runBackupCommand } from '../../../src/app/cts-backup.ts'
 import { runSupportCommand } from '../../../src/app/cts-support.ts'
+import { writeServiceSecrets } from '../../../src/config/secrets.ts'
 import { EXIT_STATUS } from '../../../src/model/messages/exit-status.ts'
 import { BUNDLE_DIR } from '../../../src/platform/daemon/supervisor.ts'
 import { type InstallPaths, resolvePaths } from '../../../src/platform/paths.ts'
+import { listBackups } from '../../../src/server/backup/files.ts'
+import { buildStoreKeys, STORE_FORMAT_VERSION } from '../../../src/store/client/keys.ts'
+import { startStore } from '../../support/redis.ts'
+import { until } from '../../support/until.ts'
 
 let paths: InstallPaths
 let logged: string
@@ -36,6 +41,19 @@ test('cts-backup fails on a host that is not a telemetry server, and logs why', 
   expect(await runBackupCommand([], paths)).toBe(EXIT_STATUS.negative)
   expect(logged).toContain('backup failed: this host is not a telemetry server: cts-auth has never run on it')
   expect(readFileSync(paths.backupLog, 'utf8')).toContain('this host is not a telemetry server')
+})
+
+test('a scheduled backup waits for a Redis that is restarting', async () => {
+  const store = await startStore()
+  onTestFinished(() => store.stop())
+  writeServiceSecrets(store.paths, store.secrets)
+  await store.admin.hset(buildStoreKeys(store.secrets.prefix).cluster, 'format', STORE_FORMAT_VERSION)
+  await store.end()
+  const status = runBackupCommand(['--due'], store.paths)
+  await until('the backup has begun', () => existsSync(store.paths.olderBackups))
+  await (await store.start()).call('REPLICAOF', 'NO', 'ONE')
+  expect(await status, logged).toBe(EXIT_STATUS.success)
+  expect(listBackups(store.paths)).toHaveLength(1)
 })
 
 test('cts-support creates an archive with no daemon running', async () => {
