@@ -13,34 +13,63 @@ import { extractEvents } from '../../../src/notifier/dispatch/event-extraction.t
 import { routeEvent } from '../../../src/notifier/dispatch/routing.ts'
 import { runWebhooks, type WebhookRequest } from '../../fixtures/releases/webhooks.ts'
 
-/** The scenarios in which today's requests differ from a release's on purpose, with the reason. */
-const DIFFERENCES: Record<string, Record<string, string>> = {
+interface Difference {
+  readonly reason: string
+  /** The fields that differ, each with its recorded value and today's. If absent, the requests are others. */
+  readonly fields?: Record<string, [recorded: string, today: string]>
+}
+
+const LINK_EVENT = 'LINK: leaf01 swp1: state changed from up to down'
+
+/** An alert of 0.2.0 came 7 s later, and had an event as its title. */
+const ALERT_TIME_AND_TITLE: Difference['fields'] = {
+  '0.body.events.0.id': ['1795446011000-0.0', '1795446004000-0.0'],
+  '0.body.events.0.time': ['2026-11-23T15:00:11.000Z', '2026-11-23T15:00:04.000Z'],
+  '0.body.events.0.message': ['ALERT 1: LINK: leaf01 swp1', 'ALERT 1: leaf01 swp1 is down'],
+  '0.body.events.0.alert.summary': [LINK_EVENT, 'leaf01 swp1 is down'],
+  '0.body.events.1.alert.summary': [LINK_EVENT, 'leaf01 swp1 is down'],
+}
+
+/** The scenarios in which today's requests differ from a release's on purpose. docs/upgrade.md has each. */
+const DIFFERENCES: Record<string, Record<string, Difference>> = {
   '0.1.0': {
-    'new cluster': 'A cluster that 0.2.0 or later created sends alerts in place of events.',
-    'new cluster, a None filter for links':
-      'In 0.2.0 such a filter leaves the alert, and dropping it would silently stop pages.',
+    'new cluster': { reason: 'A cluster that 0.2.0 or later created sends alerts in place of events.' },
+    'new cluster, a None filter for links': {
+      reason: 'In 0.2.0 such a filter leaves the alert, and dropping it would silently stop pages.',
+    },
   },
-  '0.2.0': {},
+  '0.2.0': {
+    'new cluster': {
+      reason: 'Since 0.3.0 an alert pages sooner, and its title and host name the cause.',
+      fields: {
+        ...ALERT_TIME_AND_TITLE,
+        '0.body.events.0.hostname': ['spine01', 'leaf01'],
+        '0.body.events.0.subject': ['Alert spine01 1', 'Alert leaf01 1'],
+        '0.body.events.1.hostname': ['spine01', 'leaf01'],
+        '0.body.events.1.subject': ['Alert spine01 1', 'Alert leaf01 1'],
+      },
+    },
+    'new cluster, a None filter for links': {
+      reason: 'Since 0.3.0 an alert pages sooner, and its title names the cause.',
+      fields: ALERT_TIME_AND_TITLE,
+    },
+  },
   '0.3.0': {},
 }
 
-/** An alert of 0.2.0 came 7 s later, had an event as its title, and could name the far end as its host. */
-const correctAlerts = (text: string) =>
-  text
-    .replaceAll('1795446011000', '1795446004000')
-    .replaceAll('15:00:11', '15:00:04')
-    .replace(
-      /(ALERT 1: |"summary": ")LINK: leaf01 swp1: state changed from up to down/g,
-      '$1leaf01 swp1 is down',
-    )
-    .replace(/("hostname": "|Alert )spine01/g, '$1leaf01')
-
 function readRecorded(version: string): Record<string, WebhookRequest[]> {
-  const text = readFileSync(
-    join(import.meta.dirname, `../../fixtures/releases/webhooks/${version}.json`),
-    'utf8',
+  const path = join(import.meta.dirname, `../../fixtures/releases/webhooks/${version}.json`)
+  return JSON.parse(readFileSync(path, 'utf8'))
+}
+
+/** Lists the recorded fields that have another value today, by path. Today's may have more keys. */
+function listChangedFields(recorded: unknown, current: unknown, path = ''): [string, unknown[]][] {
+  if (!(recorded instanceof Object && current instanceof Object))
+    return recorded === current ? [] : [[path.slice(1), [recorded, current]]]
+  const keys = [...Object.keys(recorded), ...(Array.isArray(recorded) ? ['length'] : [])]
+  return keys.flatMap((key) =>
+    listChangedFields(Reflect.get(recorded, key), Reflect.get(current, key), `${path}.${key}`),
   )
-  return JSON.parse(version === '0.2.0' ? correctAlerts(text) : text)
 }
 
 /** A message is stable up to and including the new state. The explanation after that may be reworded. */
@@ -85,8 +114,10 @@ describe.each(Object.keys(DIFFERENCES))('the webhook requests of %s', (version) 
     expect(dropExplanations(today[name])).toMatchObject(dropExplanations(recorded[name]))
   })
 
-  for (const [name, reason] of Object.entries(DIFFERENCES[version]!))
+  for (const [name, { reason, fields }] of Object.entries(DIFFERENCES[version]!))
     it(`differ on purpose: ${name}. ${reason}`, () => {
-      expect(dropExplanations(today[name])).not.toMatchObject(dropExplanations(recorded[name]))
+      const changed = listChangedFields(dropExplanations(recorded[name]), dropExplanations(today[name]))
+      if (fields) expect(Object.fromEntries(changed)).toEqual(fields)
+      else expect(changed).not.toEqual([])
     })
 })
