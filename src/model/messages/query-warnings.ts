@@ -95,6 +95,11 @@ export const queryWarnings = defineCatalog({
     { from: timestamp, until: timestamp, server: safeTextSchema },
     (f) => `PAST: differences between ${f.from} and ${f.until} ${source(f)}.`,
   ),
+  'table-is-host': defineMessage(
+    { name: safeTextSchema },
+    (f) =>
+      `LEFT OUT: ${f.name} is both a table and a host, and only the table was compared. To compare the host, put it first: netq ${f.name} diff ...`,
+  ),
   /** Wraps a warning that applies to the earlier of two compared times. */
   'of-earlier': defineMessage(
     { time: timestamp, note: safeTextSchema },

@@ -135,6 +135,7 @@ async function executeDiff(typed: QueryParams, { history }: QueryDataSources, no
   const time = formatIsoSeconds(range.from)
   const warnings = [
     queryWarnings.create('differences', toRangeMessageDetails({ ...range, server: available.server })),
+    ...buildHostNameWarnings(params, available.hosts),
     ...gaps.flat().filter(({ code }) => code === 'past-unknown'),
     ...buildLossWarnings(available.losses, matchesHost),
     ...buildRetentionWarnings(available, tables, matchesHost),
@@ -190,6 +191,12 @@ function withDefaultEnd(params: QueryParams, history: HistoryAccess, now: number
   return hosts.some(createHostFilter({ hostname: end })) ? { ...untilNow, hostname: end } : params
 }
 
+/** The keyword of a table hides a host of that name, which releases without the table selected. */
+function buildHostNameWarnings({ args, hostname }: QueryParams, hosts: readonly string[]): QueryWarning[] {
+  const name = queryableTableTitles.find((title) => args[title] === true && hosts.includes(title))
+  return name === undefined || hostname !== undefined ? [] : [queryWarnings.create('table-is-host', { name })]
+}
+
 function selectDiffTables(args: QueryArguments): Table[] {
   const excluded = getStringArgument(args, 'tables')?.split(',') ?? []
   const unknown = excluded.find((title) => !queryableTableTitles.includes(title))
@@ -209,7 +216,12 @@ export function compareConfigLines(a: ParsedChange, b: ParsedChange): number {
 }
 
 /** Warnings that do not imply missing data, and so leave a comparison complete. */
-const BENIGN_WARNING_CODES: readonly QueryWarning['code'][] = ['differences', 'clocks-wrong', 'clock-behind']
+const BENIGN_WARNING_CODES: readonly QueryWarning['code'][] = [
+  'differences',
+  'table-is-host',
+  'clocks-wrong',
+  'clock-behind',
+]
 
 export const isMeasurement = ({ table, hostname, before, after }: ParsedChange): boolean =>
   table.isMeasurementChange?.({

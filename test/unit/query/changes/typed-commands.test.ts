@@ -28,11 +28,12 @@ const route = (prefix: string, type: string, protocol: string, nexthops: string[
 })
 
 /** Runs a command line a minute after a session failed, routes were added and ARP entries changed. */
-async function run(line: string) {
+async function run(line: string, otherHost?: string) {
   const history = new HistoryFixture(NOW - 2 * HOUR)
   onTestFinished(() => history.close())
   const bgp = [session('swp1', 'established'), session('swp2', 'established')]
   history.add(NOW - 2 * HOUR, 'leaf01', { bgp, neighbor: [neighbor(1), neighbor(2)] })
+  if (otherHost) history.add(NOW - 2 * HOUR, otherHost, { bgp })
   history.add(NOW - 70 * SECOND, 'leaf01', { neighbor: '10.1.0.2 br0' })
   history.add(NOW - 60 * SECOND, 'leaf01', {
     bgp: session('swp2', 'failed'),
@@ -66,6 +67,14 @@ Not shown: 2 ARP, NDP or MAC entries learned or aged out. To list them, add: agi
 
 it.each(['diff 5m aging', 'diff 5m neighbor', 'diff 5m json'])('lists aging in %s', async (line) => {
   expect((await run(line)).body).toContain('10.1.0.3')
+})
+
+it('warns if the table of a diff is also the name of a host', async () => {
+  const readCodes = async (line: string, host?: string) =>
+    JSON.parse((await run(`${line} json`, host)).body).notes.map(({ code }: { code: string }) => code)
+  expect(await readCodes('diff 5m now wireguard', 'wireguard')).toContain('table-is-host')
+  expect(await readCodes('diff 5m now wireguard')).not.toContain('table-is-host')
+  expect(await readCodes('wireguard diff 5m now wireguard', 'wireguard')).not.toContain('table-is-host')
 })
 
 it('excludes tables from a diff, and from its exit status', async () => {
