@@ -74,7 +74,7 @@ it('warns if the table of a diff is also the name of a host', async () => {
     JSON.parse((await run(`${line} json`, host)).body).notes.map(({ code }: { code: string }) => code)
   expect(await readCodes('diff 5m now wireguard', 'wireguard')).toContain('table-is-host')
   expect(await readCodes('diff 5m now wireguard')).not.toContain('table-is-host')
-  expect(await readCodes('wireguard diff 5m now wireguard', 'wireguard')).not.toContain('table-is-host')
+  expect(await readCodes('leaf01 diff 5m now wireguard', 'wireguard')).not.toContain('table-is-host')
 })
 
 it('excludes tables from a diff, and from its exit status', async () => {
