@@ -3,8 +3,8 @@ import {
   type Expectation,
   formatDestinationKey,
   getSourceHost,
-  isAddressOrigin,
   type Loss,
+  listOriginNodes,
   NO_SOURCES,
   parseDestinationKey,
 } from './baseline.ts'
@@ -121,14 +121,18 @@ export class BaselineLearner {
   }
 }
 
-/** True if all the origins of a destination have been decommissioned, or one end of a link. */
+const LINK_SUBNET_PATTERN = /\.\d+\/3[01]$|\/12[67]$/
+
+/** True if all the nodes of a destination have been decommissioned, or one end of a link's subnet. */
 export function isAbandoned(
   key: string,
   { origins }: Expectation,
   hasAgent: (hostname: string) => boolean,
 ): boolean {
-  const isLink = origins.length === 2 && /\.\d+\/3[01]$|\/12[67]$/.test(key)
-  return isLink ? !origins.every(hasAgent) : origins.length > 0 && !origins.some(hasAgent)
+  const { kind, name } = parseDestinationKey(key)
+  const nodes = listOriginNodes(origins)
+  const isLink = kind === 'route' && nodes.length === 2 && LINK_SUBNET_PATTERN.test(name)
+  return isLink ? !nodes.every(hasAgent) : nodes.length > 0 && !nodes.some(hasAgent)
 }
 
 /** Returns the expectations without decommissioned nodes, removed addresses and removed discard routes. */
@@ -138,7 +142,7 @@ function forgetRemoved(
   hasWaited: (change: string) => boolean,
 ): Map<string, Expectation> {
   // After a restore, a node is missing until its agent connects.
-  const hasAgent = (origin: string) => hasAgentNow(origin) || (!isAddressOrigin(origin) && !hasWaited(origin))
+  const hasAgent = (hostname: string) => hasAgentNow(hostname) || !hasWaited(hostname)
   const next = new Map(expectations)
   for (const [key, expected] of expectations) {
     const { kind } = parseDestinationKey(key)
@@ -157,7 +161,7 @@ function forgetRemoved(
       kind !== 'route' &&
       !observed &&
       !missingHosts.has(key) &&
-      expected.origins.filter(hasAgent).every(isKnown) &&
+      listOriginNodes(expected.origins).filter(hasAgent).every(isKnown) &&
       hasWaited(key)
     ) {
       next.delete(key)

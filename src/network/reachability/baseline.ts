@@ -49,6 +49,8 @@ export interface Expectation {
 /** A `host` also has its last address among its origins, which tells a move from a loss. */
 export const toAddressOrigin = (ip: string): string => `@${ip}`
 export const isAddressOrigin = (origin: string): boolean => origin.startsWith('@')
+export const listOriginNodes = (origins: readonly string[]): string[] =>
+  origins.filter((origin) => !isAddressOrigin(origin))
 
 /** Some sources that no longer reach a destination or, for a `discard`, that newly discard it. */
 export type Loss = readonly [destinationKey: string, sources: Iterable<string>]
@@ -197,17 +199,29 @@ export class Baseline {
 }
 
 /** Discard routes come first, because one that is left out would seem new. Default routes are next. */
-const rankDestination = (key: string) =>
-  key.endsWith('/0')
-    ? 1
-    : { discard: 0, router: 2, host: 3, route: 4, adjacency: 5, redundancy: 6 }[parseDestinationKey(key).kind]
+function rankDestination(key: string): number {
+  const { kind, name } = parseDestinationKey(key)
+  if (kind === 'route' && name.endsWith('/0')) return 1
+  return { discard: 0, router: 2, host: 3, route: 4, adjacency: 5, redundancy: 6 }[kind]
+}
 
 export const NO_SOURCES: ReadonlySet<string> = new Set()
 
 const digest = (text: string) => createHash('sha256').update(text).digest('hex').slice(0, 16)
 
-/** Returns the ID with which an operator accepts a finding. */
-export const formatLossId = (finding: string): string => digest(finding).slice(0, 6)
+/**
+ * Returns the ID with which an operator accepts a finding. It must cover every lost pair, or it could accept
+ * one that the operator has not seen.
+ * @param losses the pairs that `subject` does not name, in any order
+ */
+export function formatLossId(subject: string, losses: readonly Loss[] = []): string {
+  // Many destinations share one set of sources.
+  const lines = [...Map.groupBy(losses, ([, sources]) => sources)].flatMap(([sources, shared]) => {
+    const names = digest([...sources].sort().join('\t'))
+    return shared.map(([key]) => `${key}\t${names}`)
+  })
+  return digest([subject, ...[...new Set(lines)].sort()].join('\n')).slice(0, 6)
+}
 
 function parseJson<T>(schema: z.ZodType<T>, text: string): T | undefined {
   try {

@@ -243,13 +243,11 @@ function toFinding(flows: readonly FailedFlow[], reason: string, key: string): T
     ? []
     : flows.flatMap(({ memory }) => memory ?? [])
   if (memories.length === 0) return { verdict, about, reason, pathStop, examplePath }
-  // The ID covers the pairs, so that it cannot accept a loss that the operator has not seen.
-  const contents = memories.map((memory) => `${memory.key} ${memory.remembered.key}`)
   const listLosses = () =>
     memories.map((memory): Loss => [memory.key, memory.names.toNames(memory.remembered)])
   return {
     verdict,
-    about: { ...about, lossId: formatLossId(`${key} ${[...new Set(contents)].sort()}`) },
+    about: { ...about, lossId: formatLossId(key, listLosses()) },
     reason,
     pathStop,
     examplePath,

@@ -1,5 +1,5 @@
 import { toUnknown, untraceableReasons } from '../../network/forwarding/path-outcomes.ts'
-import { Baseline, formatLossId, getSourceHost } from '../../network/reachability/baseline.ts'
+import { Baseline, formatLossId, getSourceHost, type Loss } from '../../network/reachability/baseline.ts'
 import { type FlowEndpoint, findEndpoints, hasTooManyRoutes } from '../../network/reachability/endpoints.ts'
 import { selectReachabilityRows } from '../../network/reachability/load-rows.ts'
 import { listMissingHosts, type MissingHost } from '../../network/reachability/missing-hosts.ts'
@@ -42,12 +42,13 @@ function toMissingHostFinding({ key, hostname, interface: port, ip, sources }: M
   const [from = hostname] = others
   const title = `${hostname} ${port} has lost its address ${ip}`
   const diagnosis = { kind: 'drop', title, loss: { from: others, to: [hostname] } } as const
+  const losses: Loss[] = [[key, sources]]
   return {
     verdict: 'failed',
-    about: { pairs: String(sources.size - 1), example: `${from} to ${ip}`, lossId: formatLossId(key) },
+    about: { pairs: String(sources.size - 1), example: `${from} to ${ip}`, lossId: formatLossId(ip, losses) },
     reason: `${title}, and has no other`,
     pathStop: { code: 'no-address' },
-    listLosses: () => [[key, sources]],
+    listLosses: () => losses,
     listParts: () => [{ subject: key, interface: port, diagnosis }],
   }
 }

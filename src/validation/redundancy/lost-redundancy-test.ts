@@ -2,7 +2,7 @@ import { NeighborMemory } from '../../network/cabling/neighbor-memory.ts'
 import { formatPort } from '../../network/failures/port-map.ts'
 import { findRedundancy } from '../../network/failures/redundancy.ts'
 import type { SinglePoint } from '../../network/failures/single-points.ts'
-import { Baseline, formatLossId, NO_SOURCES } from '../../network/reachability/baseline.ts'
+import { Baseline, formatLossId, type Loss, NO_SOURCES } from '../../network/reachability/baseline.ts'
 import { findEndpoints, hasTooManyRoutes } from '../../network/reachability/endpoints.ts'
 import { selectReachabilityRows } from '../../network/reachability/load-rows.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
@@ -60,15 +60,16 @@ function toFinding(snapshot: CheckSnapshot, hostname: string, pairs: readonly De
     ranked.find((one) => isOwnLink(one) && 2 * uses.get(one)! > uses.get(ranked[0]!)!) ?? ranked[0]!
   const reason = `depends on ${describePoint(point, hostname)}`
   const { destination, sources } = pairs[0]!
+  const losses = pairs.map((group): Loss => [group.destination.key, group.sources])
   return {
     verdict: 'failed',
     about: {
       pairs: String(pairs.reduce((sum, group) => sum + group.sources.length, 0)),
       example: `${sources[0]} to ${destination.title}`,
-      lossId: formatLossId(`redundancy ${hostname}`),
+      lossId: formatLossId(`redundancy ${hostname}`, losses),
     },
     reason,
-    listLosses: () => pairs.map((group) => [group.destination.key, group.sources]),
+    listLosses: () => losses,
     listParts: () => [
       {
         subject: '',

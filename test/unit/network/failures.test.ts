@@ -385,6 +385,21 @@ describe('check redundancy', () => {
     })
   })
 
+  it('accepts nothing by an ID from before the loss grew', async () => {
+    const network = await createFabric().toNetwork().learn()
+    const loseOnePath = (prefix: string) => {
+      for (const { hostname, row } of network.rows('route'))
+        if (hostname === 'leaf03' && row.prefix === prefix) row.nexthops = row.nexthops.slice(1)
+      return check(network)
+    }
+    await loseOnePath(`${getLoopback('leaf01')}/32`)
+    const [seen] = (await loseOnePath(`${getLoopback('leaf02')}/32`)).failedNodes
+    const { failedNodes } = await loseOnePath(`${getLoopback('leaf04')}/32`)
+    expect(failedNodes.map(({ hostname }) => hostname)).toEqual([seen.hostname])
+    expect(await network.editBaseline({ accept: seen.lossId })).toMatchObject({ accepted: [] })
+    expect((await check(network)).failedNodes).toEqual(failedNodes)
+  })
+
   it('is unknown for a node whose paths cross a silent one', async () => {
     expect(
       (await query((await breakFabric()).silent('spine01'), 'check-redundancy', {}, 'leaf01')).exit,

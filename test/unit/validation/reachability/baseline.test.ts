@@ -1,14 +1,16 @@
 import { describe, expect, it } from 'vitest'
 import { PROTOCOL_VERSIONS } from '../../../../src/model/protocol/version.ts'
 import { BASELINE_LIMITS, Baseline } from '../../../../src/network/reachability/baseline.ts'
+import { isAbandoned } from '../../../../src/network/reachability/baseline-learner.ts'
 import { MAX_OUTSIDE_PREFIXES } from '../../../../src/network/reachability/route-observer.ts'
 import type { StoredRow } from '../../../../src/tables/core/table.ts'
 import { reachabilityCheck } from '../../../../src/validation/checks/reachability.ts'
 import { LiveModel } from '../../../../src/validation/monitor/live-model.ts'
 import { CheckMonitor } from '../../../../src/validation/monitor/monitor.ts'
-import { type FakeNetwork, linkLocal } from '../../../support/query/fake-network.ts'
+import { FakeNetwork, linkLocal } from '../../../support/query/fake-network.ts'
 import { agent, NOW, SECOND, show } from '../../../support/query/fake-reader.ts'
 import { putChain } from '../../../support/query/fake-rulesets.ts'
+import { sample } from '../../../support/thorough.ts'
 import { leafSpine } from '../../query/trace/helpers.ts'
 
 const BLACKHOLE = { type: 'blackhole' }
@@ -350,7 +352,97 @@ describe('churn is not remembered', () => {
   })
 })
 
+/** Hosts on one router, each on its own subnet. Host `a` has the second address of the first subnet. */
+function createStar(version: 4 | 6, length: number, hosts = ['a', 'b']) {
+  const network = new FakeNetwork().node('r1', '10.0.0.1')
+  const toIp = (i: number, last: number | '') =>
+    version === 4 ? `${11 + i}.0.0.${last || 0}` : `fd0${i}::${last || ''}`
+  const bits = version === 4 ? 32 : 128
+  const first = length === bits - 1 ? 0 : 1
+  for (const [i, host] of hosts.entries()) {
+    const [gateway, ip, port] = [toIp(i, first), toIp(i, first + 1), `swp${i}`]
+    const [portMac, nic] = [network.link('r1', port), network.node(host).link(host, 'eth1', { type: 'eth' })]
+    network.address('r1', port, `${gateway}/${length}`).address(host, 'eth1', `${ip}/${length}`)
+    network.neighbor('r1', port, ip, nic).neighbor(host, 'eth1', gateway, portMac)
+    network.cable('r1', port, host, 'eth1')
+    network.route(host, version === 4 ? '0.0.0.0/0' : '::/0', [`${gateway}: eth1`], { protocol: 'dhcp' })
+  }
+  return { network, ip: toIp(0, first + 1), key: `host a eth1 ${toIp(0, '')}/${length}` }
+}
+
+describe('a host that has worked', () => {
+  const listLengths = (from: number, to: number) => Array.from({ length: to - from }, (_, i) => from + i)
+  const toSubnets = (version: 4 | 6, lengths: number[]) => lengths.map((length) => [version, length] as const)
+  const SUBNETS = [
+    ...sample(
+      'prefix lengths',
+      [...toSubnets(4, listLengths(8, 29)), ...toSubnets(6, listLengths(16, 125))],
+      6,
+    ),
+    ...toSubnets(4, [29, 30, 31]),
+    ...toSubnets(6, [125, 126, 127]),
+  ]
+
+  it.for(SUBNETS)('stays lost behind a filter, on an IPv%i /%i', async ([version, length]) => {
+    const { network, ip } = createStar(version, length)
+    const wait = startMonitor(await network.learn())
+    expect(await getVerdict(network)).toBe('passed')
+    putChain(network, 'r1', 'forward', [`${version === 4 ? 'ip' : 'ip6'} daddr ${ip} drop`])
+    const failures = await listFailures(network)
+    expect(failures).toEqual([expect.stringMatching(/^r1: /)])
+    for (const seconds of [20, 20, 140]) {
+      await wait(seconds)
+      expect(await listFailures(network)).toEqual(failures)
+    }
+  })
+
+  it.for(SUBNETS)('stays lost without its address, on an IPv%i /%i', async ([version, length]) => {
+    const { network, ip, key } = createStar(version, length)
+    const wait = startMonitor(await network.learn())
+    for (const table of ['address', 'route']) network.drop(table, ({ hostname }) => hostname === 'a')
+    await wait(180)
+    expect(await listFailures(network)).toContain(`a: a eth1 has lost its address ${ip}, and has no other`)
+    decommission(network, 'a')
+    await wait(160)
+    expect(Baseline.of(network.baseline).expectations.has(key)).toBe(false)
+  })
+
+  it('is abandoned only with its node, at every prefix length', () => {
+    const subnets = [
+      ...listLengths(0, 33).map((length) => `10.0.0.0/${length}`),
+      ...listLengths(0, 129).map((length) => `fd00::/${length}`),
+    ]
+    const expected = { sources: new Set<string>(), origins: ['@10.0.0.1', 'a'] }
+    const listAbandoned = (agent: string) =>
+      subnets.filter((subnet) => isAbandoned(`host a eth1 ${subnet}`, expected, (name) => name === agent))
+    expect([listAbandoned('a'), listAbandoned('b')]).toEqual([[], subnets])
+  })
+})
+
 describe('accepting', () => {
+  it('takes nothing by the ID of other sources in the same position', async () => {
+    const findId = async (source: string) => {
+      const { network, ip } = createStar(4, 24, ['a', source])
+      putChain(await network.learn(), 'r1', 'forward', [`ip daddr ${ip} drop`])
+      const { expectations } = Baseline.of(network.baseline)
+      const towardA = [...expectations].filter(([key]) => !key.startsWith(`host ${source} `))
+      network.save(Baseline.of(network.baseline).planEdit(new Map(towardA), false))
+      return (await query(network, 'check-reachability')).failedNodes[0].lossId
+    }
+    const ids = [await findId('b'), await findId('b'), await findId('c')]
+    expect(ids.map((id) => id === ids[0])).toEqual([true, true, false])
+  })
+
+  it('takes nothing by the ID of a lost address that fewer hosts had reached', async () => {
+    const findId = async (...hosts: string[]) => {
+      const network = await createStar(4, 24, hosts).network.learn()
+      for (const table of ['address', 'route']) network.drop(table, ({ hostname }) => hostname === 'a')
+      const { failedNodes } = await query(network, 'check-reachability')
+      return failedNodes.find(({ reason }) => reason.includes('has lost its address')).lossId
+    }
+    expect(await findId('a', 'b')).not.toBe(await findId('a', 'b', 'c'))
+  })
+
   it('one loss leaves the others, and what works', async () => {
     const network = await importPrefix(importPrefix(createNetwork(), '0.0.0.0/0'), '198.51.100.0/24').learn()
     network
@@ -480,6 +572,7 @@ describe('the stored baseline', () => {
         new Map([
           ...many,
           ...baseline.expectations,
+          ['redundancy red ::/0', expectation],
           ['route red ::/0', { ...expectation, origins: ['gone'] }],
         ]),
         true,
@@ -487,6 +580,7 @@ describe('the stored baseline', () => {
     )
     const { expectations } = Baseline.of(network.baseline)
     expect(expectations.size).toBe(BASELINE_LIMITS.destinations)
+    expect(expectations.has('redundancy red ::/0')).toBe(false)
     expect(
       [...baseline.expectations.keys(), 'route red ::/0'].filter((key) => !expectations.has(key)),
     ).toEqual([])
