@@ -2,11 +2,13 @@ import { requireServiceSecrets } from '../config/secrets.ts'
 import { Daemon, startLoop } from '../platform/daemon/daemon.ts'
 import { getBoundAddress } from '../platform/net/server-addresses.ts'
 import { listenOnGroupSocket } from '../platform/net/unix-listen.ts'
+import { StoredLoginLedger } from '../poller/commands/login-ledger.ts'
 import { DeviceDrivers } from '../poller/drivers.ts'
 import { MasterLink } from '../poller/master-link.ts'
 import { Poller } from '../poller/poller.ts'
 import { createRequestServer } from '../poller/request-server.ts'
 import { TrapRouter } from '../poller/trap-router.ts'
+import { VENDORS } from '../poller/vendors/index.ts'
 import { listLocalAddresses } from '../server/peers/local-address.ts'
 import { createReaderConnection } from '../store/client/local-connection.ts'
 import { VERSION } from '../version.ts'
@@ -24,7 +26,7 @@ export class PollerDaemon extends Daemon {
     const link = new MasterLink(paths, getBoundAddress(deps), secrets)
     const traps = new TrapRouter(deps, log, (name) => poller.trigger(name))
     shutdownHooks.add('trap port', () => traps.close())
-    const drivers = new DeviceDrivers()
+    const drivers = new DeviceDrivers(VENDORS, new StoredLoginLedger(() => link.current))
     const poller: Poller = new Poller({
       local,
       link,

@@ -16,6 +16,7 @@ import {
 } from '../store/ingest/session.ts'
 import type { Row } from '../tables/core/table.ts'
 import { VERSION } from '../version.ts'
+import { findLoginStanding, type LoginStanding } from './commands/login-budget.ts'
 import { toCounterLines } from './counter-lines.ts'
 import type { AssignedDevice } from './device-directory.ts'
 import { DeviceSource } from './device-source.ts'
@@ -34,7 +35,7 @@ export interface DevicePusherDeps {
   readonly log: Logger
   readonly startDelayMs: number
   getMaster(): MasterHandle | undefined
-  openSession(): DeviceSession
+  openSession(standing: LoginStanding): DeviceSession
   /** Reads the node's last heartbeat from the local replica. */
   readPrevious(): Promise<AgentReportedInfo | undefined>
   readStoredLinks(): Promise<readonly Row[]>
@@ -172,7 +173,7 @@ export class DevicePusher {
     const writer = new BatchWriter(outbox, this.log)
     const source = new DeviceSource({
       name,
-      session: this.deps.openSession(),
+      session: this.deps.openSession(findLoginStanding(previous?.device, configured)),
       sink: writer,
       log: this.deps.log,
       identity: { driver: endpoint.driver, address: endpoint.address, poller: assignment.server, configured },

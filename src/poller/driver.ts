@@ -15,6 +15,9 @@ export class LoginRefusedError extends Error {}
 /** The poller sent no credential, so another attempt cannot lock the account. */
 export class LoginWithheldError extends LoginRefusedError {}
 
+/** The poller closed the connection after it had sent the credential, and so did not learn the result. */
+export class LoginAbortedError extends Error {}
+
 /** `state` is what changes fast and is cheap: links, sessions and counters. `tables` is all the rest. */
 export type PollScope = 'state' | 'tables'
 

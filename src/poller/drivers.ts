@@ -1,10 +1,12 @@
 import { isSnmpLogin, type Login } from '../model/devices/credential.ts'
-import { type DeviceEndpoint, formatDeviceAddress } from '../model/devices/device.ts'
+import type { DeviceEndpoint } from '../model/devices/device.ts'
 import { describeLoginMismatch, getTransport } from '../model/devices/drivers.ts'
 import { EapiRunner } from './commands/eapi-runner.ts'
 import { IdentityCheck } from './commands/identity-check.ts'
 import { createLimits } from './commands/limits.ts'
+import type { LoginStanding } from './commands/login-budget.ts'
 import { LoginGate } from './commands/login-gate.ts'
+import type { LoginLedger } from './commands/login-ledger.ts'
 import type { CommandRunner } from './commands/runner.ts'
 import { CommandSession } from './commands/session.ts'
 import { SshRunner } from './commands/ssh-runner.ts'
@@ -20,6 +22,7 @@ interface DeviceAccess {
   readonly name?: string | undefined
   /** Devices with the same one are throttled together. An operator's own attempt has none. */
   readonly credentialId?: string
+  readonly standing?: LoginStanding
   /** With this, the first certificate or host key is trusted. It is called if that needs a pin. */
   onFirstUse?(fingerprint: string): void
 }
@@ -28,10 +31,11 @@ export type SessionOpener = (device: DeviceAccess) => DeviceSession
 
 /** Opens the driver of each device. All devices of a poller share the limits on logins. */
 export class DeviceDrivers {
-  private readonly gate = new LoginGate()
+  private readonly gate: LoginGate
   private readonly vendors: Readonly<Partial<Record<string, Vendor>>>
 
-  constructor(vendors: DeviceDrivers['vendors'] = VENDORS) {
+  constructor(vendors: DeviceDrivers['vendors'] = VENDORS, ledger?: LoginLedger) {
+    this.gate = new LoginGate(ledger)
     this.vendors = vendors
   }
 
@@ -49,7 +53,7 @@ export class DeviceDrivers {
 
   /** Throws if the device has no vendor's driver, or no credential that fits it. */
   openRunner(device: DeviceAccess): { vendor: Vendor; runner: CommandRunner } {
-    const { endpoint, login, name, credentialId, onFirstUse } = device
+    const { endpoint, login, name, credentialId, standing, onFirstUse } = device
     const { driver, address, port = getTransport(driver).port, fingerprint } = endpoint
     if (!login) throw new LoginRefusedError('its credential is missing')
     const mismatch = describeLoginMismatch(driver, login.type)
@@ -64,7 +68,7 @@ export class DeviceDrivers {
       port,
       vendor,
       identity: new IdentityCheck({ pin: fingerprint, name, onFirstUse }),
-      logins: this.gate.open(credentialId, formatDeviceAddress(endpoint)),
+      logins: this.gate.open(credentialId, standing),
       limits: createLimits(vendor),
     }
     const isEapi = vendor.transport === 'eapi' && login.type === 'password'

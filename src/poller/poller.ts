@@ -110,7 +110,7 @@ export class Poller {
         log,
         startDelayMs: i * spacingMs,
         getMaster: () => link.current,
-        openSession: () => openSession(device),
+        openSession: (standing) => openSession({ ...device, standing }),
         readPrevious: async () => (await readAgentRecord(await local.get(), device.name))?.info,
         readStoredLinks: async () =>
           (await new LocalStoreReader(local).rows([linkTable.name], [device.name]))

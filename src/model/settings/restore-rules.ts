@@ -55,7 +55,7 @@ export function listRestoreItems(): RestoreItem[] {
     ...declare('keep', 'failover history', 'c:events'),
     ...declare('keep', 'alerts and outages', 'c:alerting', 'c:alert-conditions'),
     ...declare('keep', 'delivery progress', 'c:cursors', 'c:audit-senders'),
-    ...declare('keep', 'pollers', 'c:poller-key', 'd:pollers', 'd:triggers'),
+    ...declare('keep', 'pollers', 'c:poller-key', 'd:pollers', 'd:triggers', 'd:login-attempts'),
     ...declare('keep', 'custom checks', 'c:checks'),
     ...declare('never', 'enrollment', 'c:enrolment'),
     ...declare('never', 'enrollment-token', 'c:enrolment-tokens'),

@@ -82,6 +82,11 @@ export class EapiClient {
         forget()
         throw error
       })
+      // Without a cookie, each request is a login.
+      if (!isNew && !headers.cookie && !(await this.options.logins.mayResend())) {
+        forget()
+        return this.call(body, timeoutMs, signal)
+      }
       const reply = await this.post({ path: '/command-api', body, headers, timeoutMs, signal })
       if (reply.status !== HTTP_UNAUTHORIZED) return reply
       forget()

@@ -1,115 +1,163 @@
-import { LoginRefusedError, LoginWithheldError } from '../driver.ts'
+import { randomUUID } from 'node:crypto'
+import { errorMessage } from '../../platform/log.ts'
+import { LoginAbortedError, LoginRefusedError, LoginWithheldError } from '../driver.ts'
+import {
+  applyResult,
+  countRefusals,
+  decideLogin,
+  type LoginAttempt,
+  type LoginResult,
+  type LoginStanding,
+} from './login-budget.ts'
+import { type LoginLedger, MemoryLoginLedger } from './login-ledger.ts'
 
-/** Central authentication commonly locks an account after five failures. */
-const MAX_REFUSING_DEVICES = 3
-const MAX_PARALLEL_LOGINS = 16
 /** TACACS servers fail under a burst of logins. */
 const LOGIN_SPACING_MS = 50
 const MAX_WAIT_MS = 30_000
-/** The credential may have been changed on the TACACS server since an older success. */
-const PROOF_LIFETIME_MS = 60_000
-/** While a credential is throttled, a device that has not refused it yet may try it this often. */
-const PROBE_INTERVAL_MS = 10 * 60_000
+const REPORT_RETRY_MS = 500
 
 /** The logins to one device. */
 export interface DeviceLogins {
   /**
-   * Calls `logIn` when its turn has come, or rejects with LoginWithheldError.
+   * Calls `logIn` when its turn has come. Rejects without calling it if the credential is held back, with
+   * LoginWithheldError, or if the login cannot be counted.
    * @param logIn sends the credential once, and rejects with LoginRefusedError if it is refused
    */
   attempt<T>(logIn: () => Promise<T>): Promise<T>
+  /** False if the credential may have changed, and so may be sent only in an attempt. */
+  mayResend(): Promise<boolean>
   /** For a credential that was refused outside an attempt. */
   recordRefusal(): void
 }
 
-/** What the devices have reported about one credential. Times are in performance.now() time. */
-class CredentialRecord {
-  running = 0
-  /** The devices that have refused it since any device accepted it. */
-  readonly suspects = new Set<string>()
-  /** Each device's last verdict. */
-  private readonly isAcceptedBy = new Map<string, boolean>()
-  private successes = 0
-  private acceptedAt = 0
-  private refusedAt = 0
-  private hasLostDevice = false
+/**
+ * Paces a poller's logins, and holds back a credential that devices refuse and none accepts: TACACS counts an
+ * account's failures on all devices together.
+ */
+export class LoginGate {
+  private readonly ledger: LoginLedger
+  private readonly poller = randomUUID()
+  /** Resolves when the last login in line has had its turn. */
+  private line: Promise<void> = Promise.resolve()
+  /** The results that the ledger does not have yet, oldest first. */
+  private readonly reports: (() => Promise<void>)[] = []
 
-  decide(device: string): 'go' | 'wait' | 'hold' {
-    const now = performance.now()
-    if (now - this.acceptedAt > PROOF_LIFETIME_MS) this.successes = 0
-    if (this.suspects.size < MAX_REFUSING_DEVICES) {
-      const window = MAX_REFUSING_DEVICES - this.suspects.size + this.successes
-      return this.running < Math.min(window, MAX_PARALLEL_LOGINS) ? 'go' : 'wait'
+  constructor(ledger: LoginLedger = new MemoryLoginLedger()) {
+    this.ledger = ledger
+  }
+
+  /** @param credentialId undefined for logins that are paced, but not counted */
+  open(credentialId: string | undefined, standing: LoginStanding = 'unknown'): DeviceLogins {
+    if (credentialId === undefined)
+      return {
+        attempt: async (logIn) => {
+          setTimeout(await this.takeTurn(), LOGIN_SPACING_MS)
+          return logIn()
+        },
+        mayResend: async () => true,
+        recordRefusal() {},
+      }
+    const finish = (attempt: LoginAttempt, result: LoginResult) => {
+      if (result === 'accepted') standing = result
+      // One refusal of a device that had the account may be a fault of its AAA servers.
+      if (result === 'refused') standing = standing === 'accepted' ? 'unknown' : result
+      this.report(credentialId, attempt, result)
     }
-    if (this.running > 0) return 'wait'
-    const verdict = this.isAcceptedBy.get(device)
-    // New devices that lack the account must not lock out one that has it and merely reconnects.
-    if (verdict === true && !this.hasLostDevice) return 'go'
-    return now - this.refusedAt >= PROBE_INTERVAL_MS * (verdict === false ? 2 : 1) ? 'go' : 'hold'
+    return {
+      attempt: async (logIn) => {
+        const attempt = await this.reserve(credentialId, standing)
+        try {
+          const value = await logIn()
+          finish(attempt, 'accepted')
+          return value
+        } catch (error) {
+          finish(attempt, classifyFailure(error))
+          throw error
+        }
+      },
+      mayResend: () => this.isUndisputed(credentialId),
+      recordRefusal: () => finish(this.createAttempt(0), 'refused'),
+    }
   }
 
-  recordSuccess(device: string): void {
-    this.isAcceptedBy.set(device, true)
-    this.suspects.clear()
-    this.hasLostDevice = false
-    this.successes++
-    this.acceptedAt = performance.now()
+  private createAttempt(at: number): LoginAttempt {
+    return { id: randomUUID(), poller: this.poller, at, isRefused: false }
   }
 
-  recordRefusal(device: string): void {
-    const verdict = this.isAcceptedBy.get(device)
-    // A device that keeps refusing what others accept says nothing about the credential.
-    if (verdict !== false) this.suspects.add(device)
-    this.isAcceptedBy.set(device, false)
-    this.hasLostDevice ||= verdict === true
-    this.successes = 0
-    this.refusedAt = performance.now()
+  /** Returns the function that ends the turn. */
+  private async takeTurn(): Promise<() => void> {
+    const [previous, { promise, resolve }] = [this.line, Promise.withResolvers<void>()]
+    this.line = promise
+    await previous
+    return resolve
+  }
+
+  /** Waits until the ledger counts one more login. */
+  private async reserve(credentialId: string, standing: LoginStanding): Promise<LoginAttempt> {
+    const deadline = performance.now() + MAX_WAIT_MS
+    let storeError: unknown
+    for (;;) {
+      const endTurn = await this.takeTurn()
+      if (performance.now() > deadline) {
+        endTurn()
+        throw new Error(
+          storeError
+            ? `its login is waiting for the store, which counts refused logins: ${errorMessage(storeError)}`
+            : 'its login is waiting for those of other devices',
+        )
+      }
+      const turn: { attempt?: LoginAttempt | undefined; heldAfter?: number | undefined } = {}
+      try {
+        await this.ledger.update(credentialId, (attempts, now) => {
+          const decision = decideLogin(attempts, standing, this.poller)
+          turn.attempt = decision === 'go' ? this.createAttempt(now) : undefined
+          turn.heldAfter = decision === 'hold' ? attempts.length : undefined
+          return turn.attempt ? [...attempts, turn.attempt] : attempts
+        })
+        if (turn.attempt) return turn.attempt
+        storeError = undefined
+      } catch (error) {
+        if (turn.attempt) this.report(credentialId, turn.attempt, 'failed')
+        storeError = error
+      } finally {
+        setTimeout(endTurn, turn.heldAfter ? 0 : LOGIN_SPACING_MS)
+      }
+      if (turn.heldAfter)
+        throw new LoginWithheldError(
+          `netq holds back the login, because ${turn.heldAfter} logins with its credential have failed and none has succeeded since. Correct it with \`netq add credential\``,
+        )
+    }
+  }
+
+  private async isUndisputed(credentialId: string): Promise<boolean> {
+    let refusals: number | undefined
+    const read = this.ledger.update(credentialId, (attempts) => {
+      refusals = countRefusals(attempts)
+      return attempts
+    })
+    return read.then(
+      () => refusals === 0,
+      () => false,
+    )
+  }
+
+  /** Delivers a result in the background, however long the store is unreachable. */
+  private report(credentialId: string, attempt: LoginAttempt, result: LoginResult): void {
+    const send = () =>
+      this.ledger.update(credentialId, (attempts, now) => applyResult(attempts, attempt, result, now))
+    if (this.reports.push(send) === 1) void this.sendReports()
+  }
+
+  private async sendReports(): Promise<void> {
+    try {
+      for (; this.reports.length > 0; this.reports.shift()) await this.reports[0]!()
+    } catch {
+      setTimeout(() => void this.sendReports(), REPORT_RETRY_MS).unref()
+    }
   }
 }
 
-/**
- * Paces a poller's logins, and holds back a credential that several devices refuse and none accepts: TACACS
- * counts an account's failures on all devices together.
- */
-export class LoginGate {
-  /** Weak, so that the record of a replaced credential goes with its last session. */
-  private readonly records = new Map<string, WeakRef<CredentialRecord>>()
-  private nextLoginAt = 0
-
-  /** @param credentialId undefined for logins that are paced, but never throttled */
-  open(credentialId: string | undefined, device: string): DeviceLogins {
-    const record = this.records.get(credentialId ?? '')?.deref() ?? new CredentialRecord()
-    if (credentialId) this.records.set(credentialId, new WeakRef(record))
-    return {
-      attempt: (logIn) => this.attempt(record, device, logIn),
-      recordRefusal: () => record.recordRefusal(device),
-    }
-  }
-
-  private async attempt<T>(record: CredentialRecord, device: string, logIn: () => Promise<T>): Promise<T> {
-    const deadline = performance.now() + MAX_WAIT_MS
-    for (;;) {
-      const decision = record.decide(device)
-      if (decision === 'hold')
-        throw new LoginWithheldError(
-          `netq holds back the login, because ${record.suspects.size} devices have refused its credential and none has accepted it since. Correct it with \`netq add credential\``,
-        )
-      if (decision === 'go' && performance.now() >= this.nextLoginAt) break
-      if (performance.now() > deadline) throw new Error('its login is waiting for those of other devices')
-      await new Promise((resolve) => setTimeout(resolve, LOGIN_SPACING_MS))
-    }
-    this.nextLoginAt = performance.now() + LOGIN_SPACING_MS
-    record.running++
-    try {
-      const result = await logIn()
-      record.recordSuccess(device)
-      return result
-    } catch (error) {
-      if (error instanceof LoginRefusedError && !(error instanceof LoginWithheldError))
-        record.recordRefusal(device)
-      throw error
-    } finally {
-      record.running--
-    }
-  }
+function classifyFailure(error: unknown): LoginResult {
+  if (error instanceof LoginAbortedError) return 'aborted'
+  return error instanceof LoginRefusedError && !(error instanceof LoginWithheldError) ? 'refused' : 'failed'
 }

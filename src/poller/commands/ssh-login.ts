@@ -2,7 +2,12 @@ import { createHash } from 'node:crypto'
 import type { Socket } from 'node:net'
 import ssh2, { type Algorithms, type AnyAuthMethod, type Client, type ParsedKey } from 'ssh2'
 import type { UserLogin } from '../../model/devices/credential.ts'
-import { DeviceUnreachableError, LoginRefusedError, LoginWithheldError } from '../driver.ts'
+import {
+  DeviceUnreachableError,
+  LoginAbortedError,
+  LoginRefusedError,
+  LoginWithheldError,
+} from '../driver.ts'
 import { type TransportOptions, toUnreachableError } from './transport.ts'
 
 /** Offered last, for old devices. The host key signs the negotiation, so no third party can force them. */
@@ -53,8 +58,13 @@ export async function logInBySsh(
     fail(new LoginRefusedError(`SSH rejects the user ${login.user} or the ${secret}`))
   }
   let isSent = false
-  // Some devices answer a wrong password by closing the connection.
-  const onLoss = (error: Error) => (isSent ? refuse() : fail(explainSshError(port, error)))
+  const onLoss = (error: Error) => {
+    const isClosedHere = socket.destroyed && !socket.readableEnded && !socket.errored
+    if (!isSent) fail(explainSshError(port, error))
+    else if (isClosedHere) fail(new LoginAbortedError('the session was closed'))
+    // Some devices answer a wrong password by closing the connection.
+    else refuse()
+  }
   client.on('error', onLoss).on('change password', refuse)
   client.on('close', () => onLoss(Object.assign(new Error(), { code: 'ECONNRESET' })))
   const within = <T>(timeoutMs: number, error: Error, step: Promise<T>) => {

@@ -17,10 +17,21 @@ local function put_record(hash, name, record, max_records)
   return call('HSET', hash, name, record) == 1 and 'ADDED' or 'UPDATED'
 end
 
+-- Forgets the login attempts of a credential, except those of the version that was added at `created`.
+local function forget_attempts(name, created)
+  local key = DATA .. 'login-attempts'
+  for _, field in ipairs(call('HKEYS', key)) do
+    local owner, version = match(field, '^(.*) (%S+)$')
+    if owner == name and tonumber(version) ~= created then call('HDEL', key, field) end
+  end
+end
+
 -- netq_put_credential record max-records
 -- Returns ADDED, UPDATED or FULL.
 local function put_credential(_, args)
-  return { put_record(CREDENTIALS, decode(args[1]).name, args[1], args[2]) }
+  local credential = decode(args[1])
+  forget_attempts(credential.name, credential.created)
+  return { put_record(CREDENTIALS, credential.name, args[1], args[2]) }
 end
 
 -- netq_del_credential name
@@ -29,6 +40,7 @@ local function delete_credential(_, args)
   local reply = { 'USED' }
   for i, device in ipairs(find_devices('credential', args[1])) do reply[i + 1] = device.name end
   if #reply > 1 then return reply end
+  forget_attempts(args[1])
   return { call('HDEL', CREDENTIALS, args[1]) == 1 and 'DELETED' or 'UNKNOWN' }
 end
 

@@ -34,10 +34,15 @@ local function assign_devices(_, args)
   return 'OK'
 end
 
-local function check_poller(key, server)
+local function check_poller_key(key)
   if not key or #key > 100 or redis.sha1hex(key) ~= call('HGET', CONTROL .. 'cluster', 'poller-key') then
     return refused_error('invalid poller key')
   end
+end
+
+local function check_poller(key, server)
+  local problem = check_poller_key(key)
+  if problem then return problem end
   if not server or #server > 45 or not match(server, '^[%x%.:]+$') then return refused_error('invalid server') end
 end
 
@@ -86,7 +91,29 @@ local function poller_hello(_, args)
   return build_full_reply(tonumber(fields[2] or 0), cluster)
 end
 
+-- netq_poller_logins key credential [expected attempts]
+-- Reads the login attempts of a credential or, if they are still `expected`, replaces them. Returns OK or
+-- STALE, the attempts, the time, and the number of servers.
+local function poller_logins(_, args)
+  local problem, credential, attempts = check_poller_key(args[1]), args[2], args[4]
+  if problem then return problem end
+  if not credential or #credential > 200 or attempts and (#attempts > 4096 or not is_json(attempts)) then
+    return refused_error('malformed login attempts')
+  end
+  local key, outcome = DATA .. 'login-attempts', 'OK'
+  local stored = call('HGET', key, credential) or '[]'
+  if attempts and stored ~= args[3] then
+    outcome = 'STALE'
+  elseif attempts then
+    stored = attempts
+    if attempts == '[]' then call('HDEL', key, credential) else call('HSET', key, credential, attempts) end
+  end
+  local _, spaces = (read_cluster()[1] or ''):gsub(' ', '')
+  return { outcome, stored, now_ms(), spaces + 1 }
+end
+
 register_for_servers('netq_poller_key', set_poller_key, 'allow-oom')
 register_for_servers('netq_assign_devices', assign_devices, 'allow-oom')
 register('netq_poller_beat', poller_heartbeat, 'allow-oom')
 register('netq_poller_hello', poller_hello, 'allow-oom')
+register('netq_poller_logins', poller_logins, 'allow-oom')

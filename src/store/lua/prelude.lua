@@ -48,6 +48,7 @@
 | DATA assignments         | HASH   | <host>                | a polled device's "<epoch> <server>" (pollers.lua)
 | DATA pollers             | HASH   | <server>              | when its poller was last heard
 | DATA triggers            | HASH   | <host>                | the server that has to poll it because of a trap
+| DATA login-attempts      | HASH   | <credential> <added>  | its running and refused device logins, as JSON
 | DATA totals              | HASH   | hosts                 | the number of hosts
 |                          |        | refused late          | rejections of new hosts, and the last code and time
 | DATA applied             | STRING |                       | the total number of batches applied

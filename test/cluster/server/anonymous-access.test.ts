@@ -239,6 +239,7 @@ test('Redis refuses every function except those of ingest', async () => {
       'netq_hello',
       'netq_poller_beat',
       'netq_poller_hello',
+      'netq_poller_logins',
       'netq_push',
       'netq_sample',
       'netq_vouched',

@@ -1,6 +1,8 @@
 import { expect, onTestFinished, test } from 'vitest'
+import { openAdminConnection } from '../../../lab/cluster/admin-connection.ts'
 import { EapiReplay } from '../../../lab/replay/eapi-replay.ts'
 import { REPLAY_LOGIN } from '../../../lab/replay/replay.ts'
+import { readSecrets } from '../../../src/config/secrets.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { until } from '../../support/until.ts'
 
@@ -57,6 +59,16 @@ test('an EOS replay is polled and recorded, and its new certificate is refused u
   expect(leaf1.commands['show running-config'].output).toContain('hostname leaf1')
   for (const action of ['accept device', 'record device'])
     await waitForOutput('ts01', 'show audit json', new RegExp(`"netq ${action}"`))
+
+  replay.password = 'changed centrally'
+  await run('ts02', addCredential)
+  for (const server of cluster.servers) {
+    const admin = await openAdminConnection(server)
+    const key = `${readSecrets(server.paths)!.prefix}d:login-attempts`
+    await until('each server has the refusal', async () =>
+      `${await admin.hvals(key)}`.includes('"isRefused":true'),
+    ).finally(() => admin.disconnect())
+  }
   const secrets = [CONFIG_SECRET, REPLAY_LOGIN.password]
   expect(secrets.filter((secret) => outputs.some((text) => text.includes(secret)))).toEqual([])
 })

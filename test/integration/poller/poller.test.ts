@@ -23,6 +23,7 @@ let handle: StoreHandle
 let device: FakeDevice
 let assigner: DeviceAssigner
 let pollers: Poller[]
+let standings: unknown[]
 
 beforeEach(async () => {
   store = await startStore()
@@ -30,6 +31,7 @@ beforeEach(async () => {
   device = new FakeDevice()
   assigner = new DeviceAssigner(async () => ({ ...handle, prefix: store.secrets.prefix }), log)
   pollers = []
+  standings = []
   const record = (name: string, rest: object) => JSON.stringify({ name, created: 1, by: 'root', ...rest })
   const login = { type: 'snmp-v2c', community: 'secret' }
   await store.admin.hset(handle.keys.credentials, 'lab', record('lab', { login }))
@@ -50,7 +52,10 @@ function createPoller(server: string) {
     local,
     link,
     log,
-    openSession: () => device.open(),
+    openSession({ standing }) {
+      standings.push(standing)
+      return device.open()
+    },
     findSelf: () => server,
     onDevices() {},
   })
@@ -106,6 +111,7 @@ test('a move logs each change once, and the former poller can write no more', as
   const old = (await readAssignments(handle)).get('sw1')
   await handTo(second, B)
   expect((await readAssignments(handle)).get('sw1')).toEqual({ epoch: old.epoch + 1, server: B })
+  expect(standings).toEqual(['unknown', 'accepted'])
   // The first poller has not noticed the move, and sees the change too.
   device.links = { 'Ethernet1/1': 'down' }
   const polls = device.polls.length

@@ -124,6 +124,7 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
     literals: ['/Function not found/', '/^(LOADING|MASTERDOWN|UNBLOCKED|BUSY) |^ERR WAIT /'],
   },
   'src/store/settings/write.ts': { why: 'Redis', literals: ['Function not found'] },
+  'src/poller/commands/login-ledger.ts': { why: 'Redis', literals: ['Function not found'] },
   'src/config/yaml/quoting.ts': { why: 'YAML syntax', literals: ['*'] },
   'src/config/yaml/tags.ts': { why: 'YAML syntax', literals: ['*'] },
   'src/grammar/late-keywords.ts': { why: 'usage lines', literals: ['*'] },

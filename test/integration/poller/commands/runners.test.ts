@@ -18,6 +18,7 @@ import { LoginGate } from '../../../../src/poller/commands/login-gate.ts'
 import { SshRunner } from '../../../../src/poller/commands/ssh-runner.ts'
 import {
   DeviceUnreachableError,
+  LoginAbortedError,
   LoginRefusedError,
   LoginWithheldError,
 } from '../../../../src/poller/driver.ts'
@@ -43,10 +44,14 @@ async function start<R extends Replay>(replay: R): Promise<R> {
 
 interface Access {
   readonly login?: UserLogin
+  readonly gate?: LoginGate
   readonly identity?: ConstructorParameters<typeof IdentityCheck>[0]
 }
 
-function open(replay: Pick<Replay, 'address' | 'port' | 'fingerprint'>, { login, identity }: Access = {}) {
+function open(
+  replay: Pick<Replay, 'address' | 'port' | 'fingerprint'>,
+  { login, identity, gate = new LoginGate() }: Access = {},
+) {
   const limits: { -readonly [K in keyof TransportLimits]: TransportLimits[K] } = {
     ...{ silenceMs: PATIENT_MS, loginMs: PATIENT_MS, maxAnswerBytes: 200_000 },
     getTimeoutMs: () => PATIENT_MS,
@@ -59,7 +64,7 @@ function open(replay: Pick<Replay, 'address' | 'port' | 'fingerprint'>, { login,
         text.startsWith('Syntax error') ? ('unsupported' as const) : undefined,
     },
     identity: new IdentityCheck(identity ?? { pin: replay.fingerprint, name: 'sw1' }),
-    logins: new LoginGate().open('lab', 'sw1'),
+    logins: gate.open('lab'),
   }
   const runner =
     replay instanceof EapiReplay
@@ -226,6 +231,18 @@ except pyeapi.eapilib.CommandError as error: print(json.dumps([results, error.er
     expect(replay.logins).toBe(1)
   })
 
+  test('without a login page, a changed password is refused fewer than five times', async () => {
+    const replay = await start(new EapiReplay(DEVICE))
+    replay.hasLoginPage = false
+    const gate = new LoginGate()
+    const devices = Array.from({ length: 6 }, () => open(replay, { gate }))
+    for (const { run } of devices) await run(A)
+    replay.password = 'another'
+    replay.logins = 0
+    for (const { run } of devices) await expect(run(A)).rejects.toThrow(LoginRefusedError)
+    expect(replay.logins).toBe(4)
+  })
+
   test('a certificate from a system CA needs no pin, unless it is for another name', async () => {
     const replay = await start(new EapiReplay(DEVICE))
     installSystemCas(replay.identity.certificate)
@@ -291,6 +308,28 @@ describe('SSH', () => {
     await expect(runAs({ ...REPLAY_LOGIN, password: 'wrong' })).rejects.toThrow(LoginRefusedError)
     expect(attempts).toEqual([chosen])
     expect(await runAs(REPLAY_LOGIN)).toEqual(ANSWERS)
+  })
+
+  test.each([
+    ['the poller', LoginAbortedError],
+    ['the device', LoginRefusedError],
+  ])('tells that %s has cut off a login', async (closer, expected) => {
+    const server = new ssh2.Server({ hostKeys: [generateKey('')] }, (client) => {
+      client.on('error', () => {})
+      client.on('authentication', (context) => {
+        if (context.method !== 'password') context.reject(['password'])
+        else if (closer === 'the device') client.end()
+        else runner.close()
+      })
+    })
+    await once(server.listen(0, '127.0.0.1'), 'listening')
+    onTestFinished(() => void server.close())
+    const target = { address: '127.0.0.1', port: (server.address() as AddressInfo).port, fingerprint: '' }
+    const { run, runner } = open(target, {
+      login: REPLAY_LOGIN,
+      identity: { pin: undefined, onFirstUse() {} },
+    })
+    await expect(run(A)).rejects.toThrow(expected)
   })
 
   test('an encrypted key needs its passphrase', async () => {

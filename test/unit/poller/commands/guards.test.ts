@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { DRIVERS } from '../../../../src/model/devices/drivers.ts'
 import { LoginGate } from '../../../../src/poller/commands/login-gate.ts'
+import { StoredLoginLedger } from '../../../../src/poller/commands/login-ledger.ts'
 import { maskJsonText } from '../../../../src/poller/commands/mask-json.ts'
 import { CommandSession } from '../../../../src/poller/commands/session.ts'
 import { isShowCommand } from '../../../../src/poller/commands/show-guard.ts'
@@ -90,11 +91,13 @@ describe('the login gate', () => {
   })
   afterEach(() => void vi.useRealTimers())
 
+  const sort = (outcomes: string) => [...outcomes].sort().join('')
+
   /** Each letter is a device. Returns the outcomes: accepted, refused or held. */
   async function logIn(devices: string, accepting: string, credential = 'tacacs'): Promise<string> {
     const outcomes = [...devices].map((device) => {
       const key = credential + device
-      sessions.set(key, sessions.get(key) ?? gate.open(credential, device))
+      sessions.set(key, sessions.get(key) ?? gate.open(credential))
       const attempt = sessions.get(key)!.attempt(async () => {
         sent.push({ device, at: performance.now() })
         await new Promise((resolve) => setTimeout(resolve, 1000))
@@ -114,26 +117,50 @@ describe('the login gate', () => {
     expect(Math.min(...sent.slice(1).map(({ at }, i) => at - sent[i]!.at))).toBe(50)
   })
 
-  test('holds back a wrong credential after three devices, until it is replaced or a probe succeeds', async () => {
-    expect(await logIn('abcdef', '')).toBe('rrrhhh')
+  test('holds back a wrong credential after three devices, until it is replaced or 15 minutes pass', async () => {
+    expect(sort(await logIn('abcdef', ''))).toBe('hhhrrr')
     expect(await logIn('ad', 'ad', 'replaced')).toBe('aa')
-    vi.advanceTimersByTime(10 * MINUTE_MS)
-    expect(await logIn('ade', '')).toBe('hrh')
-    vi.advanceTimersByTime(20 * MINUTE_MS)
+    vi.advanceTimersByTime(14 * MINUTE_MS)
+    expect(await logIn('ade', '')).toBe('hhh')
+    vi.advanceTimersByTime(MINUTE_MS)
+    expect(sort(await logIn('abc', ''))).toBe('hrr')
+    vi.advanceTimersByTime(15 * MINUTE_MS)
     expect(await logIn('abcdef', 'abcdef')).toBe('aaaaaa')
   })
 
-  test('holds back a password that was changed centrally', async () => {
-    await logIn('abcdef', 'abcdef')
-    vi.advanceTimersByTime(5 * MINUTE_MS)
-    expect(await logIn('abcdef', '')).toBe('rrrhhh')
+  test('holds back a password that was changed centrally, even just after many successes', async () => {
+    await logIn('abcdefghij', 'abcdefghij')
+    expect(sort(await logIn('abcdefghij', ''))).toBe('hhhhhhrrrr')
+  })
+
+  test('counts each refusal of one device', async () => {
+    expect(sort(await logIn('aaaaaa', ''))).toBe('hhhrrr')
+    expect(await logIn('a', '')).toBe('h')
+  })
+
+  test('does not prolong the wait when the clock is set back', async () => {
+    await logIn('abc', '')
+    vi.setSystemTime(Date.now() - 600 * MINUTE_MS)
+    expect(await logIn('d', 'd')).toBe('h')
+    vi.advanceTimersByTime(15 * MINUTE_MS)
+    expect(await logIn('d', 'd')).toBe('a')
+  })
+
+  test('sends nothing that it cannot count, and says why', async () => {
+    gate = new LoginGate(new StoredLoginLedger(() => undefined))
+    const outcome = gate
+      .open('tacacs')
+      .attempt(async () => 'sent')
+      .catch(String)
+    await vi.runAllTimersAsync()
+    expect(await outcome).toMatch(/waiting for the store, .*: the master is not connected$/)
   })
 
   test('does not let devices that lack the account lock out the others', async () => {
     await logIn('a', 'a')
     expect(await logIn('xyz', 'a')).toBe('rrr')
     expect(await logIn('a', 'a')).toBe('a')
-    expect(await logIn('xyz', 'a')).toBe('rrr')
+    expect(sort(await logIn('xyz', 'a'))).toBe('hrr')
     expect(await logIn('b', 'ab')).toBe('a')
   })
 })
