@@ -113,28 +113,34 @@ export function getValueHelp(command: CliCommand, name: string): PlaceholderHelp
 const HOSTNAME_PREFIX = '[<hostname>] '
 
 /**
- * Cheap prefilter: checks unabbreviated words against the leading keywords of the usage line. Compiling every
- * usage line would dominate the startup time of the CLI.
+ * Cheap prefilter: checks the words against the leading keywords of the usage line. Compiling every usage
+ * line would dominate the startup time of the CLI.
  */
-export function mayMatchCommand(command: CliCommand, words: readonly string[]): boolean {
+export function mayMatchCommand(command: CliCommand, words: readonly string[], abbreviate = false): boolean {
   return (
-    matchesLeadingKeywords(command, words) ||
-    (command.usage.startsWith(HOSTNAME_PREFIX) && matchesLeadingKeywords(command, words.slice(1)))
+    matchesLeadingKeywords(command, words, abbreviate) ||
+    (command.usage.startsWith(HOSTNAME_PREFIX) && matchesLeadingKeywords(command, words.slice(1), abbreviate))
   )
 }
 
-function matchesLeadingKeywords({ usage }: CliCommand, words: readonly string[]): boolean {
-  let start = usage.startsWith(HOSTNAME_PREFIX) ? HOSTNAME_PREFIX.length : 0
-  // Most commands differ in the first or second word, so the line is not split.
-  for (const word of words) {
-    const end = usage.indexOf(' ', start)
-    const token = usage.slice(start, end < 0 ? undefined : end)
-    if (/[[(<|]/.test(token)) return true
-    if (token !== word) return false
-    if (end < 0) return true
-    start = end + 1
+const leadingKeywordCache = new WeakMap<CliCommand, readonly string[]>()
+
+/** Returns the keywords before the first value, option or choice, without compiling the usage line. */
+function getLeadingKeywords(command: CliCommand): readonly string[] {
+  let keywords = leadingKeywordCache.get(command)
+  if (!keywords) {
+    const fixed = /^(?:\[<hostname>\] )?((?:[\w-]+(?: |$))*)/.exec(command.usage)![1]!
+    keywords = fixed.match(/\S+/g) ?? []
+    leadingKeywordCache.set(command, keywords)
   }
-  return true
+  return keywords
+}
+
+function matchesLeadingKeywords(command: CliCommand, words: readonly string[], abbreviate = false): boolean {
+  return getLeadingKeywords(command).every((keyword, index) => {
+    const word = words[index]
+    return word === undefined || (abbreviate ? keyword.startsWith(word) : keyword === word)
+  })
 }
 
 /** Tests whether the words are leading keywords of some command, so that the last cannot be a value. */
