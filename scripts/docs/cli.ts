@@ -263,12 +263,13 @@ export function renderCliPage(): string {
     '## Reserved words',
     prose(`A name cannot be a keyword of its command, and a leading hostname cannot be one of
       ${codeList(listReservedHostnames())}. To select such a host, peer or
-      interface, write it as a pattern: \`netq 'chec[k]' show bgp\`. The REST API reserves no words.
+      interface, write it as a pattern: \`netq 'dif[f]' show bgp\`. The REST API reserves no words.
 
-      Keywords that were added after release 0.1.0 are names wherever they make no sense as keywords, so
+      Most keywords that were added after a release are names wherever they make no sense as keywords, so
       \`netq add show bgp\` selects the host \`add\`, and \`netq show bgp state\` the peer \`state\`. Where both
       readings fit, the keyword wins. In \`netq diff\`, that affects hosts and snapshots named \`aging\`,
-      \`config\`, \`filter\`, \`forwarding\` or \`probe\`. Put such a host first, as in \`netq probe diff 2h 1h\`,
+      \`config\`, \`exclude\`, \`filter\`, \`forwarding\`, \`isis\`, \`probe\`, \`rip\`, \`tunnel\`, \`vrrp\` or
+      \`wireguard\`. Put such a host first, as in \`netq probe diff 2h 1h\`,
       and give the time of such a snapshot in place of its name.`),
     '## Global options',
     'These options can appear anywhere on the command line.',

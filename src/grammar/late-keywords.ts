@@ -8,9 +8,13 @@ const LATE_KEYWORDS: readonly (readonly [RegExp, readonly string[]])[] = [
   [/^\[<hostname>\] /, ['ack', 'add', 'del', 'unack']],
   [/^\[<hostname>\] /, ['mcp']],
   [/^\[<hostname>\] /, ['accept', 'change', 'close', 'silence', 'unsilence']],
+  [/^\[<hostname>\] /, ['check', 'decommission', 'example', 'query', 'record', 'resolve', 'trace']],
+  [/\bshow interfaces type /, ['dummy', 'geneve', 'gre', 'veth', 'wireguard']],
+  [/\bshow interfaces physical /, ['module', 'peer']],
+  [/\bshow macs /, ['egress-port']],
   [/\bshow bgp /, ['state', 'established', 'failed', 'shutdown']],
   [/\bshow changes /, ['config', 'filter', 'forwarding', 'probe']],
-  [/\bshow events /, ['absolute', 'alert', 'severity']],
+  [/\bshow events /, ['absolute', 'alert', 'isis', 'rip', 'severity', 'tunnel', 'vrrp']],
   [/\bshow sensors /, ['regulator']],
   [/\bshow validation/, ['type']],
   [/\bdiff /, ['aging', 'config', 'exclude', 'filter', 'forwarding', 'probe']],
@@ -21,6 +25,7 @@ const LATE_KEYWORDS: readonly (readonly [RegExp, readonly string[]])[] = [
   [/\bquery /, ['raw']],
   [/^config ts add api-token /, ['expires', 'scope']],
   [/^config ts add notifier /, ['ca']],
+  [/^config ts add notifier silence /, ['until']],
   [/^config ts del notifier /, ['alertmanager']],
 ]
 

@@ -50,8 +50,8 @@ export function findCommand(commands: Commands, words: Words): CommandMatch {
   if (found && 'command' in found) return found
   const fallback =
     matchVendorReading(commands, words) ??
-    found ??
     matchLateKeywordAsName(commands, words) ??
+    found ??
     diagnoseUnknown(selectSpelling(commands, words), words)
   return 'problem' in fallback && mayContainSecret(words) ? diagnoseWithoutQuoting(commands, words) : fallback
 }
@@ -130,11 +130,12 @@ function matchSpelling(
   commands: Commands,
   words: Words,
   abbreviate: boolean,
-  candidates = abbreviate ? commands : commands.filter((command) => mayMatchCommand(command, words)),
+  candidates = commands,
   allowsLateKeywords = false,
 ): CommandMatch | undefined {
   const isCommandPrefix = createCommandPrefixTest(commands)
   const hits = candidates.flatMap((command) => {
+    if (!mayMatchCommand(command, words, abbreviate)) return []
     const isUnreserved = (word: string) => allowsLateKeywords && isLateKeyword(command.usage, word)
     const { parses } = matchUsage(
       getCommandGrammar(command),
@@ -145,9 +146,9 @@ function matchSpelling(
     )
     return parses.map((parse) => ({ command, parse }))
   })
-  const fewestAbbreviations = Math.min(...hits.map((hit) => hit.parse.abbreviated))
-  const leastAbbreviated = hits.filter((hit) => hit.parse.abbreviated === fewestAbbreviations)
-  const best = preferUnhyphenated(leastAbbreviated, words)
+  const leastAbbreviated = selectLowest(hits, ({ parse }) => parse.abbreviated)
+  const closest = allowsLateKeywords ? selectLowest(leastAbbreviated, countLateNames) : leastAbbreviated
+  const best = preferUnhyphenated(closest, words)
   if (best.length === 0) return undefined
   const { command, parse } = best[0]!
   const ambiguity = findAmbiguity(commands, words, best)
@@ -190,7 +191,7 @@ export function findPartialMatches(
     for (const spelling of [commands, spellWithAliases(commands)]) {
       const isCommandPrefix = createCommandPrefixTest(spelling)
       const matches = (spelling === commands ? spelling : spelling.filter(hasAliases))
-        .filter((command) => abbreviate || mayMatchCommand(command, words))
+        .filter((command) => mayMatchCommand(command, words, abbreviate))
         .map((command) => ({
           command,
           match: matchUsage(getCommandGrammar(command), words, isCommandPrefix, abbreviate),
@@ -214,6 +215,16 @@ interface Hit {
   readonly command: CliCommand
   readonly parse: UsageInterpretation
 }
+
+function selectLowest(hits: readonly Hit[], measure: (hit: Hit) => number): readonly Hit[] {
+  const lowest = Math.min(...hits.map(measure))
+  return hits.filter((hit) => measure(hit) === lowest)
+}
+
+/** A late keyword stays a keyword wherever it can: `diff isis 1h tunnel` has one name, the snapshot. */
+const countLateNames = ({ command, parse }: Hit): number =>
+  Object.values(parse.args).filter((value) => value !== true && isLateKeyword(command.usage, `${value}`))
+    .length
 
 /** Unhyphenated keywords win: `int` means `interfaces`, not `interface-stats`. */
 function preferUnhyphenated(hits: readonly Hit[], words: Words): readonly Hit[] {
