@@ -129,8 +129,9 @@ const leadingKeywordCache = new WeakMap<CliCommand, readonly string[]>()
 function getLeadingKeywords(command: CliCommand): readonly string[] {
   let keywords = leadingKeywordCache.get(command)
   if (!keywords) {
-    const fixed = /^(?:\[<hostname>\] )?((?:[\w-]+(?: |$))*)/.exec(command.usage)![1]!
-    keywords = fixed.match(/\S+/g) ?? []
+    const tokens = command.usage.split(' ').slice(command.usage.startsWith(HOSTNAME_PREFIX) ? 1 : 0)
+    const end = tokens.findIndex((token) => /[[(<|]/.test(token))
+    keywords = end < 0 ? tokens : tokens.slice(0, end)
     leadingKeywordCache.set(command, keywords)
   }
   return keywords
