@@ -24,7 +24,7 @@ console.log(JSON.stringify({
 }))
 await node.remove()`
 
-/** Runs that program from a clone below $1, after the mounts in $2. Those may hide $0 and Node, which is $3. */
+/** Runs that program from a clone below $1, after the mounts in $2, which may hide $0 and Node ($3). */
 const RUN_SCRIPT = `set -e
 cd "$0"
 exec 3<"$3"
