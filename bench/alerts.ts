@@ -12,7 +12,7 @@ import type { BaselineEditReply } from '../src/model/protocol/baseline.ts'
 import { batchLineEncoders, parseStoredRowText } from '../src/model/protocol/batch.ts'
 import { checkSpecs } from '../src/model/queries/check-specs.ts'
 import { EDIT_BASELINE_QUERY } from '../src/model/queries/specs.ts'
-import { CheckSource } from '../src/notifier/checks/check-source.ts'
+import { type CheckSource, createCheckSource } from '../src/notifier/checks/check-source.ts'
 import { createLog } from '../src/platform/log.ts'
 import { callDaemon } from '../src/platform/net/rpc-client.ts'
 import { readAlertingStatus } from '../src/store/read/alerts.ts'
@@ -124,7 +124,7 @@ export const alerts: Bench = {
       report.note(`${await seedStore(server, clos.generateTables())} rows of 1,000 nodes`)
       const store = await connectToStore(server)
       const writer = new RowWriter(store)
-      const source = new CheckSource(server.paths, createLog('notifier', 'warning'), async () => store)
+      const source = createCheckSource(server.paths, createLog('notifier', 'warning'), async () => store)
       try {
         await finishStartup(server, report)
         await measure({ server, source, writer, store, clos, report }, minutes)

@@ -7,9 +7,10 @@ import { errorMessage, type Logger, type LogLevel } from '../platform/log.ts'
 import { callDaemon } from '../platform/net/rpc-client.ts'
 import type { InstallPaths } from '../platform/paths.ts'
 import type { LocalStoreReader } from '../store/read/reader.ts'
+import { AlertStore } from './alerts/alert-store.ts'
 import { AlertEngine } from './alerts/engine.ts'
 import { CheckScheduler } from './check-scheduler.ts'
-import { CheckSource } from './checks/check-source.ts'
+import { bindCheckSource, createCheckSource } from './checks/check-source.ts'
 import { formatOwnConsoleUrl } from './dispatch/console-link.ts'
 import { DeliveryRecordBuffer } from './dispatch/delivery-record-buffer.ts'
 import { NotificationDispatcher } from './dispatch/dispatcher.ts'
@@ -100,19 +101,16 @@ export class Notifier {
       refreshSettings,
       getSettings: () => this.settings.current ?? this.fallbackSettings.current!,
     })
-    const checks = new CheckSource(deps.paths, deps.log, () => this.local.connectForAlerts())
+    const checks = createCheckSource(deps.paths, deps.log, () => this.local.connectForAlerts())
     this.alerts = new AlertEngine({
       log: deps.log,
       sources: [checks, new ThresholdSource(deps.paths, deps.log)],
-      findCause: (conditions, signal) => checks.findCause(conditions, signal),
-      listCheckResults: () => checks.listResults(),
-      listPendingChecks: () => checks.listPendingChecks(),
-      takeLosses: () => checks.takeLosses(),
-      findOutageCause: (outage) => checks.findOutageCause(outage),
-      getWiring: () => checks.getWiring(),
-      areChecksBusy: () => checks.isBusy(),
-      connect: () => this.local.connectForAlerts(),
-      refreshSettings,
+      ...bindCheckSource(checks),
+      openStore: async () => {
+        const store = new AlertStore(await this.local.connectForAlerts())
+        await refreshSettings(store.notifier)
+        return store
+      },
       getSettings: () => this.settings.current,
       getLabels: (hostname) => this.labelsByHost.get(hostname),
       isPolled: (hostname) => this.polledHosts.has(hostname),

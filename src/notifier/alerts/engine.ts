@@ -3,7 +3,6 @@ import type { AlertingStatus, ContinuousCheckResult } from '../../model/alerts/a
 import type { ConditionSource } from '../../model/alerts/condition.ts'
 import { NO_WIRING, type Wiring } from '../../model/alerts/diagnosis.ts'
 import type { Logger } from '../../platform/log.ts'
-import type { StoreHandle } from '../../store/client/local-connection.ts'
 import type { Labels } from '../../text/net/labels.ts'
 import type { NotifierSettings } from '../config/parse.ts'
 import { type OutageCauseFinder, OutageCauseSearch } from '../outages/cause-search.ts'
@@ -11,7 +10,7 @@ import { type LossUpdate, NO_LOSS_UPDATE, toBriefSource } from '../outages/loss-
 import { OutageRecorder } from '../outages/recorder.ts'
 import { AlertClock, shiftTimes } from './alert-clock.ts'
 import { AlertRouter } from './alert-router.ts'
-import { type AlertCheckpoint, AlertStore, hasSameRows } from './alert-store.ts'
+import { type AlertCheckpoint, type AlertStore, hasSameRows } from './alert-store.ts'
 import { type CauseFinder, CauseSearch } from './cause-search.ts'
 import { MAX_CONDITIONS } from './condition-table.ts'
 import { EventSource } from './event-source.ts'
@@ -23,6 +22,10 @@ const STEP_INTERVAL_MS = 500
 const STANDBY_INTERVAL_MS = 1000
 /** The status is rewritten at least this often, to show that alerts are being evaluated. */
 const STATUS_INTERVAL_MS = 5000
+
+export type AlertEngineStore = Omit<AlertStore, 'notifier'> & {
+  readonly notifier: Pick<AlertStore['notifier'], 'isMaster' | 'hasAlertNotifications'>
+}
 
 export interface AlertEngineDeps {
   readonly log: Logger
@@ -37,10 +40,9 @@ export interface AlertEngineDeps {
   /** Returns true while the checks are working through a change. */
   areChecksBusy?(): boolean
   /** Rejects if the local Redis is unreachable. */
-  connect(): Promise<StoreHandle>
+  openStore(): Promise<AlertEngineStore>
   /** Returns undefined until the settings have been read. */
   getSettings(): NotifierSettings | undefined
-  refreshSettings?(store: AlertStore['notifier']): Promise<void>
   getLabels?(hostname: string): Labels | undefined
   isPolled?(hostname: string): boolean
   getTime(): number
@@ -77,8 +79,7 @@ export class AlertEngine {
 
   /** Runs one step, and returns the delay until the next one in milliseconds. */
   async step(): Promise<number> {
-    const store = new AlertStore(await this.deps.connect())
-    await this.deps.refreshSettings?.(store.notifier)
+    const store = await this.deps.openStore()
     const settings = this.deps.getSettings()
     if (!settings || !(await store.notifier.isMaster())) {
       await this.stop()
@@ -110,7 +111,7 @@ export class AlertEngine {
    * Loads the state from the store, unless the store still has what this engine wrote last. A step of the
    * clock starts a new term too, which resets every timer.
    */
-  private async resumeTerm(store: AlertStore, now: number): Promise<Term> {
+  private async resumeTerm(store: AlertEngineStore, now: number): Promise<Term> {
     const revision = await store.readRevision()
     // A write can succeed although its reply is lost.
     if (this.term?.unsaved?.revision === revision) {
@@ -147,7 +148,7 @@ export class AlertEngine {
 
   private async evaluate(
     term: Term,
-    store: AlertStore,
+    store: AlertEngineStore,
     settings: NotifierSettings,
     getTime: () => number,
   ): Promise<AlertCheckpoint> {

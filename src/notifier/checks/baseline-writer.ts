@@ -1,22 +1,20 @@
 import type { BaselineEdit } from '../../model/protocol/baseline.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
-import type { StoreHandle } from '../../store/client/local-connection.ts'
-import { applyBaselineEdit } from '../../store/settings/baseline.ts'
 
 /** Writes fail for a few seconds during a failover or an upgrade, which is not a problem of alerting. */
 const TOLERATED_FAILURE_MS = 10_000
 
 /** Saves the edits of the baseline that netqd offers, because netqd cannot write to the store. */
 export class BaselineWriter {
-  private readonly connect: () => Promise<StoreHandle>
+  private readonly apply: (edit: BaselineEdit) => Promise<unknown>
   private readonly log: Logger
   private unsaved: BaselineEdit | undefined
   private failingSince: number | undefined
   /** Set while saving has been failing for a while. */
   problem: string | undefined
 
-  constructor(connect: () => Promise<StoreHandle>, log: Logger) {
-    this.connect = connect
+  constructor(apply: (edit: BaselineEdit) => Promise<unknown>, log: Logger) {
+    this.apply = apply
     this.log = log
   }
 
@@ -27,7 +25,7 @@ export class BaselineWriter {
     if (!unsaved) return
     try {
       // A stale edit is dropped: netqd reads the newer baseline, and offers another.
-      await applyBaselineEdit((await this.connect()).redis, unsaved)
+      await this.apply(unsaved)
       if (this.problem !== undefined) this.log.info('saving the baseline: recovered')
       this.reset()
     } catch (error) {

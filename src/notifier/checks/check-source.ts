@@ -8,12 +8,16 @@ import {
 } from '../../model/alerts/continuous-checks.ts'
 import { NO_WIRING, type Wiring } from '../../model/alerts/diagnosis.ts'
 import type { Outage } from '../../model/outages/outage.ts'
+import type { BaselineEdit } from '../../model/protocol/baseline.ts'
+import type { QueryRequest } from '../../model/protocol/local-api.ts'
 import { CONTINUOUS_CHECKS_QUERY, OUTAGE_CAUSE_QUERY } from '../../model/queries/specs.ts'
 import { BackgroundLoop, untilAborted } from '../../platform/daemon/background-loop.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
 import { callDaemon } from '../../platform/net/rpc-client.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
+import { applyBaselineEdit } from '../../store/settings/baseline.ts'
+import type { AlertEngineDeps } from '../alerts/engine.ts'
 import { LossFeed, type LossUpdate } from '../outages/loss-feed.ts'
 import { BaselineWriter } from './baseline-writer.ts'
 import { CheckConditions } from './check-conditions.ts'
@@ -32,16 +36,51 @@ const MAX_PAUSE_MS = 60_000
 /** A few failures of an alert lead to the same cause as all of them. */
 const MAX_EXPLAINED_CONDITIONS = 50
 
+/** What a CheckSource needs from its server. The lab supplies one that runs on a simulated clock. */
+export interface CheckSourceIo {
+  query<T>(request: QueryRequest): Promise<T>
+  applyBaselineEdit(edit: BaselineEdit): Promise<unknown>
+  startLoop(step: (signal: AbortSignal) => Promise<number>): Pick<BackgroundLoop, 'stop'>
+}
+
+/** @param connect returns a connection to the local Redis that may write the baseline */
+export function createCheckSource(
+  paths: InstallPaths,
+  log: Logger,
+  connect: () => Promise<StoreHandle>,
+): CheckSource {
+  const limits = { maxBytes: MAX_RESPONSE_BYTES }
+  const io: CheckSourceIo = {
+    query: (request) => callDaemon(paths.netqdSocket, '/v1/show', request, QUERY_TIMEOUT_MS, limits),
+    applyBaselineEdit: async (edit) => applyBaselineEdit((await connect()).redis, edit),
+    startLoop: (step) => new BackgroundLoop('continuous checks', log, step),
+  }
+  return new CheckSource(io, log)
+}
+
+/** Returns what the alert engine asks the checks for, apart from their conditions. */
+export function bindCheckSource(checks: CheckSource) {
+  return {
+    findCause: (conditions, signal) => checks.findCause(conditions, signal),
+    listCheckResults: () => checks.listResults(),
+    listPendingChecks: () => checks.listPendingChecks(),
+    takeLosses: () => checks.takeLosses(),
+    findOutageCause: (outage) => checks.findOutageCause(outage),
+    getWiring: () => checks.getWiring(),
+    areChecksBusy: () => checks.isBusy(),
+  } satisfies Partial<AlertEngineDeps>
+}
+
 /**
  * Reports the failed checks as conditions. The local netqd follows the change log and runs the affected tests
  * whenever it is polled, so only the master spends time on them.
  */
 export class CheckSource implements ConditionSource {
   readonly name = 'check'
-  private readonly paths: InstallPaths
+  private readonly io: CheckSourceIo
   private readonly log: Logger
   private readonly baseline: BaselineWriter
-  private loop: BackgroundLoop | undefined
+  private loop: Pick<BackgroundLoop, 'stop'> | undefined
   private conditions = new CheckConditions([])
   private losses = new LossFeed()
   private results: readonly ContinuousCheckResult[] = []
@@ -54,10 +93,9 @@ export class CheckSource implements ConditionSource {
   private pollStartedAt: number | undefined
   private causeSearch: Promise<unknown> = Promise.resolve()
 
-  /** @param connect returns a connection to the local Redis that may write the baseline */
-  constructor(paths: InstallPaths, log: Logger, connect: () => Promise<StoreHandle>) {
-    this.paths = paths
-    this.baseline = new BaselineWriter(connect, log)
+  constructor(io: CheckSourceIo, log: Logger) {
+    this.io = io
+    this.baseline = new BaselineWriter((edit) => io.applyBaselineEdit(edit), log)
     this.log = log
   }
 
@@ -65,7 +103,7 @@ export class CheckSource implements ConditionSource {
     this.conditions = new CheckConditions(stored)
     this.losses = new LossFeed()
     this.sequence = 0
-    this.loop = new BackgroundLoop('continuous checks', this.log, (signal) => this.poll(signal))
+    this.loop = this.io.startLoop((signal) => this.poll(signal))
   }
 
   async stop(): Promise<void> {
@@ -176,8 +214,6 @@ export class CheckSource implements ConditionSource {
   }
 
   private query<T>(args: Readonly<Record<string, string>>, question = CONTINUOUS_CHECKS_QUERY): Promise<T> {
-    const request = { question, args }
-    const limits = { maxBytes: MAX_RESPONSE_BYTES }
-    return callDaemon<T>(this.paths.netqdSocket, '/v1/show', request, QUERY_TIMEOUT_MS, limits)
+    return this.io.query<T>({ question, args })
   }
 }

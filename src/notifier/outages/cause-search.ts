@@ -15,7 +15,6 @@ export type OutageCauseFinder = (outage: Outage) => Promise<ProbableCause | unde
 export class OutageCauseSearch {
   private readonly findCause: OutageCauseFinder
   private readonly results = new Map<string, { readonly cause?: ProbableCause; readonly ageMs: number }>()
-  /** On the performance.now() clock. */
   private readyAt = 0
 
   constructor(findCause: OutageCauseFinder) {
@@ -38,7 +37,7 @@ export class OutageCauseSearch {
       const isSameOnset = Math.abs(since - start.time) <= SAME_ONSET_MS + (detectedAt - start.time)
       if (cause && firstByAlert.get(alertId) === id && isSameOnset)
         this.results.set(id, { cause, ageMs: Infinity })
-      else if (isDue && !outage.cause && performance.now() >= this.readyAt) void this.search(outage, ageMs)
+      else if (isDue && !outage.cause && now >= this.readyAt) void this.search(outage, ageMs, now)
     }
   }
 
@@ -46,11 +45,11 @@ export class OutageCauseSearch {
     return this.results.get(id)?.cause
   }
 
-  private async search(outage: Outage, ageMs: number): Promise<void> {
+  private async search(outage: Outage, ageMs: number, now: number): Promise<void> {
     const startedAt = performance.now()
     this.readyAt = Infinity
     const cause = await this.findCause(outage)
     if (!this.getCause(outage.id)) this.results.set(outage.id, { ...(cause && { cause }), ageMs })
-    this.readyAt = startedAt + PAUSE_PER_WORK * (performance.now() - startedAt)
+    this.readyAt = now + PAUSE_PER_WORK * (performance.now() - startedAt)
   }
 }

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { createLabAgent } from '../../../lab/cluster/synthetic-agent.ts'
-import { CheckSource } from '../../../src/notifier/checks/check-source.ts'
+import { createCheckSource } from '../../../src/notifier/checks/check-source.ts'
 import { NotifierRedisConnections } from '../../../src/notifier/store/notifier-store.ts'
 import { createLog } from '../../../src/platform/log.ts'
 import { callDaemon } from '../../../src/platform/net/rpc-client.ts'
@@ -50,7 +50,7 @@ test('follows a fault and its repair through netqd, and clears nothing while net
   startNode(cluster, 'spine01', 'leaf01')
   const connections = new NotifierRedisConnections(server.paths)
   onTestFinished(() => connections.close())
-  const source = new CheckSource(server.paths, createLog('notifier', 'error'), () =>
+  const source = createCheckSource(server.paths, createLog('notifier', 'error'), () =>
     connections.connectForAlerts(),
   )
   source.start([])

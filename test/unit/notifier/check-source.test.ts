@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import type { CheckProgress } from '../../../src/model/alerts/continuous-checks.ts'
-import { CheckSource } from '../../../src/notifier/checks/check-source.ts'
+import { createCheckSource } from '../../../src/notifier/checks/check-source.ts'
 import { createLog } from '../../../src/platform/log.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
 
@@ -13,8 +13,10 @@ test('reports a late poll, an incomplete test and an unsaved baseline as problem
   const root = mkdtempSync(join(tmpdir(), 'check-source-'))
   const netqdSocket = join(root, 'netqd.sock')
   const fakeNetqd = createServer().listen(netqdSocket)
-  const source = new CheckSource({ ...resolvePaths(root), netqdSocket }, createLog('notifier', 'error'), () =>
-    Promise.reject(new Error('Redis is down')),
+  const source = createCheckSource(
+    { ...resolvePaths(root), netqdSocket },
+    createLog('notifier', 'error'),
+    () => Promise.reject(new Error('Redis is down')),
   )
   const clock = vi.spyOn(performance, 'now').mockReturnValue(0)
   onTestFinished(async () => {

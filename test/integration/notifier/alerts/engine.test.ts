@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import type { ConditionSource } from '../../../../src/model/alerts/condition.ts'
 import { batchLineEncoders } from '../../../../src/model/protocol/batch.ts'
+import { AlertStore } from '../../../../src/notifier/alerts/alert-store.ts'
 import { AlertEngine } from '../../../../src/notifier/alerts/engine.ts'
 import { type NotifierSettings, parseNotifierSections } from '../../../../src/notifier/config/parse.ts'
 import { extractEvents } from '../../../../src/notifier/dispatch/event-extraction.ts'
@@ -48,7 +49,7 @@ async function configure(text) {
 function createEngine(connect = async () => handle, sources: ConditionSource[] = []) {
   return new AlertEngine({
     log,
-    connect,
+    openStore: async () => new AlertStore(await connect()),
     sources,
     findCause: async () => undefined,
     listCheckResults: () => [],

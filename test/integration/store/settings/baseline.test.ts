@@ -57,12 +57,11 @@ test('neither an agent nor the reader may edit the baseline', async () => {
 
 test('the notifier saves its edit once a Redis started by 0.2.0 has the new permission, and drops a stale one', async () => {
   const { admin, secrets } = store
-  const keys = buildStoreKeys(secrets.prefix)
   const user = (await admin.call('ACL', 'GETUSER', NOTIFIER_USER)) as string[]
   const released = user[user.indexOf('keys') + 1]!.split(' ').filter((key) => !key.endsWith('baseline'))
   await admin.call('ACL', 'SETUSER', NOTIFIER_USER, 'resetkeys', ...released)
   const redis = await connectAsNotifier()
-  const writer = new BaselineWriter(async () => ({ redis, keys }), createLog('notifier', 'error'))
+  const writer = new BaselineWriter((edit) => applyBaselineEdit(redis, edit), createLog('notifier', 'error'))
   await writer.save(toEdit('', { revision: FIRST }))
   expect(await readRows()).toEqual({})
 
