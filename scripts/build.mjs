@@ -277,6 +277,8 @@ const LAB_PROGRAMS = {
   'lab/attack/attacker-main.ts': 'attacker',
   'lab/fabric/main.ts': 'fabric',
   'lab/designs/main.ts': 'designs',
+  'lab/random/main.ts': 'random',
+  'lab/random/live/node-main.ts': 'random-node',
   'lab/faults/main.ts': 'faults',
   'lab/faults/run.ts': 'fault-run',
   'lab/faults/testbed/agent-main.ts': 'fault-agent',

@@ -1,14 +1,22 @@
 /** A small network that is built in another way than the fabric. */
-export interface Design {
+export interface Design extends NetworkLayout {
   readonly name: string
   readonly summary: string
-  /** Names have at most 8 characters. */
-  readonly nodes: Readonly<Record<string, DesignNode>>
-  /** The ports of each segment, as `r1:eth1 10.0.0.1/30`. Two are a cable, and more an unmanaged switch. */
-  readonly segments: readonly (readonly string[])[]
   readonly healthy: NetworkState
   readonly changes: readonly DesignChange[]
 }
+
+export interface NetworkLayout {
+  /** Names have at most 8 characters. */
+  readonly nodes: Readonly<Record<string, DesignNode>>
+  /**
+   * The ports of each segment, as `r1:eth1 10.0.0.1/30`. Two are a cable. More, or two with
+   * `UNMANAGED_SWITCH`, share an unmanaged switch.
+   */
+  readonly segments: readonly (readonly string[])[]
+}
+
+export const UNMANAGED_SWITCH = 'switch'
 
 export interface DesignNode {
   /** A shell script that runs once the ports are up. */
@@ -17,8 +25,12 @@ export interface DesignNode {
   readonly frr?: { readonly daemons: readonly string[]; readonly text: string }
   /** The text of keepalived.conf. Scripts start the daemon with `start-keepalived`. */
   readonly keepalived?: string
+  /** Executable files in /etc/lab, which is on the PATH of scripts, by name. */
+  readonly files?: Readonly<Record<string, string>>
   readonly isHost?: true
-  readonly lacksLldpd?: true
+  readonly lacksLldpd?: boolean
+  /** Such a node is not on the management network either. */
+  readonly lacksAgent?: boolean
 }
 
 /** Shell scripts by node. */

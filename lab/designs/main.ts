@@ -1,7 +1,6 @@
 import { dirname } from 'node:path'
 import { errorMessage } from '../../src/platform/log.ts'
 import { Progress } from '../demo/progress.ts'
-import { print } from '../fabric/measurements.ts'
 import { findFabricBlocker } from '../fabric/network.ts'
 import { waitForStopSignal } from '../util/wait-signal.ts'
 import { designs } from './catalog.ts'
@@ -13,13 +12,11 @@ const QUIET_MS = 30_000
 /** This file is bundled as dist/designs.js. */
 const checkout = dirname(import.meta.dirname)
 
-const USAGE = `Usage: npm run lab -- designs [--impact] [<name>...]
-  --impact      fails each node and link in turn, and compares show impact with pings
+const USAGE = `Usage: npm run lab -- designs [<name>...]
 
 ${designs.map(({ name, summary }) => `  ${name.padEnd(14)}${summary}\n`).join('')}`
 
-async function main(words: readonly string[]): Promise<number> {
-  const [names, isImpact] = [words.filter((word) => word !== '--impact'), words.includes('--impact')]
+async function main(names: readonly string[]): Promise<number> {
   const unknown = names.find((name) => !designs.some((design) => design.name === name))
   if (unknown !== undefined) {
     process.stderr.write(`lab: there is no design ${unknown}. Nothing was started.\n${USAGE}`)
@@ -37,24 +34,20 @@ async function main(words: readonly string[]): Promise<number> {
     const trial = new DesignTrial(design, {
       checkout,
       prefix: `nq${process.pid}-${designs.indexOf(design)}-`,
-      ...(!isImpact && { quietMs: QUIET_MS }),
+      quietMs: QUIET_MS,
     })
-    const outcome = await Promise.race([runTrial(design, trial, isImpact), interrupted]).finally(() =>
-      trial.remove(),
-    )
+    const outcome = await Promise.race([runTrial(design, trial), interrupted]).finally(() => trial.remove())
     if (outcome === 130) return outcome
     status ||= outcome
   }
   return status
 }
 
-async function runTrial({ name, changes }: Design, trial: DesignTrial, isImpact: boolean): Promise<number> {
+async function runTrial({ name, changes }: Design, trial: DesignTrial): Promise<number> {
   const progress = new Progress(process.stdout)
   try {
     await progress.step(`${name}: healthy`, () => trial.start())
-    if (isImpact) await trial.testImpact(print)
-    else
-      for (const change of changes) await progress.step(`${name}: ${change.name}`, () => trial.test(change))
+    for (const change of changes) await progress.step(`${name}: ${change.name}`, () => trial.test(change))
     return 0
   } catch (error) {
     process.stderr.write(`lab: ${errorMessage(error)}\n`)

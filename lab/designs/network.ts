@@ -1,26 +1,36 @@
 import { execFileSync } from 'node:child_process'
+import { createHash } from 'node:crypto'
 import { chmodSync } from 'node:fs'
 import { join } from 'node:path'
 import type { ManagementNetwork } from '../fabric/network.ts'
 import { LabNode } from '../fabric/node.ts'
 import { unpackPackages } from '../util/unpack-packages.ts'
-import type { Design, DesignNode, NodeScripts } from './design.ts'
+import { type DesignNode, type NetworkLayout, type NodeScripts, UNMANAGED_SWITCH } from './design.ts'
 
-const START_FRR = `install -o frr -g frr -m 640 /etc/lab/frr.conf /etc/frr/frr.conf
-echo 'watchfrr_options="--restart-timeout=300"' >>/etc/frr/daemons
-/usr/lib/frr/frrinit.sh start >/var/log/frr-start.log 2>&1`
+/** Starts the daemons that are not running. There is no watchfrr, so one that a change stops stays stopped. */
+const buildFrrStartScript = (daemons: readonly string[]) => `#!/bin/sh
+install -d -o frr -g frr /run/frr
+for name in zebra staticd ${daemons.join(' ')}; do
+  kill -0 "$(cat /run/frr/$name.pid)" || /usr/lib/frr/$name --daemon --profile traditional --vty_port 0
+done </dev/null >/dev/null 2>&1
+vtysh --boot
+`
+
+/** Derives a MAC address from a name, so that link-local addresses are the same in every run. */
+export const deriveMac = (name: string): string =>
+  `02${createHash('md5').update(name).digest('hex').slice(0, 10).replace(/../g, ':$&')}`
 
 /** The mount is private to the node. */
 const hidePrograms = (...paths: string[]) => paths.map((path) => `mount --bind /dev/null ${path}`)
 
-/** The nodes of a design, each with an agent. One more node holds the unmanaged switches. */
+/** The nodes of a design. One more node holds the unmanaged switches. */
 export class DesignNetwork {
-  private readonly design: Design
+  private readonly design: NetworkLayout
   private readonly management: ManagementNetwork
   private readonly nodes: ReadonlyMap<string, LabNode>
   private readonly switches: LabNode
 
-  constructor(design: Design, folder: string, management: ManagementNetwork) {
+  constructor(design: NetworkLayout, folder: string, management: ManagementNetwork) {
     this.design = design
     this.management = management
     this.nodes = new Map(
@@ -35,19 +45,23 @@ export class DesignNetwork {
     return node
   }
 
+  private get monitoredNodes(): LabNode[] {
+    return [...this.nodes.values()].filter(({ name }) => !this.design.nodes[name]!.lacksAgent)
+  }
+
   /** Creates the nodes and links and starts their daemons. Needs root. */
   async create(): Promise<void> {
     const nodes = Object.entries(this.design.nodes)
     for (const [name, node] of nodes) this.writeFiles(this.getNode(name), node)
     await Promise.all([this.switches, ...this.nodes.values()].map((node) => node.create()))
-    this.management.network.join([...this.nodes.values()])
+    this.management.network.join(this.monitoredNodes)
     await this.connectSegments()
     await this.run(Object.fromEntries(nodes.map(([name, node], i) => [name, buildStartScript(node, i)])))
   }
 
   async startAgents(): Promise<void> {
     const netq = join(this.management.checkout, 'bin/netq')
-    await Promise.all([...this.nodes.values()].map((node) => node.script(`${netq} config start agent`)))
+    await Promise.all(this.monitoredNodes.map((node) => node.script(`${netq} config start agent`)))
   }
 
   /** Rejects if a command fails. */
@@ -63,22 +77,31 @@ export class DesignNetwork {
     await Promise.all([this.switches, ...this.nodes.values()].map((node) => node.remove()))
   }
 
-  private writeFiles(node: LabNode, { frr, keepalived }: DesignNode): void {
+  private writeFiles(node: LabNode, { frr, keepalived, files = {} }: DesignNode): void {
+    const writeProgram = (name: string, text: string) => {
+      node.write(`etc/lab/${name}`, text)
+      chmodSync(join(node.root, 'etc/lab', name), 0o755)
+    }
+    for (const [name, text] of Object.entries(files)) writeProgram(name, text)
+    // lldpd looks its own name up, and would wait for a name server behind the default route.
+    node.write('etc/hosts', `127.0.0.1 localhost ${node.name}\n`)
     node.write('etc/netq/netq.yml', `netq-agent:\n  servers: [${this.management.servers}]\n`)
     node.write(
       'etc/lldpd.d/lab.conf',
-      'configure lldp tx-interval 2\nconfigure system interface pattern *,!eth0\n',
+      'configure lldp tx-interval 2\nconfigure system interface pattern *,!eth0,!guest*\n',
     )
-    if (frr) node.write('etc/lab/frr.conf', frr.text)
+    if (frr) {
+      node.write('etc/lab/frr.conf', frr.text)
+      writeProgram('start-frr', buildFrrStartScript(frr.daemons))
+    }
     if (keepalived === undefined) return
     const root = unpackPackages('keepalived', 'libnl-3-200', 'libnl-genl-3-200', 'libsnmp40')
     const libraries = `$(printf '%s:' ${root}/lib/*-gnu ${root}/usr/lib/*-gnu)`
     node.write('etc/keepalived/keepalived.conf', keepalived)
-    node.write(
-      'etc/lab/start-keepalived',
+    writeProgram(
+      'start-keepalived',
       `#!/bin/sh\nLD_LIBRARY_PATH=${libraries}/usr/lib exec ${root}/usr/sbin/keepalived\n`,
     )
-    chmodSync(join(node.root, 'etc/lab/start-keepalived'), 0o755)
   }
 
   private async connectSegments(): Promise<void> {
@@ -86,14 +109,16 @@ export class DesignNetwork {
     const switching: string[] = []
     const scripts: Record<string, string> = {}
     for (const [i, segment] of this.design.segments.entries()) {
-      const ends = segment.map((text) => {
-        const [name = '', port = '', ...addresses] = text.replace(':', ' ').split(' ')
-        const commands = addresses.map((ip) => `ip addr add ${ip} dev ${port}\n`).join('')
-        scripts[name] = `${scripts[name] ?? ''}echo 0 >/proc/sys/net/ipv6/conf/${port}/accept_dad
+      const ends = segment
+        .filter((text) => text !== UNMANAGED_SWITCH)
+        .map((text) => {
+          const [name = '', port = '', ...addresses] = text.replace(':', ' ').split(' ')
+          const commands = addresses.map((ip) => `ip addr add ${ip} dev ${port}\n`).join('')
+          scripts[name] = `${scripts[name] ?? ''}echo 0 >/proc/sys/net/ipv6/conf/${port}/accept_dad
 ip link set ${port} up\n${commands}`
-        return `${port} netns ${this.getNode(name).namespace}`
-      })
-      if (ends.length === 2) {
+          return `${port} address ${deriveMac(`${name} ${port}`)} netns ${this.getNode(name).namespace}`
+        })
+      if (segment.length === 2) {
         links.push(`link add ${ends[0]} type veth peer name ${ends[1]}\n`)
         continue
       }
@@ -109,14 +134,19 @@ ip link set ${port} up\n${commands}`
   }
 }
 
-function buildStartScript({ setup, frr, keepalived, isHost, lacksLldpd }: DesignNode, index: number): string {
+function buildStartScript(node: DesignNode, index: number): string {
+  const { setup, frr, keepalived, isHost, lacksLldpd, lacksAgent } = node
   const forwards = Number(Boolean(frr ?? keepalived) && !isHost)
   return [
-    `ip link set lo up; ip addr add 10.99.1.${index + 20}/24 dev eth0; ip link set eth0 up`,
+    'ip link set lo up',
+    lacksAgent ? '' : `ip addr add 10.99.1.${index + 20}/24 dev eth0; ip link set eth0 up`,
     `echo ${forwards} >/proc/sys/net/ipv4/ip_forward; echo ${forwards} >/proc/sys/net/ipv6/conf/all/forwarding`,
     setup ?? '',
     ...(frr
-      ? [...frr.daemons.map((name) => `sed -i s/^${name}=no/${name}=yes/ /etc/frr/daemons`), START_FRR]
+      ? [
+          ...frr.daemons.map((name) => `sed -i s/^${name}=no/${name}=yes/ /etc/frr/daemons`),
+          'install -o frr -g frr -m 640 /etc/lab/frr.conf /etc/frr/frr.conf; start-frr',
+        ]
       : hidePrograms('/usr/bin/vtysh', '/etc/frr/daemons')),
     ...(lacksLldpd
       ? hidePrograms('/usr/sbin/lldpd', '/usr/sbin/lldpcli')

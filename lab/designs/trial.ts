@@ -3,15 +3,13 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { LabNetwork } from '../cluster/netns.ts'
-import { type CommandOutput, runNetqInProcess } from '../cluster/run-cli.ts'
-import { LabServer } from '../cluster/server.ts'
-import { ImpactTrial, listFailures, waitForCables } from '../fabric/impact-trial.ts'
+import type { CommandOutput } from '../cluster/run-cli.ts'
 import { removeFolder, runCleanups } from '../util/cleanup.ts'
 import { until } from '../util/until.ts'
 import type { Design, DesignChange, NetworkState } from './design.ts'
 import { DesignNetwork } from './network.ts'
+import { DesignServer, SERVER } from './server.ts'
 
-const SERVER = { name: 'ts01', address: '10.99.1.5' }
 /** A single server has no replicas or backups, and the nodes have no time daemon. */
 const CHECK_ALL = ['check', 'all', 'exclude', 'cluster,ntp']
 
@@ -37,24 +35,21 @@ export class DesignTrial {
   private readonly quietMs: number | undefined
   private readonly folder = mkdtempSync(join(tmpdir(), 'd-'))
   private readonly management: LabNetwork
-  private readonly server: LabServer
+  private readonly server: DesignServer
   private readonly network: DesignNetwork
   /** The IDs of the alerts that faults have caused. */
   private readonly expectedAlerts = new Set<string>()
 
   constructor(design: Design, { checkout, prefix, quietMs }: TrialOptions) {
-    const { name, address } = SERVER
     this.design = design
     this.quietMs = quietMs
     this.management = new LabNetwork(prefix, [SERVER])
-    this.server = new LabServer(name, address, join(this.folder, name), this.management.inside(address))
-    this.server.extras = quietMs === undefined ? ['netq-history'] : ['netq-history', 'netq-notifier']
-    const management = { network: this.management, servers: [address], checkout }
+    this.server = new DesignServer(this.folder, this.management, quietMs !== undefined)
+    const management = { network: this.management, servers: [SERVER.address], checkout }
     this.network = new DesignNetwork(design, join(this.folder, 'nodes'), management)
   }
 
-  readonly netq = (...words: string[]): Promise<CommandOutput> =>
-    runNetqInProcess(words, { ...process.env, NETQ_ROOT: this.server.paths.root })
+  readonly netq = (...words: string[]): Promise<CommandOutput> => this.server.netq(...words)
 
   /** Starts everything, expects a healthy network, and has netq learn what works. */
   async start(): Promise<void> {
@@ -63,11 +58,9 @@ export class DesignTrial {
     await Promise.all([this.server.start(), this.network.create()])
     await this.waitForState(healthy)
     await this.network.startAgents()
-    await this.waitForOutput(['check', 'agents'], 0, [
-      new RegExp(`Checked nodes: ${Object.keys(nodes).length}\\b`, 'i'),
-    ])
+    await this.server.waitForAgents(Object.keys(nodes).length)
     await this.expectHealthy(healthy)
-    await this.waitForOutput(['config', 'ts', 'learn', 'baseline'], 0)
+    await this.server.waitForOutput(['config', 'ts', 'learn', 'baseline'], 0)
   }
 
   /** Makes a change, expects netq to judge it correctly, and undoes it. */
@@ -76,7 +69,7 @@ export class DesignTrial {
     await (change.findings ? this.expectFault(change) : this.expectHealthy(change))
     await this.network.run(change.undo)
     await this.waitForState(this.design.healthy)
-    await this.waitForOutput(CHECK_ALL, 0)
+    await this.server.waitForOutput(CHECK_ALL, 0)
     if (!change.findings || this.quietMs === undefined) return
     await until(
       'the alerts resolve',
@@ -84,24 +77,6 @@ export class DesignTrial {
       120_000,
     )
     for (const { id } of await this.listAlerts()) this.expectedAlerts.add(id)
-  }
-
-  /** Fails each node and link in turn, and compares `show impact` with pings. */
-  async testImpact(print: (line: string) => void): Promise<void> {
-    const { nodes, segments, healthy } = this.design
-    const ends = segments.map((segment) =>
-      segment.map((text) => text.split(/[: ]/)).map(([node = '', port = '']) => ({ node, port })),
-    )
-    const cables = ends.filter(
-      (ports) => ports.length === 2 && !ports.some(({ node }) => nodes[node]!.lacksLldpd),
-    )
-    const waitUntilHealthy = async () => {
-      await this.expectHealthy(healthy)
-      await waitForCables(this.netq, cables.length)
-    }
-    await waitUntilHealthy()
-    const members = Object.keys(nodes).map((name) => this.network.getNode(name))
-    await new ImpactTrial(members, this.netq, waitUntilHealthy).runAll(listFailures(ends), print)
   }
 
   async remove(): Promise<void> {
@@ -116,18 +91,18 @@ export class DesignTrial {
   private async expectHealthy(state: NetworkState): Promise<void> {
     await this.waitForState(state)
     await this.compareTraces(state)
-    await this.waitForOutput(CHECK_ALL, 0)
+    await this.server.waitForOutput(CHECK_ALL, 0)
     if (this.quietMs === undefined) return
     await sleep(this.quietMs)
     const [alert] = await this.listNewAlerts()
     if (alert) throw new Error(`an alert fired on a healthy network: ${alert.summary}`)
-    await this.waitForOutput(CHECK_ALL, 0)
+    await this.server.waitForOutput(CHECK_ALL, 0)
   }
 
   private async expectFault(change: DesignChange): Promise<void> {
     await this.waitForState(change)
     for (const [check, lines] of Object.entries(change.findings!))
-      await this.waitForOutput(['check', check], 1, lines)
+      await this.server.waitForOutput(['check', check], 1, lines)
     await this.compareTraces(change)
     if (this.quietMs !== undefined)
       await until('an alert fires', async () => (await this.listNewAlerts()).length > 0)
@@ -157,18 +132,6 @@ export class DesignTrial {
         throw new Error(`\n${out}${err}`)
       })
     }
-  }
-
-  private async waitForOutput(
-    words: readonly string[],
-    wanted: number,
-    lines: readonly RegExp[] = [],
-  ): Promise<void> {
-    await until(`netq ${words.join(' ')} exits with ${wanted}`, async () => {
-      const { out, err, status } = await this.netq(...words)
-      if (status === wanted && lines.every((line) => line.test(out))) return true
-      throw new Error(`status ${status}\n${out}${err}`)
-    })
   }
 
   private async listAlerts(): Promise<ShownAlert[]> {

@@ -1,0 +1,48 @@
+/** Runs in each node for the life of the network, because starting Node for every request would be too slow. */
+
+import { writeFileSync } from 'node:fs'
+import { execCommand } from '../../../src/agent/sources/exec.ts'
+import { errorMessage } from '../../../src/platform/log.ts'
+import { SnapshotCollector, type TableSelection } from './collector.ts'
+import { listenForProbes, listUnanswered } from './prober.ts'
+
+const collector = new SnapshotCollector()
+
+async function read(script: string): Promise<string> {
+  const result = await execCommand({ argv: ['sh', '-c', script] }, 60_000, new AbortController().signal)
+  if (result.kind !== 'output') throw new Error(JSON.stringify(result))
+  return result.text
+}
+
+const operations = {
+  read,
+  probe: listUnanswered,
+  collect: (selection: TableSelection) => collector.collect(selection),
+  /** Forgets neighbors and path MTUs, as the kernel would within minutes. */
+  async flushCaches(_: null): Promise<void> {
+    for (const version of [4, 6]) writeFileSync(`/proc/sys/net/ipv${version}/route/flush`, '1')
+    await read('exec ip neigh flush all')
+  },
+}
+export type NodeOperations = typeof operations
+
+export interface NodeRequest {
+  readonly id: number
+  readonly name: keyof NodeOperations
+  readonly argument: unknown
+}
+
+export interface NodeReply {
+  readonly id: number
+  readonly result?: unknown
+  readonly error?: string
+}
+
+listenForProbes()
+process.on('disconnect', () => process.exit())
+process.on('message', ({ id, name, argument }: NodeRequest) => {
+  operations[name](argument as never).then(
+    (result) => process.send!({ id, result } satisfies NodeReply),
+    (error: unknown) => process.send!({ id, error: errorMessage(error) } satisfies NodeReply),
+  )
+})

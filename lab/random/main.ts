@@ -1,0 +1,122 @@
+import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join, resolve } from 'node:path'
+import { errorMessage } from '../../src/platform/log.ts'
+import { formatDuration } from '../../src/text/format/duration.ts'
+import { findFabricBlocker } from '../fabric/network.ts'
+import { waitForStopSignal } from '../util/wait-signal.ts'
+import { KNOWN_FAILURES } from './known-failures.ts'
+import { createPlan, describePlan, type NetworkPlan } from './network/plan.ts'
+import { parseOptions, type RandomLabOptions, USAGE } from './options.ts'
+import { describeCase, readCase, toCaseName, writeCase } from './saved-case.ts'
+import { formatSignature } from './score/outcome.ts'
+import { formatMix, RunTally } from './score/tally.ts'
+import { SeedRun } from './seed-run.ts'
+import { replayTrial } from './server/replay.ts'
+import { shrinkCase } from './shrink.ts'
+
+/** This file is bundled as dist/random.js. */
+const environment = { checkout: dirname(import.meta.dirname), prefix: `nq${process.pid}-` }
+const interruption = new AbortController()
+const { signal } = interruption
+
+const print = (line: string) => void process.stdout.write(`${line}\n`)
+/** npm runs scripts in the checkout. */
+const resolveArgument = (path: string) => resolve(process.env.INIT_CWD ?? '.', path)
+
+async function main(words: string[]): Promise<number> {
+  const options = parseOptions(words)
+  if (typeof options === 'string') {
+    const isHelp = words.includes('--help')
+    process[isHelp ? 'stdout' : 'stderr'].write(
+      isHelp ? USAGE : `lab: ${options}. Nothing was started.\n${USAGE}`,
+    )
+    return isHelp ? 0 : 2
+  }
+  if (options.replay !== undefined) return replay(resolveArgument(options.replay))
+  const blocker = findFabricBlocker()
+  if (blocker !== undefined) throw new Error(`${blocker}. Nothing was started`)
+  void waitForStopSignal().then(() => {
+    print('Stopping after the current changes.')
+    interruption.abort()
+  })
+  const status = await (options.shrink === undefined
+    ? runSeeds(options)
+    : shrink(resolveArgument(options.shrink)))
+  return signal.aborted ? 130 : status
+}
+
+async function replay(path: string): Promise<number> {
+  const saved = readCase(path)
+  print(describeCase(saved).slice(0, -1).join('\n'))
+  const failures = (await replayTrial(saved.trial)).outcomes.flatMap(({ failure }) => failure ?? [])
+  const bySignature = Map.groupBy(failures, formatSignature)
+  for (const [signature, [first, ...others]] of bySignature)
+    print(`${signature}${others.length > 0 ? ` (${others.length + 1} times)` : ''}\n  ${first!.text}`)
+  const isFailing = bySignature.has(formatSignature(saved.failure))
+  print(`The saved failure, ${formatSignature(saved.failure)}, ${isFailing ? 'remains' : 'is gone'}.`)
+  return Number(isFailing)
+}
+
+async function shrink(path: string): Promise<number> {
+  const shrunk = await shrinkCase(readCase(path), environment, { signal, print })
+  writeCase(path, shrunk)
+  print(`Saved ${path}:\n  ${describeCase(shrunk).join('\n  ')}`)
+  return 0
+}
+
+async function runSeeds(options: RandomLabOptions): Promise<number> {
+  const startedAt = performance.now()
+  const out =
+    options.out === undefined ? mkdtempSync(join(tmpdir(), 'netq-random-')) : resolveArgument(options.out)
+  mkdirSync(out, { recursive: true })
+  const plans = Array.from({ length: options.networks }, (_, i) => createPlan(options.seed + i))
+  print(formatMix(plans))
+  const tally = new RunTally()
+  const problems: string[] = []
+  let hasFailed = false
+  const runSeed = async (plan: NetworkPlan) => {
+    const onProblem = (text: string) => void problems.push(`seed ${plan.seed}: ${text}`)
+    const settings = { ...environment, changes: options.changes, usesRealServer: options.real, signal }
+    await new SeedRun(plan, { ...settings, onProblem, onTrial: tally.add.bind(tally) })
+      .run()
+      .catch((error) => {
+        hasFailed ||= !signal.aborted
+        onProblem(errorMessage(error))
+      })
+    print(
+      `${String(tally.changes.length).padStart(5)} changes after seed ${plan.seed}: ${describePlan(plan)}`,
+    )
+  }
+  const queue = plans.values()
+  const work = async () => {
+    for (const plan of queue) if (!signal.aborted) await runSeed(plan)
+  }
+  await Promise.all(Array.from({ length: options.jobs }, work))
+  print(`\n${tally.formatChanges()}\n${tally.formatScore()}`)
+  for (const problem of problems) print(`Trouble in the lab, ${problem}`)
+  saveExamples(tally, out)
+  const unlisted = new Set([...tally.examples.values()].map(({ failure }) => failure.kind)).difference(
+    KNOWN_FAILURES,
+  )
+  if (unlisted.size > 0) print(`Not among the known failures: ${[...unlisted].join(', ')}`)
+  print(`The run took ${formatDuration(1000 * Math.round((performance.now() - startedAt) / 1000))}.`)
+  return Number(hasFailed || unlisted.size > 0)
+}
+
+function saveExamples(tally: RunTally, out: string): void {
+  const entries = [...tally.countFailures()].sort().map(([signature, count]) => {
+    const example = tally.examples.get(signature)!
+    const name = `${toCaseName(example.failure)}.json`
+    writeCase(join(out, name), example)
+    return [`${signature} (${count}): ${name}`, ...describeCase(example)].join('\n  ')
+  })
+  writeFileSync(join(out, 'failures.txt'), entries.map((entry) => `${entry}\n`).join(''))
+  print(`An example of each of ${entries.length} failures is listed in ${join(out, 'failures.txt')}.`)
+}
+
+process.exitCode = await main(process.argv.slice(2)).catch((error: unknown) => {
+  process.stderr.write(`lab: ${errorMessage(error)}.\n`)
+  return 1
+})
+process.exit()

@@ -1,0 +1,63 @@
+import { randomInt } from 'node:crypto'
+import { parseArgs } from 'node:util'
+import { errorMessage } from '../../src/platform/log.ts'
+
+export interface RandomLabOptions {
+  /** The first of consecutive seeds. */
+  readonly seed: number
+  readonly networks: number
+  /** For each network. */
+  readonly changes: number
+  readonly jobs: number
+  readonly real: boolean
+  readonly out?: string
+  readonly replay?: string
+  readonly shrink?: string
+}
+
+export const USAGE = `Usage: npm run lab -- random [option]...
+  --seed S       the first seed (default: a new one)
+  --networks N   the number of networks, with consecutive seeds (default 6)
+  --changes N    the changes to each network (default 10)
+  --jobs N       the networks that run at the same time (default 4)
+  --real         use real agents and a real server; a change then takes about 2 minutes
+  --out DIR      where to save an example of each failure (default: a new temporary directory)
+  --replay FILE  score a saved case again, without a network
+  --shrink FILE  replace a saved case with the smallest network that still shows its failure
+`
+
+const RANGES = { seed: [0, 2 ** 31 - 1], networks: [1, 10_000], changes: [0, 100], jobs: [1, 32] } as const
+
+/** Returns the options, or what is wrong with the words. */
+export function parseOptions(args: string[]): RandomLabOptions | string {
+  const text = { type: 'string' } as const
+  const files = { out: text, replay: text, shrink: text }
+  const options = {
+    seed: text,
+    networks: text,
+    changes: text,
+    jobs: text,
+    real: { type: 'boolean' },
+    ...files,
+  } as const
+  try {
+    const { values } = parseArgs({ args, options })
+    const readNumber = (name: keyof typeof RANGES, fallback: number) => {
+      const [value = String(fallback), [min, max]] = [values[name], RANGES[name]]
+      if (/^\d+$/.test(value) && Number(value) >= min && Number(value) <= max) return Number(value)
+      throw new Error(`--${name} needs a number from ${min} to ${max}, but got "${value}"`)
+    }
+    if ((values.replay ?? values.shrink) !== undefined && Object.keys(values).length > 1)
+      throw new Error('--replay and --shrink take no other option')
+    return {
+      ...values,
+      seed: readNumber('seed', randomInt(10 ** 6, 10 ** 9)),
+      networks: readNumber('networks', 6),
+      changes: readNumber('changes', 10),
+      jobs: readNumber('jobs', 4),
+      real: values.real === true,
+    }
+  } catch (error) {
+    return errorMessage(error).split(/\.\s/)[0]!
+  }
+}

@@ -1,0 +1,75 @@
+/** What a trial observed. It is plain data, so that it can be saved and scored again without a network. */
+
+import type { CollectionFailure } from '../../src/model/queries/store-reader.ts'
+import type { NetworkPlan } from './network/plan.ts'
+
+export const PROBE_PORT = 8080
+export const PROBE_KINDS = ['ping', 'large', 'tcp'] as const
+
+export interface NodeFacts {
+  readonly name: string
+  readonly hasAgent: boolean
+  /** The provider answers probes, and sends none. */
+  readonly isOutside: boolean
+  /** One address per IP version: a host's on its LAN, and a router's loopback. */
+  readonly endpoints: readonly string[]
+  /** The addresses on links and of gateways. They are only pinged. */
+  readonly otherAddresses: readonly string[]
+}
+
+export interface NetworkFacts {
+  readonly nodes: readonly NodeFacts[]
+}
+
+/** `<kind> <source address> <destination address>` */
+export type Probe = string
+
+export function parseProbe(probe: Probe) {
+  const [kind, from = '', to = ''] = probe.split(' ')
+  return { kind: kind as (typeof PROBE_KINDS)[number], from, to }
+}
+
+export interface Change {
+  readonly node: string
+  /** The part of the node's state that it changes, such as `route`. */
+  readonly family: string
+  readonly summary: string
+  /** Shell scripts. */
+  readonly apply: string
+  readonly undo: string
+  /** The arguments of `show impact` that describe it, if it takes the node or one of its ports down. */
+  readonly impactArguments?: readonly string[]
+}
+
+/** What an agent sends. */
+export interface AgentReport {
+  /** Batch lines. The first report of a trial has all rows, and the others the differences. */
+  readonly lines: readonly string[]
+  readonly unreadable?: Readonly<Record<string, CollectionFailure>>
+}
+
+/** The network once it has converged. */
+export interface NetworkState {
+  readonly unanswered: readonly Probe[]
+  /** By node. */
+  readonly reports: Readonly<Record<string, AgentReport>>
+}
+
+export interface ChangeEffect extends NetworkState {
+  /** What the changed node reported at once, before the others reacted. */
+  readonly firstReport?: AgentReport
+  /** The endpoints that the changed node no longer has on an interface that is up. */
+  readonly withdrawn: readonly string[]
+}
+
+/** One change, or several that overlap, from a healthy network back to it. */
+export interface Trial {
+  readonly plan: NetworkPlan
+  readonly facts: NetworkFacts
+  /** In epoch milliseconds. Rows have times from around then. */
+  readonly recordedAt: number
+  readonly healthy: NetworkState
+  readonly steps: readonly { readonly change: Change; readonly effect: ChangeEffect }[]
+  /** Absent if the network did not recover when the changes were undone. */
+  readonly repaired?: NetworkState | undefined
+}

@@ -1,0 +1,82 @@
+/** What the packets say about a change. Nothing here asks netq. */
+
+import { getVersion } from '../network/draft.ts'
+import {
+  type Change,
+  type ChangeEffect,
+  type NetworkFacts,
+  type NetworkState,
+  type NodeFacts,
+  PROBE_KINDS,
+  type Probe,
+  parseProbe,
+} from '../recording.ts'
+
+/** Lists the probes that a node sends: all kinds to the other endpoints, and pings to the other addresses. */
+export function listProbes({ nodes }: NetworkFacts, source: NodeFacts): Probe[] {
+  const others = source.isOutside ? [] : nodes.filter((node) => node !== source)
+  return source.endpoints.flatMap((from) => {
+    const toProbes = (kind: string, targets: readonly string[]) =>
+      targets.filter((to) => getVersion(to) === getVersion(from)).map((to) => `${kind} ${from} ${to}`)
+    const endpoints = others.flatMap((node) => node.endpoints)
+    const addresses = others.flatMap((node) => node.otherAddresses)
+    return [...toProbes('ping', addresses), ...PROBE_KINDS.flatMap((kind) => toProbes(kind, endpoints))]
+  })
+}
+
+/** Returns undefined if the address is no endpoint. */
+export const findOwner = ({ nodes }: NetworkFacts, ip: string): NodeFacts | undefined =>
+  nodes.find(({ endpoints }) => endpoints.includes(ip))
+
+export const listEndpointProbes = (facts: NetworkFacts): Probe[] =>
+  facts.nodes.flatMap((node) => listProbes(facts, node)).filter((one) => findOwner(facts, parseProbe(one).to))
+
+export function isEndpointPing(facts: NetworkFacts, probe: Probe): boolean {
+  const { kind, to } = parseProbe(probe)
+  return kind === 'ping' && findOwner(facts, to) !== undefined
+}
+
+/** The names of the two nodes of a probe between endpoints. */
+export function listEnds(facts: NetworkFacts, probe: Probe): string[] {
+  const { from, to } = parseProbe(probe)
+  return [from, to].map((ip) => findOwner(facts, ip)!.name)
+}
+
+/**
+ * - `outage`: pings between endpoints are lost.
+ * - `partial`: only large pings or TCP connections are.
+ * - `agentless` and `withdrawal` are counted apart.
+ */
+export const CHANGE_CLASSES = ['outage', 'partial', 'harmless', 'agentless', 'withdrawal'] as const
+export type ChangeClass = (typeof CHANGE_CLASSES)[number]
+
+export interface PacketVerdict {
+  readonly class: ChangeClass
+  /** The probes between endpoints that were answered before, and no longer are. Pings come first. */
+  readonly lost: readonly Probe[]
+  /** True if a link's or gateway's address is lost for some, and still answers others. It may page or not. */
+  readonly hasSideLoss: boolean
+}
+
+export function classifyChange(
+  facts: NetworkFacts,
+  before: NetworkState,
+  change: Change,
+  { unanswered, withdrawn }: ChangeEffect,
+): PacketVerdict {
+  const [earlier, now] = [new Set(before.unanswered), new Set(unanswered)]
+  const all = [...now.difference(earlier)]
+  const rank = (probe: Probe) => PROBE_KINDS.indexOf(parseProbe(probe).kind)
+  const lost = all.filter((probe) => findOwner(facts, parseProbe(probe).to)).sort((a, b) => rank(a) - rank(b))
+  const answered = facts.nodes.flatMap((node) => listProbes(facts, node)).filter((probe) => !now.has(probe))
+  const alive = new Set(answered.map((probe) => parseProbe(probe).to))
+  const hasSideLoss = all.some((probe) => !lost.includes(probe) && alive.has(parseProbe(probe).to))
+  const isWithdrawn = (probe: Probe) => probe.split(' ').some((word) => withdrawn.includes(word))
+  const findClass = (): ChangeClass => {
+    if (!facts.nodes.find(({ name }) => name === change.node)!.hasAgent) return 'agentless'
+    if (lost.length === 0) return 'harmless'
+    if (lost.every(isWithdrawn)) return 'withdrawal'
+    return rank(lost[0]!) === 0 ? 'outage' : 'partial'
+  }
+  return { class: findClass(), lost, hasSideLoss }
+}

@@ -1,0 +1,46 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { ANY_TABLE } from '../../../src/model/change-gate/patterns.ts'
+import { DesignServer } from '../../designs/server.ts'
+import type { LiveNetwork } from '../live/live-network.ts'
+import type { GateAnswer, ScoredServer } from '../score/answers.ts'
+
+/** A real telemetry server, fed by a real agent on each monitored node, and asked through the CLI. */
+export class RealServer implements ScoredServer {
+  private readonly network: LiveNetwork
+  private readonly server: DesignServer
+  private changeCount = 0
+
+  constructor(network: LiveNetwork) {
+    this.network = network
+    this.server = new DesignServer(network.folder, network.management, true)
+  }
+
+  async start(): Promise<void> {
+    await this.server.start()
+    await this.network.nodes.startAgents()
+    await this.server.waitForAgents(this.network.facts.nodes.filter(({ hasAgent }) => hasAgent).length)
+  }
+
+  async ask<T>(...words: string[]): Promise<T> {
+    const { out, err, status } = await this.server.netq(...words, 'json')
+    if (status > 2 || out === '') throw new Error(`netq ${words.join(' ')} failed: ${out}${err}`)
+    return JSON.parse(out) as T
+  }
+
+  wait(ms: number): Promise<void> {
+    return sleep(ms)
+  }
+
+  async beginChange(): Promise<void> {
+    await this.server.waitForOutput(['change', 'begin', `c${++this.changeCount}`, 'expect', ANY_TABLE], 0)
+  }
+
+  /** The scorer has waited already. */
+  endChange(): Promise<GateAnswer> {
+    return this.ask('change', 'end', `c${this.changeCount}`, 'settle', '2s', 'timeout', '1m')
+  }
+
+  stop(): Promise<void> {
+    return this.server.stop()
+  }
+}
