@@ -84,7 +84,7 @@ export class DesignNetwork {
     }
     for (const [name, text] of Object.entries(files)) writeProgram(name, text)
     // lldpd looks its own name up, and would wait for a name server behind the default route.
-    node.write('etc/hosts', `127.0.0.1 localhost ${node.name}\n`)
+    node.write('etc/hosts', `127.0.0.1 localhost\n127.0.1.1 ${node.name}\n`)
     node.write('etc/netq/netq.yml', `netq-agent:\n  servers: [${this.management.servers}]\n`)
     node.write(
       'etc/lldpd.d/lab.conf',

@@ -36,10 +36,12 @@ export function isEndpointPing(facts: NetworkFacts, probe: Probe): boolean {
   return kind === 'ping' && findOwner(facts, to) !== undefined
 }
 
-/** The names of the two nodes of a probe between endpoints. */
-export function listEnds(facts: NetworkFacts, probe: Probe): string[] {
+/** Returns the names of the two nodes of a probe. */
+export function listEnds({ nodes }: NetworkFacts, probe: Probe): string[] {
   const { from, to } = parseProbe(probe)
-  return [from, to].map((ip) => findOwner(facts, ip)!.name)
+  const findNode = (ip: string) =>
+    nodes.find((node) => [...node.endpoints, ...node.otherAddresses].includes(ip))!
+  return [findNode(from).name, findNode(to).name]
 }
 
 /**

@@ -1,9 +1,10 @@
 /** Compares netq's answers with the packets. Each function returns what is wrong, if anything. */
 
 import type { OutageJson } from '../../../src/model/outages/outage-json.ts'
-import type { Change, Probe } from '../recording.ts'
+import type { Change, NetworkFacts, Probe } from '../recording.ts'
 import type { AlertAnswer, ChecksAnswer, GateAnswer, ImpactAnswer, TraceAnswer } from './answers.ts'
 import type { Failure } from './outcome.ts'
+import { isEndpointPing, listEnds } from './packets.ts'
 
 const describeAlert = ({ severity, summary }: AlertAnswer) => `${severity} ${summary}`
 
@@ -58,15 +59,20 @@ export function scoreCause(
 }
 
 /**
- * Whoever is named must have lost traffic, and one end of each lost pair must be named.
- * @param lostPairs the nodes of all that the changes in effect have lost
+ * Each affected node must have lost something, and one end of each lost ping between endpoints must be named.
+ * @param lost all that the changes in effect have lost
  */
 export function scoreVictims(
+  facts: NetworkFacts,
   outages: readonly OutageJson[],
-  lostPairs: readonly (readonly string[])[],
+  lost: readonly Probe[],
 ): Failure<'victims'> | undefined {
+  const victims = new Set(lost.flatMap((probe) => listEnds(facts, probe)))
+  const lostPairs = lost
+    .filter((probe) => isEndpointPing(facts, probe))
+    .map((probe) => listEnds(facts, probe))
   const affected = outages.flatMap((outage) => outage.affected)
-  const bystander = affected.find((name) => !lostPairs.flat().includes(name))
+  const bystander = affected.find((name) => !victims.has(name))
   if (bystander)
     return { kind: 'wrong-victim', detail: '', text: `${bystander} is affected, and lost nothing` }
   const named = [

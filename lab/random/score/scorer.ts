@@ -162,10 +162,7 @@ export class TrialScorer {
     )
     this.add('outage record', outages.length > 0 ? undefined : { kind: 'missed-outage', ...missed })
     const allLost = new Set(state.unanswered).difference(new Set(healthy.unanswered))
-    const pairs = [...allLost]
-      .filter((probe) => isEndpointPing(facts, probe))
-      .map((one) => listEnds(facts, one))
-    if (outages.length > 0) this.add('victims', scoreVictims(outages, pairs))
+    if (outages.length > 0) this.add('victims', scoreVictims(facts, outages, [...allLost]))
     this.add('gate on a loss', scoreGateOnLoss(gate, detail))
   }
 
