@@ -14,7 +14,7 @@ export function describeTrace({ verdict, reason, isReply }: TraceAnswer): string
 
 export function scoreHealthyChecks({ verdict, checks }: ChecksAnswer): Failure<'healthy checks'> | undefined {
   const others = checks.filter((check) => check.applicable && check.verdict === verdict)
-  const detail = `${others[0]?.check} ${verdict}`
+  const detail = `${(others.find(({ check }) => check === 'reachability') ?? others[0])?.check} ${verdict}`
   const text = `check all is ${verdict}: ${others.map(({ check }) => check).join(', ')}`
   return verdict === 'passed' ? undefined : { kind: 'healthy-not-green', detail, text }
 }
