@@ -47,7 +47,7 @@ export type SystemName = keyof typeof SYSTEMS
 const KERNEL_PACKAGES = [
   ...['udev', 'kmod', 'frr', 'frr-pythontools', 'ethtool', 'lldpd', 'curl', 'iputils-ping'],
   // libedit2 is for chrony, which conflicts with ntpsec and is only unpacked.
-  ...['libteam-utils', 'ntpsec', 'libedit2'],
+  ...['libteam-utils', 'ntpsec', 'libedit2', 'fping'],
 ]
 /** The user name in the NetQ HA guide. */
 export const OPERATOR = 'cumulus'
