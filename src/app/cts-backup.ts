@@ -41,7 +41,7 @@ export async function runBackupCommand(argv: readonly string[], paths: InstallPa
     const ifDue = argv.includes('--due') && !consumeBackupRequest(paths)
     const { backup: settings } = await readNetqConfig(paths)
     const run = () => runBackups(paths, settings, log, ifDue)
-    return await (ifDue ? retryBriefly(run, log) : run())
+    return await (ifDue ? retryBriefly(run, paths, log) : run())
   } catch (error) {
     log.error(`backup failed: ${errorMessage(error)}`)
     return EXIT_STATUS.negative
@@ -49,13 +49,16 @@ export async function runBackupCommand(argv: readonly string[], paths: InstallPa
 }
 
 /** Redis restarts and resynchronizes when its server joins a cluster, which must not fail the unit. */
-async function retryBriefly(run: () => Promise<number>, log: Logger): Promise<number> {
+async function retryBriefly(run: () => Promise<number>, paths: InstallPaths, log: Logger): Promise<number> {
+  const earlier = new Set(listBackups(paths).map(({ name }) => name))
   const deadline = performance.now() + RETRY_PERIOD_MS
   for (let pauseMs = FIRST_RETRY_MS; ; pauseMs *= 2) {
     try {
       return await run()
     } catch (error) {
-      if (performance.now() + pauseMs > deadline) throw error
+      // Once a backup exists, another attempt would find none due, and hide the failure.
+      const hasNewBackup = listBackups(paths).some(({ name }) => !earlier.has(name))
+      if (hasNewBackup || performance.now() + pauseMs > deadline) throw error
       log.debug(`retrying the backup: ${errorMessage(error)}`)
       await delay(pauseMs)
     }
