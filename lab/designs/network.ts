@@ -106,7 +106,8 @@ export class DesignNetwork {
 
   private async connectSegments(): Promise<void> {
     const links: string[] = []
-    const switching: string[] = []
+    // An unmanaged switch sends nothing of its own.
+    const switching = ['echo 1 >/proc/sys/net/ipv6/conf/all/disable_ipv6']
     const scripts: Record<string, string> = {}
     for (const [i, segment] of this.design.segments.entries()) {
       const ends = segment

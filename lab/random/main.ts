@@ -1,6 +1,7 @@
-import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs'
+import { appendFileSync, createReadStream, mkdirSync, mkdtempSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
+import { createInterface } from 'node:readline'
 import { errorMessage } from '../../src/platform/log.ts'
 import { formatDuration } from '../../src/text/format/duration.ts'
 import { findFabricBlocker } from '../fabric/network.ts'
@@ -8,8 +9,9 @@ import { waitForStopSignal } from '../util/wait-signal.ts'
 import { KNOWN_FAILURES } from './known-failures.ts'
 import { createPlan, describePlan, type NetworkPlan } from './network/plan.ts'
 import { parseOptions, type RandomLabOptions, USAGE } from './options.ts'
+import type { Trial } from './recording.ts'
 import { describeCase, readCase, toCaseName, writeCase } from './saved-case.ts'
-import { formatSignature } from './score/outcome.ts'
+import { formatSignature, type TrialScore } from './score/outcome.ts'
 import { formatMix, RunTally } from './score/tally.ts'
 import { SeedRun } from './seed-run.ts'
 import { replayTrial } from './server/replay.ts'
@@ -33,6 +35,7 @@ async function main(words: string[]): Promise<number> {
     )
     return isHelp ? 0 : 2
   }
+  if (options.replay?.endsWith('.jsonl')) return replayRun(resolveArgument(options.replay))
   if (options.replay !== undefined) return replay(resolveArgument(options.replay))
   const blocker = findFabricBlocker()
   if (blocker !== undefined) throw new Error(`${blocker}. Nothing was started`)
@@ -58,6 +61,18 @@ async function replay(path: string): Promise<number> {
   return Number(isFailing)
 }
 
+/** Scores the trials of an earlier run with the present code. */
+async function replayRun(path: string): Promise<number> {
+  const [tally, plans] = [new RunTally(), new Map<number, NetworkPlan>()]
+  for await (const line of createInterface(createReadStream(path))) {
+    const trial = JSON.parse(line) as Trial
+    tally.add(trial, await replayTrial(trial, !plans.has(trial.plan.seed)))
+    plans.set(trial.plan.seed, trial.plan)
+  }
+  print(formatMix([...plans.values()]))
+  return Number(!report(tally, dirname(path)))
+}
+
 async function shrink(path: string): Promise<number> {
   const shrunk = await shrinkCase(readCase(path), environment, { signal, print })
   writeCase(path, shrunk)
@@ -73,17 +88,22 @@ async function runSeeds(options: RandomLabOptions): Promise<number> {
   const plans = Array.from({ length: options.networks }, (_, i) => createPlan(options.seed + i))
   print(formatMix(plans))
   const tally = new RunTally()
+  const trialsPath = join(out, 'trials.jsonl')
+  writeFileSync(trialsPath, '')
+  const onTrial = (trial: Trial, score: TrialScore) => {
+    tally.add(trial, score)
+    appendFileSync(trialsPath, `${JSON.stringify(trial)}\n`)
+  }
   const problems: string[] = []
   let hasFailed = false
   const runSeed = async (plan: NetworkPlan) => {
     const onProblem = (text: string) => void problems.push(`seed ${plan.seed}: ${text}`)
     const settings = { ...environment, changes: options.changes, usesRealServer: options.real, signal }
-    await new SeedRun(plan, { ...settings, onProblem, onTrial: tally.add.bind(tally) })
-      .run()
-      .catch((error) => {
-        hasFailed ||= !signal.aborted
-        onProblem(errorMessage(error))
-      })
+    await new SeedRun(plan, { ...settings, onProblem, onTrial }).run().catch((error) => {
+      if (signal.aborted) return
+      hasFailed = true
+      onProblem(errorMessage(error))
+    })
     print(
       `${String(tally.changes.length).padStart(5)} changes after seed ${plan.seed}: ${describePlan(plan)}`,
     )
@@ -93,15 +113,20 @@ async function runSeeds(options: RandomLabOptions): Promise<number> {
     for (const plan of queue) if (!signal.aborted) await runSeed(plan)
   }
   await Promise.all(Array.from({ length: options.jobs }, work))
-  print(`\n${tally.formatChanges()}\n${tally.formatScore()}`)
+  const hasOnlyKnownFailures = report(tally, out)
   for (const problem of problems) print(`Trouble in the lab, ${problem}`)
-  saveExamples(tally, out)
-  const unlisted = new Set([...tally.examples.values()].map(({ failure }) => failure.kind)).difference(
-    KNOWN_FAILURES,
-  )
-  if (unlisted.size > 0) print(`Not among the known failures: ${[...unlisted].join(', ')}`)
   print(`The run took ${formatDuration(1000 * Math.round((performance.now() - startedAt) / 1000))}.`)
-  return Number(hasFailed || unlisted.size > 0)
+  return Number(hasFailed || !hasOnlyKnownFailures)
+}
+
+/** Prints the score. Returns true if all its kinds of failure are known. */
+function report(tally: RunTally, out: string): boolean {
+  print(`\n${tally.formatChanges()}\n${tally.formatScore()}`)
+  saveExamples(tally, out)
+  const kinds = new Set([...tally.examples.values()].map(({ failure }) => failure.kind))
+  const unlisted = [...kinds.difference(KNOWN_FAILURES)]
+  if (unlisted.length > 0) print(`Not among the known failures: ${unlisted.join(', ')}`)
+  return unlisted.length === 0
 }
 
 function saveExamples(tally: RunTally, out: string): void {

@@ -19,10 +19,10 @@ export const USAGE = `Usage: npm run lab -- random [option]...
   --seed S       the first seed (default: a new one)
   --networks N   the number of networks, with consecutive seeds (default 6)
   --changes N    the changes to each network (default 10)
-  --jobs N       the networks that run at the same time (default 4)
+  --jobs N       the networks that run at the same time (default 6)
   --real         use real agents and a real server; a change then takes about 2 minutes
-  --out DIR      where to save an example of each failure (default: a new temporary directory)
-  --replay FILE  score a saved case again, without a network
+  --out DIR      where to save the trials and the failures (default: a new temporary directory)
+  --replay FILE  score a saved case, or the trials.jsonl of a run, again without a network
   --shrink FILE  replace a saved case with the smallest network that still shows its failure
 `
 
@@ -54,7 +54,7 @@ export function parseOptions(args: string[]): RandomLabOptions | string {
       seed: readNumber('seed', randomInt(10 ** 6, 10 ** 9)),
       networks: readNumber('networks', 6),
       changes: readNumber('changes', 10),
-      jobs: readNumber('jobs', 4),
+      jobs: readNumber('jobs', 6),
       real: values.real === true,
     }
   } catch (error) {

@@ -48,7 +48,7 @@ export class SeedRun {
     for (let builds = 0; !this.isOver; builds++) {
       if (builds === MAX_BUILDS) throw new Error(`the network broke for good ${MAX_BUILDS} times`)
       const network = new LiveNetwork(this.plan, this.options)
-      const server = this.options.usesRealServer ? new RealServer(network) : undefined
+      const server = this.options.usesRealServer ? new RealServer(network, this.options.signal) : undefined
       try {
         await network.start()
         await server?.start()
@@ -79,7 +79,8 @@ export class SeedRun {
       const repaired = await recorder.repair()
       const { trial } = recorder
       if (trial.repaired && trial.steps.length > 0) await scorer?.scoreRepair()
-      options.onTrial(trial, scorer?.score ?? (await replayTrial(trial, isFirst)))
+      if (isFirst || trial.steps.length > 0)
+        options.onTrial(trial, scorer?.score ?? (await replayTrial(trial, isFirst)))
       if (repaired) continue
       options.onProblem(`no recovery from: ${trial.steps.map(({ change }) => change.summary).join('; ')}`)
       return
@@ -96,7 +97,7 @@ export class SeedRun {
         return typeof result === 'string' ? undefined : result
       }
       await (scorer ? scorer.scoreChange(change, apply) : apply())
-      if (result === 'refused') continue
+      if (result === 'refused') return
       if (result === 'unsettled') return this.options.onProblem(`no convergence after: ${change.summary}`)
       this.remaining--
       const { facts, steps } = recorder.trial

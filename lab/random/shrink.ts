@@ -30,7 +30,13 @@ export async function shrinkCase(
       .filter(({ name }) => !tried.has(name))
       .slice(0, PARALLEL_ATTEMPTS)
     if (batch.length === 0) break
-    const results = await Promise.all(batch.map((reduction) => reproduce(reduction, saved, environment)))
+    const attempts = await Promise.allSettled(
+      batch.map((reduction) => reproduce(reduction, saved, environment)),
+    )
+    // Ctrl-C also stops the nodes.
+    const failed = attempts.find((attempt) => attempt.status === 'rejected')
+    if (failed && !signal?.aborted) throw failed.reason
+    const results = attempts.map((attempt) => (attempt.status === 'fulfilled' ? attempt.value : undefined))
     for (const [i, { name }] of batch.entries()) if (!results[i]) tried.add(name)
     const index = results.findIndex((result) => result !== undefined)
     if (index < 0) continue

@@ -15,6 +15,7 @@ interface KernelRoute extends KernelHop {
   readonly table?: string
   readonly protocol?: string
   readonly metric?: number
+  readonly prefsrc?: string
   readonly nexthops?: readonly KernelHop[]
 }
 
@@ -47,7 +48,7 @@ async function listRouteChanges(inspector: NodeInspector, version: IpVersion): P
     undo: toScript('del', key, target),
   })
   const changes = routes.flatMap((route): Candidate[] => {
-    const { dst, type, table, protocol = 'boot', metric = 0, nexthops } = route
+    const { dst, type, table, protocol = 'boot', metric = 0, prefsrc, nexthops } = route
     const place = table ? `${dst} table ${table}` : dst
     const key = metric ? `${place} metric ${metric}` : place
     const hop = nexthops?.[0] ?? route
@@ -60,7 +61,7 @@ async function listRouteChanges(inspector: NodeInspector, version: IpVersion): P
     if (protocol !== 'boot' && protocol !== 'kernel')
       return targets.map((one) => add(`${place} metric 1`, one))
     const original = type ?? nexthops?.map((one) => `nexthop ${formatHop(one)}`).join(' ') ?? formatHop(route)
-    const undo = toScript('replace', `${key} proto ${protocol}`, original)
+    const undo = toScript('replace', `${key} proto ${protocol}${prefsrc ? ` src ${prefsrc}` : ''}`, original)
     const scripts = [`${ip} del ${key}`, ...targets.map((target) => toScript('replace', key, target))]
     return scripts.map((apply) => ({ apply, undo }))
   })

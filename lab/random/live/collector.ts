@@ -69,6 +69,8 @@ export class SnapshotCollector {
         if (problem !== undefined) throw new Error(problem)
         const isAbsent = states.every(({ status }) => status === 'absent')
         rows[table.name] = isAbsent ? [] : table.parse(states.map(({ output }) => output))
+        const gap = states.find((state) => state.gap !== undefined)?.gap
+        if (gap !== undefined) throw new Error(gap)
       } catch (error) {
         unreadable[getTableTitle(table.name)] = { since: Date.now(), why: errorMessage(error) }
       }

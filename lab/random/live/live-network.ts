@@ -21,6 +21,10 @@ import { NodeClient } from './node-client.ts'
 const PROTOCOL_QUIET_MS = 4200
 /** What a routing daemon needs to notice a lost carrier or a new neighbor. */
 const CARRIER_QUIET_MS = 1200
+/** An LLDP neighbor behind a switch expires after 8 s. */
+const LLDP_QUIET_MS = 8500
+/** After the last probe, a neighbor entry fails within 300 ms, and BGP distributes what was learned. */
+const LEARNING_QUIET_MS = 400
 const START_TIMEOUT_MS = 60_000
 const SETTLE_TIMEOUT_MS = 25_000
 /** After this long, a network whose packets all arrive again may keep other routes than it had. */
@@ -76,24 +80,20 @@ export class LiveNetwork {
     this.healthy = { unanswered: this.unanswered, control }
   }
 
-  /** Returns false if the node refuses the change. */
-  async apply({ node, apply, undo }: Change): Promise<boolean> {
-    try {
-      await this.nodes.run({ [node]: apply })
-      return true
-    } catch {
-      // A script may have failed halfway.
-      if (/;|vtysh/.test(apply)) await this.runUndo(node, undo)
-      return false
-    }
+  /** Returns false if the node refuses the change, which may then be half made. */
+  apply({ node, apply }: Change): Promise<boolean> {
+    return this.nodes.run({ [node]: apply }).then(
+      () => true,
+      () => false,
+    )
   }
 
   /** Returns false if the routes or the probes keep changing. */
-  async waitForEffect({ node }: Change): Promise<boolean> {
-    const quietMs = this.frrNodes.includes(node) ? PROTOCOL_QUIET_MS : CARRIER_QUIET_MS
+  async waitForEffect({ node, family }: Change): Promise<boolean> {
+    const quietMs = family === 'link' ? LLDP_QUIET_MS : this.frrNodes.includes(node) ? PROTOCOL_QUIET_MS : 0
     await this.flushCaches()
-    if (this.frrNodes.length > 0) await this.pause(quietMs - CARRIER_QUIET_MS)
     const intervalMs = this.frrNodes.length > 0 ? CARRIER_QUIET_MS : 0
+    await this.pause(Math.max(0, quietMs - intervalMs))
     return (await this.settle(SETTLE_TIMEOUT_MS, intervalMs)) !== undefined
   }
 
@@ -176,6 +176,7 @@ export class LiveNetwork {
       this.clients.get(node.name)!.call('probe', listProbes(this.facts, node)),
     )
     this.unanswered = (await Promise.all(results)).flat()
+    await this.pause(LEARNING_QUIET_MS)
   }
 
   /** Returns the routes, sessions and LLDP neighbors of the routers, without their timers and counters. */

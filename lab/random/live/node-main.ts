@@ -1,6 +1,6 @@
 /** Runs in each node for the life of the network, because starting Node for every request would be too slow. */
 
-import { writeFileSync } from 'node:fs'
+import { globSync, writeFileSync } from 'node:fs'
 import { execCommand } from '../../../src/agent/sources/exec.ts'
 import { errorMessage } from '../../../src/platform/log.ts'
 import { SnapshotCollector, type TableSelection } from './collector.ts'
@@ -18,9 +18,10 @@ const operations = {
   read,
   probe: listUnanswered,
   collect: (selection: TableSelection) => collector.collect(selection),
-  /** Forgets neighbors and path MTUs, as the kernel would within minutes. */
+  /** Forgets neighbors, MAC addresses and path MTUs, as the kernel would within minutes. */
   async flushCaches(_: null): Promise<void> {
     for (const version of [4, 6]) writeFileSync(`/proc/sys/net/ipv${version}/route/flush`, '1')
+    for (const path of globSync('/sys/class/net/*/bridge/flush')) writeFileSync(path, '1')
     await read('exec ip neigh flush all')
   },
 }

@@ -35,10 +35,11 @@ export class TrialRecorder {
     return this.recording
   }
 
+  /** Unless it returns an effect, only `repair` may follow. */
   async change(change: Change): Promise<ChangeEffect | 'refused' | 'unsettled'> {
     const { network } = this
-    if (!(await network.apply(change))) return 'refused'
     this.applied.push(change)
+    if (!(await network.apply(change))) return 'refused'
     const first = this.differs.has(change.node) && { firstReport: await this.collect(change.node) }
     if (!(await network.waitForEffect(change))) return 'unsettled'
     const effect = {

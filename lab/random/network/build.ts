@@ -21,6 +21,10 @@ echo 0 >ipv4/icmp_ratelimit
 echo 0 >ipv6/icmp/ratelimit
 cd /`
 
+/** An unanswered neighbor entry fails in 300 ms instead of 3 s. */
+const RESOLUTION_SCRIPT =
+  'for file in /proc/sys/net/ipv[46]/neigh/*/retrans_time_ms; do echo 100 >$file; done'
+
 const FORWARDING_SCRIPT = `echo 1 >/proc/sys/net/ipv4/ip_forward
 echo 1 >/proc/sys/net/ipv6/conf/all/forwarding`
 
@@ -113,6 +117,7 @@ function toDesignNode(draft: NetworkDraft, node: DraftNode, hasAgent: boolean): 
       SYSCTL_SCRIPT,
       ...(role === 'host' ? [] : [FORWARDING_SCRIPT]),
       ...setup,
+      RESOLUTION_SCRIPT,
       'restore-routing',
       ...(ruleset.length > 0 ? ['restore-ruleset'] : []),
     ].join('\n'),

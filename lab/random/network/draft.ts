@@ -12,7 +12,7 @@ export interface DraftNode {
   readonly loopbacks: readonly string[]
   /** Commands that create devices. They run once, before the addresses are added. */
   readonly setup: string[]
-  /** Commands that add routes. They run again after each change, so they must be repeatable. */
+  /** Commands that add routes, and the like. They run again after each change, so they must be repeatable. */
   readonly routes: string[]
   /** Tables of nftables. */
   readonly ruleset: string[]

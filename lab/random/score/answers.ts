@@ -72,8 +72,9 @@ interface Reason {
 interface TraceDirection {
   readonly paths: readonly {
     readonly verdict: string
-    readonly errors: Reason[]
-    readonly unknown: Reason[]
+    readonly unverified: string | null
+    readonly errors: readonly Reason[]
+    readonly unknown: readonly Reason[]
   }[]
 }
 
@@ -93,13 +94,18 @@ export async function readTrace(server: ScoredServer, probe: Probe): Promise<Tra
   type Reply = TraceDirection & { readonly verdict: TraceAnswer['verdict']; readonly back?: TraceDirection }
   const reply = await server.ask<Reply>('trace', to, 'from', from, ...packet, 'bidir')
   const directions = reply.back ? [reply, reply.back] : [reply]
+  const sentence = directions.flatMap(({ paths }) => paths.flatMap(({ unverified }) => unverified ?? []))[0]
+  if (reply.verdict === 'delivered' && sentence)
+    return { verdict: 'unknown', reason: { code: 'unverified', sentence }, isReply: false }
   const reasons = directions.map(({ paths }) =>
     paths.flatMap((path) => (reply.verdict === 'dropped' ? path.errors : path.unknown)),
   )
-  const hasAlways = (verdict: string) =>
-    directions.some(({ paths }) => paths.length > 0 && paths.every((path) => path.verdict === verdict))
+  const mayDeliver = directions.every(({ paths }) => paths.some((path) => path.verdict === 'delivered'))
+  const isCertain = directions.some(
+    ({ paths }) => paths.length > 0 && paths.every((path) => path.verdict === 'dropped'),
+  )
   return {
-    verdict: reply.verdict === 'dropped' && !hasAlways('dropped') ? 'mixed' : reply.verdict,
+    verdict: reply.verdict !== 'dropped' || isCertain ? reply.verdict : mayDeliver ? 'mixed' : 'unknown',
     reason: reasons.flat()[0],
     isReply: reasons[0]!.length === 0,
   }

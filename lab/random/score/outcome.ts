@@ -16,7 +16,7 @@ export const FAILURE_KINDS = {
   'harmless outage record': ['false-outage'],
   'harmless gate': ['gate-blocks-harmless'],
   trace: ['trace-delivers-lost', 'trace-drops-answered', 'trace-unknown'],
-  impact: ['impact-wrong-safe', 'impact-wrong-cut', 'impact-unknown'],
+  impact: ['impact-wrong-safe', 'impact-wrong-cut', 'impact-missed-cut', 'impact-unknown'],
   repair: ['stuck-alert'],
 } as const
 

@@ -4,7 +4,7 @@ import type { OutageJson } from '../../../src/model/outages/outage-json.ts'
 import type { Change, NetworkFacts, Probe } from '../recording.ts'
 import type { AlertAnswer, ChecksAnswer, GateAnswer, ImpactAnswer, TraceAnswer } from './answers.ts'
 import type { Failure } from './outcome.ts'
-import { isEndpointPing, listEnds } from './packets.ts'
+import { isEndpointPing, listEndpointProbes, listEnds } from './packets.ts'
 
 const describeAlert = ({ severity, summary }: AlertAnswer) => `${severity} ${summary}`
 
@@ -59,7 +59,8 @@ export function scoreCause(
 }
 
 /**
- * Each affected node must have lost something, and one end of each lost ping between endpoints must be named.
+ * Each affected node must have lost something. One end of each lost ping between endpoints must be named, and
+ * so must a node that has lost them all.
  * @param lost all that the changes in effect have lost
  */
 export function scoreVictims(
@@ -79,7 +80,10 @@ export function scoreVictims(
     ...affected,
     ...outages.flatMap(({ paths }) => paths.flatMap(({ from, to }) => [...from, ...to])),
   ]
-  const missed = lostPairs.find((pair) => !pair.some((name) => named.includes(name)))
+  const pings = listEndpointProbes(facts).filter((probe) => isEndpointPing(facts, probe))
+  const connected = new Set(pings.flatMap((probe) => (lost.includes(probe) ? [] : listEnds(facts, probe))))
+  const isolated = [...victims.difference(connected)].map((name) => [name])
+  const missed = [...isolated, ...lostPairs].find((pair) => !pair.some((name) => named.includes(name)))
   return missed && { kind: 'missed-victim', detail: '', text: `no outage names ${missed.join(' or ')}` }
 }
 
@@ -116,7 +120,7 @@ export function scoreTrace(
   return verdict === 'delivered' && !isAnswered ? { kind: 'trace-delivers-lost', detail, text } : undefined
 }
 
-/** `reconvergence` leaves the result to the routing protocols, so both results agree with it. */
+/** @param lost what stays lost after the network has converged */
 export function scoreImpact(
   { result, headline, impact }: ImpactAnswer,
   lost: readonly Probe[],
@@ -125,6 +129,7 @@ export function scoreImpact(
   const [detail, text] = [worst?.code ?? '', `${headline} ${worst?.reason ?? lost[0] ?? ''}`]
   if (result === 'unknown') return { kind: 'impact-unknown', detail, text }
   if (result === 'cut' && lost.length === 0) return { kind: 'impact-wrong-cut', detail, text }
+  if (result === 'reconvergence' && lost.length > 0) return { kind: 'impact-missed-cut', detail, text }
   return result === 'survives' && lost.length > 0
     ? { kind: 'impact-wrong-safe', detail: '', text }
     : undefined

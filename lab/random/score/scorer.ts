@@ -41,7 +41,7 @@ import {
 /** netq expects what has worked for 120 s. */
 export const LEARNING_MS = 140_000
 /** netq promises an alert within 30 s. */
-const DETECTION_MS = 45_000
+const DETECTION_MS = 30_000
 const RESOLUTION_MS = 45_000
 /** The traces of each state: of the probes that a change has lost, and of all. */
 const TRACE_SAMPLES = { lost: 4, afterChange: 8, healthy: 60 }
@@ -94,7 +94,7 @@ export class TrialScorer {
     await server.wait(DETECTION_MS)
     const [overview, gate] = [await readOverview(server), await server.endChange()]
     const packets = classifyChange(facts, before.state, change, effect)
-    const pages = listPages(before.overview.alerts, overview.alerts)
+    const pages = this.listOpenPages(overview)
     this.changes.push(change)
     this.classified.push({ class: packets.class, isLoss: packets.lost.length > 0, isPaged: pages.length > 0 })
     if (impact) {
@@ -136,6 +136,11 @@ export class TrialScorer {
     if (standing.length === 0) this.add('repair', toAlertFailure('stuck-alert', open[0]))
   }
 
+  /** An alert that resolves while the loss goes on has not reported it. */
+  private listOpenPages({ alerts }: Overview): Overview['alerts'] {
+    return listPages(this.before.overview.alerts, alerts).filter(({ state }) => state !== 'resolved')
+  }
+
   private async scoreOutage(
     { lost }: PacketVerdict,
     state: NetworkState,
@@ -143,7 +148,7 @@ export class TrialScorer {
     gate: GateAnswer,
   ): Promise<void> {
     const { facts, healthy } = this.trial
-    const pages = listPages(this.before.overview.alerts, overview.alerts)
+    const pages = this.listOpenPages(overview)
     // What the model makes of the loss tells most about why it was missed. It knows most between agents.
     const countAgents = (probe: Probe) =>
       facts.nodes.filter(({ name, hasAgent }) => hasAgent && listEnds(facts, probe).includes(name)).length
@@ -153,14 +158,17 @@ export class TrialScorer {
     const ends = countAgents(example) === 2 ? '' : ', an end has no agent'
     const detail = `${this.changes.at(-1)!.family}, trace ${describeTrace(trace)}${ends}`
     const missed = { detail, text: `${example} is lost; trace: ${trace.reason?.sentence ?? trace.verdict}` }
-    const isFailing = listWorseChecks(this.healthy, overview).length > 0
-    this.add('check', isFailing ? undefined : { kind: 'missed-check', ...missed })
+    const isFailing = listWorseChecks(this.before.overview, overview).length > 0
+    // An earlier loss has failed the check and opened an outage, and this one may just join them.
+    const isFirstLoss = this.classified.slice(0, -1).every(({ isLoss }) => !isLoss)
+    if (isFirstLoss) this.add('check', isFailing ? undefined : { kind: 'missed-check', ...missed })
     this.add('alert', pages.length > 0 ? undefined : { kind: 'missed-alert', ...missed })
     if (pages.length > 0) this.add('cause', scoreCause(pages, this.changes))
     const outages = overview.outages.filter(
       (outage) => outage.state === 'ongoing' && !this.healthy.outages.some(({ id }) => id === outage.id),
     )
-    this.add('outage record', outages.length > 0 ? undefined : { kind: 'missed-outage', ...missed })
+    if (isFirstLoss || outages.length === 0)
+      this.add('outage record', outages.length > 0 ? undefined : { kind: 'missed-outage', ...missed })
     const allLost = new Set(state.unanswered).difference(new Set(healthy.unanswered))
     if (outages.length > 0) this.add('victims', scoreVictims(facts, outages, [...allLost]))
     this.add('gate on a loss', scoreGateOnLoss(gate, detail))
@@ -170,11 +178,15 @@ export class TrialScorer {
     if (hasSideLoss) return
     const before = this.before.overview
     const { family } = this.changes.at(-1)!
-    const isFailing = listWorseChecks(before, overview).includes('reachability')
+    const isPassing = ({ checks }: Overview) =>
+      checks.some(({ check, verdict }) => check === 'reachability' && verdict === 'passed')
+    const isFailing =
+      listWorseChecks(before, overview).includes('reachability') ||
+      (isPassing(before) && !isPassing(overview))
     const failure = {
       kind: 'false-check',
       detail: family,
-      text: 'check reachability has a new failure',
+      text: 'check reachability is worse',
     } as const
     this.add('harmless checks', isFailing ? failure : undefined)
     const page = listPages(before.alerts, overview.alerts).find(({ severity }) => severity === 'CRITICAL')
@@ -189,8 +201,12 @@ export class TrialScorer {
   }
 
   private async scoreTraces({ unanswered }: NetworkState, probes: readonly Probe[]): Promise<void> {
-    for (const probe of probes)
-      this.add('trace', scoreTrace(probe, !unanswered.includes(probe), await readTrace(this.server, probe)))
+    for (const probe of probes) {
+      const answer = await readTrace(this.server, probe)
+      // No path of a healthy network drops what another one delivers.
+      const verdict = answer.verdict === 'mixed' && this.changes.length === 0 ? 'dropped' : answer.verdict
+      this.add('trace', scoreTrace(probe, !unanswered.includes(probe), { ...answer, verdict }))
+    }
   }
 
   /** Picks the same probes in a smaller network, as far as it has them. A trace has no verdict on sizes. */

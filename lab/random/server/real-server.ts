@@ -8,9 +8,11 @@ import type { GateAnswer, ScoredServer } from '../score/answers.ts'
 export class RealServer implements ScoredServer {
   private readonly network: LiveNetwork
   private readonly server: DesignServer
+  private readonly signal: AbortSignal | undefined
   private changeCount = 0
 
-  constructor(network: LiveNetwork) {
+  constructor(network: LiveNetwork, signal: AbortSignal | undefined) {
+    this.signal = signal
     this.network = network
     this.server = new DesignServer(network.folder, network.management, true)
   }
@@ -28,7 +30,7 @@ export class RealServer implements ScoredServer {
   }
 
   wait(ms: number): Promise<void> {
-    return sleep(ms)
+    return sleep(ms, undefined, { signal: this.signal })
   }
 
   async beginChange(): Promise<void> {

@@ -9,7 +9,7 @@ export const evpn: Feature = {
   isPossible: (plan) => plan.versions.includes(4) && plan.routers.length > 1 && hasAny(plan, 'bgp'),
   apply(draft) {
     const vteps = stretchLan(draft, () => 'nolearning')
-    for (const vtep of vteps) vtep.setup.push('bridge link set dev vni100 learning off')
+    for (const vtep of vteps) vtep.routes.push('bridge link set dev vni100 learning off')
     draft.afterRouting.push(() => {
       for (const router of draft.routers)
         router.frr.push(

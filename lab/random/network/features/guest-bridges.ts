@@ -1,3 +1,4 @@
+import { deriveMac } from '../../../designs/network.ts'
 import { addBridge } from './bridged-lan.ts'
 import type { Feature } from './feature.ts'
 
@@ -9,8 +10,8 @@ export const guestBridges: Feature = {
     for (const host of draft.hosts) {
       addBridge(host, 'guests')
       host.setup.push(
-        'ip link add vnet0 up master guests type veth peer name guest0',
-        'ip link set guest0 up',
+        `ip link add vnet0 address ${deriveMac(`${host.name} vnet0`)} up master guests type veth peer name guest0`,
+        `ip link set guest0 address ${deriveMac(`${host.name} guest0`)} up`,
       )
       host.routes.push('ip address replace 192.168.122.1/24 dev guests')
     }
