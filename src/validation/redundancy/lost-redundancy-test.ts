@@ -26,7 +26,7 @@ export const lostRedundancyTest: CheckTest = {
     const [checked, unknown] = [new Set<string>(), new Set<string>()]
     for (const sources of new Set(destinations.map(({ redundant }) => redundant)))
       for (const hostname of sources) checked.add(hostname)
-    const lost = destinations.flatMap((destination) => {
+    const byHost = groupByDependent(destinations, (destination) => {
       const { sources: expected = NO_SOURCES, origins = [] } = expectations.get(destination.key) ?? {}
       for (const hostname of destination.dependent.keys()) checked.add(hostname)
       for (const hostname of destination.unknown) if (expected.has(hostname)) unknown.add(hostname)
@@ -35,10 +35,8 @@ export const lostRedundancyTest: CheckTest = {
         expected.has(hostname) &&
         !origins.includes(hostname) &&
         destination.dependent.get(hostname)!.some((point) => origins.length > 1 || point !== origins[0])
-      const sources = [...destination.dependent.keys()].filter(isLoss)
-      return sources.length > 0 ? { destination, sources } : []
+      return [...destination.dependent.keys()].filter(isLoss)
     })
-    const byHost = groupByDependent(lost)
     return (hostname) => {
       const pairs = byHost.get(hostname)
       if (pairs) return { checked: 1, findings: [toFinding(snapshot, hostname, pairs)] }

@@ -64,12 +64,8 @@ export const singlePointList: CheckListing = {
 
 /** Returns the nodes that depend on each point, each with one of its pairs. */
 function collectPoints(snapshot: CheckSnapshot): Map<SinglePoint, Map<string, DependentPairs>> {
-  const all = findRedundancy(snapshot).map((destination) => ({
-    destination,
-    sources: [...destination.dependent.keys()],
-  }))
   const points = new Map<SinglePoint, Map<string, DependentPairs>>()
-  for (const [hostname, groups] of groupByDependent(all))
+  for (const [hostname, groups] of groupByDependent(findRedundancy(snapshot)))
     for (const { destination, sources } of groups)
       for (const source of sources)
         for (const point of destination.dependent.get(source)!) {

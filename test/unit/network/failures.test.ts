@@ -400,6 +400,20 @@ describe('check redundancy', () => {
     expect((await check(network)).failedNodes).toEqual(failedNodes)
   })
 
+  it('keeps the ID of one loss when another is accepted', async () => {
+    const network = await createFabric().toNetwork().learn()
+    const lost = { leaf01: ['leaf02', 'leaf04'], leaf03: ['leaf02'] }
+    for (const { hostname, row } of network.rows('route'))
+      if (lost[hostname]?.some((leaf: string) => row.prefix === `${getLoopback(leaf)}/32`))
+        row.nexthops = row.nexthops.slice(1)
+    const [first, second] = (await check(network)).failedNodes
+    expect([first.hostname, second.hostname]).toEqual(['leaf01', 'leaf02'])
+    await network.editBaseline({ accept: first.lossId })
+    expect((await check(network)).failedNodes).toEqual([second])
+    await network.editBaseline({ accept: second.lossId })
+    expect((await check(network)).exit).toBe(0)
+  })
+
   it('is unknown for a node whose paths cross a silent one', async () => {
     expect(
       (await query((await breakFabric()).silent('spine01'), 'check-redundancy', {}, 'leaf01')).exit,
