@@ -29,6 +29,8 @@ export class StoredLoginLedger implements LoginLedger {
   private readonly getMaster: () => MasterHandle | undefined
   /** For a master of 0.3.0, which has no count. Its successor receives this one. */
   private readonly unstored = new MemoryLoginLedger()
+  /** The credentials whose last write may be on the master alone. The next edit repeats it. */
+  private readonly unreplicated = new Set<string>()
   /** Edits of one poller take turns, because they would only make each other stale. */
   private queue: Promise<unknown> = Promise.resolve()
 
@@ -59,12 +61,14 @@ export class StoredLoginLedger implements LoginLedger {
       const unstored = this.unstored.attempts.get(credentialId) ?? []
       const all = new Map([...stored, ...unstored].map((attempt) => [attempt.id, attempt]))
       const next = JSON.stringify(edit(expireAttempts([...all.values()], now), now))
-      if (next !== text) {
+      if (next !== text || this.unreplicated.has(credentialId)) {
+        this.unreplicated.add(credentialId)
         reply = await call(text, next)
         if (reply[0] === 'STALE') continue
         // The next master must know of a login before it is sent.
         if (!(await waitForReplicaAck(redis, clusterSize)))
           throw new Error('no replica has acknowledged the write')
+        this.unreplicated.delete(credentialId)
       }
       this.unstored.attempts.delete(credentialId)
       return

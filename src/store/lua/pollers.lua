@@ -106,7 +106,9 @@ local function poller_logins(_, args)
     outcome = 'STALE'
   elseif attempts then
     stored = attempts
-    if attempts == '[]' then call('HDEL', key, credential) else call('HSET', key, credential, attempts) end
+    -- HDEL alone may replicate nothing, and WAIT would then confirm nothing.
+    call('HSET', key, credential, attempts)
+    if attempts == '[]' then call('HDEL', key, credential) end
   end
   local _, spaces = (read_cluster()[1] or ''):gsub(' ', '')
   return { outcome, stored, now_ms(), spaces + 1 }

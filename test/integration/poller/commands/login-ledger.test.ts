@@ -164,6 +164,27 @@ test('a login waits for a replica, and the next master continues the count', asy
   expect([await during, sent]).toEqual(['held', 3])
 })
 
+test('a result that no replica has acknowledged is not taken for stored when it is repeated', async () => {
+  const replica = await startStore()
+  onTestFinished(() => replica.stop())
+  await store.admin.config('SET', 'repl-diskless-sync-delay', 0)
+  await useUpBudget()
+  await store.admin.hset(getKeys().cluster, 'servers', '192.0.2.5 192.0.2.6 192.0.2.7')
+  const redis = await store.as()
+  const ledger = new StoredLoginLedger(() => ({ ip: '', redis, key: KEY }))
+  const clear = () => ledger.update(CREDENTIAL, () => [])
+  for (let i = 0; i < 2; i++) await expect(clear()).rejects.toThrow('no replica has acknowledged')
+  await replica.admin.config('SET', 'tls-replication', 'no')
+  await replica.admin.replicaof(store.address, REDIS_PORT)
+  await expect.poll(() => store.admin.info('replication'), { timeout: 10_000 }).toContain('state=online')
+  // WAIT on a new connection covers only what that connection has written.
+  const readOffset = async () =>
+    Number(/master_repl_offset:(\d+)/.exec(await store.admin.info('replication'))[1])
+  const before = await readOffset()
+  await clear()
+  expect(await readOffset()).toBeGreaterThan(before)
+})
+
 test('a poller counts alone under a master without the function, and then hands over its count', async () => {
   const { prefix } = store.secrets
   const older = buildLuaLibrary(prefix).replace(/^register\('netq_poller_logins'.*$/m, '')
