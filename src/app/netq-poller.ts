@@ -14,6 +14,9 @@ import { createReaderConnection } from '../store/client/local-connection.ts'
 import { VERSION } from '../version.ts'
 
 const MASTER_CHECK_INTERVAL_MS = 500
+/** Below the unit's TimeoutStopSec. */
+const STOP_TIMEOUT_MS = 9000
+const FINISH_LOGINS_MS = 7000
 
 /** netq-poller: reads this server's share of the devices that have no agent, and pushes like an agent. */
 export class PollerDaemon extends Daemon {
@@ -32,6 +35,7 @@ export class PollerDaemon extends Daemon {
       link,
       log,
       openSession: drivers.openSession,
+      finishLogins: () => drivers.finishLogins(FINISH_LOGINS_MS),
       findSelf: (servers) =>
         address ?? listLocalAddresses().find((ip) => servers.includes(ip)) ?? '127.0.0.1',
       onDevices(devices) {
@@ -59,5 +63,9 @@ export class PollerDaemon extends Daemon {
     })
     await systemd.ready()
     log.info(`started, version ${VERSION}`)
+  }
+
+  override stop(): Promise<void> {
+    return this.deps.shutdownHooks.runAll(this.deps.log, STOP_TIMEOUT_MS)
   }
 }

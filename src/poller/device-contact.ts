@@ -9,8 +9,10 @@ const UNREACHABLE_AFTER_MS = 12_000
 const LOGIN_RETRY_INTERVAL_MS = 20 * 60_000
 /** A login that the poller withheld has cost the account nothing. */
 const WITHHELD_RETRY_INTERVAL_MS = 60_000
+/** Several hundred devices that take 5 s each can log in during this time. A longer wait raises an alert. */
+const MAX_QUEUED_MS = 15 * 60_000
 
-type ContactStatus = Pick<PollStatus, 'state' | 'since' | 'reason' | 'answered' | 'retry' | 'isWithheld'>
+type ContactStatus = Omit<PollStatus, 'driver' | 'address' | 'poller' | 'systemName' | 'configured'>
 
 /**
  * Decides whether a device is `ok`, `unreachable` or `login-refused`, and when to contact it next.
@@ -23,18 +25,22 @@ export class DeviceContact {
   status: ContactStatus
   /** The first of the current run of unanswered polls, in performance.now() time. */
   private failingSince: number | undefined
+  /** The first of the current run of polls whose login did not get its turn, in performance.now() time. */
+  private queuedSince: number | undefined
   /** Since the last successful login. */
   private refusals: number
 
   constructor(previous: ContactStatus = { state: 'ok', since: Date.now() }) {
-    const { state, since, reason, answered, retry, isWithheld } = previous
+    const { state, since, reason, answered, retry, isWithheld, isPending } = previous
     this.status = { state, since, reason, answered, retry, ...(isWithheld && { isWithheld }) }
+    if (state === 'ok' && (isPending || answered === undefined))
+      this.status = { ...this.status, isPending: true }
     this.refusals = state === 'login-refused' ? 2 : 0
   }
 
   /** False while polls fail. */
   get isAnswering(): boolean {
-    return this.failingSince === undefined && this.refusals === 0
+    return this.failingSince === undefined && this.queuedSince === undefined && this.refusals === 0
   }
 
   /** True while no login may be tried before the planned one. */
@@ -54,8 +60,10 @@ export class DeviceContact {
 
   recordAnswer(): void {
     this.failingSince = undefined
+    this.queuedSince = undefined
     this.refusals = 0
-    if (this.status.state === 'ok') this.status = { ...this.status, answered: Date.now() }
+    const { state, since } = this.status
+    if (state === 'ok') this.status = { state, since, answered: Date.now() }
   }
 
   /** Call when the device answers and both scopes have been polled. */
@@ -65,6 +73,7 @@ export class DeviceContact {
 
   /** Returns the time from the start of this poll to the next. `startedAt` is in performance.now() time. */
   recordSilence(reason: string, startedAt: number): number {
+    this.queuedSince = undefined
     this.failingSince ??= startedAt
     const failingMs = performance.now() - this.failingSince
     if (failingMs < UNREACHABLE_AFTER_MS && this.status.state === 'ok') return RETRY_INTERVAL_MS
@@ -75,11 +84,25 @@ export class DeviceContact {
   /** Returns the time until the next attempt. */
   recordRefusal(reason: string, wasWithheld = false): number {
     this.failingSince = undefined
+    this.queuedSince = undefined
     if (++this.refusals < 2) return RETRY_INTERVAL_MS
     const delayMs = wasWithheld ? WITHHELD_RETRY_INTERVAL_MS : LOGIN_RETRY_INTERVAL_MS
     this.enter('login-refused', reason, Date.now(), Date.now() + delayMs)
     if (wasWithheld) this.status = { ...this.status, isWithheld: true }
     return delayMs
+  }
+
+  /** A login that waits for its turn neither begins nor ends a failure, unless it waits for too long. */
+  recordQueued(reason: string, startedAt: number): void {
+    this.failingSince = undefined
+    this.queuedSince ??= startedAt
+    if (this.status.state !== 'ok') return
+    if (performance.now() - this.queuedSince < MAX_QUEUED_MS)
+      this.status = { ...this.status, isPending: true }
+    else {
+      this.enter('login-refused', reason, Date.now())
+      this.status = { ...this.status, isWithheld: true }
+    }
   }
 
   private enter(state: PollStatus['state'], reason: string, since: number, retry?: number): void {

@@ -10,6 +10,7 @@ import { DeviceTables, type TableSink } from './device-tables.ts'
 import {
   type DeviceSession,
   DeviceUnreachableError,
+  LoginQueuedError,
   LoginRefusedError,
   LoginWithheldError,
   type PollResult,
@@ -29,6 +30,7 @@ const MIN_TABLES_INTERVAL_MS = 10_000
 const TABLES_COST = 5
 /** A boot time that is computed from an uptime varies by less than this. */
 const BOOT_TIME_JITTER_MS = 60_000
+const QUEUED_RETRY_MS = 1000
 const MAX_NAME_CHARS = 100
 
 export interface DeviceSourceOptions {
@@ -136,8 +138,9 @@ export class DeviceSource implements RowSource {
       if (isProgrammingError(error)) log.error(`cannot poll ${name}: ${describeUnexpectedError(error)}`)
       this.onFailure(scope, error, startedAt)
     }
-    const { state, reason, retry } = this.contact.status
-    if (state !== before.state || retry !== before.retry) sink.onHealthChange()
+    const { state, reason, retry, isPending } = this.contact.status
+    if (state !== before.state || retry !== before.retry || isPending !== before.isPending)
+      sink.onHealthChange()
     if (state === before.state) return
     if (state === 'ok') log.info(`${name} is polled again`)
     else log.warning(`cannot poll ${name}: ${reason}`)
@@ -192,6 +195,14 @@ export class DeviceSource implements RowSource {
     const reason = errorMessage(error)
     if (error instanceof DeviceUnreachableError) {
       this.onSilence(scope, reason, startedAt)
+      return
+    }
+    if (error instanceof LoginQueuedError) {
+      // Both scopes need the login.
+      this.tables.recordDelay(startedAt)
+      contact.recordQueued(reason, startedAt)
+      tablesTimer.cancel()
+      stateTimer.runBy(performance.now() + QUEUED_RETRY_MS)
       return
     }
     this.tables.recordFailure(scope, reason, startedAt)

@@ -83,6 +83,11 @@ export class DeviceTables {
       if (!this.absent.has(table)) this.health.recordFailure(table, startedAt, reason)
   }
 
+  /** Makes all tables unreadable until their next poll, which raises no alert. */
+  recordDelay(startedAt: number): void {
+    for (const table of tables) if (!this.absent.has(table)) this.health.recordDelay(table, startedAt)
+  }
+
   private recordTable(table: Table, reading: TableReading, startedAt: number): void {
     if (reading.state === 'read') {
       this.sink.onRows(table, table === linkTable ? this.links.complete(reading) : reading.rows)

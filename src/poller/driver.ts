@@ -15,6 +15,9 @@ export class LoginRefusedError extends Error {}
 /** The poller sent no credential, so another attempt cannot lock the account. */
 export class LoginWithheldError extends LoginRefusedError {}
 
+/** The login has not had its turn, so nothing was sent. It says nothing about the device or the credential. */
+export class LoginQueuedError extends Error {}
+
 /** The poller closed the connection after it had sent the credential, and so did not learn the result. */
 export class LoginAbortedError extends Error {}
 
@@ -56,8 +59,9 @@ export interface PollResult {
  */
 export interface DeviceSession {
   /**
-   * Rejects with DeviceUnreachableError or LoginRefusedError if nothing can be read, and tries at most one
-   * login. A failure that concerns some tables makes those unreadable. Settles soon after `signal` aborts.
+   * Rejects with DeviceUnreachableError, LoginRefusedError or LoginQueuedError if nothing can be read, and
+   * tries at most one login. A failure that concerns some tables makes those unreadable. Settles soon after
+   * `signal` aborts.
    */
   poll(scope: PollScope, signal: AbortSignal): Promise<PollResult>
   close(): void

@@ -51,6 +51,11 @@ export class DeviceDrivers {
     }
   }
 
+  /** Starts no more logins, and waits until the running ones have been counted. */
+  finishLogins(timeoutMs: number): Promise<void> {
+    return this.gate.stop(timeoutMs)
+  }
+
   /** Throws if the device has no vendor's driver, or no credential that fits it. */
   openRunner(device: DeviceAccess): { vendor: Vendor; runner: CommandRunner } {
     const { endpoint, login, name, credentialId, standing, onFirstUse } = device

@@ -24,6 +24,8 @@ export interface PollerDeps {
   readonly link: MasterLink
   readonly log: Logger
   readonly openSession: SessionOpener
+  /** Starts no more logins. Resolves when the master has the results of the others, or after a time limit. */
+  finishLogins(): Promise<void>
   /** Returns this server's address in the list, which is empty while HA is off. */
   findSelf(servers: readonly string[]): string
   /** Receives the devices of all pollers at each step. */
@@ -82,6 +84,8 @@ export class Poller {
   }
 
   async stop(): Promise<void> {
+    // Closing a session or the link would lose the result of a login, which then counts as refused.
+    await this.deps.finishLogins()
     const stopping = [...this.pushers.values()].map((pusher) => pusher.stop())
     this.deps.link.close()
     await Promise.all(stopping)

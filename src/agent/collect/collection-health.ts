@@ -63,6 +63,11 @@ export class CollectionHealth {
     if (previous?.reason !== reason) this.onChange()
   }
 
+  /** Makes a table await its next poll, as at startup. A failure keeps its reason. */
+  recordDelay(table: Table, startedAt: number): void {
+    if (!this.tables.get(table.name)!.failing) this.recordFailure(table, startedAt, this.initialReason)
+  }
+
   /** Number of rows that are over the row limit or malformed, per table. */
   get leftOut(): Readonly<Record<string, number>> {
     const overLimit = [...this.tables].filter(([, { droppedRows }]) => droppedRows)

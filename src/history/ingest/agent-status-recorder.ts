@@ -101,7 +101,9 @@ function toStoredAgent(
 
 /** Leaves out the times that change with every poll. The last answer before a failure does not. */
 function toStoredDevice({ answered, retry: _, ...lasting }: PollStatus): PollStatus {
-  return lasting.state === 'ok' || answered === undefined ? lasting : { ...lasting, answered }
+  return (lasting.state === 'ok' && !lasting.isPending) || answered === undefined
+    ? lasting
+    : { ...lasting, answered }
 }
 
 /** True if an entry calls for a poll: it is a gap, the end of a loss, or a new state of a polled device. */

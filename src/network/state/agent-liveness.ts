@@ -45,7 +45,7 @@ export function getLastContact(agent: AgentRecord): number {
   if (!device) return agent.isAwaitingPoll ? 0 : agent.seen
   if (device.answered !== undefined) return correctClockSkew(device.answered, agent)
   // The history does not record each response of a working device.
-  return device.state === 'ok' ? agent.seen : 0
+  return device.state === 'ok' && !device.isPending ? agent.seen : 0
 }
 
 /**
@@ -91,6 +91,7 @@ function evaluatePolls(agent: AgentRecord, health: StoreHealth, at: number): Dev
     const reason = `poller down: not polled for ${formatAge(at - agent.seen)}`
     return { status: 'Waiting', reason, deviceState: 'poller-down' }
   }
+  if (device.isPending) return NOT_POLLED_YET
   const answered = getLastContact(agent)
   const age = formatAge(Math.max(0, at - answered))
   if (device.state === 'ok') return { status: 'Fresh', reason: `last polled ${age} ago`, deviceState: 'ok' }

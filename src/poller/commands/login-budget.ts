@@ -56,14 +56,17 @@ export function expireAttempts(attempts: readonly LoginAttempt[], now: number): 
 export const countRefusals = (attempts: readonly LoginAttempt[]): number =>
   attempts.filter(({ isRefused }) => isRefused).length
 
+/** @param wasSlow true if the device's last login timed out, and so the next will probably keep its slot too */
 export function decideLogin(
   attempts: readonly LoginAttempt[],
   standing: LoginStanding,
   poller: string,
+  wasSlow: boolean,
 ): 'go' | 'wait' | 'hold' {
   const free = MAX_ATTEMPTS[standing] - attempts.length
   const running = attempts.filter(({ isRefused }) => !isRefused)
   if (free <= 0) return running.length > 0 ? 'wait' : 'hold'
+  if (wasSlow && running.length > 0) return 'wait'
   // A poller that dies during its logins must leave one for its successor.
   return free === 1 && running.length > 0 && running.every((one) => one.poller === poller) ? 'wait' : 'go'
 }

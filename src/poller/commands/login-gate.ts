@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { errorMessage } from '../../platform/log.ts'
-import { LoginAbortedError, LoginRefusedError, LoginWithheldError } from '../driver.ts'
+import { LoginAbortedError, LoginQueuedError, LoginRefusedError, LoginWithheldError } from '../driver.ts'
 import {
   applyResult,
   countRefusals,
@@ -13,14 +13,17 @@ import { type LoginLedger, MemoryLoginLedger } from './login-ledger.ts'
 
 /** TACACS servers fail under a burst of logins. */
 const LOGIN_SPACING_MS = 50
-const MAX_WAIT_MS = 30_000
+/** Leaves time for the login and a command within the limit of a poll. */
+const MAX_WAIT_MS = 20_000
+/** A login that fails after this long without a refusal has waited for the device's AAA servers. */
+const SLOW_LOGIN_MS = 5000
 const REPORT_RETRY_MS = 500
 
 /** The logins to one device. */
 export interface DeviceLogins {
   /**
    * Calls `logIn` when its turn has come. Rejects without calling it if the credential is held back, with
-   * LoginWithheldError, or if the login cannot be counted.
+   * LoginWithheldError, or if its turn does not come soon, with LoginQueuedError.
    * @param logIn sends the credential once, and rejects with LoginRefusedError if it is refused
    */
   attempt<T>(logIn: () => Promise<T>): Promise<T>
@@ -41,6 +44,9 @@ export class LoginGate {
   private line: Promise<void> = Promise.resolve()
   /** The results that the ledger does not have yet, oldest first. */
   private readonly reports: (() => Promise<void>)[] = []
+  /** The logins that are being reserved or sent. */
+  private running = 0
+  private isStopped = false
 
   constructor(ledger: LoginLedger = new MemoryLoginLedger()) {
     this.ledger = ledger
@@ -63,21 +69,37 @@ export class LoginGate {
       if (result === 'refused') standing = standing === 'accepted' ? 'unknown' : result
       this.report(credentialId, attempt, result)
     }
+    let wasSlow = false
     return {
       attempt: async (logIn) => {
-        const attempt = await this.reserve(credentialId, standing)
+        const attempt = await this.reserve(credentialId, standing, wasSlow)
+        const startedAt = performance.now()
+        let result: LoginResult = 'accepted'
         try {
-          const value = await logIn()
-          finish(attempt, 'accepted')
-          return value
+          return await logIn()
         } catch (error) {
-          finish(attempt, classifyFailure(error))
+          result = classifyFailure(error)
           throw error
+        } finally {
+          wasSlow = result === 'failed' && performance.now() - startedAt >= SLOW_LOGIN_MS
+          finish(attempt, result)
+          this.running--
         }
       },
       mayResend: () => this.isUndisputed(credentialId),
       recordRefusal: () => finish(this.createAttempt(0), 'refused'),
     }
+  }
+
+  /**
+   * Starts no more logins, and waits until the ledger has the results of the others, because it counts a login
+   * without one as refused.
+   */
+  async stop(timeoutMs: number): Promise<void> {
+    this.isStopped = true
+    const deadline = performance.now() + timeoutMs
+    while (this.running + this.reports.length > 0 && performance.now() < deadline)
+      await new Promise((resolve) => setTimeout(resolve, LOGIN_SPACING_MS))
   }
 
   private createAttempt(at: number): LoginAttempt {
@@ -92,24 +114,38 @@ export class LoginGate {
     return resolve
   }
 
-  /** Waits until the ledger counts one more login. */
-  private async reserve(credentialId: string, standing: LoginStanding): Promise<LoginAttempt> {
+  /** Returns undefined if the turn has not come at `deadline`, in performance.now() time. */
+  private async takeTurnBy(deadline: number): Promise<(() => void) | undefined> {
+    const [turn, expiry] = [this.takeTurn(), Promise.withResolvers<undefined>()]
+    const timer = setTimeout(() => expiry.resolve(undefined), Math.max(0, deadline - performance.now()))
+    const endTurn = await Promise.race([turn, expiry.promise])
+    clearTimeout(timer)
+    if (endTurn && !this.isStopped && performance.now() < deadline) return endTurn
+    void turn.then((end) => end())
+    return undefined
+  }
+
+  /** Waits until the ledger counts one more login, which then counts as running here too. */
+  private async reserve(
+    credentialId: string,
+    standing: LoginStanding,
+    wasSlow: boolean,
+  ): Promise<LoginAttempt> {
     const deadline = performance.now() + MAX_WAIT_MS
     let storeError: unknown
     for (;;) {
-      const endTurn = await this.takeTurn()
-      if (performance.now() > deadline) {
-        endTurn()
-        throw new Error(
+      const endTurn = await this.takeTurnBy(deadline)
+      if (!endTurn)
+        throw new LoginQueuedError(
           storeError
             ? `its login is waiting for the store, which counts refused logins: ${errorMessage(storeError)}`
             : 'its login is waiting for those of other devices',
         )
-      }
       const turn: { attempt?: LoginAttempt | undefined; heldAfter?: number | undefined } = {}
+      this.running++
       try {
         await this.ledger.update(credentialId, (attempts, now) => {
-          const decision = decideLogin(attempts, standing, this.poller)
+          const decision = decideLogin(attempts, standing, this.poller, wasSlow)
           turn.attempt = decision === 'go' ? this.createAttempt(now) : undefined
           turn.heldAfter = decision === 'hold' ? attempts.length : undefined
           return turn.attempt ? [...attempts, turn.attempt] : attempts
@@ -122,6 +158,7 @@ export class LoginGate {
       } finally {
         setTimeout(endTurn, turn.heldAfter ? 0 : LOGIN_SPACING_MS)
       }
+      this.running--
       if (turn.heldAfter)
         throw new LoginWithheldError(
           `netq holds back the login, because ${turn.heldAfter} logins with its credential have failed and none has succeeded since. Correct it with \`netq add credential\``,

@@ -76,9 +76,10 @@ function toRecord(device: Device, node: AgentRecord | undefined, health: StoreHe
   const isOutdated = status?.state === liveness.deviceState && status.configured < device.created
   const state = isOutdated ? 'pending' : liveness.deviceState
   const isReported = node !== undefined && status?.state === state
-  const otherSince = { pending: device.created, 'poller-down': node?.seen }[state as string]
-  const since = isReported ? correctClockSkew(status.since, node) : otherSince
   const lastAnswer = node && getLastContact(node)
+  const pendingSince = Math.max(device.created, (status?.isPending && lastAnswer) || 0)
+  const otherSince = { pending: pendingSince, 'poller-down': node?.seen }[state as string]
+  const since = isReported ? correctClockSkew(status.since, node) : otherSince
   return {
     hostname: device.name,
     address: formatDeviceAddress(device),

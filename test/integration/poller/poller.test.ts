@@ -45,7 +45,7 @@ afterEach(async () => {
   expect(device.openSessions).toBe(0)
 })
 
-function createPoller(server: string) {
+function createPoller(server: string, finishLogins = async () => {}) {
   const link = new MasterLink(store.paths, undefined, () => store.secrets)
   const local = { get: async () => handle }
   const poller = new Poller({
@@ -56,6 +56,7 @@ function createPoller(server: string) {
       standings.push(standing)
       return device.open()
     },
+    finishLogins,
     findSelf: () => server,
     onDevices() {},
   })
@@ -95,6 +96,17 @@ test('a device becomes a node with rows, counters and the tables that it does no
   const [[, sample]] = await store.admin.xrange(handle.keys.stats, '-', '+')
   expect(sample.at(-1)).toBe('Ethernet1/1\t{"rx_bytes":9223372036854775808}')
   expect(JSON.stringify(await store.admin.hgetall(handle.keys.agent('sw1')))).not.toContain('secret')
+})
+
+test('a poller that stops keeps its sessions and the master until its logins have finished', async () => {
+  const seen: unknown[] = []
+  const poller = createPoller(A, async () => {
+    await store.admin.ping()
+    seen.push(device.openSessions, await poller.link.current?.redis.ping())
+  })
+  await handTo(poller, A)
+  await poller.stop()
+  expect(seen).toEqual([1, 'PONG'])
 })
 
 test('a poller logs in when the store requires it', async () => {

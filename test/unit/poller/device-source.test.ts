@@ -1,8 +1,15 @@
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { AWAITING_FIRST_POLL } from '../../../src/model/devices/poll-status.ts'
+import { evaluateLiveness, getLastContact } from '../../../src/network/state/agent-liveness.ts'
+import { findLoginStanding } from '../../../src/poller/commands/login-budget.ts'
 import { DeviceSource } from '../../../src/poller/device-source.ts'
 import { DeviceTables } from '../../../src/poller/device-tables.ts'
-import { DeviceUnreachableError, LoginRefusedError, LoginWithheldError } from '../../../src/poller/driver.ts'
+import {
+  DeviceUnreachableError,
+  LoginQueuedError,
+  LoginRefusedError,
+  LoginWithheldError,
+} from '../../../src/poller/driver.ts'
 import { linkTable } from '../../../src/tables/link/link.ts'
 import { FakeDevice } from '../../support/fake-device.ts'
 
@@ -96,6 +103,68 @@ test('a flood of traps causes one poll every two seconds', async () => {
     await advance(100)
   }
   expect(countPolls('state')).toBe(12)
+})
+
+describe('a device whose login is queued', () => {
+  const queue = async () => {
+    await sleep(20 * SECOND)
+    throw new LoginQueuedError('its login is waiting')
+  }
+  const toAgent = ({ status }: DeviceSource) => ({
+    seen: Date.now(),
+    skew: 0,
+    info: { device: status, heartbeatMs: 15_000 },
+  })
+  const getState = (source: DeviceSource) =>
+    evaluateLiveness(toAgent(source), { markerTime: Date.now(), writableSince: 0 }, Date.now()).deviceState
+  const listReasons = ({ unreadable }: DeviceSource) => [
+    ...new Set(Object.values(unreadable).map(({ why }) => why)),
+  ]
+
+  test('has not answered, also after a move', async () => {
+    device.intercept = queue
+    const source = start()
+    expect(getState(source)).toBe('pending')
+    await advance(10 * MINUTE)
+    expect([getState(source), getLastContact(toAgent(source))]).toEqual(['pending', 0])
+    expect(listReasons(source)).toEqual([AWAITING_FIRST_POLL])
+    expect(findLoginStanding(source.status, 1)).toBe('unknown')
+    expect(getState(start(source))).toBe('pending')
+  })
+
+  test('has no current table and no failed one, and is read in full when its turn comes', async () => {
+    const source = start()
+    await advance(SECOND)
+    const { answered } = source.status
+    device.intercept = queue
+    await advance(10 * MINUTE)
+    expect([getState(source), source.status.answered]).toEqual(['pending', answered])
+    expect(Object.keys(source.unreadable)).toEqual(['link', 'route'])
+    expect(listReasons(source)).toEqual([AWAITING_FIRST_POLL])
+    device.intercept = () => {}
+    await advance(22 * SECOND)
+    expect([getState(source), source.unreadable]).toEqual(['ok', {}])
+  })
+
+  test('is reported after 15 minutes', async () => {
+    device.intercept = queue
+    const source = start()
+    await advance(16 * MINUTE)
+    expect(getState(source)).toBe('login-refused')
+    expect(source.status).toMatchObject({ isWithheld: true, reason: 'its login is waiting' })
+    device.intercept = () => {}
+    await advance(22 * SECOND)
+    expect([getState(source), source.unreadable]).toEqual(['ok', {}])
+  })
+
+  test('stays unreachable if it was', async () => {
+    device.intercept = timeOut
+    const source = start()
+    await advance(MINUTE)
+    device.intercept = queue
+    await advance(20 * MINUTE)
+    expect([getState(source), listReasons(source)]).toEqual(['unreachable', ['no answer']])
+  })
 })
 
 describe('a device that stops answering', () => {

@@ -1,12 +1,12 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { DRIVERS } from '../../../../src/model/devices/drivers.ts'
 import { LoginGate } from '../../../../src/poller/commands/login-gate.ts'
-import { StoredLoginLedger } from '../../../../src/poller/commands/login-ledger.ts'
+import { MemoryLoginLedger, StoredLoginLedger } from '../../../../src/poller/commands/login-ledger.ts'
 import { maskJsonText } from '../../../../src/poller/commands/mask-json.ts'
 import { CommandSession } from '../../../../src/poller/commands/session.ts'
 import { isShowCommand } from '../../../../src/poller/commands/show-guard.ts'
 import { testDevice } from '../../../../src/poller/device-test.ts'
-import { LoginRefusedError, LoginWithheldError } from '../../../../src/poller/driver.ts'
+import { LoginQueuedError, LoginRefusedError, LoginWithheldError } from '../../../../src/poller/driver.ts'
 import { DeviceDrivers } from '../../../../src/poller/drivers.ts'
 import { VENDORS } from '../../../../src/poller/vendors/index.ts'
 
@@ -154,6 +154,67 @@ describe('the login gate', () => {
       .catch(String)
     await vi.runAllTimersAsync()
     expect(await outcome).toMatch(/waiting for the store, .*: the master is not connected$/)
+  })
+
+  const sleep = (ms: number) => new Promise<void>((resolve) => setTimeout(resolve, ms))
+
+  test('ends the wait in a long line well before the limit of a poll', async () => {
+    const errors: unknown[] = []
+    for (let i = 0; i < 300; i++)
+      gate
+        .open('tacacs')
+        .attempt(() => sleep(MINUTE_MS))
+        .catch((error) => errors.push(error))
+    await vi.advanceTimersByTimeAsync(20_001)
+    expect(errors.filter((error) => error instanceof LoginQueuedError)).toHaveLength(298)
+  })
+
+  test('does not let devices whose logins time out keep a new one waiting', async () => {
+    const timeOut = () => sleep(20_000).then(() => Promise.reject(new Error('no answer from AAA')))
+    const tries = Array.from({ length: 6 }, () => 0)
+    for (const i of tries.keys()) {
+      const logins = gate.open('tacacs', 'accepted')
+      const retry = () =>
+        void logins
+          .attempt(() => {
+            tries[i]++
+            return timeOut()
+          })
+          .catch(retry)
+      retry()
+    }
+    await vi.advanceTimersByTimeAsync(2 * MINUTE_MS)
+    const logInNew = vi.fn(async () => {})
+    gate
+      .open('tacacs')
+      .attempt(logInNew)
+      .catch(() => {})
+    await vi.advanceTimersByTimeAsync(1000)
+    expect(logInNew).toHaveBeenCalledOnce()
+    expect(tries).not.toContain(0)
+  })
+
+  test.for([
+    [5000, 0],
+    [MINUTE_MS, 3],
+  ])('stops in time with logins of %i ms, and leaves %i without a result', async ([loginMs, left]) => {
+    const ledger = new MemoryLoginLedger()
+    gate = new LoginGate({ update: (...args) => sleep(20).then(() => ledger.update(...args)) })
+    const logInSlowly = vi.fn(() => sleep(loginMs))
+    for (let i = 0; i < 9; i++)
+      gate
+        .open('tacacs', 'accepted')
+        .attempt(logInSlowly)
+        .catch(() => {})
+    // The third login is being reserved.
+    await vi.advanceTimersByTimeAsync(150)
+    let attempts: unknown
+    void gate.stop(7000).then(() => {
+      attempts = ledger.attempts.get('tacacs')
+    })
+    await vi.advanceTimersByTimeAsync(7100)
+    expect(attempts).toHaveLength(left)
+    expect(logInSlowly).toHaveBeenCalledTimes(3)
   })
 
   test('does not let devices that lack the account lock out the others', async () => {
