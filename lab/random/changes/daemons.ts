@@ -1,5 +1,8 @@
 import type { ChangeFamily } from './candidate.ts'
 
+/** The other daemons do not always give a new zebra their routes. */
+const RESTART_FRR = 'kill -KILL $(cat /run/frr/*.pid); sleep 0.2; start-frr'
+
 export const daemonChanges: ChangeFamily = {
   name: 'daemon',
   weight: 4,
@@ -9,7 +12,7 @@ export const daemonChanges: ChangeFamily = {
       (name === 'lldpd' ? ['TERM'] : ['TERM', 'KILL']).map((signal) => ({
         summary: `send ${signal} to ${name}`,
         apply: `pid=$(cat ${file}); kill -${signal} $pid; timeout 10 tail --sleep-interval=0.05 --pid=$pid -f /dev/null`,
-        undo: name === 'lldpd' ? 'lldpd >/dev/null 2>&1' : 'start-frr',
+        undo: name === 'lldpd' ? 'lldpd >/dev/null 2>&1' : name === 'zebra' ? RESTART_FRR : 'start-frr',
       })),
     )
   },
