@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { ChangeJson } from '../../../src/model/change-gate/change.ts'
 import { ANY_TABLE } from '../../../src/model/change-gate/patterns.ts'
 import { DesignServer } from '../../designs/server.ts'
 import type { LiveNetwork } from '../live/live-network.ts'
@@ -38,8 +39,10 @@ export class RealServer implements ScoredServer {
   }
 
   /** The scorer has waited already. */
-  endChange(): Promise<GateAnswer> {
-    return this.ask('change', 'end', `c${this.changeCount}`, 'settle', '2s', 'timeout', '1m')
+  async endChange(): Promise<GateAnswer> {
+    const words = ['change', 'end', `c${this.changeCount}`, 'settle', '2s', 'timeout', '1m']
+    const { state, findings } = await this.ask<ChangeJson>(...words)
+    return { verdict: state, findings }
   }
 
   stop(): Promise<void> {

@@ -1,0 +1,98 @@
+import { expect, test } from 'vitest'
+import { parseOptions } from '../../../../lab/random/options.ts'
+import { readTrace } from '../../../../lab/random/score/answers.ts'
+import { classifyChange } from '../../../../lab/random/score/packets.ts'
+import {
+  listPages,
+  scoreCause,
+  scoreGateOnLoss,
+  scoreHealthyChecks,
+  scoreImpact,
+  scoreTrace,
+  scoreVictims,
+} from '../../../../lab/random/score/rules.ts'
+
+const [R1, H1, H2, GATEWAY] = ['10.1.0.1', '10.8.0.2', '10.8.0.3', '10.8.0.1']
+const facts = {
+  nodes: [
+    { name: 'r1', hasAgent: true, endpoints: [R1], otherAddresses: [GATEWAY] },
+    { name: 'h1', hasAgent: true, endpoints: [H1], otherAddresses: [] },
+    { name: 'h2', hasAgent: false, endpoints: [H2], otherAddresses: [] },
+  ],
+}
+const PING = `ping ${H1} ${H2}`
+
+test.each([
+  ['outage', 'r1', [`tcp ${H1} ${H2}`, PING], []],
+  ['partial', 'r1', [`tcp ${H1} ${H2}`, `large ${H1} ${H2}`], []],
+  ['harmless', 'r1', [`tcp ${R1} ${H1}`, `ping ${H1} ${GATEWAY}`], []],
+  ['agentless', 'h2', [PING], []],
+  ['withdrawal', 'h1', [PING, `ping ${R1} ${H1}`], [H1]],
+  ['outage', 'r1', [PING, `ping ${R1} ${H1}`], [R1]],
+])(
+  'the packets make it %s: a change on %s that leaves %j unanswered',
+  (name, node, unanswered, withdrawn) => {
+    const before = { unanswered: [`tcp ${R1} ${H1}`] }
+    expect(classifyChange(facts, before, { node }, { unanswered, withdrawn }).class).toBe(name)
+  },
+)
+
+test('unknown is never right', () => {
+  const checks = [{ check: 'mtu', verdict: 'unknown', applicable: true }]
+  expect(scoreHealthyChecks({ verdict: 'unknown', checks })?.kind).toBe('healthy-not-green')
+  expect(scoreGateOnLoss({ verdict: 'unknown', findings: [] }, '')?.kind).toBe('gate-unknown')
+  for (const isAnswered of [true, false]) {
+    expect(scoreTrace(PING, isAnswered, { verdict: 'unknown' })?.kind).toBe('trace-unknown')
+    expect(scoreImpact({ result: 'unknown', impact: [] }, isAnswered ? [] : [PING])?.kind).toBe(
+      'impact-unknown',
+    )
+  }
+})
+
+test.each([
+  ['delivered', ['delivered'], ['delivered'], undefined, 'trace-delivers-lost'],
+  ['dropped', ['delivered'], ['dropped'], 'trace-drops-answered', undefined],
+  ['dropped', ['dropped', 'delivered'], ['delivered'], undefined, undefined],
+  ['dropped', ['dropped', 'unknown'], ['delivered'], 'trace-unknown', 'trace-unknown'],
+])('a trace that is %s with the paths %j and back %j', async (verdict, there, back, ifAnswered, ifLost) => {
+  const toPaths = (verdicts) => verdicts.map((one) => ({ verdict: one, errors: [], unknown: [] }))
+  const fakeServer = { ask: async () => ({ verdict, paths: toPaths(there), back: { paths: toPaths(back) } }) }
+  const answer = await readTrace(fakeServer, PING)
+  expect([true, false].map((is) => scoreTrace(PING, is, answer)?.kind)).toEqual([ifAnswered, ifLost])
+})
+
+test('impact is wrong if it calls a loss safe, or cuts what survives', () => {
+  const score = (result, lost) => scoreImpact({ result, impact: [] }, lost)?.kind
+  expect([score('survives', [PING]), score('cut', [])]).toEqual(['impact-wrong-safe', 'impact-wrong-cut'])
+  expect(['impact-missed-cut', undefined]).toEqual([
+    score('reconvergence', [PING]),
+    score('reconvergence', []),
+  ])
+  expect([score('survives', []), score('cut', [PING])]).toEqual([undefined, undefined])
+})
+
+test('an alert that is already firing is a page only if it has changed', () => {
+  const alert = { id: '1', firedAt: 5, severity: 'ERROR', update: null }
+  expect(listPages([alert], [alert])).toEqual([])
+  for (const change of [{ id: '2' }, { severity: 'CRITICAL' }, { update: 'the loss has spread' }])
+    expect(listPages([alert], [{ ...alert, ...change }])).toHaveLength(1)
+})
+
+test('the cause must be on the changed node', () => {
+  const score = (hostname) => scoreCause([{ cause: hostname && { hostname } }], [{ node: 'r1' }])?.kind
+  expect(['r1', 'h1', null].map(score)).toEqual([undefined, 'wrong-cause', 'missing-cause'])
+})
+
+test('the victims are those who lost traffic', () => {
+  const score = (...affected) => scoreVictims(facts, [{ affected, paths: [] }], [PING])?.kind
+  expect([score('h2'), score('h2', 'r1'), score()]).toEqual([undefined, 'wrong-victim', 'missed-victim'])
+})
+
+test.each([
+  ['--seed x', '--seed needs a number from 0 to 2147483647, but got "x"'],
+  ['--changes 101', '--changes needs a number from 0 to 100, but got "101"'],
+  ['--replay a.json --real', '--replay and --shrink take no other option'],
+  ['--fast', "Unknown option '--fast'"],
+])('the options %s are refused', (line, problem) => {
+  expect(parseOptions(line.split(' '))).toBe(problem)
+})
