@@ -16,6 +16,7 @@ import { endChild } from '../../util/child.ts'
 import { until } from '../../util/until.ts'
 import type { CommandTarget } from '../machine.ts'
 import { pinToOneCore } from './cpu-pin.ts'
+import { GUEST_MAILBOX } from './runner.ts'
 import { ensureXstateLibrary } from './xstate.ts'
 
 export interface UmlMachineOptions {
@@ -27,6 +28,8 @@ export interface UmlMachineOptions {
   readonly folder: string
   /** The tap device and its namespace. Without it the machine has only a loopback interface. */
   readonly tap?: { readonly inside: readonly string[]; readonly name: string }
+  /** The default is 1. */
+  readonly memoryGb?: number
   readonly hosts: readonly { readonly name: string; readonly address: string }[]
 }
 
@@ -36,12 +39,14 @@ const COMMAND_TIMEOUT_S = 60
 /** Extra time for the result to appear after the command's timeout. */
 const RESULT_GRACE_MS = 15_000
 const POLL_INTERVAL_MS = 50
+const STREAM_INTERVAL_MS = 500
+const STREAM_TIMEOUT_S = 30 * 86_400
 const WAIT_FOR_BOOT_SCRIPT = `
 until state=$(systemctl is-system-running); [ "$state" = running ] || [ "$state" = degraded ]; do sleep 2; done
 echo $state`
 
 /**
- * A Debian machine with its own kernel (User-mode Linux; one core, 1 GB), in which sandboxing, bonds, VRFs
+ * A Debian machine with its own kernel (User-mode Linux; one core), in which sandboxing, bonds, VRFs
  * and netem are real. Code runs natively, but fork, exec and page faults cost 6-15 times as much.
  */
 export class UmlMachine implements CommandTarget {
@@ -68,11 +73,17 @@ export class UmlMachine implements CommandTarget {
   /** Powers it on and waits until it has booted. */
   async boot(): Promise<void> {
     process.on('exit', this.onExit)
-    const { folder, image, name, tap } = this.options
+    const { folder, image, name, tap, memoryGb = 1 } = this.options
     rmSync(this.mailbox, { recursive: true, force: true })
     mkdirSync(this.mailbox, { recursive: true })
     const argv = [
-      ...['linux.uml', 'mem=1G', `ubd0=${join(folder, 'disk.cow')},${image}`, 'root=/dev/ubda', 'rw'],
+      ...[
+        'linux.uml',
+        `mem=${memoryGb}G`,
+        `ubd0=${join(folder, 'disk.cow')},${image}`,
+        'root=/dev/ubda',
+        'rw',
+      ],
       ...[
         'con=null',
         'ssl=null',
@@ -135,6 +146,36 @@ export class UmlMachine implements CommandTarget {
     return { out, err, status: Number(status) }
   }
 
+  /** Runs a script without a practical time limit, and passes on its lines as they appear. */
+  async stream(script: string, onLine: (line: string) => void): Promise<CommandOutput> {
+    const name = `${++this.commandCount}.log`
+    const log = join(this.mailbox, name)
+    writeFileSync(log, '')
+    let lineCount = 0
+    const passOn = () => {
+      const lines = readFileSync(log, 'utf8').split('\n').slice(lineCount, -1)
+      lineCount += lines.length
+      for (const line of lines) onLine(line)
+    }
+    const timer = setInterval(passOn, STREAM_INTERVAL_MS)
+    try {
+      return await this.script(`exec >>${GUEST_MAILBOX}/${name}\n${script}`, STREAM_TIMEOUT_S)
+    } finally {
+      clearInterval(timer)
+      passOn()
+    }
+  }
+
+  /** Mounts a directory of the host at the same path in the guest. */
+  async share(directory: string, mode: 'ro' | 'rw'): Promise<void> {
+    // hostfs takes all options as its path, but mount(8) removes the mode from them.
+    const path = quote(directory)
+    const { status, err } = await this.script(
+      `mkdir -p ${path} && mount -t hostfs -o ${mode},${path} none ${path}`,
+    )
+    if (status !== 0) throw new Error(`cannot share ${directory} with ${this.name}: ${err.trim()}`)
+  }
+
   /** Returns the console log. */
   console(): string {
     return readFileSync(join(this.options.folder, 'console'), 'latin1')
@@ -179,7 +220,7 @@ export class UmlMachine implements CommandTarget {
 }
 
 /** Quotes a word for the shell. */
-const quote = (word: string) => `'${word.replaceAll("'", `'\\''`)}'`
+export const quote = (word: string) => `'${word.replaceAll("'", `'\\''`)}'`
 
 function deriveMac(address: string): string {
   const bytes = address.split('.').map((byte) => Number(byte).toString(16).padStart(2, '0'))

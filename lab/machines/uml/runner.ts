@@ -1,3 +1,6 @@
+/** Where the guest mounts the shared directory. */
+export const GUEST_MAILBOX = '/run/lab/box'
+
 /**
  * Runs commands inside a User-mode Linux guest. Scripts arrive in a shared directory as `<number>.<timeout in
  * seconds>.sh`. `<number>.out` and `<number>.err` are complete once `<number>.status` exists. A serial line
@@ -6,7 +9,7 @@
 export const RUNNER = `#!/bin/bash
 # Runs the scripts that appear in a directory of the host, concurrently.
 shopt -s nullglob
-box=/run/lab/box
+box=${GUEST_MAILBOX}
 mkdir -p $box
 mountpoint -q $box || mount -t hostfs none $box -o "$(sed -n 's/.*lab_box=\\([^ ]*\\).*/\\1/p' /proc/cmdline)"
 # Reading this empty FIFO sleeps without forking.
