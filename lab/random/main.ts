@@ -6,8 +6,10 @@ import { errorMessage } from '../../src/platform/log.ts'
 import { formatDuration } from '../../src/text/format/duration.ts'
 import { findFabricBlocker } from '../fabric/network.ts'
 import { waitForStopSignal } from '../util/wait-signal.ts'
+import { IS_IN_GUEST, SLOWDOWN } from './guest/environment.ts'
+import { runInGuest } from './guest/run-in-guest.ts'
 import { KNOWN_FAILURES } from './known-failures.ts'
-import { createPlan, describePlan, type NetworkPlan } from './network/plan.ts'
+import { createPlan, describePlan, listKernelFeatures, type NetworkPlan } from './network/plan.ts'
 import { parseOptions, type RandomLabOptions, USAGE } from './options.ts'
 import type { Trial } from './recording.ts'
 import { describeCase, readCase, toCaseName, writeCase } from './saved-case.ts'
@@ -18,7 +20,11 @@ import { replayTrial } from './server/replay.ts'
 import { shrinkCase } from './shrink.ts'
 
 /** This file is bundled as dist/random.js. */
-const environment = { checkout: dirname(import.meta.dirname), prefix: `nq${process.pid}-` }
+const environment = {
+  checkout: dirname(import.meta.dirname),
+  prefix: `nq${process.pid}-`,
+  slowdown: SLOWDOWN,
+}
 const interruption = new AbortController()
 const { signal } = interruption
 
@@ -37,10 +43,10 @@ async function main(words: string[]): Promise<number> {
   }
   if (options.replay?.endsWith('.jsonl')) return replayRun(resolveArgument(options.replay))
   if (options.replay !== undefined) return replay(resolveArgument(options.replay))
-  const blocker = findFabricBlocker()
+  const blocker = options.kernel ? undefined : findFabricBlocker()
   if (blocker !== undefined) throw new Error(`${blocker}. Nothing was started`)
   void waitForStopSignal().then(() => {
-    print('Stopping after the current changes.')
+    if (!IS_IN_GUEST) print('Stopping after the current changes.')
     interruption.abort()
   })
   const status = await (options.shrink === undefined
@@ -74,7 +80,14 @@ async function replayRun(path: string): Promise<number> {
 }
 
 async function shrink(path: string): Promise<number> {
-  const shrunk = await shrinkCase(readCase(path), environment, { signal, print })
+  const saved = readCase(path)
+  const features = listKernelFeatures(saved.trial.plan)
+  if (features.length > 0)
+    throw new Error(
+      `${path} needs the lab's own kernel (${features.join(', ')}), which is too slow for --shrink. ` +
+        'The case was not changed, and --replay still scores it',
+    )
+  const shrunk = await shrinkCase(saved, environment, { signal, print })
   writeCase(path, shrunk)
   print(`Saved ${path}:\n  ${describeCase(shrunk).join('\n  ')}`)
   return 0
@@ -85,7 +98,10 @@ async function runSeeds(options: RandomLabOptions): Promise<number> {
   const out =
     options.out === undefined ? mkdtempSync(join(tmpdir(), 'netq-random-')) : resolveArgument(options.out)
   mkdirSync(out, { recursive: true })
-  const plans = Array.from({ length: options.networks }, (_, i) => createPlan(options.seed + i))
+  if (options.kernel && !IS_IN_GUEST) return runInGuest(options, { ...environment, out, signal, print })
+  const plans = Array.from({ length: options.networks }, (_, i) =>
+    createPlan(options.seed + i, options.kernel),
+  )
   print(formatMix(plans))
   const tally = new RunTally()
   const trialsPath = join(out, 'trials.jsonl')

@@ -10,6 +10,7 @@ export interface RandomLabOptions {
   readonly changes: number
   readonly jobs: number
   readonly real: boolean
+  readonly kernel: boolean
   readonly out?: string
   readonly replay?: string
   readonly shrink?: string
@@ -21,6 +22,7 @@ export const USAGE = `Usage: npm run lab -- random [option]...
   --changes N    the changes to each network (default 10)
   --jobs N       the networks that run at the same time (default 6)
   --real         use real agents and a real server; a change then takes about 2 minutes
+  --kernel       add VRFs, VLANs and bonds, in User-mode Linux: one network at a time, and no firewalls
   --out DIR      where to save the trials and the failures (default: a new temporary directory)
   --replay FILE  score a saved case, or the trials.jsonl of a run, again without a network
   --shrink FILE  replace a saved case with the smallest network that still shows its failure
@@ -38,6 +40,7 @@ export function parseOptions(args: string[]): RandomLabOptions | string {
     changes: text,
     jobs: text,
     real: { type: 'boolean' },
+    kernel: { type: 'boolean' },
     ...files,
   } as const
   try {
@@ -49,13 +52,16 @@ export function parseOptions(args: string[]): RandomLabOptions | string {
     }
     if ((values.replay ?? values.shrink) !== undefined && Object.keys(values).length > 1)
       throw new Error('--replay and --shrink take no other option')
+    if (values.kernel && (values.real || values.jobs !== undefined))
+      throw new Error('--kernel has one slow core, so it takes neither --real nor --jobs')
     return {
       ...values,
       seed: readNumber('seed', randomInt(10 ** 6, 10 ** 9)),
       networks: readNumber('networks', 6),
       changes: readNumber('changes', 10),
-      jobs: readNumber('jobs', 6),
+      jobs: readNumber('jobs', values.kernel ? 1 : 6),
       real: values.real === true,
+      kernel: values.kernel === true,
     }
   } catch (error) {
     return errorMessage(error).split(/\.\s/)[0]!

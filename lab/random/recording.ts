@@ -11,6 +11,8 @@ export interface NodeFacts {
   readonly hasAgent: boolean
   /** The provider answers probes, and sends none. */
   readonly isOutside: boolean
+  /** The VRF of its addresses, unless that is the default one. A trace finds it by the source address. */
+  readonly vrf?: string
   /** One address per IP version: a host's on its LAN, and a router's loopback. */
   readonly endpoints: readonly string[]
   /** The addresses on links and of gateways. They are only pinged. */

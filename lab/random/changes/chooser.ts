@@ -3,6 +3,7 @@ import type { Random } from '../../faults/random.ts'
 import { createNamedRandom } from '../network/named-random.ts'
 import type { Change, NetworkFacts } from '../recording.ts'
 import { addressChanges } from './addresses.ts'
+import { bondChanges } from './bonds.ts'
 import { bridgeChanges } from './bridges.ts'
 import type { ChangeFamily } from './candidate.ts'
 import { daemonChanges } from './daemons.ts'
@@ -13,10 +14,12 @@ import { policyRuleChanges } from './policy-rules.ts'
 import { routeChanges } from './routes.ts'
 import { rulesetChanges } from './ruleset.ts'
 import { sysctlChanges } from './sysctls.ts'
+import { vlanChanges } from './vlans.ts'
 
 const FAMILIES: readonly ChangeFamily[] = [
   ...[routeChanges, addressChanges, linkChanges, bridgeChanges, neighborChanges],
   ...[policyRuleChanges, rulesetChanges, sysctlChanges, frrChanges, daemonChanges],
+  ...[vlanChanges, bondChanges],
 ]
 /** Changes in a node without an agent are counted apart, so few are spent there. */
 const AGENTLESS_WEIGHT = 0.15

@@ -1,4 +1,4 @@
-import { getVersion, offsetIp, toHostPrefix } from '../network/draft.ts'
+import { appendVrf, getVersion, offsetIp, toHostPrefix } from '../network/draft.ts'
 import type { IpVersion } from '../network/plan.ts'
 import { type Candidate, type ChangeFamily, type NodeInspector, readJson } from './candidate.ts'
 
@@ -19,6 +19,9 @@ interface KernelRoute extends KernelHop {
   readonly nexthops?: readonly KernelHop[]
 }
 
+/** A VRF's table also holds the routes that are otherwise in the table `local`. */
+const LOCAL_TYPES = ['local', 'broadcast', 'anycast', 'multicast']
+
 function formatHop({ gateway, via, dev, flags = [] }: KernelHop): string {
   const target = via ? `via inet6 ${via.host} ` : gateway ? `via ${gateway} ` : ''
   return `${target}dev ${dev}${flags.includes('onlink') ? ' onlink' : ''}`
@@ -37,7 +40,8 @@ async function listRouteChanges(inspector: NodeInspector, version: IpVersion): P
   const { random, remoteEndpoints } = inspector
   const ip = `ip -${version} route`
   const routes = (await readJson<KernelRoute>(inspector, `ip -j -${version} route show table all`)).filter(
-    ({ table, dst, dev }) => table !== 'local' && dev !== 'eth0' && !dst.startsWith('fe80:'),
+    ({ table, type = '', dst, dev }) =>
+      table !== 'local' && !LOCAL_TYPES.includes(type) && dev !== 'eth0' && !dst.startsWith('fe80:'),
   )
   const hops = routes.flatMap((route) => route.nexthops ?? (route.gateway || route.via ? [route] : []))
   const pickHop = () => (hops.length > 0 ? [formatHop(random.pick(hops))] : [])
@@ -66,5 +70,10 @@ async function listRouteChanges(inspector: NodeInspector, version: IpVersion): P
     return scripts.map((apply) => ({ apply, undo }))
   })
   const remote = toHostPrefix(random.pick(remoteEndpoints.filter((one) => getVersion(one) === version)))
-  return [...changes, ...['blackhole', ...pickHop()].map((target) => add(`${remote} metric 1`, target))]
+  return [
+    ...changes,
+    ...['blackhole', ...pickHop()].map((target) =>
+      add(appendVrf(`${remote} metric 1`, inspector.node), target),
+    ),
+  ]
 }

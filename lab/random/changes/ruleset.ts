@@ -1,3 +1,4 @@
+import { IS_IN_GUEST } from '../guest/environment.ts'
 import { getVersion } from '../network/draft.ts'
 import { PROBE_PORT } from '../recording.ts'
 import {
@@ -17,6 +18,8 @@ export const rulesetChanges: ChangeFamily = {
   name: 'ruleset',
   weight: 18,
   async list(inspector) {
+    // See `needsNftables`.
+    if (IS_IN_GUEST) return []
     const changes = listNewRules(inspector)
     let [table, chain] = ['', '']
     for (const line of (await inspector.read('nft list ruleset')).split('\n').map((text) => text.trim())) {

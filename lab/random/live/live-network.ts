@@ -90,7 +90,8 @@ export class LiveNetwork {
 
   /** Returns false if the routes or the probes keep changing. */
   async waitForEffect({ node, family }: Change): Promise<boolean> {
-    const quietMs = family === 'link' ? LLDP_QUIET_MS : this.frrNodes.includes(node) ? PROTOCOL_QUIET_MS : 0
+    const isLinkChange = family === 'link' || family === 'bond'
+    const quietMs = isLinkChange ? LLDP_QUIET_MS : this.frrNodes.includes(node) ? PROTOCOL_QUIET_MS : 0
     await this.flushCaches()
     const intervalMs = this.frrNodes.length > 0 ? CARRIER_QUIET_MS : 0
     await this.pause(Math.max(0, quietMs - intervalMs))
@@ -173,7 +174,7 @@ export class LiveNetwork {
   private async probe(): Promise<void> {
     await this.flushCaches()
     const results = this.facts.nodes.map((node) =>
-      this.clients.get(node.name)!.call('probe', listProbes(this.facts, node)),
+      this.clients.get(node.name)!.call('probe', { probes: listProbes(this.facts, node), vrf: node.vrf }),
     )
     this.unanswered = (await Promise.all(results)).flat()
     await this.pause(LEARNING_QUIET_MS)

@@ -1,13 +1,20 @@
 import { connect, createServer } from 'node:net'
 import { execCommand } from '../../../src/agent/sources/exec.ts'
+import { connectInVrf } from '../../../src/platform/native/vrf.ts'
+import { SLOWDOWN } from '../guest/environment.ts'
 import { PROBE_PORT, type Probe, parseProbe } from '../recording.ts'
 
 /** Packets cross the namespaces within the call that sends them, so an answer needs almost no time. */
-const TIMEOUT_MS = 60
+const TIMEOUT_MS = 60 * SLOWDOWN
 /** The first packet may only teach the sender a path MTU or a better gateway. */
 const ATTEMPTS = 3
 /** It fits every link of a healthy network, and none whose MTU a change has lowered. */
 const LARGE_PAYLOAD_BYTES = 1400
+
+interface ProbeRequest {
+  readonly probes: readonly Probe[]
+  readonly vrf: string | undefined
+}
 
 export function listenForProbes(): void {
   const server = createServer((socket) => socket.on('error', () => {}).resume())
@@ -15,23 +22,29 @@ export function listenForProbes(): void {
 }
 
 /** Sends probes from this node, and returns those without an answer. */
-export async function listUnanswered(probes: readonly Probe[]): Promise<Probe[]> {
+export async function listUnanswered({ probes, vrf }: ProbeRequest): Promise<Probe[]> {
   const groups = Map.groupBy(probes, (probe) => probe.slice(0, probe.lastIndexOf(' ')))
   const results = groups.values().map(async (group) => {
     const { kind, from } = parseProbe(group[0]!)
     const targets = group.map((probe) => parseProbe(probe).to)
     const answered = await (kind === 'tcp'
-      ? connectToAll(from, targets)
-      : ping(from, targets, kind === 'large'))
+      ? connectToAll(from, targets, vrf)
+      : ping(from, targets, kind === 'large', vrf))
     return group.filter((_, i) => !answered.includes(targets[i]!))
   })
   return (await Promise.all(results)).flat()
 }
 
-async function ping(from: string, targets: readonly string[], isLarge: boolean): Promise<string[]> {
+async function ping(
+  from: string,
+  targets: readonly string[],
+  isLarge: boolean,
+  vrf?: string,
+): Promise<string[]> {
   const timing = ['--interval=0', '--backoff=1', `--timeout=${TIMEOUT_MS}`, `--retry=${ATTEMPTS - 1}`]
   const size = isLarge ? [`--size=${LARGE_PAYLOAD_BYTES}`] : []
-  const argv = ['fping', '--alive', ...timing, ...size, `--src=${from}`, ...targets]
+  const source = [`--src=${from}`, ...(vrf ? [`--iface=${vrf}`] : [])]
+  const argv = ['fping', '--alive', ...timing, ...size, ...source, ...targets]
   // fping also exits with an error if a target is silent, or if the source address is gone.
   const command = { argv, toEmptyOutput: (output: string) => output }
   const result = await execCommand(command, 60_000, new AbortController().signal)
@@ -39,17 +52,18 @@ async function ping(from: string, targets: readonly string[], isLarge: boolean):
   return result.text.split(/\s+/)
 }
 
-async function connectToAll(from: string, targets: readonly string[]): Promise<string[]> {
+async function connectToAll(from: string, targets: readonly string[], vrf?: string): Promise<string[]> {
   const results = targets.map(async (to) => {
-    for (let i = 0; i < ATTEMPTS; i++) if (await canConnect(from, to)) return [to]
+    for (let i = 0; i < ATTEMPTS; i++) if (await canConnect(from, to, vrf)) return [to]
     return []
   })
   return (await Promise.all(results)).flat()
 }
 
-function canConnect(localAddress: string, host: string): Promise<boolean> {
+async function canConnect(localAddress: string, host: string, vrf?: string): Promise<boolean> {
+  const target = { localAddress, host, port: PROBE_PORT }
+  const socket = vrf ? await connectInVrf(vrf, target) : connect(target)
   return new Promise((resolve) => {
-    const socket = connect({ localAddress, host, port: PROBE_PORT })
     // On a busy machine, the timer can fire while the connection is waiting to be noticed.
     const timer = setTimeout(() => setImmediate(() => setImmediate(() => socket.destroy())), TIMEOUT_MS)
     socket.on('error', () => {})

@@ -2,6 +2,7 @@ import type { DesignNode, NetworkLayout } from '../../designs/design.ts'
 import type { NetworkFacts } from '../recording.ts'
 import {
   type DraftNode,
+  getLoopbackDevice,
   getVersion,
   NetworkDraft,
   stripLength,
@@ -51,6 +52,7 @@ export function buildNetwork(plan: NetworkPlan): RandomNetwork {
       name: node.name,
       hasAgent: node.role !== 'provider' && !plan.withoutAgent.includes(node.name),
       isOutside: node.role === 'provider',
+      ...(node.vrf && { vrf: node.vrf }),
       endpoints,
       otherAddresses: listInterfaceAddresses(node).filter((ip) => !endpoints.includes(ip)),
     }
@@ -102,8 +104,10 @@ function createDraft(plan: NetworkPlan): NetworkDraft {
 /** Each node can undo a change with `restore-routing` and `restore-ruleset`. */
 function toDesignNode(draft: NetworkDraft, node: DraftNode, hasAgent: boolean): DesignNode {
   const { name, role, loopbacks, setup, routes, ruleset, frr, daemons } = node
+  // In a VRF, Linux takes the local route of a /128 for its prefix route, and `replace` would delete it.
+  const flags = node.vrf ? ' noprefixroute' : ''
   const addresses = [
-    ...loopbacks.map((ip) => `ip address replace ${toHostPrefix(ip)} dev lo`),
+    ...loopbacks.map((ip) => `ip address replace ${toHostPrefix(ip)} dev ${getLoopbackDevice(node)}${flags}`),
     ...draft
       .listMemberships(node)
       .flatMap(({ member }) => member.addresses.map((ip) => `ip address replace ${ip} dev ${member.device}`)),

@@ -8,8 +8,10 @@ export interface DraftNode {
   readonly name: string
   readonly id: number
   readonly role: 'router' | 'host' | 'provider'
-  /** The addresses of `lo`, without a length. */
+  /** The addresses of `lo` or of the VRF's device, without a length. */
   readonly loopbacks: readonly string[]
+  /** The VRF of all its addresses and routes, unless that is the default one. */
+  vrf?: string
   /** Commands that create devices. They run once, before the addresses are added. */
   readonly setup: string[]
   /** Commands that add routes, and the like. They run again after each change, so they must be repeatable. */
@@ -48,6 +50,11 @@ export const getVersion = (address: string): IpVersion => (address.includes(':')
 export const stripLength = (address: string): string => address.split('/')[0]!
 export const toHostPrefix = (ip: string): string => `${ip}/${getVersion(ip) === 4 ? 32 : 128}`
 export const toDefaultPrefix = (version: IpVersion): string => (version === 4 ? '0.0.0.0/0' : '::/0')
+
+export const getLoopbackDevice = ({ vrf }: DraftNode): string => vrf ?? 'lo'
+/** Appends a node's VRF to a command of `ip route` or FRR. */
+export const appendVrf = (command: string, { vrf }: { readonly vrf?: string }): string =>
+  vrf ? `${command} vrf ${vrf}` : command
 
 /** Returns the address that is `offset` after another, without a length. */
 export function offsetIp(address: string, offset: number): string {

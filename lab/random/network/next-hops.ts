@@ -1,4 +1,11 @@
-import { type DraftNode, findAddress, getVersion, type Member, type NetworkDraft } from './draft.ts'
+import {
+  appendVrf,
+  type DraftNode,
+  findAddress,
+  getVersion,
+  type Member,
+  type NetworkDraft,
+} from './draft.ts'
 
 /** The two ends of a link, as one router sees it. */
 export interface NextHop {
@@ -29,5 +36,8 @@ export function formatKernelRoute(prefix: string, hops: readonly NextHop[], opti
     ({ near, far }) =>
       `${hops.length > 1 ? 'nexthop ' : ''}via ${findAddress(far, version)} dev ${near.device}`,
   )
-  return [`ip -${version} route replace ${prefix}`, options, ...paths].filter(Boolean).join(' ')
+  const command = `ip -${version} route replace ${prefix}`
+  return [options.includes('table') ? command : appendVrf(command, hops[0]!.near.node), options, ...paths]
+    .filter(Boolean)
+    .join(' ')
 }

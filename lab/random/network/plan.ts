@@ -27,7 +27,7 @@ export const toHostName = (id: number): string => `h${id}`
 /**
  * The mix is fixed: it may gain features, but no share may change. Every second seed has a provider behind a
  * firewall, and every third a router without an agent.
- * @param hasOwnKernel adds the features that need the lab's own kernel
+ * @param hasOwnKernel adds the features that need the lab's own kernel, and leaves out those that it lacks
  */
 export function createPlan(seed: number, hasOwnKernel = false): NetworkPlan {
   const random = new Random(seed)
@@ -54,11 +54,15 @@ export function createPlan(seed: number, hasOwnKernel = false): NetworkPlan {
   const routing = random.pickWeighted(ROUTING_FEATURES, ({ share }) => share)
   let plan: NetworkPlan = {
     ...{ seed, shape, versions, routers, links, hosts, withoutAgent, withoutLldpd },
-    features: [routing.name, ...(hasProvider ? ['provider', 'edge-firewall'] : [])],
+    features: [
+      routing.name,
+      ...(hasProvider ? ['provider'] : []),
+      ...(hasProvider && !hasOwnKernel ? ['edge-firewall'] : []),
+    ],
   }
   for (const feature of FEATURES) {
-    const { name, share, needsOwnKernel, isPossible } = feature
-    if (ROUTING_FEATURES.includes(feature) || (needsOwnKernel && !hasOwnKernel)) continue
+    const { name, share, needsOwnKernel, needsNftables, isPossible } = feature
+    if (ROUTING_FEATURES.includes(feature) || (hasOwnKernel ? needsNftables : needsOwnKernel)) continue
     if (isPossible?.(plan) !== false && createNamedRandom(seed, name).next() < share)
       plan = { ...plan, features: [...plan.features, name] }
   }
@@ -90,3 +94,7 @@ export function describePlan(plan: NetworkPlan): string {
     `no agent on ${withoutAgent.join(' ') || 'none'}`,
   ].join(', ')
 }
+
+/** Lists the features of a network that need the lab's own kernel. */
+export const listKernelFeatures = ({ features }: NetworkPlan): string[] =>
+  FEATURES.flatMap(({ name, needsOwnKernel }) => (needsOwnKernel && features.includes(name) ? name : []))

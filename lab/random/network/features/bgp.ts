@@ -1,4 +1,5 @@
 import {
+  appendVrf,
   type DraftNode,
   findAddress,
   getVersion,
@@ -33,7 +34,7 @@ export const bgp: Feature = {
       router.daemons.add('bgpd')
       if (isRedistributing) router.frr.push('bgp route-map delay-timer 1', ...versions.map(formatRouteMap))
       router.frr.push(
-        formatSection(`router bgp ${toAsn(router)}`, [
+        formatSection(appendVrf(`router bgp ${toAsn(router)}`, router), [
           `bgp router-id 10.1.0.${router.id}`,
           ...SETTINGS,
           ...[...peers].flatMap((peer) => [

@@ -17,6 +17,9 @@ export function addBridge(node: DraftNode, name: string): void {
   node.setup.push(`ip link add ${name} address ${address} up type bridge mcast_snooping 0`)
 }
 
+/** Returns the port of a router's bridge to which a host is cabled. */
+export const toBridgePort = (host: DraftNode): string => `swp${20 + host.id}`
+
 /** Cables each host of a LAN to a bridge of a router. The bridges have the name of the LAN. */
 export function cableToBridges(lan: Subnet, findRouter: (host: DraftNode) => DraftNode): void {
   const [gateway, ...hosts] = lan.members
@@ -24,7 +27,7 @@ export function cableToBridges(lan: Subnet, findRouter: (host: DraftNode) => Dra
   for (const router of new Set([gateway!.node, ...hosts.map(({ node }) => findRouter(node))]))
     addBridge(router, lan.name)
   lan.segments = hosts.map(({ node, port }) => {
-    const [router, routerPort] = [findRouter(node), `swp${20 + node.id}`]
+    const [router, routerPort] = [findRouter(node), toBridgePort(node)]
     router.setup.push(`ip link set ${routerPort} master ${lan.name}`)
     return [`${router.name}:${routerPort}`, `${node.name}:${port}`]
   })

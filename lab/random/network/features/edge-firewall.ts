@@ -5,6 +5,7 @@ export const edgeFirewall: Feature = {
   name: 'edge-firewall',
   // It comes with the provider.
   share: 0,
+  needsNftables: true,
   isPossible: (plan) => hasAny(plan, 'provider'),
   apply(draft) {
     const { node, device } = draft.exit!

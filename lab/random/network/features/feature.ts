@@ -8,6 +8,8 @@ export interface Feature {
   readonly share: number
   /** Set if the kernels of ordinary machines may lack its driver. */
   readonly needsOwnKernel?: true
+  /** The lab's own kernel has no nftables for IPv4 and IPv6, so its networks lack such a feature. */
+  readonly needsNftables?: true
   /** It may depend on the routing, and on the features that are listed before this one. */
   readonly isPossible?: (plan: NetworkPlan) => boolean
   apply(draft: NetworkDraft): void
@@ -15,6 +17,9 @@ export interface Feature {
 
 export const hasAny = ({ features }: NetworkPlan, ...names: string[]): boolean =>
   names.some((name) => features.includes(name))
+
+/** Formats a shell expression for the MTU of a device. */
+export const formatMtuOf = (device: string): string => `$(cat /sys/class/net/${device}/mtu)`
 
 /** Formats a block of FRR's configuration. */
 export const formatSection = (head: string, lines: readonly string[]): string =>

@@ -1,4 +1,4 @@
-import { findAddress, getVersion } from '../draft.ts'
+import { appendVrf, findAddress, getVersion } from '../draft.ts'
 import { findNextHops, formatKernelRoute, listNeighbors } from '../next-hops.ts'
 import { type Feature, hasAny } from './feature.ts'
 
@@ -18,7 +18,10 @@ export const floatingRoutes: Feature = {
         if (draft.has('static')) router!.routes.push(formatKernelRoute(prefix, [backup], 'metric 2000'))
         else
           router!.frr.push(
-            `${version === 4 ? 'ip' : 'ipv6'} route ${prefix} ${findAddress(backup.far, version)} 250`,
+            appendVrf(
+              `${version === 4 ? 'ip' : 'ipv6'} route ${prefix} ${findAddress(backup.far, version)} 250`,
+              router!,
+            ),
           )
       }
     }

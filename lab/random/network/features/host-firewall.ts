@@ -10,6 +10,7 @@ const ICMP_RULES = {
 export const hostFirewall: Feature = {
   name: 'host-firewall',
   share: 0.35,
+  needsNftables: true,
   apply(draft) {
     for (const { ruleset } of draft.pickSome('host firewall', draft.hosts))
       ruleset.push(

@@ -1,5 +1,6 @@
 import { aggregates } from './aggregates.ts'
 import { bgp } from './bgp.ts'
+import { bond } from './bond.ts'
 import { bridgedHosts } from './bridged-hosts.ts'
 import { bridgedLan } from './bridged-lan.ts'
 import { edgeFirewall } from './edge-firewall.ts'
@@ -17,6 +18,8 @@ import { policyRules } from './policy-rules.ts'
 import { provider } from './provider.ts'
 import { staticRouting } from './static.ts'
 import { unnumbered } from './unnumbered.ts'
+import { vlan } from './vlan.ts'
+import { vrf } from './vrf.ts'
 import { vxlan } from './vxlan.ts'
 
 /** A network has exactly one of these. */
@@ -24,7 +27,7 @@ export const ROUTING_FEATURES: readonly Feature[] = [staticRouting, ospf, isis, 
 
 /** In the order in which they apply: devices and addresses, routing, and then what builds on it. */
 export const FEATURES: readonly Feature[] = [
-  ...[provider, unnumbered, evpn, vxlan, bridgedLan, bridgedHosts, guestBridges, aggregates],
+  ...[provider, unnumbered, evpn, vxlan, bridgedLan, bond, vlan, bridgedHosts, guestBridges, vrf, aggregates],
   ...ROUTING_FEATURES,
   ...[floatingRoutes, policyRules, marks, edgeFirewall, nat, lanFirewall, hostFirewall],
 ]

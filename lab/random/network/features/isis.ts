@@ -1,3 +1,4 @@
+import { appendVrf, getLoopbackDevice } from '../draft.ts'
 import { type Feature, formatSection } from './feature.ts'
 
 const LINK_SETTINGS = ['isis network point-to-point', 'isis hello-interval 1', 'isis hello-multiplier 3']
@@ -13,12 +14,12 @@ export const isis: Feature = {
       const defaults = versions.map((version) => `default-information originate ipv${version} level-2 always`)
       router.daemons.add('isisd')
       router.frr.push(
-        formatSection('router isis lab', [
+        formatSection(appendVrf('router isis lab', router), [
           ...['lsp-gen-interval 1', 'spf-interval 1', 'is-type level-2-only'],
           `net 49.0001.0000.0000.000${router.id}.00`,
           ...(draft.exit?.node === router ? defaults : []),
         ]),
-        formatSection('interface lo', [...activation, 'isis passive']),
+        formatSection(`interface ${getLoopbackDevice(router)}`, [...activation, 'isis passive']),
         ...draft
           .listMemberships(router)
           .map(({ subnet, member }) =>

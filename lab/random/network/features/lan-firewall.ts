@@ -5,6 +5,7 @@ import { type Feature, formatTable } from './feature.ts'
 export const lanFirewall: Feature = {
   name: 'lan-firewall',
   share: 0.35,
+  needsNftables: true,
   apply(draft) {
     for (const { name, members } of draft.pickSome('LAN firewall', draft.lans)) {
       const { node, device } = members[0]!

@@ -6,6 +6,7 @@ import { addPolicyTable } from './policy-rules.ts'
 export const marks: Feature = {
   name: 'marks',
   share: 0.2,
+  needsNftables: true,
   isPossible: (plan) => !hasAny(plan, 'unnumbered'),
   apply(draft) {
     const lan = draft.shuffle('marks', draft.lans)[0]!

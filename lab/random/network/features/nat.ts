@@ -4,6 +4,7 @@ import { type Feature, formatTable, hasAny } from './feature.ts'
 export const nat: Feature = {
   name: 'nat',
   share: 0.7,
+  needsNftables: true,
   isPossible: (plan) => hasAny(plan, 'provider') && plan.versions.includes(4),
   apply(draft) {
     const { node, device } = draft.exit!

@@ -1,3 +1,4 @@
+import { appendVrf, getLoopbackDevice } from '../draft.ts'
 import { type Feature, formatSection } from './feature.ts'
 
 const NAMES = {
@@ -25,13 +26,13 @@ export const ospf: Feature = {
         }
         router.daemons.add(daemon)
         router.frr.push(
-          formatSection(`router ${process}`, [
+          formatSection(appendVrf(`router ${process}`, router), [
             `${process} router-id 10.1.0.${router.id}`,
             ...['timers throttle spf 0 50 200', 'timers lsa min-arrival 0', ...timers],
             ...(draft.exit?.node === router ? ['default-information originate'] : []),
           ]),
         )
-        addInterface('lo', ['passive'])
+        addInterface(getLoopbackDevice(router), ['passive'])
         for (const { subnet, member } of draft.listMemberships(router))
           addInterface(member.device, subnet.kind === 'link' ? LINK_SETTINGS : ['passive'])
       }

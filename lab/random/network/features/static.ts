@@ -1,4 +1,4 @@
-import { type DraftNode, toDefaultPrefix, toHostPrefix } from '../draft.ts'
+import { appendVrf, type DraftNode, toDefaultPrefix, toHostPrefix } from '../draft.ts'
 import { findNextHops, formatKernelRoute } from '../next-hops.ts'
 import type { Feature } from './feature.ts'
 
@@ -23,7 +23,10 @@ export const staticRouting: Feature = {
     for (const { prefixes, supernets, isAggregated, members } of draft.lans) {
       const { node } = members[0]!
       addRoutes(isAggregated ? supernets : prefixes, [node])
-      if (isAggregated) node.routes.push(...supernets.map((prefix) => `ip route replace blackhole ${prefix}`))
+      if (isAggregated)
+        node.routes.push(
+          ...supernets.map((prefix) => appendVrf(`ip route replace blackhole ${prefix}`, node)),
+        )
     }
     if (draft.exit) addRoutes(draft.plan.versions.map(toDefaultPrefix), [draft.exit.node])
   },
