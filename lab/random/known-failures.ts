@@ -11,6 +11,7 @@ export const KNOWN_FAILURES: ReadonlySet<FailureKind> = new Set([
   'missed-victim',
   'missing-cause',
   'wrong-cause',
+  'wrong-victim',
   'false-check',
   'false-page',
   'false-outage',
