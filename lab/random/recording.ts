@@ -1,7 +1,7 @@
 /** What a trial observed. It is plain data, so that it can be saved and scored again without a network. */
 
 import type { CollectionFailure } from '../../src/model/queries/store-reader.ts'
-import type { NetworkPlan } from './network/plan.ts'
+import type { NetworkPlan } from './network/choices.ts'
 
 export const PROBE_PORT = 8080
 export const PROBE_KINDS = ['ping', 'large', 'tcp'] as const

@@ -1,8 +1,8 @@
 import { formatIp, parsePrefix } from '../../../src/text/net/ip.ts'
 import { UNMANAGED_SWITCH } from '../../designs/design.ts'
 import type { Random } from '../../faults/random.ts'
+import type { IpVersion, NetworkPlan } from './choices.ts'
 import { createNamedRandom } from './named-random.ts'
-import type { IpVersion, NetworkPlan } from './plan.ts'
 
 export interface DraftNode {
   readonly name: string

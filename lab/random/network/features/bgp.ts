@@ -1,3 +1,4 @@
+import type { IpVersion } from '../choices.ts'
 import {
   appendVrf,
   type DraftNode,
@@ -8,7 +9,6 @@ import {
   toHostPrefix,
 } from '../draft.ts'
 import { listNeighbors } from '../next-hops.ts'
-import type { IpVersion } from '../plan.ts'
 import { type Feature, formatSection } from './feature.ts'
 
 const SETTINGS = [

@@ -1,7 +1,7 @@
+import type { NetworkPlan } from '../choices.ts'
 import type { NetworkDraft } from '../draft.ts'
-import type { NetworkPlan } from '../plan.ts'
 
-/** Something ordinary that a network may have. With it, every ping between endpoints must still be answered. */
+/** Something ordinary that a network may have. Every ping between endpoints must still be answered. */
 export interface Feature {
   readonly name: string
   /** The probability that a network has it, where it is possible. */

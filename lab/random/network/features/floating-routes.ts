@@ -2,7 +2,7 @@ import { appendVrf, findAddress, getVersion } from '../draft.ts'
 import { findNextHops, formatKernelRoute, listNeighbors } from '../next-hops.ts'
 import { type Feature, hasAny } from './feature.ts'
 
-/** Routers have backup routes to the LANs, with a worse metric or distance, and another next hop if possible. */
+/** Routers have backup routes to the LANs, with a worse metric or distance, and if possible another hop. */
 export const floatingRoutes: Feature = {
   name: 'floating-routes',
   share: 0.3,
