@@ -7,7 +7,7 @@ import { LabNode } from '../fabric/node.ts'
 import { unpackPackages } from '../util/unpack-packages.ts'
 import { type DesignNode, type NetworkLayout, type NodeScripts, UNMANAGED_SWITCH } from './design.ts'
 
-/** Starts the daemons that are not running. There is no watchfrr, so one that a change stops stays stopped. */
+/** Starts the daemons that are not running. There is no watchfrr, so a stopped one stays stopped. */
 const buildFrrStartScript = (daemons: readonly string[]) => `#!/bin/sh
 install -d -o frr -g frr /run/frr
 for name in zebra staticd ${daemons.join(' ')}; do

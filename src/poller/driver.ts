@@ -15,7 +15,7 @@ export class LoginRefusedError extends Error {}
 /** The poller sent no credential, so another attempt cannot lock the account. */
 export class LoginWithheldError extends LoginRefusedError {}
 
-/** The login has not had its turn, so nothing was sent. It says nothing about the device or the credential. */
+/** The login is queued, so nothing was sent. It says nothing about the device or the credential. */
 export class LoginQueuedError extends Error {}
 
 /** The poller closed the connection after it had sent the credential, and so did not learn the result. */

@@ -1,4 +1,4 @@
-/** Runs in each node for the life of the network, because starting Node for every request would be too slow. */
+/** Runs in each node for the life of the network, because starting Node for each request is too slow. */
 
 import { globSync, writeFileSync } from 'node:fs'
 import { execCommand } from '../../../src/agent/sources/exec.ts'

@@ -1,3 +1,4 @@
+import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
 import { Random } from '../../faults/random.ts'
 import { type IpVersion, type NetworkPlan, SHAPES } from './choices.ts'
 import { FEATURES, ROUTING_FEATURES } from './features/index.ts'
@@ -74,7 +75,7 @@ function createShape(shape: NetworkPlan['shape'], random: Random) {
 export function describePlan(plan: NetworkPlan): string {
   const { shape, routers, hosts, versions, features, withoutAgent } = plan
   return [
-    `${shape} of ${routers.length} routers and ${hosts.length} hosts`,
+    `${shape} of ${pluralize(routers.length, 'router')} and ${pluralize(hosts.length, 'host')}`,
     versions.map((version) => `IPv${version}`).join(' and '),
     ...features,
     `no agent on ${withoutAgent.join(' ') || 'none'}`,

@@ -25,7 +25,7 @@ export function listProbes({ nodes }: NetworkFacts, source: NodeFacts): Probe[] 
 }
 
 /** Returns undefined if the address is no endpoint. */
-export const findOwner = ({ nodes }: NetworkFacts, ip: string): NodeFacts | undefined =>
+const findOwner = ({ nodes }: NetworkFacts, ip: string): NodeFacts | undefined =>
   nodes.find(({ endpoints }) => endpoints.includes(ip))
 
 export const listEndpointProbes = (facts: NetworkFacts): Probe[] =>

@@ -40,7 +40,7 @@ export const pollStatusSchema = z.object({
   retry: z.number().optional(),
   /** The refusal is the poller's own: it sent no credential, for example to a changed host key. */
   isWithheld: z.boolean().optional(),
-  /** With `ok`: the device has never answered, or its login is waiting for its turn. Its state is not known. */
+  /** With `ok`: the device has never answered, or its login is queued. Its state is not known. */
   isPending: z.boolean().optional(),
   /** The name that the device gives itself, and by which its LLDP neighbors know it. */
   systemName: safeTextSchema.optional(),

@@ -56,7 +56,7 @@ export function expireAttempts(attempts: readonly LoginAttempt[], now: number): 
 export const countRefusals = (attempts: readonly LoginAttempt[]): number =>
   attempts.filter(({ isRefused }) => isRefused).length
 
-/** @param wasSlow true if the device's last login timed out, and so the next will probably keep its slot too */
+/** @param wasSlow true if the device's last login timed out, so the next will probably hold its slot too */
 export function decideLogin(
   attempts: readonly LoginAttempt[],
   standing: LoginStanding,

@@ -92,8 +92,8 @@ export class LoginGate {
   }
 
   /**
-   * Starts no more logins, and waits until the ledger has the results of the others, because it counts a login
-   * without one as refused.
+   * Starts no more logins, and waits until the ledger has the results of the others, because it counts a
+   * login without one as refused.
    */
   async stop(timeoutMs: number): Promise<void> {
     this.isStopped = true

@@ -4,7 +4,6 @@ import { extractEvents } from '../../../../src/notifier/dispatch/event-extractio
 import { createLog } from '../../../../src/platform/log.ts'
 import { applyCredentials, planCredentialChanges } from '../../../../src/server/redis/live-credentials.ts'
 import { NOTIFIER_USER, READER_USER } from '../../../../src/store/client/constants.ts'
-import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { applyBaselineEdit } from '../../../../src/store/settings/baseline.ts'
 import { startStore } from '../../../support/redis.ts'
 
