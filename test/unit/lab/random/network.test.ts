@@ -28,7 +28,9 @@ test('a seed keeps its network when the mix gains features', () => {
     ...[plan.shape, plan.versions, plan.links, plan.hosts, plan.withoutAgent, plan.withoutLldpd],
     first.filter((name) => plan.features.includes(name)),
   ])
-  expect(createHash('md5').update(JSON.stringify(fixed)).digest('hex')).toMatchInlineSnapshot(`"e3bdb26a2d58738385b33598fde96e13"`)
+  expect(createHash('md5').update(JSON.stringify(fixed)).digest('hex')).toMatchInlineSnapshot(
+    `"e3bdb26a2d58738385b33598fde96e13"`,
+  )
 })
 
 test('the networks have 4 to 12 nodes, distinct endpoints and every IPv4 prefix length from 16', () => {
