@@ -220,7 +220,7 @@ export class UmlMachine implements CommandTarget {
 }
 
 /** Quotes a word for the shell. */
-export const quote = (word: string) => `'${word.replaceAll("'", `'\\''`)}'`
+const quote = (word: string) => `'${word.replaceAll("'", `'\\''`)}'`
 
 function deriveMac(address: string): string {
   const bytes = address.split('.').map((byte) => Number(byte).toString(16).padStart(2, '0'))

@@ -27,8 +27,6 @@ export interface ChangeFamily {
 /** No device has this address. */
 export const UNUSED_MAC = '02:de:ad:00:00:01'
 
-export const quote = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`
-
 export async function readJson<T>({ read }: NodeInspector, command: string): Promise<T[]> {
   return JSON.parse((await read(command)) || '[]') as T[]
 }

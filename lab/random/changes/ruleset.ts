@@ -1,13 +1,8 @@
+import { quoteForShell } from '../../../src/platform/install-location.ts'
 import { IS_IN_GUEST } from '../guest/environment.ts'
 import { getVersion } from '../network/draft.ts'
 import { PROBE_PORT } from '../recording.ts'
-import {
-  type Candidate,
-  type ChangeFamily,
-  incrementLastNumber,
-  type NodeInspector,
-  quote,
-} from './candidate.ts'
+import { type Candidate, type ChangeFamily, incrementLastNumber, type NodeInspector } from './candidate.ts'
 
 const undo = 'restore-ruleset'
 
@@ -28,7 +23,7 @@ export const rulesetChanges: ChangeFamily = {
       else if (kind === 'chain') chain = `${table} ${name}`
       else if (line.startsWith('type ')) {
         const policy = invertVerdict(/policy \w+/.exec(line)![0])
-        changes.push({ apply: `nft ${quote(`add chain ${chain} { ${policy}; }`)}`, undo })
+        changes.push({ apply: `nft ${quoteForShell(`add chain ${chain} { ${policy}; }`)}`, undo })
       } else if (/\w/.test(line) && !line.includes('eth0')) changes.push(...listRuleEdits(chain, line))
     }
     return changes
@@ -37,7 +32,7 @@ export const rulesetChanges: ChangeFamily = {
 
 /** The scripts find the rule by its text, because its handle differs in a smaller network. */
 function listRuleEdits(chain: string, rule: string): Candidate[] {
-  const pattern = quote(`\t${rule} # handle`)
+  const pattern = quoteForShell(`\t${rule} # handle`)
   const handle = `handle $(nft -a list chain ${chain} | grep -Fm1 ${pattern} | sed 's/.* //')`
   const alterations = [invertVerdict(rule), rule.includes('"') ? rule : incrementLastNumber(rule)]
   return [
@@ -51,7 +46,7 @@ function listRuleEdits(chain: string, rule: string): Candidate[] {
       .filter((altered) => altered !== rule)
       .map((altered) => ({
         summary: `alter in ${chain}: ${altered}`,
-        apply: `nft replace rule ${chain} ${handle} ${quote(altered)}`,
+        apply: `nft replace rule ${chain} ${handle} ${quoteForShell(altered)}`,
         undo,
       })),
   ]
@@ -64,6 +59,6 @@ function listNewRules({ remoteEndpoints, random }: NodeInspector): Candidate[] {
     const detail = random.pick(['', '', ` tcp dport ${PROBE_PORT}`, ' udp dport 53', ' meta length > 1000'])
     const rule = `${match}${detail} ${hook === 'prerouting' ? 'drop' : random.pick(['drop', 'reject'])}`
     const table = `table inet added { chain ${hook} { type filter hook ${hook} priority 10; ${rule}; }; }`
-    return { summary: `add at ${hook}: ${rule}`, apply: `nft ${quote(table)}`, undo, weight: 1.5 }
+    return { summary: `add at ${hook}: ${rule}`, apply: `nft ${quoteForShell(table)}`, undo, weight: 1.5 }
   })
 }

@@ -1,8 +1,9 @@
 import { mkdtempSync, realpathSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
+import { quoteForShell } from '../../../src/platform/install-location.ts'
 import { ensureUmlImage, findUmlBlocker } from '../../machines/uml/image.ts'
-import { quote, UmlMachine } from '../../machines/uml/machine.ts'
+import { UmlMachine } from '../../machines/uml/machine.ts'
 import type { RandomLabOptions } from '../options.ts'
 import { GUEST_VARIABLE } from './environment.ts'
 
@@ -48,7 +49,10 @@ export async function runInGuest(
       ([name, value]) => `--${name}=${value}`,
     )
     const argv = [process.execPath, join(checkout, 'dist/random.js'), '--kernel', ...options]
-    const { status, err } = await machine.stream(`${SETUP_SCRIPT}\nexec ${argv.map(quote).join(' ')}`, print)
+    const { status, err } = await machine.stream(
+      `${SETUP_SCRIPT}\nexec ${argv.map(quoteForShell).join(' ')}`,
+      print,
+    )
     if (!machine.on) throw new Error(`User-mode Linux exited:\n${machine.console().slice(-2000)}`)
     process.stderr.write(err)
     return status
