@@ -4,7 +4,7 @@ import { ADJACENCY_TABLES } from '../../network/reachability/adjacencies.ts'
 import {
   Baseline,
   getSourceHost,
-  isAddressOrigin,
+  listOriginNodes,
   parseDestinationKey,
   parseRouteName,
 } from '../../network/reachability/baseline.ts'
@@ -130,7 +130,7 @@ function listExpected({ expectations }: Baseline, selected: ReadonlySet<string>)
         kind: KIND_TITLES[kind],
         destination: prefix,
         vrf,
-        origins: origins.filter((origin) => !isAddressOrigin(origin)),
+        origins: listOriginNodes(origins),
         sources: kind === 'route' ? hostnames.length : sources.size,
         detail,
       }
