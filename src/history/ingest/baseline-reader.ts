@@ -11,6 +11,7 @@ import { CLOCK_TOLERANCE_MS } from '../../platform/clock.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { scanHash } from '../../store/client/paging.ts'
 import { RedisInfo } from '../../store/client/redis-info.ts'
+import { parseRestoreTime } from '../../store/read/store-clock.ts'
 import { encodeChunk, type TableRowsByKey } from '../storage/chunk.ts'
 import type { EncodedChunk, HistoryDb } from '../storage/history-db.ts'
 import { RECORDED_TABLES } from './compactor.ts'
@@ -55,7 +56,7 @@ export async function readBaselineRows({ redis, keys }: StoreHandle, db: History
   const [heartbeat, restore] = await redis.hmget(keys.cluster, 'marker-time', 'restored')
   const heartbeatMs = Number(heartbeat ?? 0)
   // A restore changes the rows without a log entry, up to a second after the last heartbeat.
-  const writeTimes = [last ? getEntryTime(parseLogEntry(last)) : 0, Number(restore?.split(' ')[1] ?? 0)]
+  const writeTimes = [last ? getEntryTime(parseLogEntry(last)) : 0, parseRestoreTime(restore)]
   // Either may be from a clock that has since been corrected.
   const latestMs = Math.max(heartbeatMs, Date.now()) + CLOCK_TOLERANCE_MS
   const startMs = Math.max(heartbeatMs, ...writeTimes.filter((ms) => ms <= latestMs))

@@ -23,6 +23,7 @@ import {
   readAlertingStatus,
 } from '../../store/read/alerts.ts'
 import { readOutageState } from '../../store/read/outages.ts'
+import { parseRestoreTime } from '../../store/read/store-clock.ts'
 import { readScalarSetting } from '../../store/settings/scalar.ts'
 import { NotifierStore } from '../store/notifier-store.ts'
 import type { PastFault } from './flap-damping.ts'
@@ -144,7 +145,7 @@ export class AlertStore {
 
   /** Returns the time of the last restore in epoch milliseconds, or 0. */
   async readRestoreTime(): Promise<number> {
-    return Number((await this.redis.hget(this.keys.cluster, 'restored'))?.split(' ')[1] ?? 0)
+    return parseRestoreTime(await this.redis.hget(this.keys.cluster, 'restored'))
   }
 
   readHosts(): Promise<string[]> {

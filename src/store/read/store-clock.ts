@@ -19,6 +19,11 @@ export async function readSettledTime({ redis, keys }: StoreHandle, now = Date.n
   )
 }
 
+/** Returns the time in the cluster hash's field `restored` (lua/restore.lua) in epoch milliseconds, or 0. */
+export function parseRestoreTime(restored: string | null | undefined): number {
+  return Number(restored?.split(' ')[1] ?? 0)
+}
+
 /** Returns how far the IDs of a stream lead the master's clock. It is 0 unless that clock was set back. */
 export async function readStreamLeadMs({ redis, keys }: StoreHandle, name: 'log' | 'stats'): Promise<number> {
   return Number((await redis.hget(keys.cluster, `${name}-position`))?.split(' ')[1] ?? 0)
