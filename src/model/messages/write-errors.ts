@@ -8,3 +8,8 @@ export function explainWriteRejection(message: string): string | undefined {
   if (message.startsWith('READONLY')) return 'it was just demoted to a replica'
   return undefined
 }
+
+/** Reports whether Redis rejected a call because its library lacks the function. */
+export function isMissingFunction(message: string): boolean {
+  return message.includes('Function not found')
+}

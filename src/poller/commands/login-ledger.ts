@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { isMissingFunction } from '../../model/messages/write-errors.ts'
 import { waitForReplicaAck } from '../../store/client/replication.ts'
 import type { MasterHandle } from '../master-link.ts'
 import { expireAttempts, type LoginAttempt, loginAttemptsSchema } from './login-budget.ts'
@@ -42,7 +43,7 @@ export class StoredLoginLedger implements LoginLedger {
     const done = this.queue
       .then(() => this.updateOnMaster(credentialId, edit))
       .catch((error: Error) => {
-        if (!error.message.includes('Function not found')) throw error
+        if (!isMissingFunction(error.message)) throw error
         return this.unstored.update(credentialId, edit)
       })
     this.queue = done.catch(() => {})

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto'
 import type { Redis } from 'ioredis'
 import type { DeviceAssignment } from '../../model/devices/poll-status.ts'
 import { parseQuotaReason, quotaReasons } from '../../model/messages/quota-reasons.ts'
-import { explainWriteRejection } from '../../model/messages/write-errors.ts'
+import { explainWriteRejection, isMissingFunction } from '../../model/messages/write-errors.ts'
 import { AGENT_USER_PREFIX, deriveAgentLogin } from '../../model/protocol/agent-login.ts'
 import { type Batch, MAX_BATCH_PAYLOAD_BYTES } from '../../model/protocol/batch.ts'
 import { PROBES_OFF } from '../../model/protocol/probe-assignment.ts'
@@ -345,7 +345,7 @@ function toSessionError(cause: Error): Error {
   if (reason !== undefined) return new Error(`the master is rejecting writes: ${reason}`, { cause })
   const isFailover = /^(LOADING|MASTERDOWN|UNBLOCKED|BUSY) |^ERR WAIT /.test(message)
   if (name !== 'ReplyError' || isFailover) return new Error(message, { cause })
-  if (/Function not found/.test(message))
+  if (isMissingFunction(message))
     return new RequestRefusedError('the master is not ready yet (its Redis functions are not loaded)', {
       cause,
     })

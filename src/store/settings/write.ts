@@ -2,6 +2,7 @@ import type { Redis } from 'ioredis'
 import { MAX_CREDENTIALS } from '../../model/devices/credential.ts'
 import { MAX_DEVICES } from '../../model/devices/device.ts'
 import { MAX_AUDIT_ENTRIES } from '../../model/events/audit.ts'
+import { isMissingFunction } from '../../model/messages/write-errors.ts'
 import { acknowledgmentOutcomeSchema } from '../../model/protocol/alert-acknowledgment.ts'
 import type { SpooledAuditEntry } from '../../model/protocol/audit.ts'
 import { deviceEditResultSchema } from '../../model/protocol/device-edits.ts'
@@ -156,7 +157,7 @@ const WRITERS = {
 
 /** A new master has the library of its predecessor until its control loop replaces it. */
 export function explainMissingFunction(error: Error): never {
-  if (!error.message.includes('Function not found')) throw error
+  if (!isMissingFunction(error.message)) throw error
   throw new Error(
     'the master has not loaded its Redis functions yet. Nothing was changed. Try again in a few seconds',
   )

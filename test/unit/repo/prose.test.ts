@@ -121,10 +121,9 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
   },
   'src/store/ingest/session.ts': {
     why: 'Redis',
-    literals: ['/Function not found/', '/^(LOADING|MASTERDOWN|UNBLOCKED|BUSY) |^ERR WAIT /'],
+    literals: ['/^(LOADING|MASTERDOWN|UNBLOCKED|BUSY) |^ERR WAIT /'],
   },
-  'src/store/settings/write.ts': { why: 'Redis', literals: ['Function not found'] },
-  'src/poller/commands/login-ledger.ts': { why: 'Redis', literals: ['Function not found'] },
+  'src/model/messages/write-errors.ts': { why: 'Redis', literals: ['Function not found'] },
   'src/config/yaml/quoting.ts': { why: 'YAML syntax', literals: ['*'] },
   'src/config/yaml/tags.ts': { why: 'YAML syntax', literals: ['*'] },
   'src/grammar/late-keywords.ts': { why: 'usage lines', literals: ['*'] },
