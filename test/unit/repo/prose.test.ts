@@ -123,7 +123,6 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
     why: 'Redis',
     literals: ['/^(LOADING|MASTERDOWN|UNBLOCKED|BUSY) |^ERR WAIT /'],
   },
-  'src/model/messages/write-errors.ts': { why: 'Redis', literals: ['Function not found'] },
   'src/config/yaml/quoting.ts': { why: 'YAML syntax', literals: ['*'] },
   'src/config/yaml/tags.ts': { why: 'YAML syntax', literals: ['*'] },
   'src/grammar/late-keywords.ts': { why: 'usage lines', literals: ['*'] },
