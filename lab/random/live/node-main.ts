@@ -22,7 +22,8 @@ const operations = {
   async flushCaches(_: null): Promise<void> {
     for (const version of [4, 6]) writeFileSync(`/proc/sys/net/ipv${version}/route/flush`, '1')
     for (const path of globSync('/sys/class/net/*/bridge/flush')) writeFileSync(path, '1')
-    await read('exec ip neigh flush all')
+    // `ip` gives up with an error if neighbors are learned again as fast as it deletes them.
+    await read('out=$(ip neigh flush all) || echo "$out" | grep -q "Flush not complete"')
   },
 }
 export type NodeOperations = typeof operations
