@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { until } from '../lab/util/until.ts'
-import type { QueryRequest } from '../src/model/protocol/local-api.ts'
+import type { QueryRequest } from '../src/contracts/protocol/local-api.ts'
 import { callDaemon } from '../src/platform/net/rpc-client.ts'
 import { connectToStore, withNamespacedCluster } from './clusters.ts'
 import { addPort, HOST, withNodeAgent } from './node-agent.ts'

@@ -1,6 +1,6 @@
 import type { LabServer } from '../lab/cluster/server.ts'
-import { ALERT_KEY_PREFIX, type AlertingStatus, type StoredAlert } from '../src/model/alerts/alert.ts'
-import { checkNames } from '../src/model/queries/check-specs.ts'
+import { ALERT_KEY_PREFIX, type AlertingStatus, type StoredAlert } from '../src/contracts/alerts/alert.ts'
+import { checkNames } from '../src/contracts/queries/check-specs.ts'
 import { formatClusterField } from '../src/store/read/alerts.ts'
 import { Clos } from './clos.ts'
 import { connectToStore } from './clusters.ts'

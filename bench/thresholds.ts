@@ -6,13 +6,13 @@ import type { Redis } from 'ioredis'
 import { runNetqInProcess } from '../lab/cluster/run-cli.ts'
 import { endChild } from '../lab/util/child.ts'
 import { until } from '../lab/util/until.ts'
-import { batchLineEncoders } from '../src/model/protocol/batch.ts'
+import { batchLineEncoders } from '../src/contracts/protocol/batch.ts'
 import {
   type DocumentKind,
   encodeSampleDocument,
   SAMPLE_INTERVALS_MS,
   type SampleData,
-} from '../src/model/protocol/samples.ts'
+} from '../src/contracts/protocol/samples.ts'
 import { ThresholdSource } from '../src/notifier/thresholds/threshold-source.ts'
 import { resolvePaths } from '../src/platform/paths.ts'
 import type { Row } from '../src/tables/core/table.ts'

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { gzipSync } from 'node:zlib'
 import { until } from '../lab/util/until.ts'
-import type { SummarizedTopology } from '../src/model/protocol/topology.ts'
+import type { SummarizedTopology } from '../src/contracts/protocol/topology.ts'
 import { readBodyText } from '../src/platform/net/body.ts'
 import { callDaemon } from '../src/platform/net/rpc-client.ts'
 import { requestUnixSocket } from '../src/platform/net/unix-http-client.ts'

@@ -1,4 +1,4 @@
-import type { IntervalRecord } from '../src/model/protocol/trace-history.ts'
+import type { IntervalRecord } from '../src/contracts/protocol/trace-history.ts'
 import { sendQuery } from './checks.ts'
 import { Clos } from './clos.ts'
 import { DAY_MS, EXPECTED_INTERVALS, writeDay } from './clos-day.ts'

@@ -1,6 +1,6 @@
 import { type FunctionComponent, render } from 'preact'
 import { useEffect, useErrorBoundary, useState } from 'preact/hooks'
-import { type ConsoleSession, SSO_CALLBACK_PATH } from '../src/model/protocol/console-api.ts'
+import { type ConsoleSession, SSO_CALLBACK_PATH } from '../src/contracts/protocol/console-api.ts'
 import { formatAge } from '../src/text/format/duration.ts'
 import { LoadingIndicator, OfflineBanner, WarningBanner } from './components/common.tsx'
 import { Header } from './components/header.tsx'

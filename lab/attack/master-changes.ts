@@ -1,4 +1,4 @@
-import type { ClusterHealth } from '../../src/model/cluster/health.ts'
+import type { ClusterHealth } from '../../src/contracts/cluster/health.ts'
 import { parseFieldPairs } from '../../src/server/redis/admin-connections.ts'
 import { SENTINEL_MASTER_NAME } from '../../src/store/client/constants.ts'
 import { openAdminConnection } from '../cluster/admin-connection.ts'

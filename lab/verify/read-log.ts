@@ -1,5 +1,9 @@
 import type { Redis } from 'ioredis'
-import { type ChangeLogEntry, parseLogEntry, type RawStreamEntry } from '../../src/model/protocol/batch.ts'
+import {
+  type ChangeLogEntry,
+  parseLogEntry,
+  type RawStreamEntry,
+} from '../../src/contracts/protocol/batch.ts'
 
 /** A log entry with its raw fields, for comparison between servers. */
 export interface RawLogEntry extends ChangeLogEntry {

@@ -1,4 +1,4 @@
-import { HEALTH_PORT, QUERY_HTTPS_PORT } from '../../src/model/protocol/local-api.ts'
+import { HEALTH_PORT, QUERY_HTTPS_PORT } from '../../src/contracts/protocol/local-api.ts'
 import { listNetworkMetrics } from '../../src/query/metrics/catalog.ts'
 import { COLLECTORS, type Collector } from '../../src/query/metrics/metric-set.ts'
 import { collectMetrics } from '../../src/server/health/metrics.ts'

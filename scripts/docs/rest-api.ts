@@ -1,5 +1,5 @@
 import type { CliCommand } from '../../src/cli/core/command.ts'
-import { QUERY_HTTPS_PORT } from '../../src/model/protocol/local-api.ts'
+import { QUERY_HTTPS_PORT } from '../../src/contracts/protocol/local-api.ts'
 import {
   ACCEPTANCE_PATH_TEMPLATE,
   ACKNOWLEDGMENT_PATH_TEMPLATE,

@@ -3,9 +3,9 @@
  * the right. Acknowledgments, requests for a full sync and probe assignments are the only feedback.
  */
 
-import type { Batch } from '../model/protocol/batch.ts'
-import type { DocumentKind, SampleData } from '../model/protocol/samples.ts'
-import type { AgentReportedInfo, CollectionFailure } from '../model/queries/store-reader.ts'
+import type { Batch } from '../contracts/protocol/batch.ts'
+import type { DocumentKind, SampleData } from '../contracts/protocol/samples.ts'
+import type { AgentReportedInfo, CollectionFailure } from '../contracts/queries/store-reader.ts'
 import type { TableSource } from '../tables/core/source-definitions.ts'
 import type { Row, Table } from '../tables/core/table.ts'
 import type { ChangeAges } from '../tables/linux/core/linux-table.ts'

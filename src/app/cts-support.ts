@@ -1,6 +1,6 @@
 import { hostname } from 'node:os'
 import { readSecrets } from '../config/secrets.ts'
-import { EXIT_STATUS } from '../model/messages/exit-status.ts'
+import { EXIT_STATUS } from '../contracts/messages/exit-status.ts'
 import { errorMessage } from '../platform/log.ts'
 import { readServerAddresses } from '../platform/net/server-addresses.ts'
 import type { InstallPaths } from '../platform/paths.ts'

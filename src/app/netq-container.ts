@@ -18,7 +18,7 @@ import {
 import { findSilentServices } from '../container/socket-probes.ts'
 import { linkStateDirectories, prepareVolume, VOLUME_DIR } from '../container/state-volume.ts'
 import { applyTmpfiles } from '../container/tmpfiles.ts'
-import { EXIT_STATUS } from '../model/messages/exit-status.ts'
+import { EXIT_STATUS } from '../contracts/messages/exit-status.ts'
 import { ensureServiceLogFile } from '../platform/accounts.ts'
 import {
   buildContainerBackupCommand,

@@ -1,6 +1,6 @@
 import { existsSync, readSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { LoginMessage } from '../model/protocol/console-api.ts'
+import type { LoginMessage } from '../contracts/protocol/console-api.ts'
 import type {
   AccountCheck,
   AccountCheckResponse,
@@ -9,8 +9,8 @@ import type {
   PamLogin,
   PamLoginStep,
   PamRequest,
-} from '../model/protocol/pam-helper.ts'
-import type { UserRole } from '../model/protocol/roles.ts'
+} from '../contracts/protocol/pam-helper.ts'
+import type { UserRole } from '../contracts/protocol/roles.ts'
 import { isAdministrator, isLocalAccount, isOperator } from '../platform/accounts.ts'
 import { listUnixGroups, lookUpPasswordLock, lookUpUnixAccount } from '../platform/native/nss.ts'
 import {

@@ -1,6 +1,10 @@
-import { EXIT_STATUS, UserError } from '../model/messages/exit-status.ts'
-import type { AdminActionRequest, AdminActionResult, AdminActionStep } from '../model/protocol/console-api.ts'
-import { builtinQueries } from '../model/queries/specs.ts'
+import { EXIT_STATUS, UserError } from '../contracts/messages/exit-status.ts'
+import type {
+  AdminActionRequest,
+  AdminActionResult,
+  AdminActionStep,
+} from '../contracts/protocol/console-api.ts'
+import { builtinQueries } from '../contracts/queries/specs.ts'
 import type { QueryArguments } from '../tables/core/table.ts'
 import { tables } from '../tables/index.ts'
 import { VERSION } from '../version.ts'

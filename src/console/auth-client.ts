@@ -1,4 +1,4 @@
-import { CLIENT_ADDRESS_HEADER } from '../model/protocol/login.ts'
+import { CLIENT_ADDRESS_HEADER } from '../contracts/protocol/login.ts'
 import { callDaemon } from '../platform/net/rpc-client.ts'
 import type { InstallPaths } from '../platform/paths.ts'
 

@@ -4,8 +4,8 @@ import type {
   AdminActionEvent,
   AdminActionRequest,
   CommandOutputChunk,
-} from '../model/protocol/console-api.ts'
-import { MAX_ARGUMENT_CHARS } from '../model/protocol/local-api.ts'
+} from '../contracts/protocol/console-api.ts'
+import { MAX_ARGUMENT_CHARS } from '../contracts/protocol/local-api.ts'
 import { readBodyText } from '../platform/net/body.ts'
 import { toSafeJson } from '../text/format/json.ts'
 

@@ -1,16 +1,12 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
-import { ClientRateLimit } from '../http/client-rate-limit.ts'
-import { getRemoteAddress } from '../http/connection-limiter.ts'
-import { sendReply, toErrorReply } from '../http/reply.ts'
-import { isUnexpectedError, reportUnexpectedError } from '../http/unexpected-error.ts'
-import { createProblem, PROBLEM_CONTENT_TYPE } from '../model/messages/problem.ts'
+import { createProblem, PROBLEM_CONTENT_TYPE } from '../contracts/messages/problem.ts'
 import {
   type ConsoleCompletion,
   type ConsoleSession,
   type LoginDialog,
   SESSION_END_MESSAGES,
   type SsoSession,
-} from '../model/protocol/console-api.ts'
+} from '../contracts/protocol/console-api.ts'
 import {
   type ConsoleAccount,
   type LoginAnswerRequest,
@@ -18,7 +14,11 @@ import {
   type SessionLookupResponse,
   SSO_LOGIN_TIMEOUT_MS,
   SSO_METHODS_PATH,
-} from '../model/protocol/login.ts'
+} from '../contracts/protocol/login.ts'
+import { ClientRateLimit } from '../http/client-rate-limit.ts'
+import { getRemoteAddress } from '../http/connection-limiter.ts'
+import { sendReply, toErrorReply } from '../http/reply.ts'
+import { isUnexpectedError, reportUnexpectedError } from '../http/unexpected-error.ts'
 import { errorMessage, type Logger } from '../platform/log.ts'
 import { readBodyText } from '../platform/net/body.ts'
 import type { InstallPaths } from '../platform/paths.ts'

@@ -1,7 +1,4 @@
-import { ClientRateLimit } from '../http/client-rate-limit.ts'
-import { OverloadedError } from '../http/request-queue.ts'
-import { TokenBucket } from '../http/token-bucket.ts'
-import type { SsoStartRequest } from '../model/protocol/console-api.ts'
+import type { SsoStartRequest } from '../contracts/protocol/console-api.ts'
 import {
   type ConsoleAccount,
   type LoginAnswerRequest,
@@ -12,7 +9,10 @@ import {
   SSO_START_PATH,
   type SsoFinishResponse,
   type SsoStartResponse,
-} from '../model/protocol/login.ts'
+} from '../contracts/protocol/login.ts'
+import { ClientRateLimit } from '../http/client-rate-limit.ts'
+import { OverloadedError } from '../http/request-queue.ts'
+import { TokenBucket } from '../http/token-bucket.ts'
 import type { InstallPaths } from '../platform/paths.ts'
 import { callCtsAuth } from './auth-client.ts'
 

@@ -1,6 +1,6 @@
 import { networkInterfaces, uptime } from 'node:os'
 import { join } from 'node:path'
-import { HEALTH_PORT } from '../model/protocol/local-api.ts'
+import { HEALTH_PORT } from '../contracts/protocol/local-api.ts'
 import { CONTAINER_PATHS } from '../platform/daemon/container.ts'
 import { readFileIfExists, replaceStatusFile } from '../platform/files.ts'
 import { fetchProbeStatus } from '../platform/net/health-client.ts'

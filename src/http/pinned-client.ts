@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http'
 import { Agent, request } from 'node:https'
 import type { Socket } from 'node:net'
-import { PROBLEM_CONTENT_TYPE } from '../model/messages/problem.ts'
+import { PROBLEM_CONTENT_TYPE } from '../contracts/messages/problem.ts'
 import { readBodyText } from '../platform/net/body.ts'
 import { connectTls, getPeerFingerprint, type TlsConnectOptions } from '../platform/net/tls-connect.ts'
 import { formatSiUnits } from '../text/format/units.ts'

@@ -1,6 +1,6 @@
 import { z } from 'zod'
+import { listQuerySpecs } from '../contracts/queries/specs.ts'
 import { deriveQueryParameters, type RestParameter } from '../grammar/rest-parameters.ts'
-import { listQuerySpecs } from '../model/queries/specs.ts'
 import type { QuerySpec } from '../tables/core/table.ts'
 import { tables } from '../tables/index.ts'
 

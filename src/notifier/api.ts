@@ -5,10 +5,10 @@ import {
   type CommandResult,
   commandResults,
   formatCommandResults,
-} from '../model/messages/command-results.ts'
-import { validateRequest } from '../model/messages/error-http.ts'
-import { ApiError, apiErrors } from '../model/messages/errors.ts'
-import { EXIT_STATUS } from '../model/messages/exit-status.ts'
+} from '../contracts/messages/command-results.ts'
+import { validateRequest } from '../contracts/messages/error-http.ts'
+import { ApiError, apiErrors } from '../contracts/messages/errors.ts'
+import { EXIT_STATUS } from '../contracts/messages/exit-status.ts'
 import {
   type ClusterView,
   type CompletionNames,
@@ -18,8 +18,8 @@ import {
   type NotifierExplainRequest,
   type NotifierServiceRequest,
   type NotifierTestRequest,
-} from '../model/protocol/local-api.ts'
-import { MAX_NOTIFIER_BODY_BYTES, peerRequestSchemas } from '../model/protocol/peer.ts'
+} from '../contracts/protocol/local-api.ts'
+import { MAX_NOTIFIER_BODY_BYTES, peerRequestSchemas } from '../contracts/protocol/peer.ts'
 import type { ServiceSupervisor } from '../platform/daemon/supervisor.ts'
 import type { Logger } from '../platform/log.ts'
 import type { InstallPaths } from '../platform/paths.ts'

@@ -1,4 +1,4 @@
-import type { PlannedChange } from '../model/change-gate/change.ts'
+import type { PlannedChange } from '../contracts/change-gate/change.ts'
 import { editSettings, type NotifierApiDeps } from './api.ts'
 import { appendSilence, type RawNotifierSections } from './config/edits.ts'
 import { buildNodeRule } from './config/silence-requests.ts'

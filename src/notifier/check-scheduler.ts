@@ -1,11 +1,11 @@
-import { VALIDATION_KEY_PREFIX } from '../model/events/system-events.ts'
+import { VALIDATION_KEY_PREFIX } from '../contracts/events/system-events.ts'
 import {
   isQuietValidation,
   isValidationDue,
   type ScheduledValidation,
   type ValidationResult,
   withBuiltinValidations,
-} from '../model/settings/scheduled-validation.ts'
+} from '../contracts/settings/scheduled-validation.ts'
 import { describeUnexpectedError, errorMessage, isProgrammingError, type Logger } from '../platform/log.ts'
 import { callDaemon } from '../platform/net/rpc-client.ts'
 import type { InstallPaths } from '../platform/paths.ts'

@@ -1,4 +1,4 @@
-import { formatRule } from '../model/events/notifications.ts'
+import { formatRule } from '../contracts/events/notifications.ts'
 import { formatAge } from '../text/format/duration.ts'
 import { convertTimesToSeconds } from '../text/format/json.ts'
 import { formatTable } from '../text/format/table.ts'

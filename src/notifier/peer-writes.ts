@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { type ClusterView, HEALTH_PORT } from '../model/protocol/local-api.ts'
+import { type ClusterView, HEALTH_PORT } from '../contracts/protocol/local-api.ts'
 import type { Logger } from '../platform/log.ts'
 import { fetchProbeStatus } from '../platform/net/health-client.ts'
 import { NotifierStateFile } from './state-file.ts'

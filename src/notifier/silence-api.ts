@@ -1,16 +1,21 @@
 import type { IncomingMessage } from 'node:http'
 import type { FastifyInstance } from 'fastify'
 import type { ZodType } from 'zod'
-import { formatRule } from '../model/events/notifications.ts'
-import { selectRuleHosts } from '../model/events/rule-hosts.ts'
-import { listSilenceEntries, type SilenceJson, toSilence, toSilenceJson } from '../model/events/silence.ts'
+import { formatRule } from '../contracts/events/notifications.ts'
+import { selectRuleHosts } from '../contracts/events/rule-hosts.ts'
+import {
+  listSilenceEntries,
+  type SilenceJson,
+  toSilence,
+  toSilenceJson,
+} from '../contracts/events/silence.ts'
 import {
   type CommandResult,
   commandResults,
   formatCommandResults,
-} from '../model/messages/command-results.ts'
-import { validateRequest } from '../model/messages/error-http.ts'
-import type { JsonFlagRequest } from '../model/protocol/local-api.ts'
+} from '../contracts/messages/command-results.ts'
+import { validateRequest } from '../contracts/messages/error-http.ts'
+import type { JsonFlagRequest } from '../contracts/protocol/local-api.ts'
 import {
   nodeSilenceSchema,
   ruleSilenceSchema,
@@ -18,7 +23,7 @@ import {
   TOKEN_SILENCE_PATH,
   tokenSilenceSchema,
   unsilenceSchema,
-} from '../model/protocol/silences.ts'
+} from '../contracts/protocol/silences.ts'
 import { toPrintable } from '../text/format/table.ts'
 import { editSettings, type NotifierApiDeps } from './api.ts'
 import { appendSilence, applyNotifierEdit, type RawNotifierSections } from './config/edits.ts'

@@ -1,17 +1,24 @@
-import { computeFreeSpaceFractions, LOW_FREE_SPACE_FRACTION } from '../model/cluster/cluster-view-schema.ts'
-import { AWAITING_FIRST_POLL, POLLER_TIMEOUT_MS } from '../model/devices/poll-status.ts'
+import {
+  computeFreeSpaceFractions,
+  LOW_FREE_SPACE_FRACTION,
+} from '../contracts/cluster/cluster-view-schema.ts'
+import { AWAITING_FIRST_POLL, POLLER_TIMEOUT_MS } from '../contracts/devices/poll-status.ts'
 import {
   LIMIT_REACHED_KEY,
   LOST_CHANGES_KEY,
   UNREADABLE_TABLE_KEY_PREFIX,
-} from '../model/events/system-events.ts'
-import { QUOTA_VIOLATION_TTL_MS, type QuotaViolation, quotaReasons } from '../model/messages/quota-reasons.ts'
-import { serverStatuses, stripVolatileFacts } from '../model/messages/server-status.ts'
-import { OUTAGE_SERIES } from '../model/outages/outage.ts'
-import type { ClusterView } from '../model/protocol/local-api.ts'
-import { isRecent } from '../model/protocol/recency.ts'
-import type { AgentRecord, StoreHealth } from '../model/queries/store-reader.ts'
-import { PENDING_AGENT_ACTIVE_MS, type PendingAgent } from '../model/settings/enrollment.ts'
+} from '../contracts/events/system-events.ts'
+import {
+  QUOTA_VIOLATION_TTL_MS,
+  type QuotaViolation,
+  quotaReasons,
+} from '../contracts/messages/quota-reasons.ts'
+import { serverStatuses, stripVolatileFacts } from '../contracts/messages/server-status.ts'
+import { OUTAGE_SERIES } from '../contracts/outages/outage.ts'
+import type { ClusterView } from '../contracts/protocol/local-api.ts'
+import { isRecent } from '../contracts/protocol/recency.ts'
+import type { AgentRecord, StoreHealth } from '../contracts/queries/store-reader.ts'
+import { PENDING_AGENT_ACTIVE_MS, type PendingAgent } from '../contracts/settings/enrollment.ts'
 import type { PollerRecord } from '../store/read/pollers.ts'
 import { findTable } from '../tables/index.ts'
 import { observeDevice, PollerObserver } from './device-observer.ts'

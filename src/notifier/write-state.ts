@@ -1,5 +1,5 @@
-import { isRedisUnresponsive, isWriteOutage, serverStatuses } from '../model/messages/server-status.ts'
-import type { ClusterView } from '../model/protocol/local-api.ts'
+import { isRedisUnresponsive, isWriteOutage, serverStatuses } from '../contracts/messages/server-status.ts'
+import type { ClusterView } from '../contracts/protocol/local-api.ts'
 import type { StoreHandle } from '../store/client/local-connection.ts'
 import { RedisInfo } from '../store/client/redis-info.ts'
 import { filterResponsiveReplicas } from '../store/client/replication.ts'

@@ -1,5 +1,5 @@
-import { batchLineEncoders } from '../model/protocol/batch.ts'
-import { isSampleInterfaceName } from '../model/protocol/samples.ts'
+import { batchLineEncoders } from '../contracts/protocol/batch.ts'
+import { isSampleInterfaceName } from '../contracts/protocol/samples.ts'
 import type { PortCounters } from './driver.ts'
 
 /** The store would reject the whole batch for one value that is not a whole number. */

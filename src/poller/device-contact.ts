@@ -1,4 +1,4 @@
-import { MAX_REASON_CHARS, POLL_INTERVALS_MS, type PollStatus } from '../model/devices/poll-status.ts'
+import { MAX_REASON_CHARS, POLL_INTERVALS_MS, type PollStatus } from '../contracts/devices/poll-status.ts'
 import { truncatePrintable } from '../text/format/table.ts'
 
 /** After a failure, polls start this far apart until the device answers or counts as unreachable. */

@@ -1,7 +1,7 @@
 import type { z } from 'zod'
-import { credentialSchema, type Login } from '../model/devices/credential.ts'
-import { type DeviceEndpoint, deviceSchema } from '../model/devices/device.ts'
-import type { DeviceAssignment } from '../model/devices/poll-status.ts'
+import { credentialSchema, type Login } from '../contracts/devices/credential.ts'
+import { type DeviceEndpoint, deviceSchema } from '../contracts/devices/device.ts'
+import type { DeviceAssignment } from '../contracts/devices/poll-status.ts'
 import type { StoreHandle } from '../store/client/local-connection.ts'
 import { readAssignments } from '../store/read/pollers.ts'
 

@@ -1,6 +1,6 @@
 import type { RowSource } from '../agent/pipeline-interfaces.ts'
-import { POLL_INTERVALS_MS, type PollStatus } from '../model/devices/poll-status.ts'
-import type { AgentReportedInfo } from '../model/queries/store-reader.ts'
+import { POLL_INTERVALS_MS, type PollStatus } from '../contracts/devices/poll-status.ts'
+import type { AgentReportedInfo } from '../contracts/queries/store-reader.ts'
 import { describeUnexpectedError, errorMessage, isProgrammingError, type Logger } from '../platform/log.ts'
 import type { Row } from '../tables/core/table.ts'
 import { truncatePrintable } from '../text/format/table.ts'

@@ -1,9 +1,9 @@
-import { MAX_REASON_CHARS } from '../model/devices/poll-status.ts'
+import { MAX_REASON_CHARS } from '../contracts/devices/poll-status.ts'
 import {
   type DeviceTestRequest,
   type DeviceTestResult,
   TEST_DEVICE_TIMEOUT_MS,
-} from '../model/devices/poller-api.ts'
+} from '../contracts/devices/poller-api.ts'
 import { errorMessage } from '../platform/log.ts'
 import { getTableTitle, queryableTableTitles } from '../tables/index.ts'
 import { truncatePrintable } from '../text/format/table.ts'

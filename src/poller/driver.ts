@@ -1,9 +1,9 @@
 /** The interface between the poller and a driver, which reads one kind of device. */
 
-import type { Login } from '../model/devices/credential.ts'
-import type { DeviceEndpoint } from '../model/devices/device.ts'
-import type { InterfaceCounter } from '../model/protocol/counter-increases.ts'
-import type { HardwareSample, OpticsSample, SensorSample } from '../model/protocol/samples.ts'
+import type { Login } from '../contracts/devices/credential.ts'
+import type { DeviceEndpoint } from '../contracts/devices/device.ts'
+import type { InterfaceCounter } from '../contracts/protocol/counter-increases.ts'
+import type { HardwareSample, OpticsSample, SensorSample } from '../contracts/protocol/samples.ts'
 import type { Row, Table } from '../tables/core/table.ts'
 
 /** The device did not answer. The message is a lowercase clause that says what to check, without secrets. */

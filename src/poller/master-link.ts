@@ -1,6 +1,6 @@
 import type { Redis } from 'ioredis'
 import { derivePollerPassword, type ServiceSecrets } from '../config/secrets.ts'
-import { storeAccessSetting } from '../model/settings/scalar-settings.ts'
+import { storeAccessSetting } from '../contracts/settings/scalar-settings.ts'
 import type { InstallPaths } from '../platform/paths.ts'
 import { connectRedis } from '../store/client/connection.ts'
 import { POLLER_USER, REDIS_PORT } from '../store/client/constants.ts'

@@ -1,4 +1,4 @@
-import type { StatsStreamEntry } from '../model/protocol/samples.ts'
+import type { StatsStreamEntry } from '../contracts/protocol/samples.ts'
 import type { Logger } from '../platform/log.ts'
 import { toPrintable } from '../text/format/table.ts'
 

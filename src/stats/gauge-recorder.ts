@@ -1,4 +1,4 @@
-import { SAMPLE_INTERVALS_MS } from '../model/protocol/samples.ts'
+import { SAMPLE_INTERVALS_MS } from '../contracts/protocol/samples.ts'
 import type { Logger } from '../platform/log.ts'
 import { CardinalityLimiter } from './cardinality-limit.ts'
 import { GAUGE_KINDS, type GaugeKind, type GaugeStore, type HostGaugeSample } from './gauge-store.ts'

@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import { ApiError, apiErrors } from '../model/messages/errors.ts'
-import { parseEntryTime } from '../model/protocol/entry-id.ts'
+import { ApiError, apiErrors } from '../contracts/messages/errors.ts'
+import { parseEntryTime } from '../contracts/protocol/entry-id.ts'
 import { fetchPeerAddresses } from '../platform/net/peer-addresses.ts'
 import { callDaemon } from '../platform/net/rpc-client.ts'
 import type { StatsPeers, StoredSampleCounts } from './backfill.ts'

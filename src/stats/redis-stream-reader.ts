@@ -1,5 +1,5 @@
 import { requireServiceSecrets } from '../config/secrets.ts'
-import { parseStatsEntry, type StatsStreamEntry } from '../model/protocol/samples.ts'
+import { parseStatsEntry, type StatsStreamEntry } from '../contracts/protocol/samples.ts'
 import { toSettledTime } from '../platform/clock.ts'
 import type { InstallPaths } from '../platform/paths.ts'
 import { createReaderConnection, type LocalRedisConnection } from '../store/client/local-connection.ts'

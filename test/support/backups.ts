@@ -13,7 +13,7 @@ import {
   parseBatchPayload,
   parseStoredRowText,
   splitPayloadLines,
-} from '../../src/model/protocol/batch.ts'
+} from '../../src/contracts/protocol/batch.ts'
 import type { connectRedis } from '../../src/store/client/connection.ts'
 import { buildStoreKeys } from '../../src/store/client/keys.ts'
 import { until } from './until.ts'

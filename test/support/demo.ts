@@ -7,7 +7,7 @@ import { expect, onTestFinished } from 'vitest'
 import { type CommandOutput, spawnCommand } from '../../lab/cluster/run-cli.ts'
 import { forwardPorts } from '../../lab/fabric/port-forward.ts'
 import { findProcessesUnder, killProcessesUnder, removeFolder } from '../../lab/util/cleanup.ts'
-import { CONSOLE_PORT } from '../../src/model/protocol/console-api.ts'
+import { CONSOLE_PORT } from '../../src/contracts/protocol/console-api.ts'
 import { until } from './until.ts'
 import { asUser, type User } from './user.ts'
 

@@ -6,7 +6,7 @@ import {
   type DeviceTestResult,
   deviceTestRequestSchema,
   TEST_DEVICE_PATH,
-} from '../../src/model/devices/poller-api.ts'
+} from '../../src/contracts/devices/poller-api.ts'
 
 /** A fake of netq-poller's socket. It contacts nothing, and answers from `results`, by address. */
 export async function startFakePoller(socket: string) {

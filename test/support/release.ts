@@ -1,4 +1,4 @@
-import { PROTOCOL_VERSIONS } from '../../src/model/protocol/version.ts'
+import { PROTOCOL_VERSIONS } from '../../src/contracts/protocol/version.ts'
 
 /** The releases that the rolling upgrade starts from, newest first. `readAccess` is that of a new cluster. */
 export const RELEASES = [

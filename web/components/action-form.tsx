@@ -1,5 +1,5 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
-import type { AdminActionResult, AdminActionStep } from '../../src/model/protocol/console-api.ts'
+import type { AdminActionResult, AdminActionStep } from '../../src/contracts/protocol/console-api.ts'
 import { runAdminAction, useCompletions } from '../lib/command-client.ts'
 import { joinShellWords } from '../lib/shell-words.ts'
 import { StatusBadge, type StatusLevel } from './common.tsx'

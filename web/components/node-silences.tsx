@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
-import { formatRule } from '../../src/model/events/notifications.ts'
-import type { SilenceJson } from '../../src/model/events/silence.ts'
+import { formatRule } from '../../src/contracts/events/notifications.ts'
+import type { SilenceJson } from '../../src/contracts/events/silence.ts'
 import { useMayOperate } from '../lib/api.ts'
 import { useLocation } from '../lib/router.ts'
 import { formatAbsoluteTime } from '../lib/time-text.ts'

@@ -7,7 +7,7 @@ import type {
   CommandOutputChunk,
   ConsoleCommandRequest,
   ConsoleCompletion,
-} from '../../src/model/protocol/console-api.ts'
+} from '../../src/contracts/protocol/console-api.ts'
 import { FetchError, fetchConsoleJson, fetchOrThrow } from './api.ts'
 
 const INTERRUPTED_MESSAGE = 'The connection was interrupted. The command may or may not have completed.'

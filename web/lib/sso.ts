@@ -1,4 +1,4 @@
-import type { ConsoleSession, SsoSession, SsoStartRequest } from '../../src/model/protocol/console-api.ts'
+import type { ConsoleSession, SsoSession, SsoStartRequest } from '../../src/contracts/protocol/console-api.ts'
 import { fetchConsoleJson } from './api.ts'
 
 const post = <T>(path: string, body: object) =>

@@ -1,4 +1,4 @@
-import type { SilenceJson } from '../../src/model/events/silence.ts'
+import type { SilenceJson } from '../../src/contracts/events/silence.ts'
 import { useLocation } from './router.ts'
 import { useQuery } from './use-query.ts'
 

@@ -3,7 +3,7 @@ import type {
   ConsoleLoginMethods,
   ConsoleSession,
   LoginDialog,
-} from '../../src/model/protocol/console-api.ts'
+} from '../../src/contracts/protocol/console-api.ts'
 import { WarningBanner } from '../components/common.tsx'
 import { HelpLink } from '../components/help-link.tsx'
 import { type FetchError, fetchConsoleJson } from '../lib/api.ts'

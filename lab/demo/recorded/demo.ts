@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { OutageJson } from '../../../src/model/outages/outage-json.ts'
+import type { OutageJson } from '../../../src/contracts/outages/outage-json.ts'
 import { listLocalAddresses } from '../../../src/server/peers/local-address.ts'
 import { LabCluster } from '../../cluster/cluster.ts'
 import { expectSuccess, formCluster } from '../../cluster/form.ts'

@@ -9,8 +9,8 @@ import {
   isRowChange,
   parseBatchPayload,
   parseLogEntry,
-} from '../../../src/model/protocol/batch.ts'
-import { parseEntryTime } from '../../../src/model/protocol/entry-id.ts'
+} from '../../../src/contracts/protocol/batch.ts'
+import { parseEntryTime } from '../../../src/contracts/protocol/entry-id.ts'
 import { PACKAGE_ROOT } from '../../../src/platform/install-location.ts'
 import { errorMessage } from '../../../src/platform/log.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'

@@ -1,6 +1,6 @@
 import { readSecrets } from '../../../src/config/secrets.ts'
-import type { PollStatus } from '../../../src/model/devices/poll-status.ts'
-import { isRowChange, parseBatchPayload } from '../../../src/model/protocol/batch.ts'
+import type { PollStatus } from '../../../src/contracts/devices/poll-status.ts'
+import { isRowChange, parseBatchPayload } from '../../../src/contracts/protocol/batch.ts'
 import { BackgroundLoop } from '../../../src/platform/daemon/background-loop.ts'
 import { createLog, errorMessage } from '../../../src/platform/log.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'

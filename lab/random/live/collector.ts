@@ -1,7 +1,7 @@
 import { SourcePollState, toSourceKey } from '../../../src/agent/collect/source-poll-state.ts'
 import { readTableSource } from '../../../src/agent/sources/read-source.ts'
 import { ThrottledLog } from '../../../src/agent/throttled-log.ts'
-import type { CollectionFailure } from '../../../src/model/queries/store-reader.ts'
+import type { CollectionFailure } from '../../../src/contracts/queries/store-reader.ts'
 import { createLog, errorMessage } from '../../../src/platform/log.ts'
 import type { Row } from '../../../src/tables/core/table.ts'
 import { getTableTitle } from '../../../src/tables/index.ts'

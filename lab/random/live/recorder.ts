@@ -1,5 +1,5 @@
 import { RowDiffer } from '../../../src/agent/diff/differ.ts'
-import { splitPayloadLines } from '../../../src/model/protocol/batch.ts'
+import { splitPayloadLines } from '../../../src/contracts/protocol/batch.ts'
 import { findTable } from '../../../src/tables/index.ts'
 import type { AgentReport, Change, ChangeEffect, NetworkState, Trial } from '../recording.ts'
 import type { Collection } from './collector.ts'

@@ -1,4 +1,4 @@
-import type { AlertingStatus, AlertMember } from '../../../src/model/alerts/alert.ts'
+import type { AlertingStatus, AlertMember } from '../../../src/contracts/alerts/alert.ts'
 import type { AlertCheckpoint } from '../../../src/notifier/alerts/alert-store.ts'
 import type { AlertEngineStore } from '../../../src/notifier/alerts/engine.ts'
 import type { MemoryStore } from './memory-store.ts'

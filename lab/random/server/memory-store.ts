@@ -1,24 +1,19 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { recordAgentStatuses } from '../../../src/history/ingest/agent-status-recorder.ts'
-import { RECORDED_TABLE_LIST } from '../../../src/history/ingest/compactor.ts'
-import { encodeChunk } from '../../../src/history/storage/chunk.ts'
-import { getNextPosition } from '../../../src/history/storage/entry-position.ts'
-import { HistoryDb } from '../../../src/history/storage/history-db.ts'
 import {
   BASELINE_REVISION_KEY,
   BASELINE_SERIES,
   type BaselineEdit,
   type BaselineRows,
-} from '../../../src/model/protocol/baseline.ts'
+} from '../../../src/contracts/protocol/baseline.ts'
 import {
   batchLineEncoders,
   type ChangeLogEntry,
   parseBatchLine,
   type StoredRowText,
-} from '../../../src/model/protocol/batch.ts'
-import { PROTOCOL_VERSION } from '../../../src/model/protocol/version.ts'
+} from '../../../src/contracts/protocol/batch.ts'
+import { PROTOCOL_VERSION } from '../../../src/contracts/protocol/version.ts'
 import type {
   AgentRecord,
   AlertOverview,
@@ -27,7 +22,12 @@ import type {
   ScanOptions,
   StoreHealth,
   StoreReader,
-} from '../../../src/model/queries/store-reader.ts'
+} from '../../../src/contracts/queries/store-reader.ts'
+import { recordAgentStatuses } from '../../../src/history/ingest/agent-status-recorder.ts'
+import { RECORDED_TABLE_LIST } from '../../../src/history/ingest/compactor.ts'
+import { encodeChunk } from '../../../src/history/storage/chunk.ts'
+import { getNextPosition } from '../../../src/history/storage/entry-position.ts'
+import { HistoryDb } from '../../../src/history/storage/history-db.ts'
 import { toRowPages } from '../../../src/store/read/row-pages.ts'
 import type { StoredRow } from '../../../src/tables/core/table.ts'
 import { VERSION } from '../../../src/version.ts'

@@ -1,4 +1,4 @@
-import type { CollectionFailure } from '../../model/queries/store-reader.ts'
+import type { CollectionFailure } from '../../contracts/queries/store-reader.ts'
 import type { Logger } from '../../platform/log.ts'
 import type { KernelEvent, TableSource } from '../../tables/core/source-definitions.ts'
 import type { LinuxTableDefinition } from '../../tables/linux/core/linux-table.ts'

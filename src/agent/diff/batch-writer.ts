@@ -1,5 +1,5 @@
-import { BatchPayloadBuilder } from '../../model/protocol/batch.ts'
-import type { AgentReportedInfo, CollectionFailure } from '../../model/queries/store-reader.ts'
+import { BatchPayloadBuilder } from '../../contracts/protocol/batch.ts'
+import type { AgentReportedInfo, CollectionFailure } from '../../contracts/queries/store-reader.ts'
 import { describeError, type Logger } from '../../platform/log.ts'
 import { formatRowKey, type Row, type Table } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'

@@ -3,7 +3,7 @@ import {
   batchLineEncoders,
   MAX_BATCH_PAYLOAD_BYTES,
   MAX_ROW_KEY_BYTES,
-} from '../../model/protocol/batch.ts'
+} from '../../contracts/protocol/batch.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { formatRowKey, type Row, type Table } from '../../tables/core/table.ts'
 import { SkippedRowKeeper } from './skipped-rows.ts'

@@ -1,6 +1,6 @@
 import { networkInterfaces } from 'node:os'
 import { z } from 'zod'
-import { findMisplacement } from '../../model/cluster/misplacement.ts'
+import { findMisplacement } from '../../contracts/cluster/misplacement.ts'
 import { readFileIfExists } from '../../platform/files.ts'
 import { callDaemon } from '../../platform/net/rpc-client.ts'
 import { isAddressMissing, readServerAddresses } from '../../platform/net/server-addresses.ts'

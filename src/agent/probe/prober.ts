@@ -4,9 +4,9 @@ import {
   PROBES_OFF,
   splitAssignment,
   toPairKey,
-} from '../../model/protocol/probe-assignment.ts'
-import type { CollectionFailure } from '../../model/queries/store-reader.ts'
-import { parseJsonWithSchema } from '../../model/schemas.ts'
+} from '../../contracts/protocol/probe-assignment.ts'
+import type { CollectionFailure } from '../../contracts/queries/store-reader.ts'
+import { parseJsonWithSchema } from '../../contracts/schemas.ts'
 import { describeError, errorMessage, type Logger } from '../../platform/log.ts'
 import type { Row } from '../../tables/core/table.ts'
 import { probeTable } from '../../tables/l3/probe.ts'

@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import { assignedPairsSchema } from '../../model/protocol/probe-assignment.ts'
-import { parseJsonWithSchema, type SchemaOutput } from '../../model/schemas.ts'
+import { assignedPairsSchema } from '../../contracts/protocol/probe-assignment.ts'
+import { parseJsonWithSchema, type SchemaOutput } from '../../contracts/schemas.ts'
 import { replaceFile } from '../../platform/files.ts'
 import { readVersionedFile } from '../../platform/versioned-files.ts'
 import { PROBE_STATES } from '../../tables/l3/probe.ts'

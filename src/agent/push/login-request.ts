@@ -1,7 +1,11 @@
+import { HTTPS_CERT_SUBJECT } from '../../contracts/cluster/connection-stats.ts'
+import {
+  AGENT_LOGIN_PATH,
+  loginEditResultSchema,
+  MAX_LOGIN_BYTES,
+} from '../../contracts/protocol/agent-login.ts'
+import { QUERY_HTTPS_PORT } from '../../contracts/protocol/local-api.ts'
 import { PinnedHttpsClient, readResponseBody } from '../../http/pinned-client.ts'
-import { HTTPS_CERT_SUBJECT } from '../../model/cluster/connection-stats.ts'
-import { AGENT_LOGIN_PATH, loginEditResultSchema, MAX_LOGIN_BYTES } from '../../model/protocol/agent-login.ts'
-import { QUERY_HTTPS_PORT } from '../../model/protocol/local-api.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { getPeerIssuerFingerprint } from '../../platform/net/tls-connect.ts'
 import { parseJsonObject } from '../../platform/versioned-files.ts'

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import type { Batch } from '../../model/protocol/batch.ts'
-import { formatConnectionName } from '../../model/protocol/connection-name.ts'
-import { OPTIONAL_SAMPLE_KINDS } from '../../model/protocol/samples.ts'
+import type { Batch } from '../../contracts/protocol/batch.ts'
+import { formatConnectionName } from '../../contracts/protocol/connection-name.ts'
+import { OPTIONAL_SAMPLE_KINDS } from '../../contracts/protocol/samples.ts'
 import { describeUnexpectedError, errorMessage, isProgrammingError, type Logger } from '../../platform/log.ts'
 import { createAgentDialer, type DialOptions, probeTlsSupport } from '../../store/ingest/dial.ts'
 import {

@@ -1,5 +1,5 @@
-import { redisRoleReplySchema } from '../../model/protocol/redis-replies.ts'
-import type { AgentReportedInfo } from '../../model/queries/store-reader.ts'
+import { redisRoleReplySchema } from '../../contracts/protocol/redis-replies.ts'
+import type { AgentReportedInfo } from '../../contracts/queries/store-reader.ts'
 import type { MasterConnection } from '../../store/ingest/master-discovery.ts'
 
 /**

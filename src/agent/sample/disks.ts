@@ -1,5 +1,9 @@
 import { statfsSync, writeFileSync } from 'node:fs'
-import { type DiskSample, MAX_UNWATCHED_MOUNTS, type ResourceSample } from '../../model/protocol/samples.ts'
+import {
+  type DiskSample,
+  MAX_UNWATCHED_MOUNTS,
+  type ResourceSample,
+} from '../../contracts/protocol/samples.ts'
 import { type Filesystem, listFilesystems, listUnwatchedMounts, parseFstabModes } from './mounts.ts'
 import { attempt, readOrEmpty, toPercent } from './readings.ts'
 

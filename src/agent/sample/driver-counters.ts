@@ -4,7 +4,7 @@ import {
   type HardwareCounter,
   type HardwareSample,
   type SampleData,
-} from '../../model/protocol/samples.ts'
+} from '../../contracts/protocol/samples.ts'
 import type { ExecCommand } from '../../tables/core/source-definitions.ts'
 import { IS_PORT_FUNCTION } from '../../tables/linux/link/port.ts'
 

@@ -1,4 +1,4 @@
-import { SAMPLE_INTERVALS_MS, withoutQueueCounters } from '../../model/protocol/samples.ts'
+import { SAMPLE_INTERVALS_MS, withoutQueueCounters } from '../../contracts/protocol/samples.ts'
 import type { Logger } from '../../platform/log.ts'
 import type { Sampler, SampleSink } from '../pipeline-interfaces.ts'
 import { execCommand } from '../sources/exec.ts'

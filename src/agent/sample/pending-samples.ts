@@ -4,7 +4,7 @@ import {
   MAX_DOCUMENT_BYTES,
   type SampleData,
   type SampleDocument,
-} from '../../model/protocol/samples.ts'
+} from '../../contracts/protocol/samples.ts'
 import type { Logger } from '../../platform/log.ts'
 import type { SampleSink } from '../pipeline-interfaces.ts'
 import { ThrottledLog } from '../throttled-log.ts'

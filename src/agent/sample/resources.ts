@@ -1,5 +1,5 @@
 import { readdirSync } from 'node:fs'
-import type { ResourceSample, ServiceSample } from '../../model/protocol/samples.ts'
+import type { ResourceSample, ServiceSample } from '../../contracts/protocol/samples.ts'
 import { DiskMeter } from './disks.ts'
 import { attempt, readOrEmpty, toPercent } from './readings.ts'
 

@@ -1,4 +1,4 @@
-import type { SensorSample } from '../../model/protocol/samples.ts'
+import type { SensorSample } from '../../contracts/protocol/samples.ts'
 import { parseSensorReadings, sensorsSource } from '../../tables/linux/host/sensors.ts'
 import { parseSmonctlReadings, smonctlSource } from '../../tables/linux/host/smonctl.ts'
 import { moduleSource } from '../../tables/linux/link/port.ts'

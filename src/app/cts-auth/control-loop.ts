@@ -5,8 +5,8 @@ import {
   readSecrets,
   repairSecrets,
 } from '../../config/secrets.ts'
-import type { ServerReport } from '../../model/cluster/server-report.ts'
-import { controllerReasons } from '../../model/messages/controller-reasons.ts'
+import type { ServerReport } from '../../contracts/cluster/server-report.ts'
+import { controllerReasons } from '../../contracts/messages/controller-reasons.ts'
 import { startLoop } from '../../platform/daemon/daemon.ts'
 import { createSupervisor, type ServiceSupervisor } from '../../platform/daemon/supervisor.ts'
 import { DamagedFileError, quarantineFile } from '../../platform/files.ts'

@@ -1,6 +1,6 @@
 import type { FastifyInstance } from 'fastify'
-import type { ClusterView } from '../../model/protocol/local-api.ts'
-import { PROTOCOL_VERSIONS } from '../../model/protocol/version.ts'
+import type { ClusterView } from '../../contracts/protocol/local-api.ts'
+import { PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
 import { registerNotifierRoutes } from '../../notifier/api.ts'
 import { ChangeWindowEditor } from '../../notifier/change-windows.ts'
 import { requireMasterAddress } from '../../notifier/notifier.ts'

@@ -1,6 +1,6 @@
 import { createConnection } from 'node:net'
+import { MAX_HISTORY_BODY_BYTES, PEER_PORT } from '../../contracts/protocol/peer.ts'
 import { logThrottledClients } from '../../http/connection-limiter.ts'
-import { MAX_HISTORY_BODY_BYTES, PEER_PORT } from '../../model/protocol/peer.ts'
 import { handleNotifierRequest } from '../../notifier/store/master-proxy.ts'
 import { callDaemon } from '../../platform/net/rpc-client.ts'
 import { listenOnServerAddress } from '../../platform/net/server-addresses.ts'

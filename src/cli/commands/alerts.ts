@@ -1,4 +1,4 @@
-import { MAX_COMMENT_CHARS } from '../../model/alerts/alert.ts'
+import { MAX_COMMENT_CHARS } from '../../contracts/alerts/alert.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
 
 export const alertCommands: AdminCommandSpecs = {

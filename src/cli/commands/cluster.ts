@@ -1,10 +1,10 @@
-import { createUnknownHealth, formatClusterHealth } from '../../model/cluster/health.ts'
+import { createUnknownHealth, formatClusterHealth } from '../../contracts/cluster/health.ts'
 import type {
   AddServersRequest,
   DecommissionRequest,
   TrustServerRequest,
-} from '../../model/protocol/local-api.ts'
-import * as limits from '../../model/settings/limits.ts'
+} from '../../contracts/protocol/local-api.ts'
+import * as limits from '../../contracts/settings/limits.ts'
 import { selectsSeveral } from '../../text/net/node-selector.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
 import { restoreCommands } from './restore.ts'

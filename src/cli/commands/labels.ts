@@ -1,5 +1,5 @@
-import { parseInventoryLabels } from '../../model/labels/ansible-inventory.ts'
-import { UserError } from '../../model/messages/exit-status.ts'
+import { parseInventoryLabels } from '../../contracts/labels/ansible-inventory.ts'
+import { UserError } from '../../contracts/messages/exit-status.ts'
 import { parseLabel } from '../../text/net/labels.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
 import { readUserFile } from './cluster-settings.ts'

@@ -1,4 +1,4 @@
-import type { QueryRequest } from '../../model/protocol/local-api.ts'
+import type { QueryRequest } from '../../contracts/protocol/local-api.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { toPortableTimes } from '../core/time-arguments.ts'
 

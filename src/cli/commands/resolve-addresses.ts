@@ -1,4 +1,4 @@
-import { EXIT_STATUS } from '../../model/messages/exit-status.ts'
+import { EXIT_STATUS } from '../../contracts/messages/exit-status.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { toPrintable } from '../../text/format/table.ts'
 import { annotateAddresses } from '../../text/net/annotate-addresses.ts'

@@ -1,4 +1,4 @@
-import type { ScalarSetting } from '../../model/settings/scalar-setting.ts'
+import type { ScalarSetting } from '../../contracts/settings/scalar-setting.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
 
 /** Builds the commands that change and show a scalar setting. */

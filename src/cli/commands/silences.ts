@@ -1,4 +1,4 @@
-import { MAX_COMMENT_CHARS } from '../../model/alerts/alert.ts'
+import { MAX_COMMENT_CHARS } from '../../contracts/alerts/alert.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
 import { RULE_HELP } from './notifier.ts'

@@ -1,5 +1,5 @@
-import { SEVERITIES } from '../../model/events/notifications.ts'
-import { THRESHOLD_EVENT_IDS } from '../../model/thresholds/events.ts'
+import { SEVERITIES } from '../../contracts/events/notifications.ts'
+import { THRESHOLD_EVENT_IDS } from '../../contracts/thresholds/events.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { parseDuration } from '../../text/parse/time.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'

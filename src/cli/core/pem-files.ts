@@ -1,5 +1,5 @@
 import { decodeUserText } from '../../config/text-decoding.ts'
-import { UserError } from '../../model/messages/exit-status.ts'
+import { UserError } from '../../contracts/messages/exit-status.ts'
 import { adviseOnFormat, type PemContent } from '../../platform/net/certificate-formats.ts'
 import { readKeyBytes } from './key-files.ts'
 

@@ -1,4 +1,4 @@
-import { LOGIN_TYPES } from '../../model/devices/login-types.ts'
+import { LOGIN_TYPES } from '../../contracts/devices/login-types.ts'
 import { editDistance } from '../../text/parse/edit-distance.ts'
 
 const SECRET_KEYWORD_PATTERN = /^(community|snmp-?v?[123]c?)(=|$)/i

@@ -1,8 +1,8 @@
-import type { PollStatus } from '../../model/devices/poll-status.ts'
-import { LOST_CHANGES_KEY } from '../../model/events/system-events.ts'
-import { parseEntryTime } from '../../model/protocol/entry-id.ts'
-import { computeHeartbeatTimeoutMs } from '../../model/protocol/heartbeat-timing.ts'
-import type { AgentRecord, StoreHealth, StoreReader } from '../../model/queries/store-reader.ts'
+import type { PollStatus } from '../../contracts/devices/poll-status.ts'
+import { LOST_CHANGES_KEY } from '../../contracts/events/system-events.ts'
+import { parseEntryTime } from '../../contracts/protocol/entry-id.ts'
+import { computeHeartbeatTimeoutMs } from '../../contracts/protocol/heartbeat-timing.ts'
+import type { AgentRecord, StoreHealth, StoreReader } from '../../contracts/queries/store-reader.ts'
 import type { HistoryDb, StoredLogEntry } from '../storage/history-db.ts'
 import { findUnrecordedLosses } from '../storage/lost-changes.ts'
 

@@ -1,4 +1,4 @@
-import { type ChangeLogEntry, getEntryTime } from '../../model/protocol/batch.ts'
+import { type ChangeLogEntry, getEntryTime } from '../../contracts/protocol/batch.ts'
 import { CLOCK_TOLERANCE_MS, toSettledTime } from '../../platform/clock.ts'
 import type { Logger } from '../../platform/log.ts'
 import { formatAge } from '../../text/format/duration.ts'

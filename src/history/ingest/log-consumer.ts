@@ -3,9 +3,9 @@ import {
   getEntryTime,
   parseLogEntry,
   type RawStreamEntry,
-} from '../../model/protocol/batch.ts'
-import { isEntryBefore, parseEntryTime } from '../../model/protocol/entry-id.ts'
-import type { HistoryGap } from '../../model/queries/store-reader.ts'
+} from '../../contracts/protocol/batch.ts'
+import { isEntryBefore, parseEntryTime } from '../../contracts/protocol/entry-id.ts'
+import type { HistoryGap } from '../../contracts/queries/store-reader.ts'
 import { CLOCK_TOLERANCE_MS } from '../../platform/clock.ts'
 import type { Logger } from '../../platform/log.ts'
 import { computeStoreIdDigest, requireSupportedStoreFormat } from '../../store/client/keys.ts'

@@ -1,4 +1,8 @@
-import { type LimitOverrides, resolveHistoryBytes, resolveHistoryDays } from '../../model/settings/limits.ts'
+import {
+  type LimitOverrides,
+  resolveHistoryBytes,
+  resolveHistoryDays,
+} from '../../contracts/settings/limits.ts'
 import { getTableTitle, tables } from '../../tables/index.ts'
 import type { HistoryDb } from '../storage/history-db.ts'
 

@@ -1,7 +1,7 @@
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
-import { parseValidationRow, VALIDATION_KEY_PREFIX } from '../../model/events/system-events.ts'
-import { ApiError, apiErrors } from '../../model/messages/errors.ts'
-import { BASELINE_SERIES, type BaselineRows } from '../../model/protocol/baseline.ts'
+import { parseValidationRow, VALIDATION_KEY_PREFIX } from '../../contracts/events/system-events.ts'
+import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
+import { BASELINE_SERIES, type BaselineRows } from '../../contracts/protocol/baseline.ts'
 import type {
   AgentRecord,
   AlertOverview,
@@ -10,8 +10,8 @@ import type {
   ScanOptions,
   StoreHealth,
   StoreReader,
-} from '../../model/queries/store-reader.ts'
-import type { ValidationStatus } from '../../model/settings/scheduled-validation.ts'
+} from '../../contracts/queries/store-reader.ts'
+import type { ValidationStatus } from '../../contracts/settings/scheduled-validation.ts'
 import { parseAlertRows } from '../../store/read/alerts.ts'
 import { BoundedRowBuffer } from '../../store/read/row-buffer.ts'
 import { toRowPages } from '../../store/read/row-pages.ts'

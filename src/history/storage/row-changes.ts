@@ -1,6 +1,6 @@
-import { canWriteTable, SERVER_WRITTEN_TABLES } from '../../model/events/system-events.ts'
-import { parseBatchPayload } from '../../model/protocol/batch.ts'
-import { parseEntryTime } from '../../model/protocol/entry-id.ts'
+import { canWriteTable, SERVER_WRITTEN_TABLES } from '../../contracts/events/system-events.ts'
+import { parseBatchPayload } from '../../contracts/protocol/batch.ts'
+import { parseEntryTime } from '../../contracts/protocol/entry-id.ts'
 import type { RowChange } from './chunk.ts'
 import type { StoredLogEntry } from './history-db.ts'
 

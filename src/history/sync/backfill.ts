@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import type { HistoryGap } from '../../model/queries/store-reader.ts'
+import type { HistoryGap } from '../../contracts/queries/store-reader.ts'
 import { describeError, errorMessage, type Logger } from '../../platform/log.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { RECORDED_TABLES } from '../ingest/compactor.ts'

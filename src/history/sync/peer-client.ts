@@ -2,7 +2,7 @@ import {
   type HistoryPeerRequest,
   MAX_HISTORY_BODY_BYTES,
   peerResponseSchemas,
-} from '../../model/protocol/peer.ts'
+} from '../../contracts/protocol/peer.ts'
 import { fetchPeerAddresses } from '../../platform/net/peer-addresses.ts'
 import { callDaemon } from '../../platform/net/rpc-client.ts'
 import type { HistoryPeers } from './backfill.ts'

@@ -1,13 +1,13 @@
 import type { Server } from 'node:http'
-import { createJsonRpcServer } from '../../http/json-rpc-server.ts'
 import {
   corruptChunkReportSchema,
   HISTORY_STATS_PATH,
   type HistoryStats,
   REPORT_CORRUPT_CHUNK_PATH,
-} from '../../model/protocol/history-stats.ts'
-import { type HistoryPeerResponse, peerRequestSchemas } from '../../model/protocol/peer.ts'
-import { parseJsonWithSchema } from '../../model/schemas.ts'
+} from '../../contracts/protocol/history-stats.ts'
+import { type HistoryPeerResponse, peerRequestSchemas } from '../../contracts/protocol/peer.ts'
+import { parseJsonWithSchema } from '../../contracts/schemas.ts'
+import { createJsonRpcServer } from '../../http/json-rpc-server.ts'
 import type { Logger } from '../../platform/log.ts'
 import { readSizeLimit, readUsedBytes } from '../maintenance/size-retention.ts'
 import { readRetentionCutoff } from '../maintenance/time-retention.ts'

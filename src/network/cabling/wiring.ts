@@ -1,4 +1,4 @@
-import type { PortName, Wiring } from '../../model/alerts/diagnosis.ts'
+import type { PortName, Wiring } from '../../contracts/alerts/diagnosis.ts'
 import { toListItems } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { isBondType, linkTable } from '../../tables/link/link.ts'

@@ -1,7 +1,7 @@
 /** The message catalogs of a trace. Messages are phrases without a final period. */
 
-import { type CatalogValue, defineCatalog, defineMessage } from '../../model/messages/catalog.ts'
-import { numberFactSchema, optionalField, safeNameSchema, safeTextSchema } from '../../model/schemas.ts'
+import { type CatalogValue, defineCatalog, defineMessage } from '../../contracts/messages/catalog.ts'
+import { numberFactSchema, optionalField, safeNameSchema, safeTextSchema } from '../../contracts/schemas.ts'
 import { IMPLICIT_BRIDGE } from '../state/polled-links.ts'
 import type { PartialPath, PathStop, TracePath } from './path.ts'
 

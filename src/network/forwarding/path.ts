@@ -1,4 +1,4 @@
-import type { MessageJson } from '../../model/messages/catalog.ts'
+import type { MessageJson } from '../../contracts/messages/catalog.ts'
 import type { Packet } from './packet.ts'
 
 /** One node on a path, with ingress and egress details. Fields that do not apply are null. */

@@ -1,4 +1,4 @@
-import type { IntentRule } from '../../model/settings/intent.ts'
+import type { IntentRule } from '../../contracts/settings/intent.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatIp, parsePrefix } from '../../text/net/ip.ts'
 import { findSelectorProblem } from '../../text/net/node-selector.ts'

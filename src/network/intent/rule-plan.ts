@@ -1,4 +1,4 @@
-import type { IntentRule } from '../../model/settings/intent.ts'
+import type { IntentRule } from '../../contracts/settings/intent.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { formatIp, type IpPrefix, parsePrefix } from '../../text/net/ip.ts'

@@ -1,6 +1,10 @@
 import { createHash } from 'node:crypto'
 import { z } from 'zod'
-import { BASELINE_REVISION_KEY, type BaselineEdit, type BaselineRows } from '../../model/protocol/baseline.ts'
+import {
+  BASELINE_REVISION_KEY,
+  type BaselineEdit,
+  type BaselineRows,
+} from '../../contracts/protocol/baseline.ts'
 import { SetAlgebra } from './set-algebra.ts'
 
 /**

@@ -1,6 +1,6 @@
-import type { DeviceState } from '../../model/devices/device-state.ts'
-import { computeHeartbeatTimeoutMs, isReplicaStale } from '../../model/protocol/heartbeat-timing.ts'
-import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
+import type { DeviceState } from '../../contracts/devices/device-state.ts'
+import { computeHeartbeatTimeoutMs, isReplicaStale } from '../../contracts/protocol/heartbeat-timing.ts'
+import type { AgentRecord, StoreHealth } from '../../contracts/queries/store-reader.ts'
 import { formatAge } from '../../text/format/duration.ts'
 
 const MAX_TOLERATED_SKEW_MS = 5_000

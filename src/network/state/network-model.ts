@@ -1,5 +1,5 @@
-import type { BaselineRows } from '../../model/protocol/baseline.ts'
-import type { AgentRecord, StoreHealth, StoreReader } from '../../model/queries/store-reader.ts'
+import type { BaselineRows } from '../../contracts/protocol/baseline.ts'
+import type { AgentRecord, StoreHealth, StoreReader } from '../../contracts/queries/store-reader.ts'
 import type { StoredRow, Table } from '../../tables/core/table.ts'
 import { HeldTable, type RowSelection } from './held-table.ts'
 import type { HostTable } from './host-tables.ts'

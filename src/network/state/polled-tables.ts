@@ -1,4 +1,4 @@
-import type { AgentRecord } from '../../model/queries/store-reader.ts'
+import type { AgentRecord } from '../../contracts/queries/store-reader.ts'
 import type { Table } from '../../tables/core/table.ts'
 import { clagTable } from '../../tables/l2/clag.ts'
 import { linkTable } from '../../tables/link/link.ts'

@@ -1,6 +1,6 @@
-import type { BaselineRows } from '../../model/protocol/baseline.ts'
-import type { ClusterView } from '../../model/protocol/local-api.ts'
-import type { AgentRecord, StoreHealth, StoreReader } from '../../model/queries/store-reader.ts'
+import type { BaselineRows } from '../../contracts/protocol/baseline.ts'
+import type { ClusterView } from '../../contracts/protocol/local-api.ts'
+import type { AgentRecord, StoreHealth, StoreReader } from '../../contracts/queries/store-reader.ts'
 import {
   type FieldValue,
   formatRowKey,

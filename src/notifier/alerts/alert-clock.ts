@@ -1,4 +1,4 @@
-import type { AlertingStatus, ClockSteps, TimeShift } from '../../model/alerts/alert.ts'
+import type { AlertingStatus, ClockSteps, TimeShift } from '../../contracts/alerts/alert.ts'
 
 /** Smaller steps back are left to the tracker, and shorter pauses are no jumps. */
 const TOLERANCE_MS = 5000

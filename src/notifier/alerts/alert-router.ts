@@ -1,12 +1,12 @@
-import type { AlertNotification, StoredAlert } from '../../model/alerts/alert.ts'
-import type { AlertCondition } from '../../model/alerts/condition.ts'
+import type { AlertNotification, StoredAlert } from '../../contracts/alerts/alert.ts'
+import type { AlertCondition } from '../../contracts/alerts/condition.ts'
 import {
   type AlertRoutes,
   type Event,
   getSeverityRank,
   type Severity,
-} from '../../model/events/notifications.ts'
-import { isSilenceActive } from '../../model/events/silence.ts'
+} from '../../contracts/events/notifications.ts'
+import { isSilenceActive } from '../../contracts/events/silence.ts'
 import type { NotifierSettings } from '../config/parse.ts'
 import { findSilence, listFilterReceivers, routeEvent } from '../dispatch/routing.ts'
 import { getDiagnosis } from './tracked-condition.ts'

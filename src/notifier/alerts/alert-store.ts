@@ -3,16 +3,16 @@ import {
   ALERT_KEY_PREFIX,
   type AlertAcknowledgment,
   type AlertingStatus,
-} from '../../model/alerts/alert.ts'
-import { SERVER_WRITTEN_TABLES } from '../../model/events/system-events.ts'
+} from '../../contracts/alerts/alert.ts'
+import { SERVER_WRITTEN_TABLES } from '../../contracts/events/system-events.ts'
 import {
   GAP_KEY_PREFIX,
   OUTAGE_KEY_PREFIX,
   OUTAGE_SERIES,
   type OutageState,
-} from '../../model/outages/outage.ts'
-import { type ChangeLogEntry, parseStoredRowText } from '../../model/protocol/batch.ts'
-import { alertSeveritySetting } from '../../model/settings/scalar-settings.ts'
+} from '../../contracts/outages/outage.ts'
+import { type ChangeLogEntry, parseStoredRowText } from '../../contracts/protocol/batch.ts'
+import { alertSeveritySetting } from '../../contracts/settings/scalar-settings.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { scanHash } from '../../store/client/paging.ts'
 import {

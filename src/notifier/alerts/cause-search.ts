@@ -1,5 +1,5 @@
-import type { ProbableCause } from '../../model/alerts/alert.ts'
-import type { AlertCondition } from '../../model/alerts/condition.ts'
+import type { ProbableCause } from '../../contracts/alerts/alert.ts'
+import type { AlertCondition } from '../../contracts/alerts/condition.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
 import { getKind, isOpen, type TrackedCondition } from './tracked-condition.ts'
 import type { TrackerState } from './tracker.ts'

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
-import type { AlertCondition, ConditionSource } from '../../model/alerts/condition.ts'
-import { RESOLVE_WAIT_MS } from '../../model/alerts/resolution-wait.ts'
+import type { AlertCondition, ConditionSource } from '../../contracts/alerts/condition.ts'
+import { RESOLVE_WAIT_MS } from '../../contracts/alerts/resolution-wait.ts'
 import { CutFinder, listFailedEdges } from './cuts.ts'
 import { inferDeadNodes } from './dead-nodes.ts'
 import { splitGap } from './gap-parts.ts'

@@ -1,4 +1,4 @@
-import type { RouteGap } from '../../model/alerts/diagnosis.ts'
+import type { RouteGap } from '../../contracts/alerts/diagnosis.ts'
 import { formatEdge, type NetworkGraph } from './network-graph.ts'
 import {
   CONVERGENCE_MS,

@@ -1,4 +1,4 @@
-import type { AlertCondition } from '../../model/alerts/condition.ts'
+import type { AlertCondition } from '../../contracts/alerts/condition.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import type { PolledContext } from './polled-views.ts'
 import { getDiagnosis } from './tracked-condition.ts'

@@ -1,23 +1,23 @@
-import { isCoveredByAlerts } from '../../model/alerts/alert-event.ts'
-import type { AlertCondition, ConditionScope } from '../../model/alerts/condition.ts'
+import { isCoveredByAlerts } from '../../contracts/alerts/alert-event.ts'
+import type { AlertCondition, ConditionScope } from '../../contracts/alerts/condition.ts'
 import {
   type Diagnosis,
   diagnoseDeviceFailure,
   formatBgpObject,
   LOGIN_OBJECT,
-} from '../../model/alerts/diagnosis.ts'
-import { LOGIN_KEY } from '../../model/events/device-events.ts'
+} from '../../contracts/alerts/diagnosis.ts'
+import { LOGIN_KEY } from '../../contracts/events/device-events.ts'
 import {
   changeToEvent,
   type EventWithoutId,
   type LoggedChange,
   parseLoggedRow,
-} from '../../model/events/events.ts'
+} from '../../contracts/events/events.ts'
 import {
   LOST_CHANGES_KEY,
   SERVER_WRITTEN_TABLES,
   UNREADABLE_TABLE_KEY_PREFIX,
-} from '../../model/events/system-events.ts'
+} from '../../contracts/events/system-events.ts'
 import { formatFieldForEvent } from '../../tables/core/event-builder.ts'
 import { type Row, toListItems } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'

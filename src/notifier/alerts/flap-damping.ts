@@ -1,5 +1,5 @@
-import type { Recurrence } from '../../model/alerts/alert.ts'
-import { MEMORY_MS } from '../../model/alerts/resolution-wait.ts'
+import type { Recurrence } from '../../contracts/alerts/alert.ts'
+import { MEMORY_MS } from '../../contracts/alerts/resolution-wait.ts'
 
 const MAX_REMEMBERED_FAULTS = 500
 

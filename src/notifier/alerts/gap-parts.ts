@@ -1,5 +1,5 @@
-import type { AlertCondition } from '../../model/alerts/condition.ts'
-import type { Diagnosis, RouteGap } from '../../model/alerts/diagnosis.ts'
+import type { AlertCondition } from '../../contracts/alerts/condition.ts'
+import type { Diagnosis, RouteGap } from '../../contracts/alerts/diagnosis.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import type { CutFinder } from './cuts.ts'
 import { formatNames } from './titles.ts'

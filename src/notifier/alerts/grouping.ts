@@ -1,5 +1,5 @@
-import type { AlertCondition } from '../../model/alerts/condition.ts'
-import type { FaultKind, TrafficLoss } from '../../model/alerts/diagnosis.ts'
+import type { AlertCondition } from '../../contracts/alerts/condition.ts'
+import type { FaultKind, TrafficLoss } from '../../contracts/alerts/diagnosis.ts'
 import { connect } from './connected-sets.ts'
 import type { CutFinder } from './cuts.ts'
 import { isEarlierSign, isSeenByPoll, type PolledContext, restsOnPolledTables } from './polled-views.ts'

@@ -1,5 +1,5 @@
-import type { TrafficLoss } from '../../model/alerts/diagnosis.ts'
-import { SEVERITIES, type Severity } from '../../model/events/notifications.ts'
+import type { TrafficLoss } from '../../contracts/alerts/diagnosis.ts'
+import { SEVERITIES, type Severity } from '../../contracts/events/notifications.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import type { NetworkGraph } from './network-graph.ts'
 import { getDiagnosis, getKind, type TrackedCondition } from './tracked-condition.ts'

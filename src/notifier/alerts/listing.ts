@@ -1,4 +1,4 @@
-import type { StoredAlert, StoredCondition } from '../../model/alerts/alert.ts'
+import type { StoredAlert, StoredCondition } from '../../contracts/alerts/alert.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import { splitIntoFaults } from './grouping.ts'
 import { findUserLoss } from './impact.ts'

@@ -1,5 +1,5 @@
-import type { AlertCondition } from '../../model/alerts/condition.ts'
-import type { TrafficLoss, Wiring } from '../../model/alerts/diagnosis.ts'
+import type { AlertCondition } from '../../contracts/alerts/condition.ts'
+import type { TrafficLoss, Wiring } from '../../contracts/alerts/diagnosis.ts'
 import { getDiagnosis } from './tracked-condition.ts'
 
 export interface LinkEnd {

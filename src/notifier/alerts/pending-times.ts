@@ -1,5 +1,5 @@
-import type { FaultKind } from '../../model/alerts/diagnosis.ts'
-import { getSeverityRank } from '../../model/events/notifications.ts'
+import type { FaultKind } from '../../contracts/alerts/diagnosis.ts'
+import { getSeverityRank } from '../../contracts/events/notifications.ts'
 import { getDiagnosis, getDueTime, type TrackedCondition } from './tracked-condition.ts'
 
 /** Long enough for routing to converge, and for the other end and the model to report. */

@@ -3,9 +3,9 @@
  * until their next poll the checks compare old rows with new ones, and find losses that do not exist.
  */
 
-import type { AlertCondition } from '../../model/alerts/condition.ts'
-import type { FaultKind } from '../../model/alerts/diagnosis.ts'
-import { POLL_INTERVALS_MS } from '../../model/devices/poll-status.ts'
+import type { AlertCondition } from '../../contracts/alerts/condition.ts'
+import type { FaultKind } from '../../contracts/alerts/diagnosis.ts'
+import { POLL_INTERVALS_MS } from '../../contracts/devices/poll-status.ts'
 import type { CutFinder } from './cuts.ts'
 import type { NetworkGraph } from './network-graph.ts'
 import { getDiagnosis, getKind, TABLES_LAG_MS, type TrackedCondition } from './tracked-condition.ts'

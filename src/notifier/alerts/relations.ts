@@ -1,5 +1,5 @@
-import type { AlertCondition } from '../../model/alerts/condition.ts'
-import { type Diagnosis, type FaultKind, LOGIN_OBJECT } from '../../model/alerts/diagnosis.ts'
+import type { AlertCondition } from '../../contracts/alerts/condition.ts'
+import { type Diagnosis, type FaultKind, LOGIN_OBJECT } from '../../contracts/alerts/diagnosis.ts'
 import type { CutFinder } from './cuts.ts'
 import { formatEdge } from './network-graph.ts'
 import { getDiagnosis } from './tracked-condition.ts'

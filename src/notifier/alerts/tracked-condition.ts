@@ -1,7 +1,7 @@
-import type { AlertCondition, ConditionScope } from '../../model/alerts/condition.ts'
-import { type Diagnosis, FAULT_KINDS, type FaultKind } from '../../model/alerts/diagnosis.ts'
-import { POLL_INTERVALS_MS } from '../../model/devices/poll-status.ts'
-import { getSeverityRank } from '../../model/events/notifications.ts'
+import type { AlertCondition, ConditionScope } from '../../contracts/alerts/condition.ts'
+import { type Diagnosis, FAULT_KINDS, type FaultKind } from '../../contracts/alerts/diagnosis.ts'
+import { POLL_INTERVALS_MS } from '../../contracts/devices/poll-status.ts'
+import { getSeverityRank } from '../../contracts/events/notifications.ts'
 
 /** A condition as a member of an alert. Times are in epoch milliseconds. */
 export interface TrackedCondition {

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
-import type { StoredAlert } from '../../model/alerts/alert.ts'
-import { getResolveWaitMs, isFlapping, RESOLVE_WAIT_MS } from '../../model/alerts/resolution-wait.ts'
+import type { StoredAlert } from '../../contracts/alerts/alert.ts'
+import { getResolveWaitMs, isFlapping, RESOLVE_WAIT_MS } from '../../contracts/alerts/resolution-wait.ts'
 import { describeAlert, identifyFault, listOwnFaults, type RowContext } from './alert-row.ts'
 import { ConditionTable, type PolledSource } from './condition-table.ts'
 import type { CutFinder } from './cuts.ts'

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import type { AlertDetails } from '../../model/events/notifications.ts'
+import type { AlertDetails } from '../../contracts/events/notifications.ts'
 import { formatIsoTimeOrEpoch, summarizeBatch, toSingleLine, truncateMessage } from './format.ts'
 import { type Event, type Notification, SEVERITIES } from './types.ts'
 

@@ -1,5 +1,5 @@
 import { createHmac } from 'node:crypto'
-import type { AlertDetails } from '../../model/events/notifications.ts'
+import type { AlertDetails } from '../../contracts/events/notifications.ts'
 import { toSafeJson } from '../../text/format/json.ts'
 import { createBatchingChannel } from './adaptive-batcher.ts'
 import { isCaUnused, UNUSED_CA_ISSUE } from './ca.ts'

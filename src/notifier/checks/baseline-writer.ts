@@ -1,4 +1,4 @@
-import type { BaselineEdit } from '../../model/protocol/baseline.ts'
+import type { BaselineEdit } from '../../contracts/protocol/baseline.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
 
 /** Writes fail for a few seconds during a failover or an upgrade, which is not a problem of alerting. */

@@ -1,9 +1,9 @@
-import type { AlertCondition } from '../../model/alerts/condition.ts'
+import type { AlertCondition } from '../../contracts/alerts/condition.ts'
 import {
   type CheckProgress,
   parseConditionKey,
   type TestReport,
-} from '../../model/alerts/continuous-checks.ts'
+} from '../../contracts/alerts/continuous-checks.ts'
 
 interface TestState {
   readonly active: ReadonlyMap<string, AlertCondition>

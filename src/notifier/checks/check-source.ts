@@ -1,16 +1,16 @@
-import type { ContinuousCheckResult, ProbableCause } from '../../model/alerts/alert.ts'
-import type { AlertCondition, ConditionSource } from '../../model/alerts/condition.ts'
+import type { ContinuousCheckResult, ProbableCause } from '../../contracts/alerts/alert.ts'
+import type { AlertCondition, ConditionSource } from '../../contracts/alerts/condition.ts'
 import {
   type CauseReply,
   type CheckProgress,
   digestConditionKey,
   MAX_POLL_SECONDS,
-} from '../../model/alerts/continuous-checks.ts'
-import { NO_WIRING, type Wiring } from '../../model/alerts/diagnosis.ts'
-import type { Outage } from '../../model/outages/outage.ts'
-import type { BaselineEdit } from '../../model/protocol/baseline.ts'
-import type { QueryRequest } from '../../model/protocol/local-api.ts'
-import { CONTINUOUS_CHECKS_QUERY, OUTAGE_CAUSE_QUERY } from '../../model/queries/specs.ts'
+} from '../../contracts/alerts/continuous-checks.ts'
+import { NO_WIRING, type Wiring } from '../../contracts/alerts/diagnosis.ts'
+import type { Outage } from '../../contracts/outages/outage.ts'
+import type { BaselineEdit } from '../../contracts/protocol/baseline.ts'
+import type { QueryRequest } from '../../contracts/protocol/local-api.ts'
+import { CONTINUOUS_CHECKS_QUERY, OUTAGE_CAUSE_QUERY } from '../../contracts/queries/specs.ts'
 import { BackgroundLoop, untilAborted } from '../../platform/daemon/background-loop.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
 import { callDaemon } from '../../platform/net/rpc-client.ts'

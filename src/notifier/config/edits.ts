@@ -1,8 +1,8 @@
-import type { Silence, SilenceEntry } from '../../model/events/silence.ts'
-import { type CommandResult, commandResults } from '../../model/messages/command-results.ts'
-import { ApiError, apiErrors } from '../../model/messages/errors.ts'
-import type { NotifierConfigEdit } from '../../model/protocol/local-api.ts'
-import { MAX_CREATION_LEAD_MS } from '../../model/settings/named-setting.ts'
+import type { Silence, SilenceEntry } from '../../contracts/events/silence.ts'
+import { type CommandResult, commandResults } from '../../contracts/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
+import type { NotifierConfigEdit } from '../../contracts/protocol/local-api.ts'
+import { MAX_CREATION_LEAD_MS } from '../../contracts/settings/named-setting.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 
 /** The notifier's sections of netq.yml as plain, unvalidated values. */

@@ -10,8 +10,8 @@ import {
   parseYamlFile,
   toConfigIssues,
 } from '../../config/yaml-validation.ts'
-import type { FilterRule } from '../../model/events/notifications.ts'
-import { type Silence, toSilence } from '../../model/events/silence.ts'
+import type { FilterRule } from '../../contracts/events/notifications.ts'
+import { type Silence, toSilence } from '../../contracts/events/silence.ts'
 import type { LogLevel } from '../../platform/log.ts'
 import { parseIsoTime } from '../../text/parse/time.ts'
 import { applyDefaultProxy, type Integration } from '../channels/index.ts'

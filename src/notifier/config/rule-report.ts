@@ -3,12 +3,12 @@ import {
   type FilterRule,
   SEVERITIES,
   type Severity,
-} from '../../model/events/notifications.ts'
-import { selectRuleHosts } from '../../model/events/rule-hosts.ts'
-import { describeSelectors, requireValidSelector } from '../../model/labels/selectors.ts'
-import { type CommandResult, commandResults } from '../../model/messages/command-results.ts'
-import { ApiError, apiErrors } from '../../model/messages/errors.ts'
-import type { StoreReader } from '../../model/queries/store-reader.ts'
+} from '../../contracts/events/notifications.ts'
+import { selectRuleHosts } from '../../contracts/events/rule-hosts.ts'
+import { describeSelectors, requireValidSelector } from '../../contracts/labels/selectors.ts'
+import { type CommandResult, commandResults } from '../../contracts/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
+import type { StoreReader } from '../../contracts/queries/store-reader.ts'
 import { EVENT_TYPES } from '../../tables/core/table.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { toPrintable } from '../../text/format/table.ts'

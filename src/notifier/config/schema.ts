@@ -1,7 +1,11 @@
 import type { z } from 'zod'
 import { configFileSchema, strictMappingSchema } from '../../config/yaml-validation.ts'
-import { MAX_COMMENT_CHARS } from '../../model/alerts/alert.ts'
-import { FILTER_RULE_KEYS, type FilterRule, type FilterRuleKey } from '../../model/events/notifications.ts'
+import { MAX_COMMENT_CHARS } from '../../contracts/alerts/alert.ts'
+import {
+  FILTER_RULE_KEYS,
+  type FilterRule,
+  type FilterRuleKey,
+} from '../../contracts/events/notifications.ts'
 import { isLabelSelector, isNodePattern } from '../../text/net/node-selector.ts'
 import { validateRegex } from '../../text/parse/regex.ts'
 import { parseIsoTime } from '../../text/parse/time.ts'

@@ -1,7 +1,7 @@
-import type { Recurrence } from '../../model/alerts/alert.ts'
-import { getResolveWaitMs } from '../../model/alerts/resolution-wait.ts'
-import { getSeverityRank } from '../../model/events/notifications.ts'
-import { isRecent } from '../../model/protocol/recency.ts'
+import type { Recurrence } from '../../contracts/alerts/alert.ts'
+import { getResolveWaitMs } from '../../contracts/alerts/resolution-wait.ts'
+import { getSeverityRank } from '../../contracts/events/notifications.ts'
+import { isRecent } from '../../contracts/protocol/recency.ts'
 import { addReturn, FaultMemory, type PastFault } from '../alerts/flap-damping.ts'
 import type { Event } from '../channels/types.ts'
 

@@ -1,5 +1,5 @@
-import type { DeliveryRecord } from '../../model/events/notifications.ts'
-import { MAX_RECORDS_PER_REQUEST } from '../../model/protocol/peer.ts'
+import type { DeliveryRecord } from '../../contracts/events/notifications.ts'
+import { MAX_RECORDS_PER_REQUEST } from '../../contracts/protocol/peer.ts'
 import { describeError, type Logger } from '../../platform/log.ts'
 import { NotifierStateFile } from '../state-file.ts'
 

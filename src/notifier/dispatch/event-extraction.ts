@@ -1,11 +1,11 @@
-import { changeToEvent, type LoggedChange } from '../../model/events/events.ts'
-import { canWriteTable } from '../../model/events/system-events.ts'
+import { changeToEvent, type LoggedChange } from '../../contracts/events/events.ts'
+import { canWriteTable } from '../../contracts/events/system-events.ts'
 import {
   type ChangeLogEntry,
   getEntryTime,
   parseBatchLine,
   splitPayloadLines,
-} from '../../model/protocol/batch.ts'
+} from '../../contracts/protocol/batch.ts'
 import type { Event } from '../channels/types.ts'
 
 /** An event with its line number in the log entry, for use in a cursor. */

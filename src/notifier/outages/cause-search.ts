@@ -1,5 +1,5 @@
-import type { ProbableCause, StoredAlert } from '../../model/alerts/alert.ts'
-import { getDetectionTime, type Outage } from '../../model/outages/outage.ts'
+import type { ProbableCause, StoredAlert } from '../../contracts/alerts/alert.ts'
+import { getDetectionTime, type Outage } from '../../contracts/outages/outage.ts'
 
 /** An alert's own search has usually ended by the first of these. The second sees what agents poll. */
 const SEARCH_DELAYS_MS = [7000, 25_000]

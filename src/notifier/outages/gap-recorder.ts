@@ -1,5 +1,5 @@
-import { mayIncludeNode, shortenNodes, toNodeList, uniteNodes } from '../../model/outages/node-list.ts'
-import type { OutageState, PathCoverage, RecordingGap } from '../../model/outages/outage.ts'
+import { mayIncludeNode, shortenNodes, toNodeList, uniteNodes } from '../../contracts/outages/node-list.ts'
+import type { OutageState, PathCoverage, RecordingGap } from '../../contracts/outages/outage.ts'
 import { createRowId, expireRows } from './recent-rows.ts'
 
 /** Nodes share a row if they fell silent within the same period of this length. */

@@ -1,6 +1,6 @@
-import type { AlertCondition } from '../../model/alerts/condition.ts'
-import type { TrafficLoss } from '../../model/alerts/diagnosis.ts'
-import type { Boundary } from '../../model/outages/outage.ts'
+import type { AlertCondition } from '../../contracts/alerts/condition.ts'
+import type { TrafficLoss } from '../../contracts/alerts/diagnosis.ts'
+import type { Boundary } from '../../contracts/outages/outage.ts'
 import { findUserLoss } from '../alerts/impact.ts'
 import type { NetworkGraph } from '../alerts/network-graph.ts'
 import {

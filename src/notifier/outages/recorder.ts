@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
-import type { ProbableCause } from '../../model/alerts/alert.ts'
-import { MIN_OUTAGE_MS, type Outage, type OutageState } from '../../model/outages/outage.ts'
+import type { ProbableCause } from '../../contracts/alerts/alert.ts'
+import { MIN_OUTAGE_MS, type Outage, type OutageState } from '../../contracts/outages/outage.ts'
 import { formatConditionId, isOpen } from '../alerts/tracked-condition.ts'
 import type { TrackerState } from '../alerts/tracker.ts'
 import { GapRecorder } from './gap-recorder.ts'

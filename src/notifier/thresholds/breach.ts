@@ -1,5 +1,5 @@
-import type { AlertCondition } from '../../model/alerts/condition.ts'
-import type { HostMeasurements, Measurement } from '../../model/thresholds/measurements.ts'
+import type { AlertCondition } from '../../contracts/alerts/condition.ts'
+import type { HostMeasurements, Measurement } from '../../contracts/thresholds/measurements.ts'
 import { buildCondition, type CompiledRule, describeBreach } from './conditions.ts'
 
 /** A module's limit has no recovery value, so this share of it keeps a value at the limit from flapping. */

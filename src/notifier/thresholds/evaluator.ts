@@ -1,11 +1,11 @@
-import type { AlertCondition } from '../../model/alerts/condition.ts'
-import type { MeasurementFeed } from '../../model/thresholds/events.ts'
+import type { AlertCondition } from '../../contracts/alerts/condition.ts'
+import type { MeasurementFeed } from '../../contracts/thresholds/events.ts'
 import {
   findVendorLimit,
   type HostMeasurements,
   type Measurement,
-} from '../../model/thresholds/measurements.ts'
-import { isSuppressed } from '../../model/thresholds/rule.ts'
+} from '../../contracts/thresholds/measurements.ts'
+import { isSuppressed } from '../../contracts/thresholds/rule.ts'
 import { Breach, isBeyond, type Reading } from './breach.ts'
 import { type CompiledRule, parseBreachKey } from './conditions.ts'
 import { CountWindow } from './count-window.ts'

@@ -1,5 +1,5 @@
 import { requireServiceSecrets } from '../../config/secrets.ts'
-import type { AlertCondition, ConditionSource } from '../../model/alerts/condition.ts'
+import type { AlertCondition, ConditionSource } from '../../contracts/alerts/condition.ts'
 import { BackgroundLoop } from '../../platform/daemon/background-loop.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
 import type { InstallPaths } from '../../platform/paths.ts'

@@ -1,7 +1,7 @@
 import { Agent, type ClientRequestArgs, type IncomingMessage, request } from 'node:http'
 import type { Duplex } from 'node:stream'
 import { createSecureContext, type TLSSocket } from 'node:tls'
-import type { PasswordLogin } from '../../model/devices/credential.ts'
+import type { PasswordLogin } from '../../contracts/devices/credential.ts'
 import { readBodyText } from '../../platform/net/body.ts'
 import { connectTls, getPeerFingerprint } from '../../platform/net/tls-connect.ts'
 import { trustSystemCas } from '../../platform/net/trusted-cas.ts'

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import type { PasswordLogin } from '../../model/devices/credential.ts'
+import type { PasswordLogin } from '../../contracts/devices/credential.ts'
 import type { ShowCommand } from '../vendors/vendor.ts'
 import { AnswerLimitError, buildRunCmds, EapiClient } from './eapi-client.ts'
 import type { CommandAnswer, CommandRunner } from './runner.ts'

@@ -1,5 +1,5 @@
-import type { Login } from '../../model/devices/credential.ts'
-import { type DeviceRecording, RECORD_DEVICE_TIMEOUT_MS } from '../../model/devices/poller-api.ts'
+import type { Login } from '../../contracts/devices/credential.ts'
+import { type DeviceRecording, RECORD_DEVICE_TIMEOUT_MS } from '../../contracts/devices/poller-api.ts'
 import { MASK } from '../../tables/host/config-secrets.ts'
 import type { ShowCommand, Vendor } from '../vendors/vendor.ts'
 import { maskJsonText } from './mask-json.ts'

@@ -1,7 +1,7 @@
 import { connect, type Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Client, ClientChannel } from 'ssh2'
-import type { UserLogin } from '../../model/devices/credential.ts'
+import type { UserLogin } from '../../contracts/devices/credential.ts'
 import type { ShowCommand } from '../vendors/vendor.ts'
 import { describeLargeAnswer, describeSlowAnswer } from './limits.ts'
 import type { CommandAnswer } from './runner.ts'

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import type { Socket } from 'node:net'
 import ssh2, { type Algorithms, type AnyAuthMethod, type Client, type ParsedKey } from 'ssh2'
-import type { UserLogin } from '../../model/devices/credential.ts'
+import type { UserLogin } from '../../contracts/devices/credential.ts'
 import {
   DeviceUnreachableError,
   LoginAbortedError,

@@ -1,4 +1,4 @@
-import type { UserLogin } from '../../model/devices/credential.ts'
+import type { UserLogin } from '../../contracts/devices/credential.ts'
 import type { ShowCommand } from '../vendors/vendor.ts'
 import type { CommandAnswer, CommandRunner } from './runner.ts'
 import { sendShowCommands } from './show-guard.ts'

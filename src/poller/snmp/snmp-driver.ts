@@ -1,4 +1,4 @@
-import type { SnmpLogin } from '../../model/devices/credential.ts'
+import type { SnmpLogin } from '../../contracts/devices/credential.ts'
 import type { DeviceDriver } from '../driver.ts'
 import { SnmpClient } from './client.ts'
 import { SnmpSession } from './session.ts'

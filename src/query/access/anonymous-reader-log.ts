@@ -4,7 +4,7 @@ import {
   ANONYMOUS_READERS_PATH,
   type AnonymousReaders,
   MAX_ANONYMOUS_READERS,
-} from '../../model/protocol/read-access.ts'
+} from '../../contracts/protocol/read-access.ts'
 import type { NodeRecognizer, QueryClient } from './node-recognizer.ts'
 
 interface ReaderEntry {

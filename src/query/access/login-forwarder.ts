@@ -1,8 +1,12 @@
 import type { IncomingMessage, RequestListener } from 'node:http'
+import {
+  AGENT_LOGIN_PATH,
+  loginRequestSchema,
+  MAX_LOGIN_BYTES,
+} from '../../contracts/protocol/agent-login.ts'
 import { getClientId } from '../../http/connection-limiter.ts'
 import { abortResponse, HttpError, type HttpReply, sendReply, toErrorReply } from '../../http/reply.ts'
 import { TokenBucket } from '../../http/token-bucket.ts'
-import { AGENT_LOGIN_PATH, loginRequestSchema, MAX_LOGIN_BYTES } from '../../model/protocol/agent-login.ts'
 import type { Logger } from '../../platform/log.ts'
 import { readBodyText } from '../../platform/net/body.ts'
 import { callDaemon } from '../../platform/net/rpc-client.ts'

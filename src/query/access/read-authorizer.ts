@@ -1,9 +1,13 @@
 import type { IncomingMessage } from 'node:http'
+import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
+import type { QueryRequest } from '../../contracts/protocol/local-api.ts'
+import {
+  NODE_IDENTITY_HEADER,
+  NODE_KEY_HEADER,
+  parseNodeIdentity,
+} from '../../contracts/protocol/read-access.ts'
+import type { ReadAccessMode } from '../../contracts/settings/read-access.ts'
 import { getRemoteAddress } from '../../http/connection-limiter.ts'
-import { ApiError, apiErrors } from '../../model/messages/errors.ts'
-import type { QueryRequest } from '../../model/protocol/local-api.ts'
-import { NODE_IDENTITY_HEADER, NODE_KEY_HEADER, parseNodeIdentity } from '../../model/protocol/read-access.ts'
-import type { ReadAccessMode } from '../../model/settings/read-access.ts'
 import { readReadAccess } from '../../store/settings/scalar.ts'
 import type { TokenAuthenticator } from '../service/token-authenticator.ts'
 import { AnonymousReaderLog } from './anonymous-reader-log.ts'

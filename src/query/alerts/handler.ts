@@ -1,5 +1,3 @@
-import type { RowTransition } from '../../history/read/change-scan.ts'
-import type { AvailableHistoryRange } from '../../history/read/history-access.ts'
 import {
   ACKNOWLEDGMENT_KEY_PREFIX,
   ALERT_KEY_PREFIX,
@@ -7,11 +5,13 @@ import {
   type Alert,
   type AlertState,
   involvesHost,
-} from '../../model/alerts/alert.ts'
-import { SEVERITIES } from '../../model/events/notifications.ts'
-import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
-import { builtinQueries } from '../../model/queries/specs.ts'
-import type { AlertOverview, StoreReader } from '../../model/queries/store-reader.ts'
+} from '../../contracts/alerts/alert.ts'
+import { SEVERITIES } from '../../contracts/events/notifications.ts'
+import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
+import { builtinQueries } from '../../contracts/queries/specs.ts'
+import type { AlertOverview, StoreReader } from '../../contracts/queries/store-reader.ts'
+import type { RowTransition } from '../../history/read/change-scan.ts'
+import type { AvailableHistoryRange } from '../../history/read/history-access.ts'
 import { parseAlertRows } from '../../store/read/alerts.ts'
 import { buildReplicaWarnings, buildStalenessWarnings } from '../../store/read/replica-staleness.ts'
 import { getStringArgument } from '../../tables/core/filters.ts'

@@ -4,10 +4,10 @@ import {
   type AlertingStatus,
   MAX_ALERTING_STATUS_AGE_MS,
   toAcknowledgmentJson,
-} from '../../model/alerts/alert.ts'
-import { CONDITION_SOURCES } from '../../model/alerts/condition.ts'
-import { isFlapping, predictResolution } from '../../model/alerts/resolution-wait.ts'
-import { SEVERITIES } from '../../model/events/notifications.ts'
+} from '../../contracts/alerts/alert.ts'
+import { CONDITION_SOURCES } from '../../contracts/alerts/condition.ts'
+import { isFlapping, predictResolution } from '../../contracts/alerts/resolution-wait.ts'
+import { SEVERITIES } from '../../contracts/events/notifications.ts'
 import { CHECK_VERDICTS } from '../checks/handler.ts'
 import {
   booleanSchema,

@@ -1,6 +1,6 @@
-import { MAX_ALERTING_STATUS_AGE_MS } from '../../model/alerts/alert.ts'
-import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
-import type { AlertOverview } from '../../model/queries/store-reader.ts'
+import { MAX_ALERTING_STATUS_AGE_MS } from '../../contracts/alerts/alert.ts'
+import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
+import type { AlertOverview } from '../../contracts/queries/store-reader.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 
 const MAX_PROBLEM_CHARS = 500

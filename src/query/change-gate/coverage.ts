@@ -1,5 +1,5 @@
-import { queryWarnings } from '../../model/messages/query-warnings.ts'
-import type { StoreReader } from '../../model/queries/store-reader.ts'
+import { queryWarnings } from '../../contracts/messages/query-warnings.ts'
+import type { StoreReader } from '../../contracts/queries/store-reader.ts'
 import { evaluateLiveness } from '../../network/state/agent-liveness.ts'
 import { listUnreadableTables } from '../../network/state/unreadable-tables.ts'
 import { buildRetentionWarnings } from '../changes/history-range-scan.ts'

@@ -1,13 +1,13 @@
-import { MAX_ALERTING_STATUS_AGE_MS } from '../../model/alerts/alert.ts'
-import { ABANDONED_AFTER_MS } from '../../model/change-gate/change.ts'
+import { MAX_ALERTING_STATUS_AGE_MS } from '../../contracts/alerts/alert.ts'
+import { ABANDONED_AFTER_MS } from '../../contracts/change-gate/change.ts'
 import {
   type EvaluationReply,
   type EvaluationRequest,
   evaluationRequestSchema,
-} from '../../model/change-gate/requests.ts'
-import { ApiError, apiErrors } from '../../model/messages/errors.ts'
-import { EVALUATE_CHANGE_QUERY } from '../../model/queries/specs.ts'
-import { parseJsonWithSchema } from '../../model/schemas.ts'
+} from '../../contracts/change-gate/requests.ts'
+import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
+import { EVALUATE_CHANGE_QUERY } from '../../contracts/queries/specs.ts'
+import { parseJsonWithSchema } from '../../contracts/schemas.ts'
 import { formatDuration } from '../../text/format/duration.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'

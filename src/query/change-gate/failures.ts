@@ -1,5 +1,5 @@
+import { toCheckName } from '../../contracts/queries/check-specs.ts'
 import { forEachTransition } from '../../history/read/change-scan.ts'
-import { toCheckName } from '../../model/queries/check-specs.ts'
 import { NetworkModel } from '../../network/state/network-model.ts'
 import { parseStoredRow } from '../../store/read/stored-row.ts'
 import { tables } from '../../tables/index.ts'

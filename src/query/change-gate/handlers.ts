@@ -1,14 +1,18 @@
-import { type ChangeSummaryJson, toChangeJson, toChangeSummaryJson } from '../../model/change-gate/change.ts'
-import { formatChangeReport } from '../../model/change-gate/format.ts'
+import {
+  type ChangeSummaryJson,
+  toChangeJson,
+  toChangeSummaryJson,
+} from '../../contracts/change-gate/change.ts'
+import { formatChangeReport } from '../../contracts/change-gate/format.ts'
 import {
   FINDING_STATUSES,
   GATE_VERDICTS,
   SECTION_NAMES,
   toGateExitStatus,
-} from '../../model/change-gate/report.ts'
-import { ApiError, apiErrors } from '../../model/messages/errors.ts'
-import { warningsToJson } from '../../model/messages/query-warnings.ts'
-import { builtinQueries } from '../../model/queries/specs.ts'
+} from '../../contracts/change-gate/report.ts'
+import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
+import { warningsToJson } from '../../contracts/messages/query-warnings.ts'
+import { builtinQueries } from '../../contracts/queries/specs.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import { createNodeMatcher } from '../../text/net/node-selector.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'

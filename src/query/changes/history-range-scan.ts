@@ -1,3 +1,5 @@
+import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
+import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
 import {
   findNewestChanges,
   type HistoryRange,
@@ -9,8 +11,6 @@ import { type ParsedChange, parseTransition } from '../../history/read/parsed-ch
 import { readPrunedHistory } from '../../history/read/point-in-time-reader.ts'
 import type { RowKeyFilter } from '../../history/storage/chunk.ts'
 import type { HistoryDb } from '../../history/storage/history-db.ts'
-import { ApiError, apiErrors } from '../../model/messages/errors.ts'
-import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
 import { listUnreadableTables } from '../../network/state/unreadable-tables.ts'
 import { buildLossWarnings, buildStalenessWarnings } from '../../store/read/replica-staleness.ts'
 import type { Table } from '../../tables/core/table.ts'

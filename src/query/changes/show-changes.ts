@@ -1,5 +1,5 @@
+import { builtinQueries } from '../../contracts/queries/specs.ts'
 import type { ParsedChange } from '../../history/read/parsed-change.ts'
-import { builtinQueries } from '../../model/queries/specs.ts'
 import { getTableTitle, selectTables } from '../../tables/index.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { defineQuery, renderResultTable } from '../core/handler.ts'

@@ -1,5 +1,5 @@
+import type { ResultColumn } from '../../contracts/protocol/column-annotations.ts'
 import type { ParsedChange } from '../../history/read/parsed-change.ts'
-import type { ResultColumn } from '../../model/protocol/column-annotations.ts'
 import { lastChangedColumn } from '../../tables/core/columns.ts'
 import type { Column, StoredRow, Table, TableQuerySpec } from '../../tables/core/table.ts'
 import {

@@ -1,5 +1,5 @@
-import { toCheckName } from '../../model/queries/check-specs.ts'
-import { builtinQueries } from '../../model/queries/specs.ts'
+import { toCheckName } from '../../contracts/queries/check-specs.ts'
+import { builtinQueries } from '../../contracts/queries/specs.ts'
 import { ADJACENCY_TABLES } from '../../network/reachability/adjacencies.ts'
 import {
   Baseline,

@@ -1,4 +1,4 @@
-import type { CauseReply, CheckProgress } from '../../model/alerts/continuous-checks.ts'
+import type { CauseReply, CheckProgress } from '../../contracts/alerts/continuous-checks.ts'
 import { getStringArgument } from '../../tables/core/filters.ts'
 import type { CheckMonitor } from '../../validation/monitor/monitor.ts'
 import type { QueryDataSources, QueryParams, SerializedQueryResult } from '../core/handler.ts'

@@ -1,7 +1,7 @@
+import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
 import { findNewestChanges } from '../../history/read/change-scan.ts'
 import type { AvailableHistoryRange } from '../../history/read/history-access.ts'
 import { type ParsedChange, parseTransition } from '../../history/read/parsed-change.ts'
-import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { buildLossWarnings } from '../../store/read/replica-staleness.ts'
 import type { Table } from '../../tables/core/table.ts'

@@ -1,4 +1,4 @@
-import type { ProbableCause } from '../../model/alerts/alert.ts'
+import type { ProbableCause } from '../../contracts/alerts/alert.ts'
 import { getTableTitle } from '../../tables/index.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'

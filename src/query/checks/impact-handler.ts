@@ -1,6 +1,6 @@
-import { EXIT_STATUS } from '../../model/messages/exit-status.ts'
-import { isReplicaStale } from '../../model/protocol/heartbeat-timing.ts'
-import { builtinQueries } from '../../model/queries/specs.ts'
+import { EXIT_STATUS } from '../../contracts/messages/exit-status.ts'
+import { isReplicaStale } from '../../contracts/protocol/heartbeat-timing.ts'
+import { builtinQueries } from '../../contracts/queries/specs.ts'
 import {
   createFailure,
   IMPACT_CODES,

@@ -1,7 +1,7 @@
-import { queryWarnings } from '../../model/messages/query-warnings.ts'
-import { MAX_CHECK_INPUT_CHARS } from '../../model/protocol/setting-writes.ts'
-import { builtinQueries } from '../../model/queries/specs.ts'
-import { formatIntentFile, type IntentRule, MAX_INTENT_RULES } from '../../model/settings/intent.ts'
+import { queryWarnings } from '../../contracts/messages/query-warnings.ts'
+import { MAX_CHECK_INPUT_CHARS } from '../../contracts/protocol/setting-writes.ts'
+import { builtinQueries } from '../../contracts/queries/specs.ts'
+import { formatIntentFile, type IntentRule, MAX_INTENT_RULES } from '../../contracts/settings/intent.ts'
 import {
   createListShortener,
   groupIntoRules,

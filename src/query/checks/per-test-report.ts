@@ -3,7 +3,7 @@
  * listed as unverified and do not pass.
  */
 
-import { toCheckName } from '../../model/queries/check-specs.ts'
+import { toCheckName } from '../../contracts/queries/check-specs.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import { type CheckFinding, type CheckResult, listFindingHosts } from '../../validation/engine/evaluate.ts'

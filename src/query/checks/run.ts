@@ -1,5 +1,5 @@
-import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
-import { toCheckName } from '../../model/queries/check-specs.ts'
+import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
+import { toCheckName } from '../../contracts/queries/check-specs.ts'
 import { NetworkModel } from '../../network/state/network-model.ts'
 import { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'

@@ -1,8 +1,8 @@
-import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
-import { QUOTA_VIOLATION_TTL_MS, quotaReasons } from '../../model/messages/quota-reasons.ts'
-import { isReplicaStale } from '../../model/protocol/heartbeat-timing.ts'
-import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
-import { PENDING_AGENT_ACTIVE_MS, type PendingAgent } from '../../model/settings/enrollment.ts'
+import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
+import { QUOTA_VIOLATION_TTL_MS, quotaReasons } from '../../contracts/messages/quota-reasons.ts'
+import { isReplicaStale } from '../../contracts/protocol/heartbeat-timing.ts'
+import type { AgentRecord, StoreHealth } from '../../contracts/queries/store-reader.ts'
+import { PENDING_AGENT_ACTIVE_MS, type PendingAgent } from '../../contracts/settings/enrollment.ts'
 import {
   evaluateLiveness,
   hasClockSkew,

@@ -1,5 +1,5 @@
-import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
-import type { AgentRecord, MissingRowsCallback, StoreHealth } from '../../model/queries/store-reader.ts'
+import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
+import type { AgentRecord, MissingRowsCallback, StoreHealth } from '../../contracts/queries/store-reader.ts'
 import type { UnreadableTable } from '../../network/state/unreadable-tables.ts'
 import type { Table } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'

@@ -1,5 +1,5 @@
-import type { ResultColumn } from '../../model/protocol/column-annotations.ts'
-import { EPOCH_SECONDS_DESCRIPTION } from '../../model/protocol/console-api.ts'
+import type { ResultColumn } from '../../contracts/protocol/column-annotations.ts'
+import { EPOCH_SECONDS_DESCRIPTION } from '../../contracts/protocol/console-api.ts'
 
 /** A JSON Schema fragment in the dialect of OpenAPI 3.1. */
 export type JsonSchema = Readonly<Record<string, unknown>>

@@ -1,5 +1,5 @@
-import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
-import type { ScanOptions, StoreReader } from '../../model/queries/store-reader.ts'
+import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
+import type { ScanOptions, StoreReader } from '../../contracts/queries/store-reader.ts'
 import { createNameFilter, findArgumentField, getStringArgument } from '../../tables/core/filters.ts'
 import type { QueryArguments, Table, TableQuerySpec } from '../../tables/core/table.ts'
 import { LINK_STATES, linkTable } from '../../tables/link/link.ts'

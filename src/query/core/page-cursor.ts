@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { z } from 'zod'
-import { ApiError, apiErrors } from '../../model/messages/errors.ts'
-import type { QueryRequest } from '../../model/protocol/local-api.ts'
+import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
+import type { QueryRequest } from '../../contracts/protocol/local-api.ts'
 
 const cursorSchema = z.object({
   /** Ties the cursor to its query. */

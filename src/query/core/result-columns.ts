@@ -1,6 +1,6 @@
 /** A query declares its columns once, for the headers of its text output and for the OpenAPI document. */
 
-import type { ResultColumn } from '../../model/protocol/column-annotations.ts'
+import type { ResultColumn } from '../../contracts/protocol/column-annotations.ts'
 import type { FieldFormat } from '../../tables/core/table.ts'
 import { createArraySchema, createObjectSchema, type JsonSchema } from './json-schema.ts'
 

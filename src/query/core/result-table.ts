@@ -1,5 +1,5 @@
-import type { ResultColumn } from '../../model/protocol/column-annotations.ts'
-import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
+import type { ResultColumn } from '../../contracts/protocol/column-annotations.ts'
+import type { AgentRecord, StoreHealth } from '../../contracts/queries/store-reader.ts'
 import { isTableCurrent } from '../../network/state/unreadable-tables.ts'
 import { hostnameColumn, lastChangedColumn } from '../../tables/core/columns.ts'
 import type { Column, StoredRow, Table, TableQuerySpec } from '../../tables/core/table.ts'

@@ -1,6 +1,11 @@
-import type { Alert, AlertingStatus, AlertState, ContinuousCheckResult } from '../../model/alerts/alert.ts'
-import type { Severity } from '../../model/events/notifications.ts'
-import type { ValidationResult } from '../../model/settings/scheduled-validation.ts'
+import type {
+  Alert,
+  AlertingStatus,
+  AlertState,
+  ContinuousCheckResult,
+} from '../../contracts/alerts/alert.ts'
+import type { Severity } from '../../contracts/events/notifications.ts'
+import type { ValidationResult } from '../../contracts/settings/scheduled-validation.ts'
 import { defineGauge, type MetricDefinition, type MetricSet, toTimestampSeconds } from './metric-set.ts'
 
 /** The item is undefined if nothing evaluates alerts. */

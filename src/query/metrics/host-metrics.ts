@@ -1,6 +1,6 @@
-import type { DeviceState } from '../../model/devices/device-state.ts'
-import { isReplicaStale } from '../../model/protocol/heartbeat-timing.ts'
-import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
+import type { DeviceState } from '../../contracts/devices/device-state.ts'
+import { isReplicaStale } from '../../contracts/protocol/heartbeat-timing.ts'
+import type { AgentRecord, StoreHealth } from '../../contracts/queries/store-reader.ts'
 import { correctClockSkew, getLastContact } from '../../network/state/agent-liveness.ts'
 import { defineGauge, type MetricSet, toTimestampSeconds } from './metric-set.ts'
 

@@ -1,11 +1,15 @@
-import { ALERT_STATES, type AlertingStatus, MAX_ALERTING_STATUS_AGE_MS } from '../../model/alerts/alert.ts'
-import { DEVICE_STATES } from '../../model/devices/device-state.ts'
-import { SEVERITIES } from '../../model/events/notifications.ts'
-import { listAgentLabels } from '../../model/labels/node-labels.ts'
-import { requireSelectedHosts } from '../../model/labels/selectors.ts'
-import { isReplicaStale } from '../../model/protocol/heartbeat-timing.ts'
-import { isSampleStale, type SampleKind } from '../../model/protocol/samples.ts'
-import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
+import {
+  ALERT_STATES,
+  type AlertingStatus,
+  MAX_ALERTING_STATUS_AGE_MS,
+} from '../../contracts/alerts/alert.ts'
+import { DEVICE_STATES } from '../../contracts/devices/device-state.ts'
+import { SEVERITIES } from '../../contracts/events/notifications.ts'
+import { listAgentLabels } from '../../contracts/labels/node-labels.ts'
+import { requireSelectedHosts } from '../../contracts/labels/selectors.ts'
+import { isReplicaStale } from '../../contracts/protocol/heartbeat-timing.ts'
+import { isSampleStale, type SampleKind } from '../../contracts/protocol/samples.ts'
+import type { AgentRecord, StoreHealth } from '../../contracts/queries/store-reader.ts'
 import { evaluateDevice, evaluateLiveness, isPolled } from '../../network/state/agent-liveness.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { readAlertingStatus, readAlerts } from '../../store/read/alerts.ts'

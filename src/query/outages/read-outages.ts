@@ -1,8 +1,6 @@
-import { forEachTransition, type HistoryRange } from '../../history/read/change-scan.ts'
-import type { HistoryAccess } from '../../history/read/history-access.ts'
-import { MAX_ALERTING_STATUS_AGE_MS } from '../../model/alerts/alert.ts'
-import { ApiError } from '../../model/messages/errors.ts'
-import { hasOnlyNodes, mayIncludeNode, toNodeList } from '../../model/outages/node-list.ts'
+import { MAX_ALERTING_STATUS_AGE_MS } from '../../contracts/alerts/alert.ts'
+import { ApiError } from '../../contracts/messages/errors.ts'
+import { hasOnlyNodes, mayIncludeNode, toNodeList } from '../../contracts/outages/node-list.ts'
 import {
   type Boundary,
   GAP_KEY_PREFIX,
@@ -12,7 +10,9 @@ import {
   type Outage,
   parseOutageRows,
   type RecordingGap,
-} from '../../model/outages/outage.ts'
+} from '../../contracts/outages/outage.ts'
+import { forEachTransition, type HistoryRange } from '../../history/read/change-scan.ts'
+import type { HistoryAccess } from '../../history/read/history-access.ts'
 import type { QueryDataSources } from '../core/handler.ts'
 
 /** What happened during a gap is noticed within this time of its end. */

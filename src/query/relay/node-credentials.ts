@@ -5,7 +5,7 @@ import {
   NODE_IDENTITY_HEADER,
   NODE_KEY_HEADER,
   parseNodeIdentity,
-} from '../../model/protocol/read-access.ts'
+} from '../../contracts/protocol/read-access.ts'
 import { readFileIfExists } from '../../platform/files.ts'
 import { errorMessage } from '../../platform/log.ts'
 import type { InstallPaths } from '../../platform/paths.ts'

@@ -1,20 +1,20 @@
 import type { IncomingMessage } from 'node:http'
 import { setTimeout as delay } from 'node:timers/promises'
 import { z } from 'zod'
-import type { PinnedServerCertificates } from '../../http/pinned-certificates.ts'
-import { PinnedHttpsClient } from '../../http/pinned-client.ts'
-import { type HttpReply, toProblemReply } from '../../http/reply.ts'
-import { isUnexpectedError, reportUnexpectedError } from '../../http/unexpected-error.ts'
-import { HTTPS_CERT_SUBJECT } from '../../model/cluster/connection-stats.ts'
-import { createProblem } from '../../model/messages/problem.ts'
-import { addLegacyFields } from '../../model/protocol/legacy-queries.ts'
+import { HTTPS_CERT_SUBJECT } from '../../contracts/cluster/connection-stats.ts'
+import { createProblem } from '../../contracts/messages/problem.ts'
+import { addLegacyFields } from '../../contracts/protocol/legacy-queries.ts'
 import {
   EXIT_STATUS_HEADER,
   QUERY_HTTPS_PORT,
   type QueryRequest,
   WARNING_HEADER,
-} from '../../model/protocol/local-api.ts'
-import { toWireRequest } from '../../model/sites/site-query.ts'
+} from '../../contracts/protocol/local-api.ts'
+import { toWireRequest } from '../../contracts/sites/site-query.ts'
+import type { PinnedServerCertificates } from '../../http/pinned-certificates.ts'
+import { PinnedHttpsClient } from '../../http/pinned-client.ts'
+import { type HttpReply, toProblemReply } from '../../http/reply.ts'
+import { isUnexpectedError, reportUnexpectedError } from '../../http/unexpected-error.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
 import { readBodyText } from '../../platform/net/body.ts'
 import { getPeerIssuerFingerprint } from '../../platform/net/tls-connect.ts'

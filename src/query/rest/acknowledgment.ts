@@ -1,10 +1,10 @@
 import type { IncomingMessage } from 'node:http'
-import { HttpError, type HttpReply } from '../../http/reply.ts'
 import {
   TOKEN_ACKNOWLEDGMENT_PATH,
   type TokenAcknowledgmentRequest,
-} from '../../model/protocol/alert-acknowledgment.ts'
-import { BASELINE_QUERY_TIMEOUT_MS } from '../../model/protocol/baseline-commands.ts'
+} from '../../contracts/protocol/alert-acknowledgment.ts'
+import { BASELINE_QUERY_TIMEOUT_MS } from '../../contracts/protocol/baseline-commands.ts'
+import { HttpError, type HttpReply } from '../../http/reply.ts'
 import { forwardChange, readChangeBody } from './forward-change.ts'
 import { REST_PATH_PREFIX } from './routes.ts'
 

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http'
+import { TOKEN_CHANGE_GATE_PATH } from '../../contracts/change-gate/requests.ts'
 import { HttpError, type HttpReply } from '../../http/reply.ts'
-import { TOKEN_CHANGE_GATE_PATH } from '../../model/change-gate/requests.ts'
 import { forwardChange, readChangeBody } from './forward-change.ts'
 import { REST_PATH_PREFIX } from './routes.ts'
 

@@ -1,4 +1,9 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
+import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
+import { createProblem } from '../../contracts/messages/problem.ts'
+import type { QueryRequest } from '../../contracts/protocol/local-api.ts'
+import { DOCUMENT_FORMATS, findDocumentFormat } from '../../contracts/queries/document-formats.ts'
+import { classifyQuery } from '../../contracts/queries/specs.ts'
 import { InvalidParametersError } from '../../grammar/rest-parameters.ts'
 import {
   abortResponse,
@@ -9,11 +14,6 @@ import {
   toProblemReply,
 } from '../../http/reply.ts'
 import { TokenBucket } from '../../http/token-bucket.ts'
-import { ApiError, apiErrors } from '../../model/messages/errors.ts'
-import { createProblem } from '../../model/messages/problem.ts'
-import type { QueryRequest } from '../../model/protocol/local-api.ts'
-import { DOCUMENT_FORMATS, findDocumentFormat } from '../../model/queries/document-formats.ts'
-import { classifyQuery } from '../../model/queries/specs.ts'
 import { toSafeJson } from '../../text/format/json.ts'
 import { METRICS_PATH, type MetricsEndpoint } from '../metrics/endpoint.ts'
 import type { QueryListenerDeps } from '../service/rpc-handler.ts'

@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http'
 import { unescape as decodePercents } from 'node:querystring'
+import { TOKEN_SILENCE_PATH } from '../../contracts/protocol/silences.ts'
 import { HttpError, type HttpReply } from '../../http/reply.ts'
-import { TOKEN_SILENCE_PATH } from '../../model/protocol/silences.ts'
 import { forwardChange, readChangeBody } from './forward-change.ts'
 import { REST_PATH_PREFIX } from './routes.ts'
 

@@ -1,5 +1,5 @@
-import { OPTICS_UNITS } from '../../model/protocol/samples.ts'
-import { builtinQueries } from '../../model/queries/specs.ts'
+import { OPTICS_UNITS } from '../../contracts/protocol/samples.ts'
+import { builtinQueries } from '../../contracts/queries/specs.ts'
 import type { OpticsSeries } from '../../stats/gauge-store.ts'
 import { createNameFilter } from '../../tables/core/filters.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'

@@ -1,5 +1,5 @@
-import { type DriverSample, withoutQueueCounters } from '../../model/protocol/samples.ts'
-import { builtinQueries } from '../../model/queries/specs.ts'
+import { type DriverSample, withoutQueueCounters } from '../../contracts/protocol/samples.ts'
+import { builtinQueries } from '../../contracts/queries/specs.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { numberSchema, stringSchema } from '../core/json-schema.ts'
 import { defineColumns } from '../core/result-columns.ts'

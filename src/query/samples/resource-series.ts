@@ -1,4 +1,4 @@
-import { builtinQueries } from '../../model/queries/specs.ts'
+import { builtinQueries } from '../../contracts/queries/specs.ts'
 import { RESOURCE_NAMES, type ResourceSeries } from '../../stats/gauge-store.ts'
 import { createEnumSchema, nullableStringSchema } from '../core/json-schema.ts'
 import { formatPercent } from './sample-query.ts'

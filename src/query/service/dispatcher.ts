@@ -1,13 +1,17 @@
 import { Readable } from 'node:stream'
+import { MAX_POLL_SECONDS } from '../../contracts/alerts/continuous-checks.ts'
+import { errorToProblem } from '../../contracts/messages/error-http.ts'
+import { ApiError } from '../../contracts/messages/errors.ts'
+import { EXIT_STATUS } from '../../contracts/messages/exit-status.ts'
+import {
+  formatWarnings,
+  isNotFoundWarning,
+  type QueryWarning,
+} from '../../contracts/messages/query-warnings.ts'
+import { NOTE_CODES_HEADER, type QueryRequest } from '../../contracts/protocol/local-api.ts'
+import { requiresHistory, usesLiveModel } from '../../contracts/queries/specs.ts'
+import type { ApiToken } from '../../contracts/settings/api-token.ts'
 import { type HttpReply, toProblemReply } from '../../http/reply.ts'
-import { MAX_POLL_SECONDS } from '../../model/alerts/continuous-checks.ts'
-import { errorToProblem } from '../../model/messages/error-http.ts'
-import { ApiError } from '../../model/messages/errors.ts'
-import { EXIT_STATUS } from '../../model/messages/exit-status.ts'
-import { formatWarnings, isNotFoundWarning, type QueryWarning } from '../../model/messages/query-warnings.ts'
-import { NOTE_CODES_HEADER, type QueryRequest } from '../../model/protocol/local-api.ts'
-import { requiresHistory, usesLiveModel } from '../../model/queries/specs.ts'
-import type { ApiToken } from '../../model/settings/api-token.ts'
 import type { Logger } from '../../platform/log.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import { KeyIndex } from '../../store/read/key-index.ts'

@@ -1,10 +1,10 @@
+import type { StoreReader } from '../../contracts/queries/store-reader.ts'
 import type { HistoryRange } from '../../history/read/change-scan.ts'
 import type {
   AvailableHistoryRange,
   HistoryAccess,
   HistoryDiskUsage,
 } from '../../history/read/history-access.ts'
-import type { StoreReader } from '../../model/queries/store-reader.ts'
 import type { LocalHistory } from '../core/time-range.ts'
 
 /**

@@ -1,6 +1,6 @@
 import type { RequestListener } from 'node:http'
+import { QUERY_HTTPS_PORT } from '../../contracts/protocol/local-api.ts'
 import { HttpsServer, type HttpsServerOptions } from '../../http/https-server.ts'
-import { QUERY_HTTPS_PORT } from '../../model/protocol/local-api.ts'
 import { METRICS_PATH } from '../metrics/endpoint.ts'
 
 /** Routes the metrics and all paths under /api/ to the REST listener, and the rest to RPC. */

@@ -1,5 +1,5 @@
 import type { RequestListener } from 'node:http'
-import { QUERY_LATENCY_PATH, type QueryLatencies } from '../../model/protocol/query-latency.ts'
+import { QUERY_LATENCY_PATH, type QueryLatencies } from '../../contracts/protocol/query-latency.ts'
 import type { QueryQueueClass } from '../../tables/core/table.ts'
 import { queryHandlers } from './registry.ts'
 

@@ -1,6 +1,12 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { z } from 'zod'
+import { EXIT_STATUS } from '../../contracts/messages/exit-status.ts'
+import { createProblem } from '../../contracts/messages/problem.ts'
+import { fromLegacyRequest } from '../../contracts/protocol/legacy-queries.ts'
+import { MAX_ARGUMENT_CHARS, MAX_PAGE_ROWS, type QueryRequest } from '../../contracts/protocol/local-api.ts'
+import { classifyQuery } from '../../contracts/queries/specs.ts'
+import { SITE_QUERY_PREFIX } from '../../contracts/sites/site-query.ts'
 import { getClientId } from '../../http/connection-limiter.ts'
 import {
   abortResponse,
@@ -10,12 +16,6 @@ import {
   toProblemReply,
 } from '../../http/reply.ts'
 import type { ResponseMemoryBudget } from '../../http/response-memory-budget.ts'
-import { EXIT_STATUS } from '../../model/messages/exit-status.ts'
-import { createProblem } from '../../model/messages/problem.ts'
-import { fromLegacyRequest } from '../../model/protocol/legacy-queries.ts'
-import { MAX_ARGUMENT_CHARS, MAX_PAGE_ROWS, type QueryRequest } from '../../model/protocol/local-api.ts'
-import { classifyQuery } from '../../model/queries/specs.ts'
-import { SITE_QUERY_PREFIX } from '../../model/sites/site-query.ts'
 import type { Logger } from '../../platform/log.ts'
 import { readBodyText } from '../../platform/net/body.ts'
 import type { QueryQueueClass } from '../../tables/core/table.ts'

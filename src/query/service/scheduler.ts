@@ -1,5 +1,5 @@
+import type { QueryRequest } from '../../contracts/protocol/local-api.ts'
 import { ExecutionSlots, RequestQueue } from '../../http/request-queue.ts'
-import type { QueryRequest } from '../../model/protocol/local-api.ts'
 import type { QueryQueueClass } from '../../tables/core/table.ts'
 
 /**

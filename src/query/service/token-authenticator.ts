@@ -1,15 +1,15 @@
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
-import { getRemoteAddress } from '../../http/connection-limiter.ts'
-import { HttpError } from '../../http/reply.ts'
-import type { QueryRequest } from '../../model/protocol/local-api.ts'
-import type { TokenUse } from '../../model/protocol/token-use.ts'
-import { type ApiToken, isExpiredToken } from '../../model/settings/api-token.ts'
+import type { QueryRequest } from '../../contracts/protocol/local-api.ts'
+import type { TokenUse } from '../../contracts/protocol/token-use.ts'
+import { type ApiToken, isExpiredToken } from '../../contracts/settings/api-token.ts'
 import {
   DEFAULT_TOKEN_SCOPES,
   listRequiredScopes,
   type TokenScope,
-} from '../../model/settings/token-scopes.ts'
+} from '../../contracts/settings/token-scopes.ts'
+import { getRemoteAddress } from '../../http/connection-limiter.ts'
+import { HttpError } from '../../http/reply.ts'
 import type { Logger } from '../../platform/log.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 

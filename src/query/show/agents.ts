@@ -1,7 +1,7 @@
-import { DEVICE_STATES } from '../../model/devices/device-state.ts'
-import { builtinQueries } from '../../model/queries/specs.ts'
-import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
-import { PENDING_AGENT_TTL_MS, type PendingAgent } from '../../model/settings/enrollment.ts'
+import { DEVICE_STATES } from '../../contracts/devices/device-state.ts'
+import { builtinQueries } from '../../contracts/queries/specs.ts'
+import type { AgentRecord, StoreHealth } from '../../contracts/queries/store-reader.ts'
+import { PENDING_AGENT_TTL_MS, type PendingAgent } from '../../contracts/settings/enrollment.ts'
 import {
   correctClockSkew,
   evaluateLiveness,

@@ -7,10 +7,10 @@ import {
   formatAuditResult,
   formatAuditSource,
   formatAuditUser,
-} from '../../model/events/audit.ts'
-import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
-import type { ClusterView } from '../../model/protocol/local-api.ts'
-import { builtinQueries } from '../../model/queries/specs.ts'
+} from '../../contracts/events/audit.ts'
+import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
+import type { ClusterView } from '../../contracts/protocol/local-api.ts'
+import { builtinQueries } from '../../contracts/queries/specs.ts'
 import type { AuditLogExcerpt } from '../../store/read/audit-log.ts'
 import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'

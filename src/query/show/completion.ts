@@ -1,4 +1,8 @@
-import { builtinQueries, COMPLETION_QUERY, SNAPSHOT_COMPLETION_ARGUMENT } from '../../model/queries/specs.ts'
+import {
+  builtinQueries,
+  COMPLETION_QUERY,
+  SNAPSHOT_COMPLETION_ARGUMENT,
+} from '../../contracts/queries/specs.ts'
 import { findArgumentField, getStringArgument } from '../../tables/core/filters.ts'
 import { findTableQuery } from '../../tables/index.ts'
 import { macTable } from '../../tables/l2/mac.ts'

@@ -1,5 +1,5 @@
-import { builtinQueries } from '../../model/queries/specs.ts'
-import type { AgentRecord, StoreReader } from '../../model/queries/store-reader.ts'
+import { builtinQueries } from '../../contracts/queries/specs.ts'
+import type { AgentRecord, StoreReader } from '../../contracts/queries/store-reader.ts'
 import { PeerResolver } from '../../network/state/peer-resolver.ts'
 import { indexOtherNames } from '../../network/state/snapshot.ts'
 import { listUnreadableTables } from '../../network/state/unreadable-tables.ts'

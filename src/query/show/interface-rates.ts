@@ -1,6 +1,6 @@
-import { warningsToJson } from '../../model/messages/query-warnings.ts'
-import type { InterfaceCounter } from '../../model/protocol/counter-increases.ts'
-import { builtinQueries } from '../../model/queries/specs.ts'
+import { warningsToJson } from '../../contracts/messages/query-warnings.ts'
+import type { InterfaceCounter } from '../../contracts/protocol/counter-increases.ts'
+import { builtinQueries } from '../../contracts/queries/specs.ts'
 import {
   computeStepRates,
   MAX_SAMPLE_SPACING_MS,

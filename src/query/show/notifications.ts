@@ -1,5 +1,5 @@
-import { SEVERITIES } from '../../model/events/notifications.ts'
-import { builtinQueries } from '../../model/queries/specs.ts'
+import { SEVERITIES } from '../../contracts/events/notifications.ts'
+import { builtinQueries } from '../../contracts/queries/specs.ts'
 import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { createHostFilter, defineQuery, renderResultTable } from '../core/handler.ts'

@@ -1,5 +1,5 @@
-import type { QueryWarning } from '../../model/messages/query-warnings.ts'
-import { builtinQueries } from '../../model/queries/specs.ts'
+import type { QueryWarning } from '../../contracts/messages/query-warnings.ts'
+import { builtinQueries } from '../../contracts/queries/specs.ts'
 import { createNameFilter, getStringArgument, parseVlanArgument } from '../../tables/core/filters.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'

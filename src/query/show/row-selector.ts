@@ -3,7 +3,7 @@ import type {
   RowPage,
   ScanOptions,
   StoreReader,
-} from '../../model/queries/store-reader.ts'
+} from '../../contracts/queries/store-reader.ts'
 import {
   formatRowKey,
   type QueryArguments,

@@ -1,5 +1,5 @@
-import { EXIT_STATUS } from '../../model/messages/exit-status.ts'
-import type { StoreReader } from '../../model/queries/store-reader.ts'
+import { EXIT_STATUS } from '../../contracts/messages/exit-status.ts'
+import type { StoreReader } from '../../contracts/queries/store-reader.ts'
 import { listUnreadableTables } from '../../network/state/unreadable-tables.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'

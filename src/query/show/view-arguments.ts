@@ -1,6 +1,6 @@
+import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
+import type { StoreReader } from '../../contracts/queries/store-reader.ts'
 import { isViewWord } from '../../grammar/view-words.ts'
-import { ApiError, apiErrors } from '../../model/messages/errors.ts'
-import type { StoreReader } from '../../model/queries/store-reader.ts'
 import { findArgumentField, getStringArgument } from '../../tables/core/filters.ts'
 import type { QueryArguments, Table, TableQuerySpec } from '../../tables/core/table.ts'
 import { linkTable } from '../../tables/link/link.ts'

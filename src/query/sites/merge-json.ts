@@ -1,4 +1,4 @@
-import type { SiteStatus } from '../../model/sites/failure.ts'
+import type { SiteStatus } from '../../contracts/sites/failure.ts'
 import { isRecord } from './answer.ts'
 import type { MergedOutcome } from './outcome.ts'
 

@@ -1,8 +1,12 @@
-import type { MessageJson } from '../../model/messages/catalog.ts'
-import { EXIT_STATUS } from '../../model/messages/exit-status.ts'
-import { isNotFoundWarning, type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
-import type { QueryRequest } from '../../model/protocol/local-api.ts'
-import type { SiteStatus } from '../../model/sites/failure.ts'
+import type { MessageJson } from '../../contracts/messages/catalog.ts'
+import { EXIT_STATUS } from '../../contracts/messages/exit-status.ts'
+import {
+  isNotFoundWarning,
+  type QueryWarning,
+  queryWarnings,
+} from '../../contracts/messages/query-warnings.ts'
+import type { QueryRequest } from '../../contracts/protocol/local-api.ts'
+import type { SiteStatus } from '../../contracts/sites/failure.ts'
 import { NOTHING_TO_CHECK } from '../checks/applicability.ts'
 import { isFromStaleServer, isStaleNote, type SiteAnswer, SiteError } from './answer.ts'
 

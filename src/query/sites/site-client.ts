@@ -1,19 +1,19 @@
 import type { IncomingMessage } from 'node:http'
-import { PinnedHttpsClient, type PinnedRequest } from '../../http/pinned-client.ts'
-import {
-  describeConnectionError,
-  IdentityMismatchError,
-  requireServerIdentity,
-} from '../../http/site-connection.ts'
 import {
   EXIT_STATUS_HEADER,
   NOTE_CODES_HEADER,
   QUERY_HTTPS_PORT,
   type QueryRequest,
   WARNING_HEADER,
-} from '../../model/protocol/local-api.ts'
-import type { SiteFailureKind } from '../../model/sites/failure.ts'
-import type { SiteAccess, SiteServer } from '../../model/sites/site.ts'
+} from '../../contracts/protocol/local-api.ts'
+import type { SiteFailureKind } from '../../contracts/sites/failure.ts'
+import type { SiteAccess, SiteServer } from '../../contracts/sites/site.ts'
+import { PinnedHttpsClient, type PinnedRequest } from '../../http/pinned-client.ts'
+import {
+  describeConnectionError,
+  IdentityMismatchError,
+  requireServerIdentity,
+} from '../../http/site-connection.ts'
 import { stripPeriod } from '../../text/format/plurals-and-periods.ts'
 import {
   type ByteBudget,

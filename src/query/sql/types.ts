@@ -1,4 +1,4 @@
-import type { SqlColumnType } from '../../model/queries/sql-column.ts'
+import type { SqlColumnType } from '../../contracts/queries/sql-column.ts'
 import { parseUntrustedObject } from '../../store/read/stored-row.ts'
 
 /** A SQLite value in its JSON form. */

@@ -1,5 +1,5 @@
-import { INTERFACE_COUNTERS } from '../../model/protocol/counter-increases.ts'
-import type { SqlColumnType } from '../../model/queries/sql-column.ts'
+import { INTERFACE_COUNTERS } from '../../contracts/protocol/counter-increases.ts'
+import type { SqlColumnType } from '../../contracts/queries/sql-column.ts'
 import { getFieldType, type Table } from '../../tables/core/table.ts'
 import { getTableTitle, publicTables } from '../../tables/index.ts'
 

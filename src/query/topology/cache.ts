@@ -1,6 +1,6 @@
+import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
+import { SLOW_TOPOLOGY_PARTS, type SlowTopologyPart } from '../../contracts/protocol/topology.ts'
 import { isUnexpectedError } from '../../http/unexpected-error.ts'
-import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
-import { SLOW_TOPOLOGY_PARTS, type SlowTopologyPart } from '../../model/protocol/topology.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import type { QueryDataSources } from '../core/handler.ts'

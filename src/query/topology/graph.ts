@@ -1,4 +1,4 @@
-import { findWorstState, type LinkState, type TopologyNode } from '../../model/protocol/topology.ts'
+import { findWorstState, type LinkState, type TopologyNode } from '../../contracts/protocol/topology.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { normalizeHostname } from '../../text/net/hostname.ts'
 import { HostResolver } from '../../text/net/neighbor-identity.ts'

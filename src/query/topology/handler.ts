@@ -1,12 +1,12 @@
-import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
+import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
 import {
   CABLE_STATES,
   type FullTopology,
   type LinkState,
   type SummarizedTopology,
   type TopologyLink,
-} from '../../model/protocol/topology.ts'
-import { builtinQueries } from '../../model/queries/specs.ts'
+} from '../../contracts/protocol/topology.ts'
+import { builtinQueries } from '../../contracts/queries/specs.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatTable } from '../../text/format/table.ts'

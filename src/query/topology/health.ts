@@ -1,4 +1,4 @@
-import type { Alert, StoredCondition } from '../../model/alerts/alert.ts'
+import type { Alert, StoredCondition } from '../../contracts/alerts/alert.ts'
 import {
   findWorstState,
   type LinkState,
@@ -7,7 +7,7 @@ import {
   type TopologyLink,
   type TopologyNode,
   type TopologyProblem,
-} from '../../model/protocol/topology.ts'
+} from '../../contracts/protocol/topology.ts'
 import { isManagementPort } from '../../network/cabling/ports.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { formatShortList } from '../../text/format/short-list.ts'

@@ -1,10 +1,10 @@
-import { DEVICE_STATES } from '../../model/devices/device-state.ts'
+import { DEVICE_STATES } from '../../contracts/devices/device-state.ts'
 import {
   CABLE_STATES,
   NODE_LEVELS,
   PROBLEM_SOURCES,
   SLOW_TOPOLOGY_PARTS,
-} from '../../model/protocol/topology.ts'
+} from '../../contracts/protocol/topology.ts'
 import {
   booleanSchema,
   createArraySchema,

@@ -1,5 +1,5 @@
-import { type QueryWarning, warningsToJson } from '../../model/messages/query-warnings.ts'
-import { builtinQueries } from '../../model/queries/specs.ts'
+import { type QueryWarning, warningsToJson } from '../../contracts/messages/query-warnings.ts'
+import { builtinQueries } from '../../contracts/queries/specs.ts'
 import { EMPTY_HOP, getLastHop, getPathMtu, type TracePath } from '../../network/forwarding/path.ts'
 import { findUnverifiedWarning } from '../../network/forwarding/path-outcomes.ts'
 import type { NetworkSnapshot } from '../../network/forwarding/snapshot.ts'

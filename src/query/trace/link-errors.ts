@@ -1,5 +1,5 @@
-import { findInterfaceIncrease } from '../../model/protocol/misread-counters.ts'
-import { isSampleStale } from '../../model/protocol/samples.ts'
+import { findInterfaceIncrease } from '../../contracts/protocol/misread-counters.ts'
+import { isSampleStale } from '../../contracts/protocol/samples.ts'
 import type { LatestSample } from '../../store/read/latest-samples.ts'
 import type { SampleAccess } from '../../store/read/sample-access.ts'
 import { createArraySchema, type JsonSchema, numberSchema, stringSchema } from '../core/json-schema.ts'

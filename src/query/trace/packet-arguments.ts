@@ -1,4 +1,4 @@
-import { ApiError, apiErrors } from '../../model/messages/errors.ts'
+import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
 import type { Transport } from '../../network/forwarding/packet.ts'
 import { getStringArgument } from '../../tables/core/filters.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'

@@ -1,5 +1,5 @@
-import { ApiError, apiErrors } from '../../model/messages/errors.ts'
-import { EXIT_STATUS } from '../../model/messages/exit-status.ts'
+import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
+import { EXIT_STATUS } from '../../contracts/messages/exit-status.ts'
 import { startPath, type TracePath } from '../../network/forwarding/path.ts'
 import { markUntraceable } from '../../network/forwarding/path-outcomes.ts'
 import type { NetworkSnapshot } from '../../network/forwarding/snapshot.ts'

@@ -1,5 +1,5 @@
+import type { AgentRecord, StoreReader } from '../../contracts/queries/store-reader.ts'
 import type { ParsedChange } from '../../history/read/parsed-change.ts'
-import type { AgentRecord, StoreReader } from '../../model/queries/store-reader.ts'
 import { PER_NODE_TABLES } from '../../network/forwarding/network-tables.ts'
 import { findRecursiveGateway, MAX_RECURSION_DEPTH } from '../../network/forwarding/polled-routes.ts'
 import { NetworkSnapshot } from '../../network/forwarding/snapshot.ts'

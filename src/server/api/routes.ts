@@ -1,15 +1,13 @@
 import { type FastifyInstance, type FastifyReply, fastify } from 'fastify'
 import { validateServerList } from '../../config/server-list-validation.ts'
-import { FASTIFY_NO_SCHEMA_OPTIONS } from '../../http/fastify-options.ts'
-import { isUnexpectedError, reportUnexpectedError } from '../../http/unexpected-error.ts'
-import { type ClusterHealth, formatClusterHealth } from '../../model/cluster/health.ts'
+import { type ClusterHealth, formatClusterHealth } from '../../contracts/cluster/health.ts'
 import {
   errorToOperatorProblem,
   problemToExitStatus,
   validateRequest,
-} from '../../model/messages/error-http.ts'
-import { ApiError, apiErrors } from '../../model/messages/errors.ts'
-import { PROBLEM_CONTENT_TYPE } from '../../model/messages/problem.ts'
+} from '../../contracts/messages/error-http.ts'
+import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
+import { PROBLEM_CONTENT_TYPE } from '../../contracts/messages/problem.ts'
 import {
   type AcceptAgentRequest,
   type AddServersRequest,
@@ -23,8 +21,10 @@ import {
   type RestoreRequest,
   type ShowServersRequest,
   type TrustServerRequest,
-} from '../../model/protocol/local-api.ts'
-import { peerRequestSchemas } from '../../model/protocol/peer.ts'
+} from '../../contracts/protocol/local-api.ts'
+import { peerRequestSchemas } from '../../contracts/protocol/peer.ts'
+import { FASTIFY_NO_SCHEMA_OPTIONS } from '../../http/fastify-options.ts'
+import { isUnexpectedError, reportUnexpectedError } from '../../http/unexpected-error.ts'
 import type { Logger } from '../../platform/log.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import { findNewestHistoryBackup, listUnencryptedChains } from '../../store/history-backup-layout.ts'

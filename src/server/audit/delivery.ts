@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import { MAX_AUDIT_BATCH_ENTRIES, type SpooledAuditEntry } from '../../model/protocol/audit.ts'
+import { MAX_AUDIT_BATCH_ENTRIES, type SpooledAuditEntry } from '../../contracts/protocol/audit.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
 import type { AuditSpool } from './spool.ts'
 

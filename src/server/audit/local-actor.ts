@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { AuditActor } from '../../model/events/audit.ts'
+import type { AuditActor } from '../../contracts/events/audit.ts'
 import { readUserName } from '../../platform/accounts.ts'
 import type { PeerCredentials } from '../../platform/native/ffi.ts'
 import type { InstallPaths } from '../../platform/paths.ts'

@@ -1,4 +1,4 @@
-import type { AuditArguments } from '../../model/events/audit.ts'
+import type { AuditArguments } from '../../contracts/events/audit.ts'
 
 const HIDDEN = '(hidden)'
 const MAX_DEPTH = 3

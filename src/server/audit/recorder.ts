@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import type { AuditArguments, AuditEntry, AuditEvent } from '../../model/events/audit.ts'
+import type { AuditArguments, AuditEntry, AuditEvent } from '../../contracts/events/audit.ts'
 import type { Logger } from '../../platform/log.ts'
 import { toPrintable } from '../../text/format/table.ts'
 import { AuditDelivery, type AuditStoreWriter } from './delivery.ts'

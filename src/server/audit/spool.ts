@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto'
 import { z } from 'zod'
-import { type AuditCategory, type AuditEntry, classifyAuditEntry } from '../../model/events/audit.ts'
-import { type SpooledAuditEntry, spooledAuditEntrySchema } from '../../model/protocol/audit.ts'
-import { parseJsonWithSchema } from '../../model/schemas.ts'
+import { type AuditCategory, type AuditEntry, classifyAuditEntry } from '../../contracts/events/audit.ts'
+import { type SpooledAuditEntry, spooledAuditEntrySchema } from '../../contracts/protocol/audit.ts'
+import { parseJsonWithSchema } from '../../contracts/schemas.ts'
 import { quarantineFile, readFileIfExists, replaceFile } from '../../platform/files.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
 

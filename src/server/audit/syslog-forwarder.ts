@@ -1,5 +1,5 @@
-import { AUDIT_CATEGORIES } from '../../model/events/audit.ts'
-import type { AuditSyslog } from '../../model/protocol/audit.ts'
+import { AUDIT_CATEGORIES } from '../../contracts/events/audit.ts'
+import type { AuditSyslog } from '../../contracts/protocol/audit.ts'
 import { errorMessage, isProgrammingError, type Logger } from '../../platform/log.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { type AuditState, readAuditPage, readAuditState } from '../../store/read/audit-log.ts'

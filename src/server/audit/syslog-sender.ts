@@ -9,8 +9,8 @@ import {
   formatAuditResult,
   formatAuditSource,
   formatAuditUser,
-} from '../../model/events/audit.ts'
-import type { AuditSyslog } from '../../model/protocol/audit.ts'
+} from '../../contracts/events/audit.ts'
+import type { AuditSyslog } from '../../contracts/protocol/audit.ts'
 import { frameSyslogMessage, UdpSyslogChannel } from '../../notifier/channels/syslog.ts'
 import { encodeSyslogMessage } from '../../notifier/channels/syslog-format.ts'
 

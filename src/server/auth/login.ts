@@ -6,9 +6,9 @@ import {
   type LoginRequest,
   type LoginResponse,
   type SessionRequest,
-} from '../../model/protocol/login.ts'
-import type { PamLoginStep } from '../../model/protocol/pam-helper.ts'
-import { isSsoUser } from '../../model/protocol/roles.ts'
+} from '../../contracts/protocol/login.ts'
+import type { PamLoginStep } from '../../contracts/protocol/pam-helper.ts'
+import { isSsoUser } from '../../contracts/protocol/roles.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import type { AuditRecorder } from '../audit/recorder.ts'
 import { PamProcess } from './pam-helper.ts'

@@ -8,8 +8,8 @@ import type {
   AccountLookupResponse,
   AccountStatus,
   PamRequest,
-} from '../../model/protocol/pam-helper.ts'
-import type { UserRole } from '../../model/protocol/roles.ts'
+} from '../../contracts/protocol/pam-helper.ts'
+import type { UserRole } from '../../contracts/protocol/roles.ts'
 import { BUNDLE_DIR } from '../../platform/daemon/supervisor.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 

@@ -1,7 +1,7 @@
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
-import { MAX_REVOKED_SESSIONS, type RevokedSession } from '../../model/cluster/server-report.ts'
-import { SESSION_END_MESSAGES, type SessionEndReason } from '../../model/protocol/console-api.ts'
-import type { UserRole } from '../../model/protocol/roles.ts'
+import { MAX_REVOKED_SESSIONS, type RevokedSession } from '../../contracts/cluster/server-report.ts'
+import { SESSION_END_MESSAGES, type SessionEndReason } from '../../contracts/protocol/console-api.ts'
+import type { UserRole } from '../../contracts/protocol/roles.ts'
 import { toSettledTime } from '../../platform/clock.ts'
 
 /** Long enough for a night shift. */

@@ -1,13 +1,13 @@
 import type { Redis } from 'ioredis'
-import { POLLED_OWNER } from '../../model/devices/poll-status.ts'
-import type { RestoreAction } from '../../model/messages/restore-steps.ts'
-import type { RestoreMode } from '../../model/protocol/restore-staging.ts'
+import { POLLED_OWNER } from '../../contracts/devices/poll-status.ts'
+import type { RestoreAction } from '../../contracts/messages/restore-steps.ts'
+import type { RestoreMode } from '../../contracts/protocol/restore-staging.ts'
 import {
   isChoiceAlwaysMarked,
   listRestoreItems,
   type RestoreItem,
-} from '../../model/settings/restore-rules.ts'
-import type { ScalarSetting } from '../../model/settings/scalar-setting.ts'
+} from '../../contracts/settings/restore-rules.ts'
+import type { ScalarSetting } from '../../contracts/settings/scalar-setting.ts'
 import { buildStoreKeys } from '../../store/client/keys.ts'
 import { readScalarSetting } from '../../store/settings/scalar.ts'
 import { compareRecords, formatRecordNames, toSettingRecords } from './setting-records.ts'

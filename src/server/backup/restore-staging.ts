@@ -4,8 +4,8 @@ import type {
   RestoreStagingStep,
   RestoreStagingTarget,
   StagedRedisWrite,
-} from '../../model/protocol/restore-staging.ts'
-import { listRestoreItems } from '../../model/settings/restore-rules.ts'
+} from '../../contracts/protocol/restore-staging.ts'
+import { listRestoreItems } from '../../contracts/settings/restore-rules.ts'
 import { buildStoreKeys } from '../../store/client/keys.ts'
 import { readAlertNotifications } from '../../store/read/alerts.ts'
 import { readScalarSetting } from '../../store/settings/scalar.ts'

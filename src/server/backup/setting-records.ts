@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
-import type { StoredLabels } from '../../model/labels/stored-labels.ts'
-import type { RestoreItem } from '../../model/settings/restore-rules.ts'
+import type { StoredLabels } from '../../contracts/labels/stored-labels.ts'
+import type { RestoreItem } from '../../contracts/settings/restore-rules.ts'
 
 /** The parts of a setting that an operator knows by name, each with its stored text. */
 export type SettingRecords = ReadonlyMap<string, string>

@@ -1,7 +1,11 @@
-import { listEngineProblems } from '../../model/cluster/engine-mix.ts'
-import { CLUSTER_HEALTH_STATES, type ClusterHealth, createUnknownHealth } from '../../model/cluster/health.ts'
-import { listHiddenBlockedPaths, listUntestedPaths } from '../../model/cluster/path-problems.ts'
-import { healthReasons } from '../../model/messages/health-reasons.ts'
+import { listEngineProblems } from '../../contracts/cluster/engine-mix.ts'
+import {
+  CLUSTER_HEALTH_STATES,
+  type ClusterHealth,
+  createUnknownHealth,
+} from '../../contracts/cluster/health.ts'
+import { listHiddenBlockedPaths, listUntestedPaths } from '../../contracts/cluster/path-problems.ts'
+import { healthReasons } from '../../contracts/messages/health-reasons.ts'
 import { evaluateProbe, getFreshObservation, type ProbeResult, probeMasterWritable } from './probes.ts'
 import type { ClusterObservation, HealthSnapshot } from './types.ts'
 

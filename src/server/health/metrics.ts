@@ -1,7 +1,7 @@
-import type { ConnectionStats } from '../../model/cluster/connection-stats.ts'
-import type { MemoryBreakdown } from '../../model/cluster/server-report.ts'
-import type { HistoryStats } from '../../model/protocol/history-stats.ts'
-import type { QueryLatencies } from '../../model/protocol/query-latency.ts'
+import type { ConnectionStats } from '../../contracts/cluster/connection-stats.ts'
+import type { MemoryBreakdown } from '../../contracts/cluster/server-report.ts'
+import type { HistoryStats } from '../../contracts/protocol/history-stats.ts'
+import type { QueryLatencies } from '../../contracts/protocol/query-latency.ts'
 import type { MetricFamily, MetricSample } from '../../text/format/prometheus.ts'
 import {
   evaluateProbe,

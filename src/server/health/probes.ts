@@ -1,6 +1,6 @@
-import { type HealthReason, healthReasons } from '../../model/messages/health-reasons.ts'
-import { serverStatuses } from '../../model/messages/server-status.ts'
-import { MASTER_HEARTBEAT_STALE_MS } from '../../model/protocol/heartbeat-timing.ts'
+import { type HealthReason, healthReasons } from '../../contracts/messages/health-reasons.ts'
+import { serverStatuses } from '../../contracts/messages/server-status.ts'
+import { MASTER_HEARTBEAT_STALE_MS } from '../../contracts/protocol/heartbeat-timing.ts'
 import { filterResponsiveReplicas } from '../../store/client/replication.ts'
 import type { ClusterObservation, HealthSnapshot, RedisObservation } from './types.ts'
 

@@ -1,6 +1,6 @@
 import type { Redis } from 'ioredis'
-import { MAX_SEARCHING_AGENTS, type ServerReport } from '../../model/cluster/server-report.ts'
-import { parseConnectionName } from '../../model/protocol/connection-name.ts'
+import { MAX_SEARCHING_AGENTS, type ServerReport } from '../../contracts/cluster/server-report.ts'
+import { parseConnectionName } from '../../contracts/protocol/connection-name.ts'
 import { listClients } from '../../store/client/client-list.ts'
 
 const POLL_INTERVAL_MS = 5000

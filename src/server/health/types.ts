@@ -2,11 +2,11 @@ import type {
   ClientThrottlingStatus,
   ConnectionStats,
   RedisProcess,
-} from '../../model/cluster/connection-stats.ts'
-import type { ServerSummary } from '../../model/cluster/engine-mix.ts'
-import type { CertificateValidity } from '../../model/cluster/installed-certificate.ts'
-import type { RedisReport, SentinelReport } from '../../model/cluster/server-report.ts'
-import type { ControllerReason } from '../../model/messages/controller-reasons.ts'
+} from '../../contracts/cluster/connection-stats.ts'
+import type { ServerSummary } from '../../contracts/cluster/engine-mix.ts'
+import type { CertificateValidity } from '../../contracts/cluster/installed-certificate.ts'
+import type { RedisReport, SentinelReport } from '../../contracts/cluster/server-report.ts'
+import type { ControllerReason } from '../../contracts/messages/controller-reasons.ts'
 
 /** The part of a Redis report that the health endpoints need. */
 export type RedisObservation = Pick<

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto'
-import type { AuditEvent } from '../../model/events/audit.ts'
-import type { LoginEdit, LoginEditResult } from '../../model/protocol/agent-login.ts'
+import type { AuditEvent } from '../../contracts/events/audit.ts'
+import type { LoginEdit, LoginEditResult } from '../../contracts/protocol/agent-login.ts'
 import { readIfRegularFile } from '../../platform/files.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'

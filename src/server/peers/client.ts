@@ -2,9 +2,12 @@ import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { z } from 'zod'
-import { PinnedHttpsClient, readResponseBody } from '../../http/pinned-client.ts'
-import type { ClusterMembership, PeerPollResult, ServerReport } from '../../model/cluster/server-report.ts'
-import { unreachableReasons } from '../../model/messages/unreachable-reasons.ts'
+import type {
+  ClusterMembership,
+  PeerPollResult,
+  ServerReport,
+} from '../../contracts/cluster/server-report.ts'
+import { unreachableReasons } from '../../contracts/messages/unreachable-reasons.ts'
 import {
   BASELINE_PEER_PATH,
   BASELINE_QUERY_TIMEOUT_MS,
@@ -12,7 +15,7 @@ import {
   type BaselineOutcome,
   baselineOutcomeSchema,
   MAX_BASELINE_RESPONSE_BYTES,
-} from '../../model/protocol/baseline-commands.ts'
+} from '../../contracts/protocol/baseline-commands.ts'
 import {
   type DecommissionPeerRequest,
   type DecommissionPeerResponse,
@@ -32,21 +35,22 @@ import {
   type RestoreStagingPeerRequest,
   SENDER_HEADER,
   type SharedKeys,
-} from '../../model/protocol/peer.ts'
-import { membershipListSchema } from '../../model/protocol/peer-report.ts'
+} from '../../contracts/protocol/peer.ts'
+import { membershipListSchema } from '../../contracts/protocol/peer-report.ts'
 import {
   SERVER_CLIENTS_PATH,
   type ServerClients,
   serverClientsSchema,
-} from '../../model/protocol/read-access.ts'
+} from '../../contracts/protocol/read-access.ts'
 import {
   SETTING_WRITE_RPCS,
   type SettingEdit,
   type SettingKind,
   type SettingWriteResult,
-} from '../../model/protocol/setting-writes.ts'
-import { PROTOCOL_VERSION } from '../../model/protocol/version.ts'
-import { parseJsonWithSchema } from '../../model/schemas.ts'
+} from '../../contracts/protocol/setting-writes.ts'
+import { PROTOCOL_VERSION } from '../../contracts/protocol/version.ts'
+import { parseJsonWithSchema } from '../../contracts/schemas.ts'
+import { PinnedHttpsClient, readResponseBody } from '../../http/pinned-client.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { getBoundAddress } from '../../platform/net/server-addresses.ts'
 import { toPrintable } from '../../text/format/table.ts'

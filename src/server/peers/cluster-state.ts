@@ -1,11 +1,11 @@
 import { lstatSync } from 'node:fs'
-import { findMisplacement, type Misplacement } from '../../model/cluster/misplacement.ts'
+import { findMisplacement, type Misplacement } from '../../contracts/cluster/misplacement.ts'
 import type {
   ClusterChangeProposal,
   ClusterMembership,
   DesiredClusterConfig,
-} from '../../model/cluster/server-report.ts'
-import { ApiError, apiErrors } from '../../model/messages/errors.ts'
+} from '../../contracts/cluster/server-report.ts'
+import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
 import { quarantineFile, replaceFile, writeRecoveryCopy } from '../../platform/files.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import { readVersionedFile } from '../../platform/versioned-files.ts'

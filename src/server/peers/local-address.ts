@@ -1,7 +1,7 @@
 import { createSocket } from 'node:dgram'
 import { isIPv6 } from 'node:net'
 import { networkInterfaces } from 'node:os'
-import { PEER_PORT } from '../../model/protocol/peer.ts'
+import { PEER_PORT } from '../../contracts/protocol/peer.ts'
 import type { Logger } from '../../platform/log.ts'
 import type { ClusterState } from './cluster-state.ts'
 

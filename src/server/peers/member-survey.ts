@@ -1,4 +1,4 @@
-import { HEALTH_PORT } from '../../model/protocol/local-api.ts'
+import { HEALTH_PORT } from '../../contracts/protocol/local-api.ts'
 import { fetchProbeStatus } from '../../platform/net/health-client.ts'
 import type { PeerClient } from './client.ts'
 import type { ClusterState } from './cluster-state.ts'

@@ -3,23 +3,16 @@ import type { Server } from 'node:https'
 import { isIP, type Socket } from 'node:net'
 import { type FastifyInstance, type FastifyRequest, fastify } from 'fastify'
 import type { z } from 'zod'
-import {
-  getRemoteAddress,
-  limitConnections,
-  SLOW_REQUEST_CHECK_INTERVAL_MS,
-} from '../../http/connection-limiter.ts'
-import { FASTIFY_NO_SCHEMA_OPTIONS } from '../../http/fastify-options.ts'
-import { isUnexpectedError, reportUnexpectedError } from '../../http/unexpected-error.ts'
-import type { ServerReport } from '../../model/cluster/server-report.ts'
-import { errorToProblem, validateRequest } from '../../model/messages/error-http.ts'
-import { ApiError, apiErrors } from '../../model/messages/errors.ts'
-import { createProblem, PROBLEM_CONTENT_TYPE, type ProblemDetails } from '../../model/messages/problem.ts'
+import type { ServerReport } from '../../contracts/cluster/server-report.ts'
+import { errorToProblem, validateRequest } from '../../contracts/messages/error-http.ts'
+import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
+import { createProblem, PROBLEM_CONTENT_TYPE, type ProblemDetails } from '../../contracts/messages/problem.ts'
 import {
   BASELINE_PEER_PATH,
   type BaselineCommand,
   type BaselineOutcome,
   baselineCommandSchema,
-} from '../../model/protocol/baseline-commands.ts'
+} from '../../contracts/protocol/baseline-commands.ts'
 import {
   type DecommissionPeerRequest,
   type DecommissionPeerResponse,
@@ -35,15 +28,22 @@ import {
   type RestoreStagingPeerRequest,
   SENDER_HEADER,
   type SharedKeys,
-} from '../../model/protocol/peer.ts'
-import { encodeServerReport } from '../../model/protocol/peer-report.ts'
-import { SERVER_CLIENTS_PATH, type ServerClients } from '../../model/protocol/read-access.ts'
+} from '../../contracts/protocol/peer.ts'
+import { encodeServerReport } from '../../contracts/protocol/peer-report.ts'
+import { SERVER_CLIENTS_PATH, type ServerClients } from '../../contracts/protocol/read-access.ts'
 import {
   SETTING_WRITE_RPCS,
   type SettingEdit,
   type SettingKind,
   type SettingWriteResult,
-} from '../../model/protocol/setting-writes.ts'
+} from '../../contracts/protocol/setting-writes.ts'
+import {
+  getRemoteAddress,
+  limitConnections,
+  SLOW_REQUEST_CHECK_INTERVAL_MS,
+} from '../../http/connection-limiter.ts'
+import { FASTIFY_NO_SCHEMA_OPTIONS } from '../../http/fastify-options.ts'
+import { isUnexpectedError, reportUnexpectedError } from '../../http/unexpected-error.ts'
 import type { Logger } from '../../platform/log.ts'
 import { getPeerFingerprint } from '../../platform/net/tls-connect.ts'
 import { normalizeIp } from '../../text/net/ip.ts'

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { ipSchema, serverOrderSchema } from '../../model/schemas.ts'
+import { ipSchema, serverOrderSchema } from '../../contracts/schemas.ts'
 import { parseJsonObject } from '../../platform/versioned-files.ts'
 
 const schema = z.object({

@@ -1,4 +1,4 @@
-import type { ServerReport } from '../../model/cluster/server-report.ts'
+import type { ServerReport } from '../../contracts/cluster/server-report.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import { type CertificateDetails, describeCertificate } from './certificate-validation.ts'

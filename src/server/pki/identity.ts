@@ -1,6 +1,6 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { lstatSync, rmSync } from 'node:fs'
-import { HTTPS_SERVER_NAME } from '../../model/cluster/connection-stats.ts'
+import { HTTPS_SERVER_NAME } from '../../contracts/cluster/connection-stats.ts'
 import { quarantineFile, readIfRegularFile, replaceFile, writeRecoveryCopy } from '../../platform/files.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import { generateKeyAndCertificate } from './x509.ts'

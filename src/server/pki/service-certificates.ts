@@ -5,7 +5,7 @@ import {
   HTTPS_CERT_SUBJECT,
   HTTPS_SERVER_NAME,
   REDIS_CERT_SUBJECT,
-} from '../../model/cluster/connection-stats.ts'
+} from '../../contracts/cluster/connection-stats.ts'
 import { readRedisAccount, readServiceAccount } from '../../platform/accounts.ts'
 import { quarantineIfDirectory, readIfRegularFile, replaceFile } from '../../platform/files.ts'
 import { errorMessage } from '../../platform/log.ts'

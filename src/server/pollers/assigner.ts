@@ -1,5 +1,5 @@
 import { hash, randomBytes } from 'node:crypto'
-import { POLLED_OWNER } from '../../model/devices/poll-status.ts'
+import { POLLED_OWNER } from '../../contracts/devices/poll-status.ts'
 import type { Logger } from '../../platform/log.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { readAssignments, readPollers } from '../../store/read/pollers.ts'

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto'
-import { type AssignedPair, splitAssignment, toPairKey } from '../../model/protocol/probe-assignment.ts'
-import { isRecent } from '../../model/protocol/recency.ts'
+import { type AssignedPair, splitAssignment, toPairKey } from '../../contracts/protocol/probe-assignment.ts'
+import { isRecent } from '../../contracts/protocol/recency.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
 import { runPipelined } from '../../store/read/table-scan.ts'

@@ -3,7 +3,7 @@ import {
   type ConnectionStats,
   REDIS_PROCESS_NAMES,
   type RedisProcess,
-} from '../../model/cluster/connection-stats.ts'
+} from '../../contracts/cluster/connection-stats.ts'
 import type { Logger } from '../../platform/log.ts'
 import { isAnonymousOrAgent, listClients, type RedisClientInfo } from '../../store/client/client-list.ts'
 import { RedisConnectError } from '../../store/client/connection.ts'

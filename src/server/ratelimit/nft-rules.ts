@@ -1,7 +1,7 @@
-import type { RedisProcess } from '../../model/cluster/connection-stats.ts'
-import { CONSOLE_PLAIN_PORT, CONSOLE_PORT } from '../../model/protocol/console-api.ts'
-import { HEALTH_PORT, QUERY_HTTPS_PORT } from '../../model/protocol/local-api.ts'
-import { PEER_PORT } from '../../model/protocol/peer.ts'
+import type { RedisProcess } from '../../contracts/cluster/connection-stats.ts'
+import { CONSOLE_PLAIN_PORT, CONSOLE_PORT } from '../../contracts/protocol/console-api.ts'
+import { HEALTH_PORT, QUERY_HTTPS_PORT } from '../../contracts/protocol/local-api.ts'
+import { PEER_PORT } from '../../contracts/protocol/peer.ts'
 import { CLIENT_SUBNET_FACTOR } from '../../text/net/ip.ts'
 import { listServicePorts } from '../redis/ports-and-sockets.ts'
 

@@ -1,6 +1,9 @@
 import type { FastifyInstance } from 'fastify'
-import { type ClientThrottlingStatus, MAX_THROTTLED_ADDRESSES } from '../../model/cluster/connection-stats.ts'
-import { ipSchema } from '../../model/schemas.ts'
+import {
+  type ClientThrottlingStatus,
+  MAX_THROTTLED_ADDRESSES,
+} from '../../contracts/cluster/connection-stats.ts'
+import { ipSchema } from '../../contracts/schemas.ts'
 
 /** A listener reports an offender once a minute, so a persistent one is reported again before it expires. */
 const RETENTION_MS = 90_000

@@ -6,8 +6,8 @@ import {
   type DataVersion,
   type OwedData,
   owedDataSchema,
-} from '../../model/cluster/data-version.ts'
-import type { ServerReport } from '../../model/cluster/server-report.ts'
+} from '../../contracts/cluster/data-version.ts'
+import type { ServerReport } from '../../contracts/cluster/server-report.ts'
 import { listDirectory, readIfRegularFile, replaceFile, syncDirectory } from '../../platform/files.ts'
 import type { Logger } from '../../platform/log.ts'
 import type { InstallPaths } from '../../platform/paths.ts'

@@ -1,5 +1,5 @@
 import type { Redis } from 'ioredis'
-import type { StoreEngine } from '../../model/cluster/engine.ts'
+import type { StoreEngine } from '../../contracts/cluster/engine.ts'
 import { RedisInfo } from '../../store/client/redis-info.ts'
 
 /** A dump ends with its RDB version (2 bytes) and a checksum (8 bytes). */

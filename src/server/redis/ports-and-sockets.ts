@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import type { Redis } from 'ioredis'
-import type { RedisProcess } from '../../model/cluster/connection-stats.ts'
+import type { RedisProcess } from '../../contracts/cluster/connection-stats.ts'
 import { REDIS_PORT, SENTINEL_PORT, toTlsPort } from '../../store/client/constants.ts'
 import { formatEndpoint, stripBrackets } from '../../text/net/endpoint.ts'
 import { toClientSubnet } from '../../text/net/ip.ts'

@@ -1,6 +1,6 @@
-import { createLaneLister } from '../../model/protocol/optics-lanes.ts'
-import { MAX_POINT_CHARS } from '../../model/protocol/peer.ts'
-import type { OpticsQuantity, SampleData } from '../../model/protocol/samples.ts'
+import { createLaneLister } from '../../contracts/protocol/optics-lanes.ts'
+import { MAX_POINT_CHARS } from '../../contracts/protocol/peer.ts'
+import type { OpticsQuantity, SampleData } from '../../contracts/protocol/samples.ts'
 import type { HostGaugeSample } from '../gauge-store.ts'
 import { encodeTagValue } from './line-protocol.ts'
 

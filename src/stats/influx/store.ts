@@ -1,5 +1,5 @@
-import { INTERFACE_COUNTERS } from '../../model/protocol/counter-increases.ts'
-import type { StatsStreamEntry } from '../../model/protocol/samples.ts'
+import { INTERFACE_COUNTERS } from '../../contracts/protocol/counter-increases.ts'
+import type { StatsStreamEntry } from '../../contracts/protocol/samples.ts'
 import { NewerFormatError, requireSupportedVersion } from '../../platform/storage-format.ts'
 import type { GaugeStore } from '../gauge-store.ts'
 import type { InterfaceFilter, SampleTimeRange } from '../sample-archive.ts'

@@ -1,12 +1,12 @@
 import type { Redis } from 'ioredis'
-import { MAX_DOCUMENT_BYTES } from '../../model/protocol/samples.ts'
-import { PROTOCOL_VERSION } from '../../model/protocol/version.ts'
+import { MAX_DOCUMENT_BYTES } from '../../contracts/protocol/samples.ts'
+import { PROTOCOL_VERSION } from '../../contracts/protocol/version.ts'
 import {
   isChoiceAlwaysMarked,
   listRestoreItems,
   type RestoreItem,
-} from '../../model/settings/restore-rules.ts'
-import { SCALAR_SETTINGS } from '../../model/settings/scalar-settings.ts'
+} from '../../contracts/settings/restore-rules.ts'
+import { SCALAR_SETTINGS } from '../../contracts/settings/scalar-settings.ts'
 import { CLOCK_SETTLE_MS } from '../../platform/clock.ts'
 import { tables } from '../../tables/index.ts'
 import admission from '../lua/admission.lua'

@@ -1,4 +1,4 @@
-import type { RawStreamEntry } from '../../model/protocol/batch.ts'
+import type { RawStreamEntry } from '../../contracts/protocol/batch.ts'
 import type { StoreHandle } from './local-connection.ts'
 import { RedisInfo } from './redis-info.ts'
 

@@ -1,6 +1,6 @@
 import type { TLSSocket } from 'node:tls'
 import type { Redis } from 'ioredis'
-import { REDIS_CERT_SUBJECT } from '../../model/cluster/connection-stats.ts'
+import { REDIS_CERT_SUBJECT } from '../../contracts/cluster/connection-stats.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { getPeerIssuerFingerprint } from '../../platform/net/tls-connect.ts'
 import { formatEndpoint } from '../../text/net/endpoint.ts'

@@ -1,5 +1,5 @@
-import { masterAddressReplySchema } from '../../model/protocol/redis-replies.ts'
-import { validateWithSchema } from '../../model/schemas.ts'
+import { masterAddressReplySchema } from '../../contracts/protocol/redis-replies.ts'
+import { validateWithSchema } from '../../contracts/schemas.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { formatEndpoint } from '../../text/net/endpoint.ts'
 import { isAccessDenied } from '../client/connection.ts'

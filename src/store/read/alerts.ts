@@ -6,8 +6,8 @@ import {
   type AlertMember,
   type StoredAlert,
   withAcknowledgment,
-} from '../../model/alerts/alert.ts'
-import { alertNotificationsSetting } from '../../model/settings/scalar-settings.ts'
+} from '../../contracts/alerts/alert.ts'
+import { alertNotificationsSetting } from '../../contracts/settings/scalar-settings.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 import { scanHash } from '../client/paging.ts'
 import { readScalarSetting } from '../settings/scalar.ts'

@@ -1,5 +1,5 @@
-import { AUDIT_CATEGORIES, type AuditCategory, type AuditEntry } from '../../model/events/audit.ts'
-import type { AuditSyslog } from '../../model/protocol/audit.ts'
+import { AUDIT_CATEGORIES, type AuditCategory, type AuditEntry } from '../../contracts/events/audit.ts'
+import type { AuditSyslog } from '../../contracts/protocol/audit.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 
 const PAGE_ENTRIES = 1000

@@ -1,4 +1,4 @@
-import type { ScanOptions } from '../../model/queries/store-reader.ts'
+import type { ScanOptions } from '../../contracts/queries/store-reader.ts'
 import type { IndexedTable } from '../../tables/core/table.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 import type { KeyIndex } from './key-index.ts'

@@ -1,4 +1,4 @@
-import { type ChangeLogEntry, parseStoredRowText, splitPayloadLines } from '../../model/protocol/batch.ts'
+import { type ChangeLogEntry, parseStoredRowText, splitPayloadLines } from '../../contracts/protocol/batch.ts'
 import type { IndexedTable } from '../../tables/core/table.ts'
 import { indexedTables } from '../../tables/index.ts'
 import type { StoreHandle } from '../client/local-connection.ts'

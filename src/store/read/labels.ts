@@ -3,7 +3,7 @@ import {
   type LabelAssignment,
   NO_STORED_LABELS,
   type StoredLabels,
-} from '../../model/labels/stored-labels.ts'
+} from '../../contracts/labels/stored-labels.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 
 export interface LabelRevision {

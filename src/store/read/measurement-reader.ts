@@ -1,9 +1,9 @@
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
-import { computeHeartbeatTimeoutMs } from '../../model/protocol/heartbeat-timing.ts'
-import { MisreadDetector } from '../../model/protocol/misread-counters.ts'
-import { isSampleStale } from '../../model/protocol/samples.ts'
-import type { AgentRecord } from '../../model/queries/store-reader.ts'
-import type { MeasurementFeed, SampleFeed, TableFeed } from '../../model/thresholds/events.ts'
+import { computeHeartbeatTimeoutMs } from '../../contracts/protocol/heartbeat-timing.ts'
+import { MisreadDetector } from '../../contracts/protocol/misread-counters.ts'
+import { isSampleStale } from '../../contracts/protocol/samples.ts'
+import type { AgentRecord } from '../../contracts/queries/store-reader.ts'
+import type { MeasurementFeed, SampleFeed, TableFeed } from '../../contracts/thresholds/events.ts'
 import {
   type HostMeasurements,
   type Measurement,
@@ -15,7 +15,7 @@ import {
   measureResources,
   measureSensorStates,
   measureSensors,
-} from '../../model/thresholds/measurements.ts'
+} from '../../contracts/thresholds/measurements.ts'
 import type { Row } from '../../tables/core/table.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 import { type LatestSample, LatestSampleReader } from './latest-samples.ts'

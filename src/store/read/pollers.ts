@@ -1,4 +1,4 @@
-import { type DeviceAssignment, POLLER_TIMEOUT_MS } from '../../model/devices/poll-status.ts'
+import { type DeviceAssignment, POLLER_TIMEOUT_MS } from '../../contracts/devices/poll-status.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 
 /** A poller that has reported to the master. Pollers report only while there are devices. */

@@ -1,12 +1,12 @@
-import { pollStatusSchema } from '../../model/devices/poll-status.ts'
-import type { DeliveryRecord } from '../../model/events/notifications.ts'
-import { listSilenceEntries, type Silence, toSilence } from '../../model/events/silence.ts'
-import { listLabelSources, mergeLabels, parseReportedLabels } from '../../model/labels/stored-labels.ts'
-import { parseQuotaReason } from '../../model/messages/quota-reasons.ts'
-import { BASELINE_REVISION_KEY, type BaselineRows } from '../../model/protocol/baseline.ts'
-import { parseEntryTime } from '../../model/protocol/entry-id.ts'
-import { parseReportedLosses } from '../../model/protocol/lost-changes.ts'
-import { resolveProtocolVersion } from '../../model/protocol/version.ts'
+import { pollStatusSchema } from '../../contracts/devices/poll-status.ts'
+import type { DeliveryRecord } from '../../contracts/events/notifications.ts'
+import { listSilenceEntries, type Silence, toSilence } from '../../contracts/events/silence.ts'
+import { listLabelSources, mergeLabels, parseReportedLabels } from '../../contracts/labels/stored-labels.ts'
+import { parseQuotaReason } from '../../contracts/messages/quota-reasons.ts'
+import { BASELINE_REVISION_KEY, type BaselineRows } from '../../contracts/protocol/baseline.ts'
+import { parseEntryTime } from '../../contracts/protocol/entry-id.ts'
+import { parseReportedLosses } from '../../contracts/protocol/lost-changes.ts'
+import { resolveProtocolVersion } from '../../contracts/protocol/version.ts'
 import type {
   AgentRecord,
   AgentReportedInfo,
@@ -17,10 +17,10 @@ import type {
   ScanOptions,
   StoreHealth,
   StoreReader,
-} from '../../model/queries/store-reader.ts'
-import { nameListSchema } from '../../model/schemas.ts'
-import type { PendingAgent } from '../../model/settings/enrollment.ts'
-import type { ValidationStatus } from '../../model/settings/scheduled-validation.ts'
+} from '../../contracts/queries/store-reader.ts'
+import { nameListSchema } from '../../contracts/schemas.ts'
+import type { PendingAgent } from '../../contracts/settings/enrollment.ts'
+import type { ValidationStatus } from '../../contracts/settings/scheduled-validation.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { indexedTables } from '../../tables/index.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'

@@ -1,10 +1,10 @@
-import { parseEntryTime } from '../../model/protocol/entry-id.ts'
+import { parseEntryTime } from '../../contracts/protocol/entry-id.ts'
 import {
   parseInterfaceSamples,
   parseStatsEntry,
   SAMPLE_INTERVALS_MS,
   type SampleKind,
-} from '../../model/protocol/samples.ts'
+} from '../../contracts/protocol/samples.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 import { AdaptivePageSize } from '../client/paging.ts'
 import { type LatestSample, LatestSampleReader } from './latest-samples.ts'

@@ -1,4 +1,4 @@
-import type { RowGroup } from '../../model/queries/store-reader.ts'
+import type { RowGroup } from '../../contracts/queries/store-reader.ts'
 import { getFieldType, type IndexedTable, type Row } from '../../tables/core/table.ts'
 import { copyText } from '../../text/text-cache.ts'
 import { parseRow } from './stored-row.ts'

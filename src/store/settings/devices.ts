@@ -1,5 +1,5 @@
-import type { Credential } from '../../model/devices/credential.ts'
-import type { Device } from '../../model/devices/device.ts'
+import type { Credential } from '../../contracts/devices/credential.ts'
+import type { Device } from '../../contracts/devices/device.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 

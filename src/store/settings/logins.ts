@@ -1,6 +1,6 @@
-import type { LoginEdit, LoginEditResult } from '../../model/protocol/agent-login.ts'
-import { storeAccessSetting } from '../../model/settings/scalar-settings.ts'
-import type { StoreAccessMode } from '../../model/settings/store-access.ts'
+import type { LoginEdit, LoginEditResult } from '../../contracts/protocol/agent-login.ts'
+import { storeAccessSetting } from '../../contracts/settings/scalar-settings.ts'
+import type { StoreAccessMode } from '../../contracts/settings/store-access.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 import { readInitializedSetting } from './scalar.ts'
 

@@ -1,16 +1,16 @@
-import { VALIDATION_KEY_PREFIX } from '../../model/events/system-events.ts'
-import type { CustomCheck } from '../../model/settings/custom-check.ts'
-import type { IntentRule } from '../../model/settings/intent.ts'
-import type { NamedSettingRecord, SettingStorage } from '../../model/settings/named-setting.ts'
-import { enrollmentSetting } from '../../model/settings/scalar-settings.ts'
+import { VALIDATION_KEY_PREFIX } from '../../contracts/events/system-events.ts'
+import type { CustomCheck } from '../../contracts/settings/custom-check.ts'
+import type { IntentRule } from '../../contracts/settings/intent.ts'
+import type { NamedSettingRecord, SettingStorage } from '../../contracts/settings/named-setting.ts'
+import { enrollmentSetting } from '../../contracts/settings/scalar-settings.ts'
 import {
   type ValidationResult,
   type ValidationStatus,
   validationSetting,
   withBuiltinValidations,
-} from '../../model/settings/scheduled-validation.ts'
-import { withDefaultRules } from '../../model/thresholds/defaults.ts'
-import { type ThresholdRule, thresholdSetting } from '../../model/thresholds/rule.ts'
+} from '../../contracts/settings/scheduled-validation.ts'
+import { withDefaultRules } from '../../contracts/thresholds/defaults.ts'
+import { type ThresholdRule, thresholdSetting } from '../../contracts/thresholds/rule.ts'
 import type { ExpectedCable } from '../../text/net/expected-cable.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 import { formatClusterField } from '../read/alerts.ts'

@@ -1,6 +1,6 @@
-import type { ReadAccessMode } from '../../model/settings/read-access.ts'
-import type { ScalarSetting } from '../../model/settings/scalar-setting.ts'
-import { readAccessSetting } from '../../model/settings/scalar-settings.ts'
+import type { ReadAccessMode } from '../../contracts/settings/read-access.ts'
+import type { ScalarSetting } from '../../contracts/settings/scalar-setting.ts'
+import { readAccessSetting } from '../../contracts/settings/scalar-settings.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 
 /** Reads a scalar setting from the local replica. */

@@ -1,26 +1,26 @@
 import type { Redis } from 'ioredis'
-import { MAX_CREDENTIALS } from '../../model/devices/credential.ts'
-import { MAX_DEVICES } from '../../model/devices/device.ts'
-import { MAX_AUDIT_ENTRIES } from '../../model/events/audit.ts'
-import { isMissingFunction } from '../../model/messages/write-errors.ts'
-import { acknowledgmentOutcomeSchema } from '../../model/protocol/alert-acknowledgment.ts'
-import type { SpooledAuditEntry } from '../../model/protocol/audit.ts'
-import { deviceEditResultSchema } from '../../model/protocol/device-edits.ts'
+import { MAX_CREDENTIALS } from '../../contracts/devices/credential.ts'
+import { MAX_DEVICES } from '../../contracts/devices/device.ts'
+import { MAX_AUDIT_ENTRIES } from '../../contracts/events/audit.ts'
+import { isMissingFunction } from '../../contracts/messages/write-errors.ts'
+import { acknowledgmentOutcomeSchema } from '../../contracts/protocol/alert-acknowledgment.ts'
+import type { SpooledAuditEntry } from '../../contracts/protocol/audit.ts'
+import { deviceEditResultSchema } from '../../contracts/protocol/device-edits.ts'
 import type {
   SettingEdit,
   SettingEditOutcome,
   SettingKind,
   SettingWriteResult,
-} from '../../model/protocol/setting-writes.ts'
-import { toLimitHashField } from '../../model/settings/limits.ts'
-import type { NamedSettingRecord } from '../../model/settings/named-setting.ts'
-import { type NamedSettingEdit, STORED_SETTINGS } from '../../model/settings/registry.ts'
-import { decodeScalarValue, type ScalarSetting } from '../../model/settings/scalar-setting.ts'
+} from '../../contracts/protocol/setting-writes.ts'
+import { toLimitHashField } from '../../contracts/settings/limits.ts'
+import type { NamedSettingRecord } from '../../contracts/settings/named-setting.ts'
+import { type NamedSettingEdit, STORED_SETTINGS } from '../../contracts/settings/registry.ts'
+import { decodeScalarValue, type ScalarSetting } from '../../contracts/settings/scalar-setting.ts'
 import {
   enrollmentSetting,
   SCALAR_SETTINGS,
   type ScalarSettingName,
-} from '../../model/settings/scalar-settings.ts'
+} from '../../contracts/settings/scalar-settings.ts'
 import { waitForReplicaAck } from '../client/replication.ts'
 import { writeLoginEdit } from './logins.ts'
 

@@ -1,5 +1,5 @@
-import { checkSpecs } from '../../model/queries/check-specs.ts'
-import type { IntentRule } from '../../model/settings/intent.ts'
+import { checkSpecs } from '../../contracts/queries/check-specs.ts'
+import type { IntentRule } from '../../contracts/settings/intent.ts'
 import { isManagementPort } from '../../network/cabling/ports.ts'
 import { trackByHost } from '../../network/state/result-cache.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'

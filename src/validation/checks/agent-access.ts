@@ -1,6 +1,6 @@
-import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
-import type { ClusterView } from '../../model/protocol/local-api.ts'
-import { PROTOCOL_VERSION, PROTOCOL_VERSIONS } from '../../model/protocol/version.ts'
+import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
+import type { ClusterView } from '../../contracts/protocol/local-api.ts'
+import { PROTOCOL_VERSION, PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 

@@ -1,5 +1,5 @@
-import { diagnoseDeviceFailure } from '../../model/alerts/diagnosis.ts'
-import { checkSpecs } from '../../model/queries/check-specs.ts'
+import { diagnoseDeviceFailure } from '../../contracts/alerts/diagnosis.ts'
+import { checkSpecs } from '../../contracts/queries/check-specs.ts'
 import type { CheckDefinition } from '../engine/types.ts'
 
 /** `Rotten` fails. `Waiting` is unknown: the servers could not receive heartbeats, or no poller runs. */

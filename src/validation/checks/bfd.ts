@@ -1,4 +1,4 @@
-import { checkSpecs } from '../../model/queries/check-specs.ts'
+import { checkSpecs } from '../../contracts/queries/check-specs.ts'
 import type { Row } from '../../tables/core/table.ts'
 import { bfdTable as table } from '../../tables/routing/bfd.ts'
 import { createRowTest } from '../engine/row-tests.ts'

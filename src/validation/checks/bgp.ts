@@ -1,4 +1,4 @@
-import { checkSpecs } from '../../model/queries/check-specs.ts'
+import { checkSpecs } from '../../contracts/queries/check-specs.ts'
 import { dynamicBgpAdjacencies } from '../../network/reachability/routing-ports.ts'
 import { createRowIndex } from '../../network/state/row-index.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'

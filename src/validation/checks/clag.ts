@@ -1,4 +1,4 @@
-import { checkSpecs } from '../../model/queries/check-specs.ts'
+import { checkSpecs } from '../../contracts/queries/check-specs.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import type { FieldValue, Row, Table } from '../../tables/core/table.ts'
 import { toListItems } from '../../tables/core/table.ts'

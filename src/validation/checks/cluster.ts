@@ -1,11 +1,11 @@
 import {
   computeFreeSpaceFractions,
   LOW_FREE_SPACE_FRACTION,
-} from '../../model/cluster/cluster-view-schema.ts'
-import { classifyCertificate } from '../../model/cluster/installed-certificate.ts'
-import { isRedisUnresponsive, serverStatuses } from '../../model/messages/server-status.ts'
-import type { ClusterView } from '../../model/protocol/local-api.ts'
-import { checkSpecs } from '../../model/queries/check-specs.ts'
+} from '../../contracts/cluster/cluster-view-schema.ts'
+import { classifyCertificate } from '../../contracts/cluster/installed-certificate.ts'
+import { isRedisUnresponsive, serverStatuses } from '../../contracts/messages/server-status.ts'
+import type { ClusterView } from '../../contracts/protocol/local-api.ts'
+import { checkSpecs } from '../../contracts/queries/check-specs.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'

@@ -1,4 +1,4 @@
-import { isRecent } from '../../model/protocol/recency.ts'
+import { isRecent } from '../../contracts/protocol/recency.ts'
 import { IMPLICIT_BRIDGE } from '../../network/state/polled-links.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import type { FieldValue, Row, StoredRow } from '../../tables/core/table.ts'

@@ -1,5 +1,5 @@
-import { PROTOCOL_VERSIONS } from '../../model/protocol/version.ts'
-import { checkSpecs } from '../../model/queries/check-specs.ts'
+import { PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
+import { checkSpecs } from '../../contracts/queries/check-specs.ts'
 import { LinkMemory } from '../../network/cabling/link-memory.ts'
 import { NeighborMemory } from '../../network/cabling/neighbor-memory.ts'
 import type { Row, Table } from '../../tables/core/table.ts'

@@ -1,4 +1,4 @@
-import { checkSpecs } from '../../model/queries/check-specs.ts'
+import { checkSpecs } from '../../contracts/queries/check-specs.ts'
 import { ADJACENCY_TABLES } from '../../network/reachability/adjacencies.ts'
 import { isisAdjacencies } from '../../network/reachability/routing-ports.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'

@@ -1,6 +1,6 @@
 /** Tests of the links that LLDP sees from only one end, or not at all. */
 
-import { isRecent } from '../../model/protocol/recency.ts'
+import { isRecent } from '../../contracts/protocol/recency.ts'
 import { trackByHost } from '../../network/state/result-cache.ts'
 import { SAMPLING_LAG_MS } from '../../network/state/sampling.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'

@@ -1,4 +1,4 @@
-import { checkSpecs } from '../../model/queries/check-specs.ts'
+import { checkSpecs } from '../../contracts/queries/check-specs.ts'
 import type { Row } from '../../tables/core/table.ts'
 import { ntpTable as table } from '../../tables/host/ntp.ts'
 import { evaluateRows, toUnknownOutcome } from '../engine/row-tests.ts'

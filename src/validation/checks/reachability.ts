@@ -1,5 +1,5 @@
-import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
-import { checkSpecs } from '../../model/queries/check-specs.ts'
+import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
+import { checkSpecs } from '../../contracts/queries/check-specs.ts'
 import { PER_NODE_TABLES } from '../../network/forwarding/network-tables.ts'
 import { Baseline } from '../../network/reachability/baseline.ts'
 import { bgpDetailsTable } from '../../tables/routing/bgp.ts'

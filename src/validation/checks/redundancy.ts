@@ -1,4 +1,4 @@
-import { checkSpecs } from '../../model/queries/check-specs.ts'
+import { checkSpecs } from '../../contracts/queries/check-specs.ts'
 import { Baseline } from '../../network/reachability/baseline.ts'
 import { type CheckDefinition, NODE_SUMMARY_COUNTERS } from '../engine/types.ts'
 import { LOSS_ID_COLUMN, listLossWarnings } from '../reachability/lost-adjacency-test.ts'

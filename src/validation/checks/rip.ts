@@ -1,4 +1,4 @@
-import { checkSpecs } from '../../model/queries/check-specs.ts'
+import { checkSpecs } from '../../contracts/queries/check-specs.ts'
 import { ADJACENCY_TABLES } from '../../network/reachability/adjacencies.ts'
 import { ripAdjacencies } from '../../network/reachability/routing-ports.ts'
 import { ripTable } from '../../tables/routing/rip.ts'

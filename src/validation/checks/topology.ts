@@ -1,5 +1,5 @@
-import { queryWarnings } from '../../model/messages/query-warnings.ts'
-import { checkSpecs } from '../../model/queries/check-specs.ts'
+import { queryWarnings } from '../../contracts/messages/query-warnings.ts'
+import { checkSpecs } from '../../contracts/queries/check-specs.ts'
 import { mayLagBehind } from '../../network/state/sampling.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import type { Row, StoredRow } from '../../tables/core/table.ts'

@@ -1,4 +1,4 @@
-import { checkSpecs } from '../../model/queries/check-specs.ts'
+import { checkSpecs } from '../../contracts/queries/check-specs.ts'
 import { IpTunnels } from '../../network/forwarding/ip-tunnel.ts'
 import type { L2Stream } from '../../network/forwarding/l2-forwarding.ts'
 import { L3Forwarder } from '../../network/forwarding/l3-forwarding.ts'

@@ -1,5 +1,5 @@
-import { isRecent } from '../../model/protocol/recency.ts'
-import { checkSpecs } from '../../model/queries/check-specs.ts'
+import { isRecent } from '../../contracts/protocol/recency.ts'
+import { checkSpecs } from '../../contracts/queries/check-specs.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { type Row, type StoredRow, toListItems } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'

@@ -1,5 +1,5 @@
-import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
-import { PROTOCOL_VERSIONS } from '../../model/protocol/version.ts'
+import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
+import { PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 
 const MAX_LISTED_HOSTS = 5

@@ -1,9 +1,9 @@
+import type { AlertMember } from '../../contracts/alerts/alert.ts'
+import type { StoreReader } from '../../contracts/queries/store-reader.ts'
+import type { CheckSuppression } from '../../contracts/settings/check-suppression.ts'
+import type { CustomCheck } from '../../contracts/settings/custom-check.ts'
+import type { IntentRule } from '../../contracts/settings/intent.ts'
 import type { HistoryAccess } from '../../history/read/history-access.ts'
-import type { AlertMember } from '../../model/alerts/alert.ts'
-import type { StoreReader } from '../../model/queries/store-reader.ts'
-import type { CheckSuppression } from '../../model/settings/check-suppression.ts'
-import type { CustomCheck } from '../../model/settings/custom-check.ts'
-import type { IntentRule } from '../../model/settings/intent.ts'
 import type { ExpectedCable } from '../../text/net/expected-cable.ts'
 
 /** The data that checks can read. The methods reject while their source is unavailable. */

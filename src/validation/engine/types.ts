@@ -3,10 +3,10 @@
  * snapshot. The verdict, text and JSON are derived from the findings (evaluate.ts, ../handler.ts).
  */
 
-import type { ExamplePath } from '../../model/alerts/condition.ts'
-import type { Diagnosis } from '../../model/alerts/diagnosis.ts'
-import type { QueryWarning } from '../../model/messages/query-warnings.ts'
-import type { StoreHealth } from '../../model/queries/store-reader.ts'
+import type { ExamplePath } from '../../contracts/alerts/condition.ts'
+import type { Diagnosis } from '../../contracts/alerts/diagnosis.ts'
+import type { QueryWarning } from '../../contracts/messages/query-warnings.ts'
+import type { StoreHealth } from '../../contracts/queries/store-reader.ts'
 import type { Loss } from '../../network/reachability/baseline.ts'
 import type { PartialTableLoader } from '../../network/state/network-model.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'

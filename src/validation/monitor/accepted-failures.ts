@@ -1,5 +1,9 @@
-import type { AlertMember } from '../../model/alerts/alert.ts'
-import { formatConditionKey, formatTestId, parseConditionKey } from '../../model/alerts/continuous-checks.ts'
+import type { AlertMember } from '../../contracts/alerts/alert.ts'
+import {
+  formatConditionKey,
+  formatTestId,
+  parseConditionKey,
+} from '../../contracts/alerts/continuous-checks.ts'
 import type { CheckFinding } from '../engine/evaluate.ts'
 import { classifyFailure } from './classification.ts'
 import { identifyItem } from './test-report.ts'

@@ -1,4 +1,4 @@
-import type { BaselineEdit } from '../../model/protocol/baseline.ts'
+import type { BaselineEdit } from '../../contracts/protocol/baseline.ts'
 import { BaselineLearner } from '../../network/reachability/baseline-learner.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { planLearning } from '../reachability/baseline-edits.ts'

@@ -1,5 +1,5 @@
-import type { AlertCondition } from '../../model/alerts/condition.ts'
-import type { FaultKind } from '../../model/alerts/diagnosis.ts'
+import type { AlertCondition } from '../../contracts/alerts/condition.ts'
+import type { FaultKind } from '../../contracts/alerts/diagnosis.ts'
 import { getTableTitle } from '../../tables/index.ts'
 import { clagTable } from '../../tables/l2/clag.ts'
 import { bfdTable } from '../../tables/routing/bfd.ts'

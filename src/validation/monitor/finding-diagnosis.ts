@@ -1,4 +1,4 @@
-import { type Diagnosis, formatBgpObject, type PortName } from '../../model/alerts/diagnosis.ts'
+import { type Diagnosis, formatBgpObject, type PortName } from '../../contracts/alerts/diagnosis.ts'
 import type { NeighborMemory } from '../../network/cabling/neighbor-memory.ts'
 import { isSparePort } from '../../network/cabling/wiring.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'

@@ -1,4 +1,4 @@
-import type { Diagnosis } from '../../model/alerts/diagnosis.ts'
+import type { Diagnosis } from '../../contracts/alerts/diagnosis.ts'
 import { LinkMemory } from '../../network/cabling/link-memory.ts'
 import { NeighborMemory } from '../../network/cabling/neighbor-memory.ts'
 import { toBareAddress } from '../../network/reachability/routing-ports.ts'

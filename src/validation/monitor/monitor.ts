@@ -1,13 +1,13 @@
-import type { ContinuousCheckResult, ProbableCause } from '../../model/alerts/alert.ts'
+import type { ContinuousCheckResult, ProbableCause } from '../../contracts/alerts/alert.ts'
 import {
   type CheckProgress,
   digestConditionKey,
   formatTestId,
   type TestReport,
-} from '../../model/alerts/continuous-checks.ts'
-import { toCheckName } from '../../model/queries/check-specs.ts'
-import type { AgentRecord, StoreHealth, StoreReader } from '../../model/queries/store-reader.ts'
-import type { CheckSuppression } from '../../model/settings/check-suppression.ts'
+} from '../../contracts/alerts/continuous-checks.ts'
+import { toCheckName } from '../../contracts/queries/check-specs.ts'
+import type { AgentRecord, StoreHealth, StoreReader } from '../../contracts/queries/store-reader.ts'
+import type { CheckSuppression } from '../../contracts/settings/check-suppression.ts'
 import { WIRING_TABLES } from '../../network/cabling/wiring.ts'
 import { selectReachabilityRows } from '../../network/reachability/load-rows.ts'
 import { evaluateLiveness } from '../../network/state/agent-liveness.ts'

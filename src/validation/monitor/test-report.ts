@@ -1,6 +1,10 @@
-import type { AlertCondition, ExamplePath } from '../../model/alerts/condition.ts'
-import { formatConditionKey, formatTestId, type TestReport } from '../../model/alerts/continuous-checks.ts'
-import { type Diagnosis, LOGIN_OBJECT } from '../../model/alerts/diagnosis.ts'
+import type { AlertCondition, ExamplePath } from '../../contracts/alerts/condition.ts'
+import {
+  formatConditionKey,
+  formatTestId,
+  type TestReport,
+} from '../../contracts/alerts/continuous-checks.ts'
+import { type Diagnosis, LOGIN_OBJECT } from '../../contracts/alerts/diagnosis.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import type { CheckFinding, CheckResult } from '../engine/evaluate.ts'

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import type { Wiring } from '../../model/alerts/diagnosis.ts'
+import type { Wiring } from '../../contracts/alerts/diagnosis.ts'
 import { describeWiring, WIRING_TABLES } from '../../network/cabling/wiring.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 

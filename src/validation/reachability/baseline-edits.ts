@@ -1,4 +1,4 @@
-import type { BaselineEdit, BaselineEditReply } from '../../model/protocol/baseline.ts'
+import type { BaselineEdit, BaselineEditReply } from '../../contracts/protocol/baseline.ts'
 import { findRedundancy, observeRedundancy } from '../../network/failures/redundancy.ts'
 import { ROUTING_TABLES } from '../../network/forwarding/network-tables.ts'
 import { observeAdjacencies } from '../../network/reachability/adjacencies.ts'

@@ -1,4 +1,4 @@
-import type { IntentRule } from '../../model/settings/intent.ts'
+import type { IntentRule } from '../../contracts/settings/intent.ts'
 import { RuleJudge, type RuleProblem, type RuleResult } from '../../network/intent/rule-judge.ts'
 import { type RulePlan, RulePlanner } from '../../network/intent/rule-plan.ts'
 import { findEndpoints, hasTooManyRoutes } from '../../network/reachability/endpoints.ts'

@@ -1,4 +1,4 @@
-import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
+import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
 import { type ExpectedAdjacency, listLostAdjacencies } from '../../network/reachability/adjacencies.ts'
 import { Baseline, formatLossId } from '../../network/reachability/baseline.ts'
 import type { AdjacencySource } from '../../network/reachability/routing-ports.ts'

@@ -1,4 +1,4 @@
-import { isRecent } from '../../model/protocol/recency.ts'
+import { isRecent } from '../../contracts/protocol/recency.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { formatFieldForEvent, formatVrfSuffix } from '../../tables/core/event-builder.ts'
 import { formatRowKey, type Row, type StoredRow, type Table } from '../../tables/core/table.ts'

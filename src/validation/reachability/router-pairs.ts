@@ -1,4 +1,4 @@
-import { isRecent } from '../../model/protocol/recency.ts'
+import { isRecent } from '../../contracts/protocol/recency.ts'
 import { getIpVersion, VXLAN_UDP_PORT } from '../../network/forwarding/packet.ts'
 import { isFilterDrop } from '../../network/forwarding/path-outcomes.ts'
 import { formatDestinationKey } from '../../network/reachability/baseline.ts'

@@ -1,4 +1,4 @@
-import type { Diagnosis } from '../../model/alerts/diagnosis.ts'
+import type { Diagnosis } from '../../contracts/alerts/diagnosis.ts'
 import type { PathStop } from '../../network/forwarding/path.ts'
 import { Baseline } from '../../network/reachability/baseline.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest'
 import { readSecrets } from '../../../src/config/secrets.ts'
-import { PEER_PORT } from '../../../src/model/protocol/peer.ts'
+import { PEER_PORT } from '../../../src/contracts/protocol/peer.ts'
 import { createSystemdNotifier } from '../../../src/platform/daemon/sd-notify.ts'
 import { ShutdownHooks } from '../../../src/platform/daemon/shutdown-hooks.ts'
 import { createChildProcessSupervisor } from '../../../src/platform/daemon/supervisor.ts'
@@ -21,8 +21,8 @@ import { until } from '../../support/until.ts'
 /** Loads a second copy of the product, whose registry has one more setting. The static imports lack it. */
 async function loadWithNewSetting() {
   vi.resetModules()
-  const { defineScalarSetting } = await import('../../../src/model/settings/scalar-setting.ts')
-  const { SCALAR_SETTINGS } = await import('../../../src/model/settings/scalar-settings.ts')
+  const { defineScalarSetting } = await import('../../../src/contracts/settings/scalar-setting.ts')
+  const { SCALAR_SETTINGS } = await import('../../../src/contracts/settings/scalar-settings.ts')
   SCALAR_SETTINGS.push(
     defineScalarSetting({
       name: 'night-mode',

@@ -7,7 +7,7 @@ import {
   type Misbehavior,
 } from '../../../lab/snmp/fake-agent.ts'
 import { V2C_LOGIN, V3_LOGIN } from '../../../lab/snmp/snmpd-config.ts'
-import type { SnmpLogin } from '../../../src/model/devices/credential.ts'
+import type { SnmpLogin } from '../../../src/contracts/devices/credential.ts'
 import { DeviceUnreachableError, LoginRefusedError } from '../../../src/poller/driver.ts'
 import { type ClientLimits, SnmpClient } from '../../../src/poller/snmp/client.ts'
 

@@ -15,10 +15,10 @@ import {
   readServiceSecrets,
   writeSecrets,
 } from '../../../src/config/secrets.ts'
+import { parseStoredRowText } from '../../../src/contracts/protocol/batch.ts'
 import { applyIncrementalBackup } from '../../../src/history/backup/full-and-incremental.ts'
 import { migrateHistory } from '../../../src/history/storage/migration.ts'
 import { PinnedServerCertificates } from '../../../src/http/pinned-certificates.ts'
-import { parseStoredRowText } from '../../../src/model/protocol/batch.ts'
 import { evaluateLiveness } from '../../../src/network/state/agent-liveness.ts'
 import { listUnreadableTables } from '../../../src/network/state/unreadable-tables.ts'
 import { DeliveryRecordBuffer } from '../../../src/notifier/dispatch/delivery-record-buffer.ts'

@@ -1,5 +1,5 @@
-import { toAlertEvent } from '../../../src/model/alerts/alert-event.ts'
-import { NO_WIRING } from '../../../src/model/alerts/diagnosis.ts'
+import { toAlertEvent } from '../../../src/contracts/alerts/alert-event.ts'
+import { NO_WIRING } from '../../../src/contracts/alerts/diagnosis.ts'
 import { evaluateLiveness } from '../../../src/network/state/agent-liveness.ts'
 import { AlertRouter } from '../../../src/notifier/alerts/alert-router.ts'
 import { EventSource } from '../../../src/notifier/alerts/event-source.ts'

@@ -1,6 +1,6 @@
 import { createServer, type IncomingHttpHeaders, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { AddressInfo, Socket } from 'node:net'
-import type { AlertDetails, Event } from '../../../src/model/events/notifications.ts'
+import type { AlertDetails, Event } from '../../../src/contracts/events/notifications.ts'
 import type { ChannelContext } from '../../../src/notifier/channels/integration-type.ts'
 import type { Notification } from '../../../src/notifier/channels/types.ts'
 

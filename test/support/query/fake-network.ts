@@ -3,8 +3,12 @@ import {
   type BaselineEdit,
   type BaselineEditReply,
   type BaselineRows,
-} from '../../../src/model/protocol/baseline.ts'
-import type { AgentRecord, AgentReportedInfo, StoreHealth } from '../../../src/model/queries/store-reader.ts'
+} from '../../../src/contracts/protocol/baseline.ts'
+import type {
+  AgentRecord,
+  AgentReportedInfo,
+  StoreHealth,
+} from '../../../src/contracts/queries/store-reader.ts'
 import { executeBaselineEdit } from '../../../src/query/checks/baseline-handler.ts'
 import type { QueryDataSources, QueryParams } from '../../../src/query/core/handler.ts'
 import type { Row, StoredRow } from '../../../src/tables/core/table.ts'

@@ -1,8 +1,8 @@
-import type { PollStatus } from '../../../src/model/devices/poll-status.ts'
-import { NO_STORED_LABELS } from '../../../src/model/labels/stored-labels.ts'
-import { serverStatuses } from '../../../src/model/messages/server-status.ts'
-import type { BaselineRows } from '../../../src/model/protocol/baseline.ts'
-import type { ClusterView, QueryRequest } from '../../../src/model/protocol/local-api.ts'
+import type { PollStatus } from '../../../src/contracts/devices/poll-status.ts'
+import { NO_STORED_LABELS } from '../../../src/contracts/labels/stored-labels.ts'
+import { serverStatuses } from '../../../src/contracts/messages/server-status.ts'
+import type { BaselineRows } from '../../../src/contracts/protocol/baseline.ts'
+import type { ClusterView, QueryRequest } from '../../../src/contracts/protocol/local-api.ts'
 import type {
   AgentRecord,
   AgentReportedInfo,
@@ -12,12 +12,12 @@ import type {
   ScanOptions,
   StoreHealth,
   StoreReader,
-} from '../../../src/model/queries/store-reader.ts'
-import type { CheckSuppression } from '../../../src/model/settings/check-suppression.ts'
-import type { PendingAgent } from '../../../src/model/settings/enrollment.ts'
-import type { ValidationStatus } from '../../../src/model/settings/scheduled-validation.ts'
-import { withDefaultRules } from '../../../src/model/thresholds/defaults.ts'
-import { findThresholdEvent } from '../../../src/model/thresholds/events.ts'
+} from '../../../src/contracts/queries/store-reader.ts'
+import type { CheckSuppression } from '../../../src/contracts/settings/check-suppression.ts'
+import type { PendingAgent } from '../../../src/contracts/settings/enrollment.ts'
+import type { ValidationStatus } from '../../../src/contracts/settings/scheduled-validation.ts'
+import { withDefaultRules } from '../../../src/contracts/thresholds/defaults.ts'
+import { findThresholdEvent } from '../../../src/contracts/thresholds/events.ts'
 import type { QueryDataSources, SerializedQueryResult } from '../../../src/query/core/handler.ts'
 import { LocalHistory } from '../../../src/query/core/time-range.ts'
 import { executeQuery } from '../../../src/query/service/registry.ts'

@@ -1,5 +1,5 @@
-import { mapCounters } from '../../../src/model/protocol/counter-increases.ts'
-import type { InterfaceSample, SampleKind } from '../../../src/model/protocol/samples.ts'
+import { mapCounters } from '../../../src/contracts/protocol/counter-increases.ts'
+import type { InterfaceSample, SampleKind } from '../../../src/contracts/protocol/samples.ts'
 import type { LatestSample } from '../../../src/store/read/latest-samples.ts'
 import type { SampleAccess } from '../../../src/store/read/sample-access.ts'
 

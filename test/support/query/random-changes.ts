@@ -1,6 +1,6 @@
 import { expect } from 'vitest'
 import { Random } from '../../../lab/faults/random.ts'
-import { batchLineEncoders, type ChangeLogEntry } from '../../../src/model/protocol/batch.ts'
+import { batchLineEncoders, type ChangeLogEntry } from '../../../src/contracts/protocol/batch.ts'
 import { ALL_CHECKS } from '../../../src/query/checks/index.ts'
 import { runChecks } from '../../../src/query/checks/run.ts'
 import type { QueryDataSources } from '../../../src/query/core/handler.ts'

@@ -9,7 +9,7 @@ import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest'
 import type { LabServer } from '../../../lab/cluster/server.ts'
 import { postToDaemon } from '../../../src/cli/core/http-client.ts'
-import { CONSOLE_PORT } from '../../../src/model/protocol/console-api.ts'
+import { CONSOLE_PORT } from '../../../src/contracts/protocol/console-api.ts'
 import {
   AUDIT_LOG_NAME_BY_ROUTE,
   INTERNAL_SERVICE_ROUTES,

@@ -6,16 +6,16 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { buildLeafSpine, type FabricSizes, listNeighbors, type Node } from '../../../lab/fabric/topology.ts'
 import { createConsoleListener } from '../../../src/console/handler.ts'
 import { StaticFiles } from '../../../src/console/static-files.ts'
-import { CLUSTER_STATUS_PSEUDO_HOST } from '../../../src/history/ingest/agent-status-recorder.ts'
-import { ResponseMemoryBudget } from '../../../src/http/response-memory-budget.ts'
-import type { PollStatus } from '../../../src/model/devices/poll-status.ts'
+import type { PollStatus } from '../../../src/contracts/devices/poll-status.ts'
 import type {
   ConsoleClusterStatus,
   ConsoleMasterChanges,
   ConsoleServerStatus,
-} from '../../../src/model/protocol/console-api.ts'
-import type { QueryRequest } from '../../../src/model/protocol/local-api.ts'
-import type { StoreReader } from '../../../src/model/queries/store-reader.ts'
+} from '../../../src/contracts/protocol/console-api.ts'
+import type { QueryRequest } from '../../../src/contracts/protocol/local-api.ts'
+import type { StoreReader } from '../../../src/contracts/queries/store-reader.ts'
+import { CLUSTER_STATUS_PSEUDO_HOST } from '../../../src/history/ingest/agent-status-recorder.ts'
+import { ResponseMemoryBudget } from '../../../src/http/response-memory-budget.ts'
 import { createLog } from '../../../src/platform/log.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
 import { parseAroundTime } from '../../../src/query/core/time-range.ts'

@@ -9,7 +9,7 @@ import { type BidirectionalTrace, type ProbePair, probePairs } from '../../../la
 import { scenarios } from '../../../lab/fabric/scenarios.ts'
 import { readLog } from '../../../lab/verify/read-log.ts'
 import { readSecrets } from '../../../src/config/secrets.ts'
-import { isRowChange, parseBatchPayload } from '../../../src/model/protocol/batch.ts'
+import { isRowChange, parseBatchPayload } from '../../../src/contracts/protocol/batch.ts'
 import { callDaemon } from '../../../src/platform/net/rpc-client.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { skip } from '../../setup/skip.ts'

@@ -8,7 +8,7 @@ import { afterAll, expect, it, onTestFinished } from 'vitest'
 import { spawnCommand } from '../../../lab/cluster/run-cli.ts'
 import { LabSnmpd } from '../../../lab/snmp/snmpd.ts'
 import { toLoginArguments, V2C_LOGIN, V3_LOGIN } from '../../../lab/snmp/snmpd-config.ts'
-import type { SnmpLogin } from '../../../src/model/devices/credential.ts'
+import type { SnmpLogin } from '../../../src/contracts/devices/credential.ts'
 import { TrapReceiver } from '../../../src/poller/snmp/trap-receiver.ts'
 import { recordingLog } from '../../support/agent/helpers.ts'
 

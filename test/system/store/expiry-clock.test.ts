@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { batchLineEncoders, getEntryTime, parseLogEntry } from '../../../src/model/protocol/batch.ts'
+import { batchLineEncoders, getEntryTime, parseLogEntry } from '../../../src/contracts/protocol/batch.ts'
 import { evaluateLiveness } from '../../../src/network/state/agent-liveness.ts'
 import { extractEvents } from '../../../src/notifier/dispatch/event-extraction.ts'
 import { expireAuditEntries } from '../../../src/server/audit/retention.ts'

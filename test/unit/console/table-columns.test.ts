@@ -36,7 +36,7 @@ const listViews = (list: Schema) => [list['x-columns'] ?? [], ...Object.values(l
 
 /** The column heads that the CLI prints, as the contract test records them. */
 const cliHeads = [
-  ...readFileSync(new URL('../contract/contract.txt', import.meta.url), 'utf8').matchAll(
+  ...readFileSync(new URL('../stability/contract.txt', import.meta.url), 'utf8').matchAll(
     /^column ([\w-]+)(?: \w+)?: (.+)$/gm,
   ),
 ].map(([, query, head]) => ({ query, head }))

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
-import { changeToEvent } from '../../../src/model/events/events.ts'
-import { decodeServerStatus } from '../../../src/model/messages/server-status.ts'
-import type { ClusterView } from '../../../src/model/protocol/local-api.ts'
+import { changeToEvent } from '../../../src/contracts/events/events.ts'
+import { decodeServerStatus } from '../../../src/contracts/messages/server-status.ts'
+import type { ClusterView } from '../../../src/contracts/protocol/local-api.ts'
 import { evaluateLiveness } from '../../../src/network/state/agent-liveness.ts'
 import { listUnreadableTables } from '../../../src/network/state/unreadable-tables.ts'
 import {

@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest'
-import { isRecent } from '../../../src/model/protocol/recency.ts'
+import { isRecent } from '../../../src/contracts/protocol/recency.ts'
 import { SessionManager } from '../../../src/server/auth/sessions.ts'
 import { findNewestBackup } from '../../../src/server/backup/files.ts'
 

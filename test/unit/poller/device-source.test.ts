@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
-import { AWAITING_FIRST_POLL } from '../../../src/model/devices/poll-status.ts'
+import { AWAITING_FIRST_POLL } from '../../../src/contracts/devices/poll-status.ts'
 import { evaluateLiveness, getLastContact } from '../../../src/network/state/agent-liveness.ts'
 import { findLoginStanding } from '../../../src/poller/commands/login-budget.ts'
 import { DeviceSource } from '../../../src/poller/device-source.ts'

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { toNodeList } from '../../../src/model/outages/node-list.ts'
-import { OUTAGE_SERIES, type OutageState } from '../../../src/model/outages/outage.ts'
+import { toNodeList } from '../../../src/contracts/outages/node-list.ts'
+import { OUTAGE_SERIES, type OutageState } from '../../../src/contracts/outages/outage.ts'
 import { LocalHistory } from '../../../src/query/core/time-range.ts'
 import { agent, FakeReader, HOUR, NOW, show } from '../../support/query/fake-reader.ts'
 import { HistoryFixture } from '../../support/query/history-fixture.ts'

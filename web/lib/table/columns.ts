@@ -2,8 +2,8 @@ import type {
   FieldAnnotations,
   ListAnnotations,
   ResultColumn,
-} from '../../../src/model/protocol/column-annotations.ts'
-import { EPOCH_SECONDS_DESCRIPTION } from '../../../src/model/protocol/console-api.ts'
+} from '../../../src/contracts/protocol/column-annotations.ts'
+import { EPOCH_SECONDS_DESCRIPTION } from '../../../src/contracts/protocol/console-api.ts'
 import { getDisplayValue } from '../display-value.ts'
 import { humanizeField, rewordTitle } from './labels.ts'
 

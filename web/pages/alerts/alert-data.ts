@@ -1,5 +1,5 @@
-import type { AlertCondition, ExamplePath } from '../../../src/model/alerts/condition.ts'
-import type { Severity } from '../../../src/model/events/notifications.ts'
+import type { AlertCondition, ExamplePath } from '../../../src/contracts/alerts/condition.ts'
+import type { Severity } from '../../../src/contracts/events/notifications.ts'
 import type { ApiResponse } from '../../lib/api-rows.ts'
 
 /* The response of /api/v1/alerts. Times are in epoch seconds. */

@@ -1,12 +1,12 @@
-import type { ChangeJson } from '../../../src/model/change-gate/change.ts'
+import type { ChangeJson } from '../../../src/contracts/change-gate/change.ts'
 import {
   formatFindingDetail,
   formatHeadline,
   formatSectionCounts,
   listChangeFacts,
   listReportParts,
-} from '../../../src/model/change-gate/format.ts'
-import type { GateFinding } from '../../../src/model/change-gate/report.ts'
+} from '../../../src/contracts/change-gate/format.ts'
+import type { GateFinding } from '../../../src/contracts/change-gate/report.ts'
 import { HostLink, LoadingIndicator, PageLink, StatusBadge, WarningBanner } from '../../components/common.tsx'
 import { RequestFailure } from '../../components/poll-status.tsx'
 import { getResponseWarnings } from '../../lib/api-rows.ts'

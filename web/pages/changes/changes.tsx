@@ -1,4 +1,4 @@
-import type { ChangeSummaryJson } from '../../../src/model/change-gate/change.ts'
+import type { ChangeSummaryJson } from '../../../src/contracts/change-gate/change.ts'
 import { Age } from '../../components/age.tsx'
 import { LoadingIndicator, PageLink, StatusBadge, WarningBanner } from '../../components/common.tsx'
 import { RequestFailure } from '../../components/poll-status.tsx'

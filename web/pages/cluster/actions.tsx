@@ -2,8 +2,8 @@ import type {
   ConsoleClusterStatus,
   ConsoleServerStatus,
   ConsoleSession,
-} from '../../../src/model/protocol/console-api.ts'
-import { isSsoUser } from '../../../src/model/protocol/roles.ts'
+} from '../../../src/contracts/protocol/console-api.ts'
+import { isSsoUser } from '../../../src/contracts/protocol/roles.ts'
 import type { AdminAction } from '../../components/action-form.tsx'
 import { WarningBanner } from '../../components/common.tsx'
 import { createSilenceAction } from '../../components/node-silences.tsx'

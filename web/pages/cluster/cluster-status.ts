@@ -1,5 +1,5 @@
 import { useEffect } from 'preact/hooks'
-import type { ConsoleClusterStatus } from '../../../src/model/protocol/console-api.ts'
+import type { ConsoleClusterStatus } from '../../../src/contracts/protocol/console-api.ts'
 import { rememberPeerServers, type StatusLevel } from '../../components/common.tsx'
 import { type PollState, usePolling } from '../../lib/api.ts'
 

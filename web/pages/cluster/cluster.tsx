@@ -1,6 +1,9 @@
 import { useRef, useState } from 'preact/hooks'
-import type { ConsoleClusterStatus, ConsoleServerStatus } from '../../../src/model/protocol/console-api.ts'
-import { CONSOLE_PORT } from '../../../src/model/protocol/console-api.ts'
+import type {
+  ConsoleClusterStatus,
+  ConsoleServerStatus,
+} from '../../../src/contracts/protocol/console-api.ts'
+import { CONSOLE_PORT } from '../../../src/contracts/protocol/console-api.ts'
 import { formatAge } from '../../../src/text/format/duration.ts'
 import { formatBytes } from '../../../src/text/format/units.ts'
 import { formatEndpoint } from '../../../src/text/net/endpoint.ts'

@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'preact/hooks'
-import type { ConsoleMasterChanges } from '../../../src/model/protocol/console-api.ts'
+import type { ConsoleMasterChanges } from '../../../src/contracts/protocol/console-api.ts'
 import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
 import { Age } from '../../components/age.tsx'
 import { WarningBanner } from '../../components/common.tsx'

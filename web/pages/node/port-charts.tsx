@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact'
 import { useMemo, useRef } from 'preact/hooks'
-import type { ConsoleClusterStatus } from '../../../src/model/protocol/console-api.ts'
+import type { ConsoleClusterStatus } from '../../../src/contracts/protocol/console-api.ts'
 import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
 import { formatIsoSeconds } from '../../../src/text/parse/time.ts'
 import { LoadingIndicator, PageLink, StatusBadge, WarningBanner } from '../../components/common.tsx'

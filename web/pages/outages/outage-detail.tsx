@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
-import type { OutageJson } from '../../../src/model/outages/outage-json.ts'
-import { listOutageFacts, listPathCells } from '../../../src/model/outages/outage-text.ts'
+import type { OutageJson } from '../../../src/contracts/outages/outage-json.ts'
+import { listOutageFacts, listPathCells } from '../../../src/contracts/outages/outage-text.ts'
 import { LoadingIndicator, PageLink, WarningBanner } from '../../components/common.tsx'
 import { RequestFailure } from '../../components/poll-status.tsx'
 import { type FetchError, fetchOrThrow, useFetch } from '../../lib/api.ts'

@@ -3,7 +3,7 @@ import {
   formatGapNodes,
   formatLength,
   formatStart,
-} from '../../../src/model/outages/outage-text.ts'
+} from '../../../src/contracts/outages/outage-text.ts'
 import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
 import { DURATION_EXAMPLES } from '../../../src/text/parse/time.ts'
 import { LoadingIndicator, PageLink, StatusIcon, WarningBanner } from '../../components/common.tsx'

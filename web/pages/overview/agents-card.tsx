@@ -1,4 +1,4 @@
-import { DEVICE_STATE_LABELS } from '../../../src/model/devices/device-state.ts'
+import { DEVICE_STATE_LABELS } from '../../../src/contracts/devices/device-state.ts'
 import { Age } from '../../components/age.tsx'
 import { HostLink, StatusBadge, type StatusLevel } from '../../components/common.tsx'
 import { OverviewCard } from './overview-card.tsx'

@@ -1,4 +1,4 @@
-import type { ConsoleClusterStatus } from '../../../src/model/protocol/console-api.ts'
+import type { ConsoleClusterStatus } from '../../../src/contracts/protocol/console-api.ts'
 import { LoadingIndicator, StatusBadge } from '../../components/common.tsx'
 import { isOutdated, type Polled } from '../alerts/alert-data.ts'
 import { HEALTH_LABELS, HEALTH_LEVELS } from '../cluster/cluster-status.ts'

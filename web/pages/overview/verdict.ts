@@ -2,8 +2,8 @@ import {
   DEVICE_STATE_LABELS,
   DEVICE_STATES,
   type DeviceState,
-} from '../../../src/model/devices/device-state.ts'
-import type { ConsoleClusterStatus } from '../../../src/model/protocol/console-api.ts'
+} from '../../../src/contracts/devices/device-state.ts'
+import type { ConsoleClusterStatus } from '../../../src/contracts/protocol/console-api.ts'
 import { formatAge } from '../../../src/text/format/duration.ts'
 import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
 import type { ApiResponse } from '../../lib/api-rows.ts'

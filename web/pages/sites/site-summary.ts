@@ -1,4 +1,4 @@
-import type { SiteStatus } from '../../../src/model/sites/failure.ts'
+import type { SiteStatus } from '../../../src/contracts/sites/failure.ts'
 import { describeSiteFailure, extractSiteResponse, type SitesResponse } from '../../lib/sites.ts'
 import { type AlertsResponse, countAlerts, isOutdated, type Polled } from '../alerts/alert-data.ts'
 import { type AgentsResponse, evaluateNetwork, type NetworkVerdict } from '../overview/verdict.ts'

@@ -1,5 +1,9 @@
 import { useRef } from 'preact/hooks'
-import { NODE_LEVELS, type NodeGroup, type SummarizedTopology } from '../../../src/model/protocol/topology.ts'
+import {
+  NODE_LEVELS,
+  type NodeGroup,
+  type SummarizedTopology,
+} from '../../../src/contracts/protocol/topology.ts'
 import { formatAge } from '../../../src/text/format/duration.ts'
 import { LoadingIndicator, PageLink, StatusIcon, WarningBanner } from '../../components/common.tsx'
 import { buildUrl } from '../../lib/router.ts'

@@ -1,5 +1,5 @@
 import { useMemo } from 'preact/hooks'
-import type { FullTopology } from '../../../src/model/protocol/topology.ts'
+import type { FullTopology } from '../../../src/contracts/protocol/topology.ts'
 import { HostLink, LoadingIndicator, PageLink, WarningBanner } from '../../components/common.tsx'
 import { LiveIndicator, RequestFailure } from '../../components/poll-status.tsx'
 import { buildUrl, navigate, useLocation } from '../../lib/router.ts'

@@ -1,4 +1,4 @@
-import type { FullTopology, SummarizedTopology } from '../../../src/model/protocol/topology.ts'
+import type { FullTopology, SummarizedTopology } from '../../../src/contracts/protocol/topology.ts'
 import { fetchConsoleJson, type PollState, usePolling } from '../../lib/api.ts'
 import { type ApiResponse, getResponseWarnings } from '../../lib/api-rows.ts'
 import { buildUrl } from '../../lib/router.ts'

@@ -5,7 +5,7 @@ import {
   PATH_STATE_LABELS,
   type PathState,
   summarizeIntervals,
-} from '../../../src/model/protocol/trace-history.ts'
+} from '../../../src/contracts/protocol/trace-history.ts'
 import {
   LoadingIndicator,
   PageLink,

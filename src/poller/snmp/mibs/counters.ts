@@ -1,6 +1,6 @@
 /** The speed and the counters of ports, from IF-MIB and EtherLike-MIB. */
 
-import type { HardwareSample } from '../../../model/protocol/samples.ts'
+import type { HardwareSample } from '../../../contracts/protocol/samples.ts'
 import { isKnownSpeed } from '../../../tables/link/port.ts'
 import type { PortCounters } from '../../driver.ts'
 import type { SnmpColumn } from '../reader.ts'

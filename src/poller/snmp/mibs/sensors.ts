@@ -1,6 +1,6 @@
 /** The sensors table. Only vendors' MIBs have the state of power supplies. */
 
-import type { SensorSample } from '../../../model/protocol/samples.ts'
+import type { SensorSample } from '../../../contracts/protocol/samples.ts'
 import { isRealTemperature } from '../../../tables/host/sensor-devices.ts'
 import { sensorsTable } from '../../../tables/host/sensors.ts'
 import type { TableReading } from '../../driver.ts'

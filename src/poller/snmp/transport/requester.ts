@@ -1,4 +1,4 @@
-import type { SnmpLogin } from '../../../model/devices/credential.ts'
+import type { SnmpLogin } from '../../../contracts/devices/credential.ts'
 import { DeviceUnreachableError, LoginRefusedError } from '../../driver.ts'
 import { AddressResolver } from './address.ts'
 import { type Outcome, SnmpChannel, type SnmpRequest } from './channel.ts'

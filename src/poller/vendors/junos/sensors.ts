@@ -1,6 +1,6 @@
 /** Temperatures, fans, power supplies and transceivers. */
 
-import type { OpticsReading, OpticsSample, SensorSample } from '../../../model/protocol/samples.ts'
+import type { OpticsReading, OpticsSample, SensorSample } from '../../../contracts/protocol/samples.ts'
 import { sensorsTable } from '../../../tables/host/sensors.ts'
 import { buildRows } from '../rows.ts'
 import type { ParsedRows } from '../vendor.ts'

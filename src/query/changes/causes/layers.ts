@@ -1,5 +1,5 @@
+import { isAgingEntry, isDynamicRoute } from '../../../contracts/queries/routine-changes.ts'
 import type { ParsedChange } from '../../../history/read/parsed-change.ts'
-import { isAgingEntry, isDynamicRoute } from '../../../model/queries/routine-changes.ts'
 import type { Row } from '../../../tables/core/table.ts'
 import { isLoopbackOrLinkLocal } from '../../../tables/l3/route.ts'
 import { BGP_STATE_SHUT_DOWN } from '../../../tables/routing/bgp.ts'

@@ -1,9 +1,9 @@
-import type { AgentRecord, StoreReader } from '../../../model/queries/store-reader.ts'
+import type { AgentRecord, StoreReader } from '../../../contracts/queries/store-reader.ts'
 import type {
   CustomCheck,
   CustomCheckCoverage,
   CustomTableCheck,
-} from '../../../model/settings/custom-check.ts'
+} from '../../../contracts/settings/custom-check.ts'
 import type { Row } from '../../../tables/core/table.ts'
 import { findTable } from '../../../tables/index.ts'
 import { toPrintable } from '../../../text/format/table.ts'

@@ -1,5 +1,5 @@
-import { type QueryWarning, queryWarnings } from '../../../model/messages/query-warnings.ts'
-import type { CustomSqlCheck } from '../../../model/settings/custom-check.ts'
+import { type QueryWarning, queryWarnings } from '../../../contracts/messages/query-warnings.ts'
+import type { CustomSqlCheck } from '../../../contracts/settings/custom-check.ts'
 import type { CheckSnapshot } from '../../../network/state/snapshot.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import type { Table } from '../../../tables/core/table.ts'

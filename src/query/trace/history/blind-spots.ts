@@ -1,3 +1,6 @@
+import { EVENT_UNCERTAINTY_MS } from '../../../contracts/outages/uncertainty.ts'
+import { computeHeartbeatTimeoutMs } from '../../../contracts/protocol/heartbeat-timing.ts'
+import type { AgentRecord } from '../../../contracts/queries/store-reader.ts'
 import {
   AGENT_POLL_INTERVAL_MS,
   CLUSTER_STATUS_PSEUDO_HOST,
@@ -8,9 +11,6 @@ import {
 import type { RowTransition } from '../../../history/read/change-scan.ts'
 import type { AvailableHistoryRange } from '../../../history/read/history-access.ts'
 import type { ParsedChange } from '../../../history/read/parsed-change.ts'
-import { EVENT_UNCERTAINTY_MS } from '../../../model/outages/uncertainty.ts'
-import { computeHeartbeatTimeoutMs } from '../../../model/protocol/heartbeat-timing.ts'
-import type { AgentRecord } from '../../../model/queries/store-reader.ts'
 import { hasClockSkew } from '../../../network/state/agent-liveness.ts'
 import { getSamplingIntervalMs } from '../../../network/state/sampling.ts'
 import { getTableTitle } from '../../../tables/index.ts'

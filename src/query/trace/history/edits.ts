@@ -1,6 +1,6 @@
+import { getUncertaintyMs, ORDERING_MS } from '../../../contracts/outages/uncertainty.ts'
 import { forEachTransition } from '../../../history/read/change-scan.ts'
 import type { AvailableHistoryRange } from '../../../history/read/history-access.ts'
-import { getUncertaintyMs, ORDERING_MS } from '../../../model/outages/uncertainty.ts'
 import { type Cabling, formatPort } from '../../changes/causes/failed-ports.ts'
 import { type CauseRow, foldCauses } from '../../changes/causes/fold.ts'
 import { LAYERS } from '../../changes/causes/layers.ts'

@@ -1,13 +1,13 @@
-import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
-import { queryWarnings } from '../../../model/messages/query-warnings.ts'
+import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
+import { queryWarnings } from '../../../contracts/messages/query-warnings.ts'
 import {
   describeInterval,
   formatSeconds,
   type IntervalRecord,
   PATH_STATE_LABELS,
   summarizeIntervals,
-} from '../../../model/protocol/trace-history.ts'
-import { builtinQueries } from '../../../model/queries/specs.ts'
+} from '../../../contracts/protocol/trace-history.ts'
+import { builtinQueries } from '../../../contracts/queries/specs.ts'
 import { formatTable, toPrintable } from '../../../text/format/table.ts'
 import { POLL_DELAY_MS } from '../../changes/causes/rank.ts'
 import { buildResultJson, createHostFilter, type QueryHandler } from '../../core/handler.ts'

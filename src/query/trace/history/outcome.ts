@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto'
-import type { MessageJson } from '../../../model/messages/catalog.ts'
-import type { PathState } from '../../../model/protocol/trace-history.ts'
+import type { MessageJson } from '../../../contracts/messages/catalog.ts'
+import type { PathState } from '../../../contracts/protocol/trace-history.ts'
 import { getLastHop, type TracePath } from '../../../network/forwarding/path.ts'
 import {
   findUnverifiedWarning,

@@ -1,9 +1,9 @@
-import type { ParsedChange } from '../../../history/read/parsed-change.ts'
 import {
   type ChangeRecord,
   type IntervalRecord,
   PATH_STATE_LABELS,
-} from '../../../model/protocol/trace-history.ts'
+} from '../../../contracts/protocol/trace-history.ts'
+import type { ParsedChange } from '../../../history/read/parsed-change.ts'
 import { getTableTitle } from '../../../tables/index.ts'
 import { naturalCompare } from '../../../text/format/natural-sort.ts'
 import { truncatePrintable } from '../../../text/format/table.ts'

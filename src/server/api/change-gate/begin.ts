@@ -1,16 +1,16 @@
 import { isDeepStrictEqual } from 'node:util'
-import { ABANDONED_AFTER_MS, type PlannedChange } from '../../../model/change-gate/change.ts'
+import { ABANDONED_AFTER_MS, type PlannedChange } from '../../../contracts/change-gate/change.ts'
 import {
   beginRequestSchema,
   createChangeRefusal,
   parseChangeRequest,
-} from '../../../model/change-gate/requests.ts'
-import { changeSetting } from '../../../model/change-gate/storage.ts'
-import { type CommandResult, commandResults } from '../../../model/messages/command-results.ts'
-import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
-import { PROTOCOL_VERSIONS } from '../../../model/protocol/version.ts'
-import { snapshotSetting } from '../../../model/settings/named-snapshot.ts'
-import { buildAddEdit, buildDeleteEdit, buildReplaceEdit } from '../../../model/settings/registry.ts'
+} from '../../../contracts/change-gate/requests.ts'
+import { changeSetting } from '../../../contracts/change-gate/storage.ts'
+import { type CommandResult, commandResults } from '../../../contracts/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
+import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
+import { snapshotSetting } from '../../../contracts/settings/named-snapshot.ts'
+import { buildAddEdit, buildDeleteEdit, buildReplaceEdit } from '../../../contracts/settings/registry.ts'
 import { readNamedRecord, readNamedRecords } from '../../../store/settings/read.ts'
 import { createNodeMatcher } from '../../../text/net/node-selector.ts'
 import { openLocalStore, writeSetting } from '../core/forward-to-master.ts'

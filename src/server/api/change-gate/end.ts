@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import { type ChangeJson, type PlannedChange, toChangeJson } from '../../../model/change-gate/change.ts'
+import { type ChangeJson, type PlannedChange, toChangeJson } from '../../../contracts/change-gate/change.ts'
 import {
   createChangeRefusal,
   type EndRequest,
@@ -10,12 +10,12 @@ import {
   MAX_PATTERNS,
   parseChangeRequest,
   type SettlingReply,
-} from '../../../model/change-gate/requests.ts'
-import { changeSetting } from '../../../model/change-gate/storage.ts'
-import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
-import { computeHeartbeatTimeoutMs } from '../../../model/protocol/heartbeat-timing.ts'
-import { EVALUATE_CHANGE_QUERY } from '../../../model/queries/specs.ts'
-import { buildReplaceEdit } from '../../../model/settings/registry.ts'
+} from '../../../contracts/change-gate/requests.ts'
+import { changeSetting } from '../../../contracts/change-gate/storage.ts'
+import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
+import { computeHeartbeatTimeoutMs } from '../../../contracts/protocol/heartbeat-timing.ts'
+import { EVALUATE_CHANGE_QUERY } from '../../../contracts/queries/specs.ts'
+import { buildReplaceEdit } from '../../../contracts/settings/registry.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import { callDaemon } from '../../../platform/net/rpc-client.ts'
 import { formatDuration } from '../../../text/format/duration.ts'

@@ -5,10 +5,10 @@ import {
   parseChangeRequest,
   TOKEN_CHANGE_GATE_PATH,
   tokenChangeGateSchema,
-} from '../../../model/change-gate/requests.ts'
-import { type CommandResult, commandResults } from '../../../model/messages/command-results.ts'
-import { validateRequest } from '../../../model/messages/error-http.ts'
-import type { JsonFlagRequest } from '../../../model/protocol/local-api.ts'
+} from '../../../contracts/change-gate/requests.ts'
+import { type CommandResult, commandResults } from '../../../contracts/messages/command-results.ts'
+import { validateRequest } from '../../../contracts/messages/error-http.ts'
+import type { JsonFlagRequest } from '../../../contracts/protocol/local-api.ts'
 import type { AuditRecorder } from '../../audit/recorder.ts'
 import { replyWithCommandResults } from '../core/forward-to-master.ts'
 import { runTokenChange } from '../core/token-change.ts'

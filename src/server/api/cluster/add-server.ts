@@ -1,8 +1,8 @@
-import type { ClusterChangeProposal, ServerReport } from '../../../model/cluster/server-report.ts'
-import type { ControllerReason } from '../../../model/messages/controller-reasons.ts'
-import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
-import { EXIT_STATUS } from '../../../model/messages/exit-status.ts'
-import { type EmitProgress, type ProgressStep, progressSteps } from '../../../model/messages/progress.ts'
+import type { ClusterChangeProposal, ServerReport } from '../../../contracts/cluster/server-report.ts'
+import type { ControllerReason } from '../../../contracts/messages/controller-reasons.ts'
+import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
+import { EXIT_STATUS } from '../../../contracts/messages/exit-status.ts'
+import { type EmitProgress, type ProgressStep, progressSteps } from '../../../contracts/messages/progress.ts'
 import {
   findMasterReport,
   getPendingServerList,

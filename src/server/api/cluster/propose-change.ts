@@ -3,9 +3,9 @@ import type {
   ClusterChangeProposal,
   PeerPollResult,
   ServerReport,
-} from '../../../model/cluster/server-report.ts'
-import { type ChangeBlocker, changeBlockers } from '../../../model/messages/change-blockers.ts'
-import { type EmitProgress, type ProgressStep, progressSteps } from '../../../model/messages/progress.ts'
+} from '../../../contracts/cluster/server-report.ts'
+import { type ChangeBlocker, changeBlockers } from '../../../contracts/messages/change-blockers.ts'
+import { type EmitProgress, type ProgressStep, progressSteps } from '../../../contracts/messages/progress.ts'
 import { findMasterReport, getUnreachableReason, lacksQuorum } from '../../control/decide/cluster-facts.ts'
 import { listSaferMasters, toEngineConflict } from '../../control/decide/engine-preference.ts'
 import { type ClusterPollResult, pollCluster, pollClusterFor } from '../core/cluster-poll.ts'

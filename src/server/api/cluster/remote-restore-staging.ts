@@ -1,9 +1,9 @@
-import type { RestoreStagingPeerRequest } from '../../../model/protocol/peer.ts'
+import type { RestoreStagingPeerRequest } from '../../../contracts/protocol/peer.ts'
 import type {
   RestoreStagingStep,
   RestoreStagingTarget,
   StagedRedisWrite,
-} from '../../../model/protocol/restore-staging.ts'
+} from '../../../contracts/protocol/restore-staging.ts'
 import { LocalRestoreStaging, STAGING_REPLICA_TIMEOUT_MS } from '../../backup/restore-staging.ts'
 import type { PeerClient } from '../../peers/client.ts'
 import type { AdminConnections } from '../../redis/admin-connections.ts'

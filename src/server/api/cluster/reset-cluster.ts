@@ -1,7 +1,7 @@
-import type { ServerReport } from '../../../model/cluster/server-report.ts'
-import { EXIT_STATUS } from '../../../model/messages/exit-status.ts'
-import { type EmitProgress, type ProgressStep, progressSteps } from '../../../model/messages/progress.ts'
-import { EXIT_NEEDS_CONFIRMATION } from '../../../model/protocol/local-api.ts'
+import type { ServerReport } from '../../../contracts/cluster/server-report.ts'
+import { EXIT_STATUS } from '../../../contracts/messages/exit-status.ts'
+import { type EmitProgress, type ProgressStep, progressSteps } from '../../../contracts/messages/progress.ts'
+import { EXIT_NEEDS_CONFIRMATION } from '../../../contracts/protocol/local-api.ts'
 import {
   collectMemberReports,
   findHighestEpoch,

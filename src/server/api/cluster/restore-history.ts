@@ -1,12 +1,12 @@
 import { dirname } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { EXIT_STATUS } from '../../../model/messages/exit-status.ts'
-import { type EmitProgress, progressSteps } from '../../../model/messages/progress.ts'
+import { EXIT_STATUS } from '../../../contracts/messages/exit-status.ts'
+import { type EmitProgress, progressSteps } from '../../../contracts/messages/progress.ts'
 import {
   HISTORY_STATS_PATH,
   type HistoryStats,
   historyStatsSchema,
-} from '../../../model/protocol/history-stats.ts'
+} from '../../../contracts/protocol/history-stats.ts'
 import { callDaemon } from '../../../platform/net/rpc-client.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
 import { type HistoryBackup, isHistoryImportPending } from '../../../store/history-backup-layout.ts'

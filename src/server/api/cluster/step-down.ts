@@ -1,6 +1,6 @@
-import type { ServerReport } from '../../../model/cluster/server-report.ts'
-import { EXIT_STATUS } from '../../../model/messages/exit-status.ts'
-import { type EmitProgress, progressSteps } from '../../../model/messages/progress.ts'
+import type { ServerReport } from '../../../contracts/cluster/server-report.ts'
+import { EXIT_STATUS } from '../../../contracts/messages/exit-status.ts'
+import { type EmitProgress, progressSteps } from '../../../contracts/messages/progress.ts'
 import { findBlockedSource } from '../../control/decide/blocked-paths.ts'
 import { lacksQuorum } from '../../control/decide/cluster-facts.ts'
 import {

@@ -1,4 +1,4 @@
-import type { PeerPollResult, ServerReport } from '../../../model/cluster/server-report.ts'
+import type { PeerPollResult, ServerReport } from '../../../contracts/cluster/server-report.ts'
 import type { ClusterController } from '../../control/controller.ts'
 import { collectReports, findMasterReport } from '../../control/decide/cluster-facts.ts'
 

@@ -1,6 +1,6 @@
-import type { PeerPollResult, ServerReport } from '../../../model/cluster/server-report.ts'
-import { type ControllerReason, controllerReasons } from '../../../model/messages/controller-reasons.ts'
-import { type ProgressStep, progressSteps } from '../../../model/messages/progress.ts'
+import type { PeerPollResult, ServerReport } from '../../../contracts/cluster/server-report.ts'
+import { type ControllerReason, controllerReasons } from '../../../contracts/messages/controller-reasons.ts'
+import { type ProgressStep, progressSteps } from '../../../contracts/messages/progress.ts'
 import { listRemovedServers } from '../../control/decide/cluster-facts.ts'
 
 /** Lists the servers that sent no report. */

@@ -1,11 +1,19 @@
 import type { FastifyReply } from 'fastify'
-import { type CommandResult, formatCommandResults } from '../../../model/messages/command-results.ts'
-import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
-import { formatWarnings, queryWarnings } from '../../../model/messages/query-warnings.ts'
-import { type ClusterView, type JsonFlagRequest, WARNING_HEADER } from '../../../model/protocol/local-api.ts'
-import type { SettingEdit, SettingKind, SettingWriteResult } from '../../../model/protocol/setting-writes.ts'
-import type { ScalarSetting } from '../../../model/settings/scalar-setting.ts'
-import { SCALAR_SETTINGS, type ScalarSettingName } from '../../../model/settings/scalar-settings.ts'
+import { type CommandResult, formatCommandResults } from '../../../contracts/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
+import { formatWarnings, queryWarnings } from '../../../contracts/messages/query-warnings.ts'
+import {
+  type ClusterView,
+  type JsonFlagRequest,
+  WARNING_HEADER,
+} from '../../../contracts/protocol/local-api.ts'
+import type {
+  SettingEdit,
+  SettingKind,
+  SettingWriteResult,
+} from '../../../contracts/protocol/setting-writes.ts'
+import type { ScalarSetting } from '../../../contracts/settings/scalar-setting.ts'
+import { SCALAR_SETTINGS, type ScalarSettingName } from '../../../contracts/settings/scalar-settings.ts'
 import { buildStoreKeys } from '../../../store/client/keys.ts'
 import type { StoreHandle } from '../../../store/client/local-connection.ts'
 import { buildReplicaWarnings } from '../../../store/read/replica-staleness.ts'

@@ -1,5 +1,5 @@
-import type { ClusterChangeProposal, ServerReport } from '../../../model/cluster/server-report.ts'
-import { type WaitReason, waitReasons } from '../../../model/messages/change-blockers.ts'
+import type { ClusterChangeProposal, ServerReport } from '../../../contracts/cluster/server-report.ts'
+import { type WaitReason, waitReasons } from '../../../contracts/messages/change-blockers.ts'
 import { formatAge } from '../../../text/format/duration.ts'
 import { toPrintable } from '../../../text/format/table.ts'
 import { findMasterReport } from '../../control/decide/cluster-facts.ts'

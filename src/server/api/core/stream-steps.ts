@@ -1,16 +1,16 @@
 import { PassThrough } from 'node:stream'
 import type { FastifyReply } from 'fastify'
-import { isUnexpectedError, reportUnexpectedError } from '../../../http/unexpected-error.ts'
-import { formatJsonExitLine } from '../../../model/messages/command-results.ts'
-import { ApiError } from '../../../model/messages/errors.ts'
-import { EXIT_STATUS } from '../../../model/messages/exit-status.ts'
-import { type EmitProgress, progressSteps } from '../../../model/messages/progress.ts'
-import { explainWriteRejection } from '../../../model/messages/write-errors.ts'
+import { formatJsonExitLine } from '../../../contracts/messages/command-results.ts'
+import { ApiError } from '../../../contracts/messages/errors.ts'
+import { EXIT_STATUS } from '../../../contracts/messages/exit-status.ts'
+import { type EmitProgress, progressSteps } from '../../../contracts/messages/progress.ts'
+import { explainWriteRejection } from '../../../contracts/messages/write-errors.ts'
 import {
   EXIT_LINE_PREFIX,
   EXIT_NEEDS_CONFIRMATION,
   type JsonFlagRequest,
-} from '../../../model/protocol/local-api.ts'
+} from '../../../contracts/protocol/local-api.ts'
+import { isUnexpectedError, reportUnexpectedError } from '../../../http/unexpected-error.ts'
 import { errorMessage, type Logger } from '../../../platform/log.ts'
 import { toSafeJson } from '../../../text/format/json.ts'
 import { noteProgressStep } from '../../audit/response-outcome.ts'

@@ -1,5 +1,5 @@
-import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
-import { isExpiredToken } from '../../../model/settings/api-token.ts'
+import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
+import { isExpiredToken } from '../../../contracts/settings/api-token.ts'
 import { readApiToken } from '../../../store/settings/tokens.ts'
 import { maskArguments } from '../../audit/mask-arguments.ts'
 import type { AuditRecorder } from '../../audit/recorder.ts'

@@ -1,10 +1,10 @@
-import type { Login } from '../../../model/devices/credential.ts'
+import type { Login } from '../../../contracts/devices/credential.ts'
 import {
   DRIVER_NAMES,
   type DriverName,
   describeLoginMismatch,
   listDriversForLogin,
-} from '../../../model/devices/drivers.ts'
+} from '../../../contracts/devices/drivers.ts'
 import { truncatePrintable } from '../../../text/format/table.ts'
 import type { DeviceEntry } from './device-entry.ts'
 

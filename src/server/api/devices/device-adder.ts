@@ -1,20 +1,20 @@
-import type { Credential } from '../../../model/devices/credential.ts'
+import type { Credential } from '../../../contracts/devices/credential.ts'
 import {
   type Device,
   type DeviceEndpoint,
   formatDeviceAddress,
   MAX_DEVICES,
-} from '../../../model/devices/device.ts'
-import { getTransport } from '../../../model/devices/drivers.ts'
-import { parseDeviceFingerprint } from '../../../model/devices/fingerprint.ts'
-import { POLLED_OWNER } from '../../../model/devices/poll-status.ts'
+} from '../../../contracts/devices/device.ts'
+import { getTransport } from '../../../contracts/devices/drivers.ts'
+import { parseDeviceFingerprint } from '../../../contracts/devices/fingerprint.ts'
+import { POLLED_OWNER } from '../../../contracts/devices/poll-status.ts'
 import {
   type DeviceTestResult,
   deviceTestResultSchema,
   TEST_DEVICE_PATH,
   TEST_DEVICE_TIMEOUT_MS,
-} from '../../../model/devices/poller-api.ts'
-import { PROTOCOL_VERSIONS } from '../../../model/protocol/version.ts'
+} from '../../../contracts/devices/poller-api.ts'
+import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
 import { formatServiceCommand } from '../../../platform/daemon/container.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import { callDaemon } from '../../../platform/net/rpc-client.ts'

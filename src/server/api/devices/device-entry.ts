@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { DEVICE_NAME_PATTERN } from '../../../model/devices/device.ts'
+import { DEVICE_NAME_PATTERN } from '../../../contracts/devices/device.ts'
 import { isUnicastAddress } from '../../../platform/net/unicast.ts'
 import { truncatePrintable } from '../../../text/format/table.ts'
 import { parseEndpoint } from '../../../text/net/endpoint.ts'

@@ -2,8 +2,8 @@ import {
   deviceRecordingSchema,
   RECORD_DEVICE_PATH,
   RECORD_DEVICE_TIMEOUT_MS,
-} from '../../../model/devices/poller-api.ts'
-import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
+} from '../../../contracts/devices/poller-api.ts'
+import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import { callDaemon } from '../../../platform/net/rpc-client.ts'
 import { toSafeJson } from '../../../text/format/json.ts'

@@ -1,6 +1,6 @@
-import type { Credential } from '../../../model/devices/credential.ts'
-import type { Device } from '../../../model/devices/device.ts'
-import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
+import type { Credential } from '../../../contracts/devices/credential.ts'
+import type { Device } from '../../../contracts/devices/device.ts'
+import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import { readCredentials, readDevices } from '../../../store/settings/devices.ts'
 import { type LocalStoreDeps, openLocalStore } from '../core/forward-to-master.ts'
 

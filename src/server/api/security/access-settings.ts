@@ -1,11 +1,11 @@
-import type { EnrollmentMode } from '../../../model/settings/enrollment.ts'
-import type { ReadAccessMode } from '../../../model/settings/read-access.ts'
+import type { EnrollmentMode } from '../../../contracts/settings/enrollment.ts'
+import type { ReadAccessMode } from '../../../contracts/settings/read-access.ts'
 import {
   clearTextSetting,
   enrollmentSetting,
   storeAccessSetting,
-} from '../../../model/settings/scalar-settings.ts'
-import type { StoreAccessMode } from '../../../model/settings/store-access.ts'
+} from '../../../contracts/settings/scalar-settings.ts'
+import type { StoreAccessMode } from '../../../contracts/settings/store-access.ts'
 import type { StoreHandle } from '../../../store/client/local-connection.ts'
 import { readReadAccess, readScalarSetting } from '../../../store/settings/scalar.ts'
 

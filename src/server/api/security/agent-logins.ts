@@ -1,15 +1,15 @@
 import type { FastifyInstance } from 'fastify'
-import { commandResults } from '../../../model/messages/command-results.ts'
-import { validateRequest } from '../../../model/messages/error-http.ts'
-import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
+import { commandResults } from '../../../contracts/messages/command-results.ts'
+import { validateRequest } from '../../../contracts/messages/error-http.ts'
+import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import {
   AGENT_LOGIN_PATH,
   type LoginEdit,
   type LoginEditResult,
   loginRequestSchema,
-} from '../../../model/protocol/agent-login.ts'
-import type { JsonFlagRequest } from '../../../model/protocol/local-api.ts'
-import { PROTOCOL_VERSIONS } from '../../../model/protocol/version.ts'
+} from '../../../contracts/protocol/agent-login.ts'
+import type { JsonFlagRequest } from '../../../contracts/protocol/local-api.ts'
+import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
 import { normalizeHostname } from '../../../text/net/hostname.ts'
 import {
   type MasterForwardDeps,

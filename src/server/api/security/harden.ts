@@ -1,15 +1,15 @@
-import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
-import { EXIT_STATUS } from '../../../model/messages/exit-status.ts'
-import { type EmitProgress, type ProgressStep, progressSteps } from '../../../model/messages/progress.ts'
-import { EXIT_NEEDS_CONFIRMATION, type HardenRequest } from '../../../model/protocol/local-api.ts'
-import type { ScalarSetting } from '../../../model/settings/scalar-setting.ts'
+import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
+import { EXIT_STATUS } from '../../../contracts/messages/exit-status.ts'
+import { type EmitProgress, type ProgressStep, progressSteps } from '../../../contracts/messages/progress.ts'
+import { EXIT_NEEDS_CONFIRMATION, type HardenRequest } from '../../../contracts/protocol/local-api.ts'
+import type { ScalarSetting } from '../../../contracts/settings/scalar-setting.ts'
 import {
   clearTextSetting,
   enrollmentSetting,
   readAccessSetting,
   type ScalarSettingName,
   storeAccessSetting,
-} from '../../../model/settings/scalar-settings.ts'
+} from '../../../contracts/settings/scalar-settings.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
 import type { StoreHandle } from '../../../store/client/local-connection.ts'

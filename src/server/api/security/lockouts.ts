@@ -1,6 +1,6 @@
-import { type ProgressStep, progressSteps } from '../../../model/messages/progress.ts'
-import { ANONYMOUS_READER_TTL_MS, type ServerClients } from '../../../model/protocol/read-access.ts'
-import { PROTOCOL_VERSIONS } from '../../../model/protocol/version.ts'
+import { type ProgressStep, progressSteps } from '../../../contracts/messages/progress.ts'
+import { ANONYMOUS_READER_TTL_MS, type ServerClients } from '../../../contracts/protocol/read-access.ts'
+import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
 import type { HostIdentity } from '../../../store/read/host-identities.ts'
 import { naturalCompare } from '../../../text/format/natural-sort.ts'
 

@@ -1,16 +1,16 @@
 import type { FastifyInstance } from 'fastify'
-import { classifyCertificate } from '../../../model/cluster/installed-certificate.ts'
-import type { ServerReport } from '../../../model/cluster/server-report.ts'
+import { classifyCertificate } from '../../../contracts/cluster/installed-certificate.ts'
+import type { ServerReport } from '../../../contracts/cluster/server-report.ts'
 import {
   formatSecurityReport,
   type SecurityFinding,
   securityFindings,
   toSecurityFindingJson,
-} from '../../../model/messages/security-findings.ts'
-import type { JsonFlagRequest } from '../../../model/protocol/local-api.ts'
-import { PROTOCOL_VERSIONS } from '../../../model/protocol/version.ts'
-import { apiTokenSetting } from '../../../model/settings/api-token.ts'
-import { backupRecipientSetting } from '../../../model/settings/backup-recipient.ts'
+} from '../../../contracts/messages/security-findings.ts'
+import type { JsonFlagRequest } from '../../../contracts/protocol/local-api.ts'
+import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
+import { apiTokenSetting } from '../../../contracts/settings/api-token.ts'
+import { backupRecipientSetting } from '../../../contracts/settings/backup-recipient.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import { type HostIdentity, readHostIdentities } from '../../../store/read/host-identities.ts'
 import { readNamedRecords } from '../../../store/settings/read.ts'

@@ -3,7 +3,7 @@ import {
   anonymousReadersSchema,
   MAX_CLEAR_TEXT_CLIENTS,
   type ServerClients,
-} from '../../../model/protocol/read-access.ts'
+} from '../../../contracts/protocol/read-access.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import { callDaemon } from '../../../platform/net/rpc-client.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'

@@ -4,18 +4,18 @@ import {
   type AlertAcknowledgment,
   MAX_COMMENT_CHARS,
   toAcknowledgmentJson,
-} from '../../../model/alerts/alert.ts'
-import { commandResults } from '../../../model/messages/command-results.ts'
-import { validateRequest } from '../../../model/messages/error-http.ts'
-import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
+} from '../../../contracts/alerts/alert.ts'
+import { commandResults } from '../../../contracts/messages/command-results.ts'
+import { validateRequest } from '../../../contracts/messages/error-http.ts'
+import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import {
   alertIdSchema,
   commentSchema,
   TOKEN_ACKNOWLEDGMENT_PATH,
   tokenAcknowledgmentSchema,
-} from '../../../model/protocol/alert-acknowledgment.ts'
-import type { JsonFlagRequest } from '../../../model/protocol/local-api.ts'
-import { PROTOCOL_VERSIONS } from '../../../model/protocol/version.ts'
+} from '../../../contracts/protocol/alert-acknowledgment.ts'
+import type { JsonFlagRequest } from '../../../contracts/protocol/local-api.ts'
+import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
 import type { AuditRecorder } from '../../audit/recorder.ts'
 import { type MasterForwardDeps, replyWithCommandResults, writeSetting } from '../core/forward-to-master.ts'
 import { requireProtocol } from '../core/require-protocol.ts'

@@ -1,17 +1,17 @@
 import type { FastifyInstance } from 'fastify'
-import { commandResults } from '../../../model/messages/command-results.ts'
-import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
-import type { BaselineEditReply } from '../../../model/protocol/baseline.ts'
+import { commandResults } from '../../../contracts/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
+import type { BaselineEditReply } from '../../../contracts/protocol/baseline.ts'
 import {
   BASELINE_QUERY_TIMEOUT_MS,
   type BaselineCommand,
   type BaselineOutcome,
   lossSelectorSchema,
   MAX_LISTED_LOSSES,
-} from '../../../model/protocol/baseline-commands.ts'
-import type { JsonFlagRequest } from '../../../model/protocol/local-api.ts'
-import { PROTOCOL_VERSIONS } from '../../../model/protocol/version.ts'
-import { EDIT_BASELINE_QUERY } from '../../../model/queries/specs.ts'
+} from '../../../contracts/protocol/baseline-commands.ts'
+import type { JsonFlagRequest } from '../../../contracts/protocol/local-api.ts'
+import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
+import { EDIT_BASELINE_QUERY } from '../../../contracts/queries/specs.ts'
 import { errorMessage, type Logger } from '../../../platform/log.ts'
 import { callDaemon } from '../../../platform/net/rpc-client.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'

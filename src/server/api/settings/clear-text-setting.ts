@@ -1,5 +1,5 @@
-import type { ServerReport } from '../../../model/cluster/server-report.ts'
-import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
+import type { ServerReport } from '../../../contracts/cluster/server-report.ts'
+import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import { isAnonymousOrAgent, listClients } from '../../../store/client/client-list.ts'
 import { REDIS_PORT } from '../../../store/client/constants.ts'
 import { formatTable } from '../../../text/format/table.ts'

@@ -1,14 +1,14 @@
-import { EXIT_STATUS } from '../../../model/messages/exit-status.ts'
-import { type EmitProgress, progressSteps } from '../../../model/messages/progress.ts'
-import { computeHeartbeatTimeoutMs } from '../../../model/protocol/heartbeat-timing.ts'
-import { type DecommissionRequest, EXIT_NEEDS_CONFIRMATION } from '../../../model/protocol/local-api.ts'
+import { EXIT_STATUS } from '../../../contracts/messages/exit-status.ts'
+import { type EmitProgress, progressSteps } from '../../../contracts/messages/progress.ts'
+import { computeHeartbeatTimeoutMs } from '../../../contracts/protocol/heartbeat-timing.ts'
+import { type DecommissionRequest, EXIT_NEEDS_CONFIRMATION } from '../../../contracts/protocol/local-api.ts'
 import {
   type DecommissionPeerRequest,
   type DecommissionPeerResponse,
   MAX_HOSTS_PER_REQUEST,
-} from '../../../model/protocol/peer.ts'
-import { isRecent } from '../../../model/protocol/recency.ts'
-import type { AgentRecord, AgentReportedInfo } from '../../../model/queries/store-reader.ts'
+} from '../../../contracts/protocol/peer.ts'
+import { isRecent } from '../../../contracts/protocol/recency.ts'
+import type { AgentRecord, AgentReportedInfo } from '../../../contracts/queries/store-reader.ts'
 import { removeHosts } from '../../../store/settings/remove-hosts.ts'
 import { naturalCompare } from '../../../text/format/natural-sort.ts'
 import { bindNodeMatcher, selectsSeveral } from '../../../text/net/node-selector.ts'

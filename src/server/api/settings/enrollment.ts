@@ -1,20 +1,20 @@
 import type { FastifyInstance } from 'fastify'
-import { POLLED_OWNER } from '../../../model/devices/poll-status.ts'
-import { listLabeledNodes } from '../../../model/labels/node-labels.ts'
-import { commandResults } from '../../../model/messages/command-results.ts'
-import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
-import { EXIT_STATUS } from '../../../model/messages/exit-status.ts'
-import { type EmitProgress, progressSteps } from '../../../model/messages/progress.ts'
-import { type AcceptAgentRequest, EXIT_NEEDS_CONFIRMATION } from '../../../model/protocol/local-api.ts'
-import { MAX_HOSTS_PER_REQUEST } from '../../../model/protocol/peer.ts'
+import { POLLED_OWNER } from '../../../contracts/devices/poll-status.ts'
+import { listLabeledNodes } from '../../../contracts/labels/node-labels.ts'
+import { commandResults } from '../../../contracts/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
+import { EXIT_STATUS } from '../../../contracts/messages/exit-status.ts'
+import { type EmitProgress, progressSteps } from '../../../contracts/messages/progress.ts'
+import { type AcceptAgentRequest, EXIT_NEEDS_CONFIRMATION } from '../../../contracts/protocol/local-api.ts'
+import { MAX_HOSTS_PER_REQUEST } from '../../../contracts/protocol/peer.ts'
 import {
   ENROLLMENT_MODE_DESCRIPTIONS,
   MAX_PENDING_AGENTS,
   PENDING_AGENT_TTL_MS,
   type PendingAgent,
-} from '../../../model/settings/enrollment.ts'
-import { SETTING_NAME_PATTERN } from '../../../model/settings/named-setting.ts'
-import { REVOKED_OWNER } from '../../../model/settings/store-access.ts'
+} from '../../../contracts/settings/enrollment.ts'
+import { SETTING_NAME_PATTERN } from '../../../contracts/settings/named-setting.ts'
+import { REVOKED_OWNER } from '../../../contracts/settings/store-access.ts'
 import { readStoredLabels } from '../../../store/read/labels.ts'
 import { parsePendingAgents } from '../../../store/read/reader.ts'
 import { readEnrollmentSettings } from '../../../store/settings/read.ts'

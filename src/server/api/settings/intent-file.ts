@@ -7,8 +7,8 @@ import {
   strictMappingSchema,
   toConfigIssues,
 } from '../../../config/yaml-validation.ts'
-import { INTENT_RULE_KINDS, type IntentRule, MAX_INTENT_RULES } from '../../../model/settings/intent.ts'
-import { SETTING_NAME_PATTERN } from '../../../model/settings/named-setting.ts'
+import { INTENT_RULE_KINDS, type IntentRule, MAX_INTENT_RULES } from '../../../contracts/settings/intent.ts'
+import { SETTING_NAME_PATTERN } from '../../../contracts/settings/named-setting.ts'
 import { normalizeHostname } from '../../../text/net/hostname.ts'
 import { findSelectorProblem, isLabelSelector } from '../../../text/net/node-selector.ts'
 import { clearHostBits, explainInvalidIp, parseTypedIp } from '../../../text/net/typed-address.ts'

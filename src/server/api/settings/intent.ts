@@ -1,9 +1,9 @@
 import type { FastifyInstance } from 'fastify'
-import { commandResults } from '../../../model/messages/command-results.ts'
-import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
-import type { JsonFlagRequest, UploadFileRequest } from '../../../model/protocol/local-api.ts'
-import { MAX_CHECK_INPUT_CHARS } from '../../../model/protocol/setting-writes.ts'
-import { formatIntentFile, MAX_INTENT_UPLOAD_BYTES } from '../../../model/settings/intent.ts'
+import { commandResults } from '../../../contracts/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
+import type { JsonFlagRequest, UploadFileRequest } from '../../../contracts/protocol/local-api.ts'
+import { MAX_CHECK_INPUT_CHARS } from '../../../contracts/protocol/setting-writes.ts'
+import { formatIntentFile, MAX_INTENT_UPLOAD_BYTES } from '../../../contracts/settings/intent.ts'
 import { readIntent } from '../../../store/settings/read.ts'
 import {
   type MasterForwardDeps,

@@ -9,13 +9,13 @@ import {
   importLabels,
   type LabelState,
   labelRequestSchemas,
-} from '../../../model/labels/edit.ts'
-import { MAX_STORED_LABEL_CHARS } from '../../../model/labels/stored-labels.ts'
-import type { CommandResult } from '../../../model/messages/command-results.ts'
-import { validateRequest } from '../../../model/messages/error-http.ts'
-import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
-import type { JsonFlagRequest } from '../../../model/protocol/local-api.ts'
-import { PROTOCOL_VERSIONS } from '../../../model/protocol/version.ts'
+} from '../../../contracts/labels/edit.ts'
+import { MAX_STORED_LABEL_CHARS } from '../../../contracts/labels/stored-labels.ts'
+import type { CommandResult } from '../../../contracts/messages/command-results.ts'
+import { validateRequest } from '../../../contracts/messages/error-http.ts'
+import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
+import type { JsonFlagRequest } from '../../../contracts/protocol/local-api.ts'
+import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
 import { readStoredLabels } from '../../../store/read/labels.ts'
 import {
   type MasterForwardDeps,

@@ -1,7 +1,7 @@
 import type { FastifyInstance } from 'fastify'
-import { commandResults } from '../../../model/messages/command-results.ts'
-import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
-import type { JsonFlagRequest } from '../../../model/protocol/local-api.ts'
+import { commandResults } from '../../../contracts/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
+import type { JsonFlagRequest } from '../../../contracts/protocol/local-api.ts'
 import {
   formatLimitUnit,
   historyTableNames,
@@ -14,7 +14,7 @@ import {
   parseTableLimits,
   resolveLimits,
   toLimitCliName,
-} from '../../../model/settings/limits.ts'
+} from '../../../contracts/settings/limits.ts'
 import { formatTable } from '../../../text/format/table.ts'
 import {
   type MasterForwardDeps,

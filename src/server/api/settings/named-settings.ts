@@ -1,16 +1,16 @@
 import type { IncomingMessage } from 'node:http'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
-import { changeSetting } from '../../../model/change-gate/storage.ts'
-import { type CommandResult, commandResults } from '../../../model/messages/command-results.ts'
-import { ApiError, apiErrors, type ErrorValue } from '../../../model/messages/errors.ts'
-import { type JsonFlagRequest, WARNING_HEADER } from '../../../model/protocol/local-api.ts'
-import type { NamedSettingRecord, NamedSettingView } from '../../../model/settings/named-setting.ts'
+import { changeSetting } from '../../../contracts/change-gate/storage.ts'
+import { type CommandResult, commandResults } from '../../../contracts/messages/command-results.ts'
+import { ApiError, apiErrors, type ErrorValue } from '../../../contracts/messages/errors.ts'
+import { type JsonFlagRequest, WARNING_HEADER } from '../../../contracts/protocol/local-api.ts'
+import type { NamedSettingRecord, NamedSettingView } from '../../../contracts/settings/named-setting.ts'
 import {
   buildAddEdit,
   buildDeleteEdit,
   LISTED_SETTINGS,
   NAMED_SETTINGS,
-} from '../../../model/settings/registry.ts'
+} from '../../../contracts/settings/registry.ts'
 import { readNamedRecords, readThresholdRules } from '../../../store/settings/read.ts'
 import { generateApiToken, toApiTokenField } from '../../../store/settings/tokens.ts'
 import { formatTable } from '../../../text/format/table.ts'

@@ -1,17 +1,17 @@
 import { randomUUID } from 'node:crypto'
 import type { FastifyInstance } from 'fastify'
-import { commandResults } from '../../../model/messages/command-results.ts'
-import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
-import type { JsonFlagRequest } from '../../../model/protocol/local-api.ts'
-import { PROTOCOL_VERSIONS } from '../../../model/protocol/version.ts'
-import { buildDeleteEdit, buildReplaceEdit } from '../../../model/settings/registry.ts'
+import { commandResults } from '../../../contracts/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
+import type { JsonFlagRequest } from '../../../contracts/protocol/local-api.ts'
+import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
+import { buildDeleteEdit, buildReplaceEdit } from '../../../contracts/settings/registry.ts'
 import {
   SSO_RECORD_NAME,
   type SsoOptions,
   type SsoSetting,
   ssoOptionsSchema,
   ssoSetting,
-} from '../../../model/settings/sso.ts'
+} from '../../../contracts/settings/sso.ts'
 import { parseCertificates } from '../../../platform/net/trusted-cas.ts'
 import { readNamedRecord } from '../../../store/settings/read.ts'
 import { formatAge, formatDuration } from '../../../text/format/duration.ts'

@@ -1,12 +1,12 @@
 import type { FastifyInstance } from 'fastify'
-import { type CommandResult, commandResults } from '../../../model/messages/command-results.ts'
-import { validateRequest } from '../../../model/messages/error-http.ts'
-import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
-import { queryWarnings } from '../../../model/messages/query-warnings.ts'
-import { PROTOCOL_VERSIONS } from '../../../model/protocol/version.ts'
-import { buildAddEdit, buildDeleteEdit, buildReplaceEdit } from '../../../model/settings/registry.ts'
-import { buildCoverageWarnings } from '../../../model/thresholds/coverage.ts'
-import { findDefaultRule } from '../../../model/thresholds/defaults.ts'
+import { type CommandResult, commandResults } from '../../../contracts/messages/command-results.ts'
+import { validateRequest } from '../../../contracts/messages/error-http.ts'
+import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
+import { queryWarnings } from '../../../contracts/messages/query-warnings.ts'
+import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
+import { buildAddEdit, buildDeleteEdit, buildReplaceEdit } from '../../../contracts/settings/registry.ts'
+import { buildCoverageWarnings } from '../../../contracts/thresholds/coverage.ts'
+import { findDefaultRule } from '../../../contracts/thresholds/defaults.ts'
 import {
   changeRule,
   createRule,
@@ -15,9 +15,9 @@ import {
   splitScope,
   type ThresholdRequest,
   thresholdRequestSchema,
-} from '../../../model/thresholds/edit.ts'
-import { OBJECT_KINDS } from '../../../model/thresholds/events.ts'
-import { type ThresholdRule, thresholdSetting } from '../../../model/thresholds/rule.ts'
+} from '../../../contracts/thresholds/edit.ts'
+import { OBJECT_KINDS } from '../../../contracts/thresholds/events.ts'
+import { type ThresholdRule, thresholdSetting } from '../../../contracts/thresholds/rule.ts'
 import { readCoverage } from '../../../store/read/threshold-coverage.ts'
 import { readIntegrationNames, readNamedRecords } from '../../../store/settings/read.ts'
 import { truncatePrintable } from '../../../text/format/table.ts'

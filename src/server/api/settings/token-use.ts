@@ -1,9 +1,9 @@
 import type { FastifyInstance } from 'fastify'
-import { TokenUseAggregator } from '../../../model/events/token-use-aggregator.ts'
-import { validateRequest } from '../../../model/messages/error-http.ts'
-import type { SettingEdit } from '../../../model/protocol/setting-writes.ts'
-import { TOKEN_USE_PATH, type TokenUse, tokenUseReportSchema } from '../../../model/protocol/token-use.ts'
-import { apiTokenSetting } from '../../../model/settings/api-token.ts'
+import { TokenUseAggregator } from '../../../contracts/events/token-use-aggregator.ts'
+import { validateRequest } from '../../../contracts/messages/error-http.ts'
+import type { SettingEdit } from '../../../contracts/protocol/setting-writes.ts'
+import { TOKEN_USE_PATH, type TokenUse, tokenUseReportSchema } from '../../../contracts/protocol/token-use.ts'
+import { apiTokenSetting } from '../../../contracts/settings/api-token.ts'
 import type { AuditRecorder } from '../../audit/recorder.ts'
 
 /** A client that polls all day adds 24 entries to the audit log. */

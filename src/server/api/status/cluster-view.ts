@@ -1,5 +1,5 @@
-import { encodeServerStatus } from '../../../model/messages/server-status.ts'
-import type { ClusterView } from '../../../model/protocol/local-api.ts'
+import { encodeServerStatus } from '../../../contracts/messages/server-status.ts'
+import type { ClusterView } from '../../../contracts/protocol/local-api.ts'
 import { readLastMasterChange } from '../../control/observe/failover-history.ts'
 import { buildServerStatusRows } from '../../control/observe/server-status-table.ts'
 import { parseCertificateValidity } from '../../pki/x509.ts'

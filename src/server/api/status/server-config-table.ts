@@ -1,6 +1,9 @@
-import type { PeerPollResult, ServerReport } from '../../../model/cluster/server-report.ts'
-import { type ControllerReason, controllerReasons } from '../../../model/messages/controller-reasons.ts'
-import { type UnreachableReason, unreachableReasons } from '../../../model/messages/unreachable-reasons.ts'
+import type { PeerPollResult, ServerReport } from '../../../contracts/cluster/server-report.ts'
+import { type ControllerReason, controllerReasons } from '../../../contracts/messages/controller-reasons.ts'
+import {
+  type UnreachableReason,
+  unreachableReasons,
+} from '../../../contracts/messages/unreachable-reasons.ts'
 import { formatTable } from '../../../text/format/table.ts'
 
 /** One row of `netq config ts show server config`: a server's desired and actual state. */

@@ -1,5 +1,5 @@
-import { SSO_USER_PREFIX, USER_ROLES, type UserRole } from '../../../model/protocol/roles.ts'
-import type { SsoOptions } from '../../../model/settings/sso.ts'
+import { SSO_USER_PREFIX, USER_ROLES, type UserRole } from '../../../contracts/protocol/roles.ts'
+import type { SsoOptions } from '../../../contracts/settings/sso.ts'
 import { SsoRefusal } from './refusal.ts'
 
 /** With its prefix, a name fits wherever an account's name is stored. */

@@ -1,15 +1,15 @@
 import type { IncomingMessage } from 'node:http'
 import type { FastifyInstance } from 'fastify'
 import { z } from 'zod'
-import { type ConsoleLoginMethods, SSO_CALLBACK_PATH } from '../../../model/protocol/console-api.ts'
+import { type ConsoleLoginMethods, SSO_CALLBACK_PATH } from '../../../contracts/protocol/console-api.ts'
 import {
   SSO_FINISH_PATH,
   SSO_METHODS_PATH,
   SSO_START_PATH,
   type SsoFinishResponse,
   type SsoStartResponse,
-} from '../../../model/protocol/login.ts'
-import type { SsoSetting } from '../../../model/settings/sso.ts'
+} from '../../../contracts/protocol/login.ts'
+import type { SsoSetting } from '../../../contracts/settings/sso.ts'
 import type { AuditRecorder } from '../../audit/recorder.ts'
 import type { SessionManager } from '../sessions.ts'
 import { identifyUser } from './identity.ts'

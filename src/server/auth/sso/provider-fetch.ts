@@ -1,7 +1,7 @@
 import { type IncomingMessage, request } from 'node:http'
 import { Agent, request as secureRequest } from 'node:https'
 import type { CustomFetch } from 'openid-client'
-import { isConfidentialUrl } from '../../../model/settings/sso.ts'
+import { isConfidentialUrl } from '../../../contracts/settings/sso.ts'
 import { readBodyText } from '../../../platform/net/body.ts'
 import { selectProxy } from '../../../platform/net/proxy.ts'
 import { trustSystemCas } from '../../../platform/net/trusted-cas.ts'

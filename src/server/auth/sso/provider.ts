@@ -1,5 +1,5 @@
 import type { ClientAuth, Configuration, ServerMetadata } from 'openid-client'
-import { isConfidentialUrl, type SsoOptions } from '../../../model/settings/sso.ts'
+import { isConfidentialUrl, type SsoOptions } from '../../../contracts/settings/sso.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import { toPrintable } from '../../../text/format/table.ts'
 import { type ClaimSets, hasGroupOverage, readGroups, readName } from './identity.ts'

@@ -1,4 +1,4 @@
-import type { SsoSetting } from '../../../model/settings/sso.ts'
+import type { SsoSetting } from '../../../contracts/settings/sso.ts'
 
 const POLL_INTERVAL_MS = 5000
 

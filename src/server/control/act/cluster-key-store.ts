@@ -1,8 +1,8 @@
 import { createKeyring, type Keyring } from '../../../config/keyring.ts'
 import { type ClusterSecrets, deriveSecrets } from '../../../config/secrets.ts'
-import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
-import type { SharedKeys } from '../../../model/protocol/peer.ts'
-import { PROTOCOL_VERSIONS } from '../../../model/protocol/version.ts'
+import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
+import type { SharedKeys } from '../../../contracts/protocol/peer.ts'
+import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
 import type { KeyFiles } from './key-files.ts'
 import { markRequested, toLocalKeyring, toSharedKeyring } from './keyring-changes.ts'
 

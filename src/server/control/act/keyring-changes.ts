@@ -4,8 +4,8 @@ import {
   type ClusterKeyReport,
   type KeyIdentity,
   MAX_KEY_HOLDERS,
-} from '../../../model/cluster/cluster-key.ts'
-import type { SharedKeyring } from '../../../model/protocol/peer.ts'
+} from '../../../contracts/cluster/cluster-key.ts'
+import type { SharedKeyring } from '../../../contracts/protocol/peer.ts'
 
 /* Pure functions on a keyring: the steps of a rotation, and the record of who may know each key. */
 

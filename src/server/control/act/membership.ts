@@ -1,4 +1,4 @@
-import type { ClusterMembership } from '../../../model/cluster/server-report.ts'
+import type { ClusterMembership } from '../../../contracts/cluster/server-report.ts'
 import {
   REDIS_PORT,
   SENTINEL_MASTER_NAME,

@@ -1,5 +1,5 @@
-import type { PreRestoreArchiveStatus } from '../../../model/cluster/server-report.ts'
-import { AGENT_USER_PREFIX } from '../../../model/protocol/agent-login.ts'
+import type { PreRestoreArchiveStatus } from '../../../contracts/cluster/server-report.ts'
+import { AGENT_USER_PREFIX } from '../../../contracts/protocol/agent-login.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import { listClients } from '../../../store/client/client-list.ts'
 import { POLLER_USER } from '../../../store/client/constants.ts'

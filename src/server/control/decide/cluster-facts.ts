@@ -3,9 +3,12 @@ import type {
   PeerPollResult,
   SentinelReport,
   ServerReport,
-} from '../../../model/cluster/server-report.ts'
-import { type ControllerReason, controllerReasons } from '../../../model/messages/controller-reasons.ts'
-import { type UnreachableReason, unreachableReasons } from '../../../model/messages/unreachable-reasons.ts'
+} from '../../../contracts/cluster/server-report.ts'
+import { type ControllerReason, controllerReasons } from '../../../contracts/messages/controller-reasons.ts'
+import {
+  type UnreachableReason,
+  unreachableReasons,
+} from '../../../contracts/messages/unreachable-reasons.ts'
 import type { ControlAction, ControlDecision, ControlDecisionInput } from './types.ts'
 
 /** Quorum loss counts only after this time, which is longer than one poll interval. */

@@ -1,5 +1,9 @@
-import { type EngineConflict, isSyncCompatible, isSyncIncompatible } from '../../../model/cluster/engine.ts'
-import type { ServerReport } from '../../../model/cluster/server-report.ts'
+import {
+  type EngineConflict,
+  isSyncCompatible,
+  isSyncIncompatible,
+} from '../../../contracts/cluster/engine.ts'
+import type { ServerReport } from '../../../contracts/cluster/server-report.ts'
 
 /*
  * While the servers run different engines, the master should be one from which the others can load a full

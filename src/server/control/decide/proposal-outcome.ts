@@ -2,8 +2,8 @@ import type {
   ClusterChangeProposal,
   DesiredClusterConfig,
   ServerReport,
-} from '../../../model/cluster/server-report.ts'
-import { type ControllerReason, controllerReasons } from '../../../model/messages/controller-reasons.ts'
+} from '../../../contracts/cluster/server-report.ts'
+import { type ControllerReason, controllerReasons } from '../../../contracts/messages/controller-reasons.ts'
 import { isRestoreDurable } from './restore.ts'
 
 /** Long, because a proposal may wait for an operator to configure the new server. */

@@ -1,6 +1,6 @@
-import { isSyncIncompatible } from '../../../model/cluster/engine.ts'
-import type { ClusterChangeProposal } from '../../../model/cluster/server-report.ts'
-import { type ControllerReason, controllerReasons } from '../../../model/messages/controller-reasons.ts'
+import { isSyncIncompatible } from '../../../contracts/cluster/engine.ts'
+import type { ClusterChangeProposal } from '../../../contracts/cluster/server-report.ts'
+import { type ControllerReason, controllerReasons } from '../../../contracts/messages/controller-reasons.ts'
 import { filterResponsiveReplicas } from '../../../store/client/replication.ts'
 import { findBlockedSource, findReachableSuccessor, isPeerPortBlocked } from './blocked-paths.ts'
 import {

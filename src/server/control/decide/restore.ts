@@ -1,5 +1,5 @@
-import type { ClusterChangeProposal, ServerReport } from '../../../model/cluster/server-report.ts'
-import { type ControllerReason, controllerReasons } from '../../../model/messages/controller-reasons.ts'
+import type { ClusterChangeProposal, ServerReport } from '../../../contracts/cluster/server-report.ts'
+import { type ControllerReason, controllerReasons } from '../../../contracts/messages/controller-reasons.ts'
 import { findMasterReport, type ReportsByAddress, toDecision } from './cluster-facts.ts'
 import type { ControlDecision, ControlDecisionInput } from './types.ts'
 

@@ -1,6 +1,6 @@
-import { isSyncIncompatible } from '../../../model/cluster/engine.ts'
-import type { ServerReport } from '../../../model/cluster/server-report.ts'
-import { PROTOCOL_VERSIONS } from '../../../model/protocol/version.ts'
+import { isSyncIncompatible } from '../../../contracts/cluster/engine.ts'
+import type { ServerReport } from '../../../contracts/cluster/server-report.ts'
+import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
 import { type ReportsByAddress, toDecision } from './cluster-facts.ts'
 import type { ControlDecision, ControlDecisionInput } from './types.ts'
 

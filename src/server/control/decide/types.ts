@@ -1,5 +1,9 @@
-import type { ClusterMembership, PeerPollResult, ServerReport } from '../../../model/cluster/server-report.ts'
-import type { ControllerReason } from '../../../model/messages/controller-reasons.ts'
+import type {
+  ClusterMembership,
+  PeerPollResult,
+  ServerReport,
+} from '../../../contracts/cluster/server-report.ts'
+import type { ControllerReason } from '../../../contracts/messages/controller-reasons.ts'
 
 /** All input of a control decision. */
 export interface ControlDecisionInput {

@@ -1,5 +1,5 @@
-import type { ServerReport } from '../../../model/cluster/server-report.ts'
-import { controllerReasons } from '../../../model/messages/controller-reasons.ts'
+import type { ServerReport } from '../../../contracts/cluster/server-report.ts'
+import { controllerReasons } from '../../../contracts/messages/controller-reasons.ts'
 import { formatAge } from '../../../text/format/duration.ts'
 import { stripPeriod } from '../../../text/format/plurals-and-periods.ts'
 import type { ClusterKeyStatus } from '../decide/key-rotation.ts'

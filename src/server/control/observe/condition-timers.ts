@@ -1,4 +1,4 @@
-import type { PeerPollResult, ServerReport } from '../../../model/cluster/server-report.ts'
+import type { PeerPollResult, ServerReport } from '../../../contracts/cluster/server-report.ts'
 import { filterResponsiveReplicas } from '../../../store/client/replication.ts'
 import { findReachableSuccessor } from '../decide/blocked-paths.ts'
 import {

@@ -1,6 +1,6 @@
 import { statfs } from 'node:fs/promises'
 import type { Redis } from 'ioredis'
-import type { RedisReport, SentinelReport } from '../../../model/cluster/server-report.ts'
+import type { RedisReport, SentinelReport } from '../../../contracts/cluster/server-report.ts'
 import type { ServiceSupervisor } from '../../../platform/daemon/supervisor.ts'
 import { readIfRegularFile } from '../../../platform/files.ts'
 import { errorMessage } from '../../../platform/log.ts'

@@ -1,7 +1,7 @@
 import { createConnection, type Socket } from 'node:net'
 import type { Redis } from 'ioredis'
-import type { RedisReport } from '../../../model/cluster/server-report.ts'
-import { PEER_PORT } from '../../../model/protocol/peer.ts'
+import type { RedisReport } from '../../../contracts/cluster/server-report.ts'
+import { PEER_PORT } from '../../../contracts/protocol/peer.ts'
 import { REDIS_PORT } from '../../../store/client/constants.ts'
 
 const PING_INTERVAL_MS = 50

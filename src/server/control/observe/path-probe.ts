@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { createConnection } from 'node:net'
-import type { PathProblem } from '../../../model/cluster/blocked-paths.ts'
-import { PEER_PORT } from '../../../model/protocol/peer.ts'
+import type { PathProblem } from '../../../contracts/cluster/blocked-paths.ts'
+import { PEER_PORT } from '../../../contracts/protocol/peer.ts'
 import { connectRedis, RedisConnectError } from '../../../store/client/connection.ts'
 import type { PeerTlsOptions } from '../../redis/switchover.ts'
 

@@ -1,9 +1,12 @@
-import { type ClientThrottlingStatus, REDIS_PROCESS_NAMES } from '../../../model/cluster/connection-stats.ts'
-import { formatEngine } from '../../../model/cluster/engine.ts'
-import type { PeerPollResult, ServerReport } from '../../../model/cluster/server-report.ts'
-import { serverStatuses } from '../../../model/messages/server-status.ts'
-import { unreachableReasons } from '../../../model/messages/unreachable-reasons.ts'
-import { encodeServerReport } from '../../../model/protocol/peer-report.ts'
+import {
+  type ClientThrottlingStatus,
+  REDIS_PROCESS_NAMES,
+} from '../../../contracts/cluster/connection-stats.ts'
+import { formatEngine } from '../../../contracts/cluster/engine.ts'
+import type { PeerPollResult, ServerReport } from '../../../contracts/cluster/server-report.ts'
+import { serverStatuses } from '../../../contracts/messages/server-status.ts'
+import { unreachableReasons } from '../../../contracts/messages/unreachable-reasons.ts'
+import { encodeServerReport } from '../../../contracts/protocol/peer-report.ts'
 import { formatAge } from '../../../text/format/duration.ts'
 import { convertTimesToSeconds } from '../../../text/format/json.ts'
 import { pluralize } from '../../../text/format/plurals-and-periods.ts'

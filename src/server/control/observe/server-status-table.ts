@@ -1,12 +1,12 @@
-import type { BlockedPath } from '../../../model/cluster/blocked-paths.ts'
-import { formatEngine, isSyncCompatible, type StoreEngine } from '../../../model/cluster/engine.ts'
-import type { PeerPollResult, RedisReport, ServerReport } from '../../../model/cluster/server-report.ts'
+import type { BlockedPath } from '../../../contracts/cluster/blocked-paths.ts'
+import { formatEngine, isSyncCompatible, type StoreEngine } from '../../../contracts/cluster/engine.ts'
+import type { PeerPollResult, RedisReport, ServerReport } from '../../../contracts/cluster/server-report.ts'
 import {
   encodeServerStatus,
   type ServerStatus,
   serverStatuses,
-} from '../../../model/messages/server-status.ts'
-import { MASTER_HEARTBEAT_STALE_MS } from '../../../model/protocol/heartbeat-timing.ts'
+} from '../../../contracts/messages/server-status.ts'
+import { MASTER_HEARTBEAT_STALE_MS } from '../../../contracts/protocol/heartbeat-timing.ts'
 import type { StoredServerRole } from '../../../store/client/keys.ts'
 import { filterResponsiveReplicas, MAX_REPLICA_LAG_S } from '../../../store/client/replication.ts'
 import { formatAge } from '../../../text/format/duration.ts'

@@ -8,7 +8,7 @@ import {
   batchLineEncoders,
   parseLogEntry,
   type RawStreamEntry,
-} from '../../../../src/model/protocol/batch.ts'
+} from '../../../../src/contracts/protocol/batch.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { buildDefaultUserAcl } from '../../../../src/server/redis/acl.ts'
 import { REDIS_PORT } from '../../../../src/store/client/constants.ts'

@@ -6,13 +6,13 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import { buildCommands } from '../../../../src/cli/commands/index.ts'
 import { type CliCommand, formatUsageLines, getCommandGrammar } from '../../../../src/cli/core/command.ts'
 import { runCommandLine } from '../../../../src/cli/main.ts'
-import type { GrammarNode } from '../../../../src/grammar/grammar.ts'
-import { parseRangePlaceholder } from '../../../../src/grammar/placeholder-types.ts'
 import {
   EXIT_LINE_PREFIX,
   EXIT_STATUS_HEADER,
   WARNING_HEADER,
-} from '../../../../src/model/protocol/local-api.ts'
+} from '../../../../src/contracts/protocol/local-api.ts'
+import type { GrammarNode } from '../../../../src/grammar/grammar.ts'
+import { parseRangePlaceholder } from '../../../../src/grammar/placeholder-types.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { tables } from '../../../../src/tables/index.ts'
 import { FakeDaemon } from '../../../support/cli/daemon.ts'

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
-import type { ConditionSource } from '../../../../src/model/alerts/condition.ts'
-import { batchLineEncoders } from '../../../../src/model/protocol/batch.ts'
+import type { ConditionSource } from '../../../../src/contracts/alerts/condition.ts'
+import { batchLineEncoders } from '../../../../src/contracts/protocol/batch.ts'
 import { AlertStore } from '../../../../src/notifier/alerts/alert-store.ts'
 import { AlertEngine } from '../../../../src/notifier/alerts/engine.ts'
 import { type NotifierSettings, parseNotifierSections } from '../../../../src/notifier/config/parse.ts'

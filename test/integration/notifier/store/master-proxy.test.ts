@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
-import type { DeliveryRecord } from '../../../../src/model/events/notifications.ts'
-import { MAX_RECORDS_PER_REQUEST, PEER_PORT } from '../../../../src/model/protocol/peer.ts'
+import type { DeliveryRecord } from '../../../../src/contracts/events/notifications.ts'
+import { MAX_RECORDS_PER_REQUEST, PEER_PORT } from '../../../../src/contracts/protocol/peer.ts'
 import { DeliveryRecordBuffer } from '../../../../src/notifier/dispatch/delivery-record-buffer.ts'
 import {
   createLocalMasterStore,

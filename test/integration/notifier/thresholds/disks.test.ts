@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
-import type { ResourceSample } from '../../../../src/model/protocol/samples.ts'
+import type { ResourceSample } from '../../../../src/contracts/protocol/samples.ts'
 import { ThresholdPoller } from '../../../../src/notifier/thresholds/poller.ts'
 import { skip } from '../../../setup/skip.ts'
 import { createTempDir } from '../../../support/agent/helpers.ts'

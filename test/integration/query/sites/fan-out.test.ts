@@ -6,15 +6,15 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { afterAll, expect, onTestFinished, test } from 'vitest'
-import type { HttpReply } from '../../../../src/http/reply.ts'
 import {
   EXIT_STATUS_HEADER,
   NOTE_CODES_HEADER,
   QUERY_HTTPS_PORT,
   type QueryRequest,
   WARNING_HEADER,
-} from '../../../../src/model/protocol/local-api.ts'
-import type { SiteServer } from '../../../../src/model/sites/site.ts'
+} from '../../../../src/contracts/protocol/local-api.ts'
+import type { SiteServer } from '../../../../src/contracts/sites/site.ts'
+import type { HttpReply } from '../../../../src/http/reply.ts'
 import { createLog } from '../../../../src/platform/log.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { QueryScheduler } from '../../../../src/query/service/scheduler.ts'

@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { expect, it, onTestFinished } from 'vitest'
-import type { AuditEntry } from '../../../../src/model/events/audit.ts'
+import type { AuditEntry } from '../../../../src/contracts/events/audit.ts'
 import { sendAuditEntries } from '../../../../src/server/audit/syslog-sender.ts'
 
 const entry: AuditEntry = {

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { batchLineEncoders } from '../../../../src/model/protocol/batch.ts'
-import { type AssignedPair, splitAssignment } from '../../../../src/model/protocol/probe-assignment.ts'
+import { batchLineEncoders } from '../../../../src/contracts/protocol/batch.ts'
+import { type AssignedPair, splitAssignment } from '../../../../src/contracts/protocol/probe-assignment.ts'
 import { ProbeAssigner } from '../../../../src/server/probes/assigner.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { IngestSession } from '../../../../src/store/ingest/session.ts'

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { expect, onTestFinished, test } from 'vitest'
 import { LAB_TIMEOUTS } from '../../../../lab/cluster/admin-connection.ts'
-import { formatConnectionName } from '../../../../src/model/protocol/connection-name.ts'
+import { formatConnectionName } from '../../../../src/contracts/protocol/connection-name.ts'
 import { EnrolledAgentCounter } from '../../../../src/server/ratelimit/enrolled-agent-counter.ts'
 import { connectRedis } from '../../../../src/store/client/connection.ts'
 import { REDIS_PORT } from '../../../../src/store/client/constants.ts'

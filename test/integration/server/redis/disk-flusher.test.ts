@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
-import type { ServerReport } from '../../../../src/model/cluster/server-report.ts'
-import { PROTOCOL_VERSION, PROTOCOL_VERSIONS } from '../../../../src/model/protocol/version.ts'
+import type { ServerReport } from '../../../../src/contracts/cluster/server-report.ts'
+import { PROTOCOL_VERSION, PROTOCOL_VERSIONS } from '../../../../src/contracts/protocol/version.ts'
 import { DiskFlusher } from '../../../../src/server/redis/disk-flusher.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { IngestSession } from '../../../../src/store/ingest/session.ts'

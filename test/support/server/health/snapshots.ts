@@ -1,5 +1,5 @@
-import { controllerReasons } from '../../../../src/model/messages/controller-reasons.ts'
-import { decodeServerStatus } from '../../../../src/model/messages/server-status.ts'
+import { controllerReasons } from '../../../../src/contracts/messages/controller-reasons.ts'
+import { decodeServerStatus } from '../../../../src/contracts/messages/server-status.ts'
 import type {
   ClusterObservation,
   HealthSnapshot,

@@ -3,10 +3,10 @@ import type {
   RedisReport,
   SentinelReport,
   ServerReport,
-} from '../../../../src/model/cluster/server-report.ts'
-import { controllerReasons } from '../../../../src/model/messages/controller-reasons.ts'
-import { unreachableReasons } from '../../../../src/model/messages/unreachable-reasons.ts'
-import { PROTOCOL_VERSION } from '../../../../src/model/protocol/version.ts'
+} from '../../../../src/contracts/cluster/server-report.ts'
+import { controllerReasons } from '../../../../src/contracts/messages/controller-reasons.ts'
+import { unreachableReasons } from '../../../../src/contracts/messages/unreachable-reasons.ts'
+import { PROTOCOL_VERSION } from '../../../../src/contracts/protocol/version.ts'
 import type { ControlDecisionInput } from '../../../../src/server/control/decide/types.ts'
 
 export const [A, B, C, D] = ['10.0.0.5', '10.0.0.6', '10.0.0.7', '10.0.0.8'] as const

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { toAlertEvent } from '../../../../src/model/alerts/alert-event.ts'
-import { NO_WIRING } from '../../../../src/model/alerts/diagnosis.ts'
+import { toAlertEvent } from '../../../../src/contracts/alerts/alert-event.ts'
+import { NO_WIRING } from '../../../../src/contracts/alerts/diagnosis.ts'
 import { AlertRouter } from '../../../../src/notifier/alerts/alert-router.ts'
 import { MAX_CONDITIONS } from '../../../../src/notifier/alerts/condition-table.ts'
 import { NetworkGraph } from '../../../../src/notifier/alerts/network-graph.ts'

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import { DRIVERS } from '../../../../src/model/devices/drivers.ts'
+import { DRIVERS } from '../../../../src/contracts/devices/drivers.ts'
 import { LoginGate } from '../../../../src/poller/commands/login-gate.ts'
 import { MemoryLoginLedger, StoredLoginLedger } from '../../../../src/poller/commands/login-ledger.ts'
 import { maskJsonText } from '../../../../src/poller/commands/mask-json.ts'

@@ -1,6 +1,9 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
-import { progressSteps } from '../../../../src/model/messages/progress.ts'
-import { ANONYMOUS_READER_TTL_MS, MAX_ANONYMOUS_READERS } from '../../../../src/model/protocol/read-access.ts'
+import { progressSteps } from '../../../../src/contracts/messages/progress.ts'
+import {
+  ANONYMOUS_READER_TTL_MS,
+  MAX_ANONYMOUS_READERS,
+} from '../../../../src/contracts/protocol/read-access.ts'
 import { AnonymousReaderLog } from '../../../../src/query/access/anonymous-reader-log.ts'
 import { findClearTextLockouts, findReaderLockouts } from '../../../../src/server/api/security/lockouts.ts'
 

@@ -1,11 +1,15 @@
 import { afterAll, describe, expect, it } from 'vitest'
 import { buildCommands } from '../../../../src/cli/commands/index.ts'
 import { findCommand } from '../../../../src/cli/parse/match.ts'
-import { type Alert, type AlertingStatus, withAcknowledgment } from '../../../../src/model/alerts/alert.ts'
-import { formatWarnings, isNotFoundWarning } from '../../../../src/model/messages/query-warnings.ts'
-import type { QueryRequest } from '../../../../src/model/protocol/local-api.ts'
-import type { StoreReader } from '../../../../src/model/queries/store-reader.ts'
-import { listRequiredScopes } from '../../../../src/model/settings/token-scopes.ts'
+import {
+  type Alert,
+  type AlertingStatus,
+  withAcknowledgment,
+} from '../../../../src/contracts/alerts/alert.ts'
+import { formatWarnings, isNotFoundWarning } from '../../../../src/contracts/messages/query-warnings.ts'
+import type { QueryRequest } from '../../../../src/contracts/protocol/local-api.ts'
+import type { StoreReader } from '../../../../src/contracts/queries/store-reader.ts'
+import { listRequiredScopes } from '../../../../src/contracts/settings/token-scopes.ts'
 import { tables } from '../../../../src/tables/index.ts'
 import { wrapText } from '../../../../src/text/format/wrap.ts'
 import { agent, FakeReader, HOUR, NOW, show } from '../../../support/query/fake-reader.ts'

@@ -1,7 +1,7 @@
 import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
-import { apiTokenSetting } from '../../../../src/model/settings/api-token.ts'
-import { listRequiredScopes } from '../../../../src/model/settings/token-scopes.ts'
+import { apiTokenSetting } from '../../../../src/contracts/settings/api-token.ts'
+import { listRequiredScopes } from '../../../../src/contracts/settings/token-scopes.ts'
 import { QueryWatchManager } from '../../../../src/query/rest/watch.ts'
 import { openRest, TestQueryServer } from '../../../support/rest.ts'
 

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import type { IntervalRecord } from '../../../../src/model/protocol/trace-history.ts'
-import { listRequiredScopes } from '../../../../src/model/settings/token-scopes.ts'
+import type { IntervalRecord } from '../../../../src/contracts/protocol/trace-history.ts'
+import { listRequiredScopes } from '../../../../src/contracts/settings/token-scopes.ts'
 import { REPLAY_LIMITS, replayPath } from '../../../../src/query/trace/history/replay.ts'
 import { createTracer } from '../../../../src/query/trace/request.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'

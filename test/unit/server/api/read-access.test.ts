@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import type { ServerReport } from '../../../../src/model/cluster/server-report.ts'
-import { PROTOCOL_VERSIONS } from '../../../../src/model/protocol/version.ts'
+import type { ServerReport } from '../../../../src/contracts/cluster/server-report.ts'
+import { PROTOCOL_VERSIONS } from '../../../../src/contracts/protocol/version.ts'
 import { createLog } from '../../../../src/platform/log.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { createAdminApi } from '../../../../src/server/api/routes.ts'

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import type { AuditEvent } from '../../../../src/model/events/audit.ts'
+import type { AuditEvent } from '../../../../src/contracts/events/audit.ts'
 import { DenialAggregator } from '../../../../src/server/audit/denial-aggregator.ts'
 
 const denial: AuditEvent = { user: 'bob', source: 'console', action: 'console login', result: 'denied' }

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { serverStatuses } from '../../../../src/model/messages/server-status.ts'
+import { serverStatuses } from '../../../../src/contracts/messages/server-status.ts'
 import { isCutOffReplica } from '../../../../src/server/control/decide/blocked-paths.ts'
 import { buildServerStatusRows } from '../../../../src/server/control/observe/server-status-table.ts'
 import { findClusterProblem } from './simulator/health.ts'

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { buildHealthSnapshot } from '../../../../src/app/cts-auth/health-snapshot.ts'
-import { encodeServerReport, serverReportSchema } from '../../../../src/model/protocol/peer-report.ts'
+import { encodeServerReport, serverReportSchema } from '../../../../src/contracts/protocol/peer-report.ts'
 import {
   buildServerStatusRows,
   formatEngineFooter,

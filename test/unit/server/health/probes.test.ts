@@ -1,6 +1,6 @@
 import { describe, expect, it, test } from 'vitest'
-import { healthReasons } from '../../../../src/model/messages/health-reasons.ts'
-import { decodeServerStatus } from '../../../../src/model/messages/server-status.ts'
+import { healthReasons } from '../../../../src/contracts/messages/health-reasons.ts'
+import { decodeServerStatus } from '../../../../src/contracts/messages/server-status.ts'
 import { buildHealthResponse, evaluateProbe, HEALTH_PROBES } from '../../../../src/server/health/probes.ts'
 import type { HealthSnapshot } from '../../../../src/server/health/types.ts'
 import { A, B, C, healthSnapshot, master, NOW, replica } from '../../../support/server/health/snapshots.ts'

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { assignedPairsSchema, toPairKey } from '../../../../src/model/protocol/probe-assignment.ts'
+import { assignedPairsSchema, toPairKey } from '../../../../src/contracts/protocol/probe-assignment.ts'
 import {
   mayHaveHostOnlyBridge,
   type ProbeNode,

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { serverStatuses } from '../../../../src/model/messages/server-status.ts'
-import type { ClusterView } from '../../../../src/model/protocol/local-api.ts'
+import { serverStatuses } from '../../../../src/contracts/messages/server-status.ts'
+import type { ClusterView } from '../../../../src/contracts/protocol/local-api.ts'
 import {
   agent,
   FakeReader,

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { AWAITING_FIRST_POLL } from '../../../../src/model/devices/poll-status.ts'
+import { AWAITING_FIRST_POLL } from '../../../../src/contracts/devices/poll-status.ts'
 import { NetworkModel } from '../../../../src/network/state/network-model.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import { inventoryBriefTable, osTable } from '../../../../src/tables/host/inventory.ts'

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { PROTOCOL_VERSIONS } from '../../../../src/model/protocol/version.ts'
+import { PROTOCOL_VERSIONS } from '../../../../src/contracts/protocol/version.ts'
 import { BASELINE_LIMITS, Baseline } from '../../../../src/network/reachability/baseline.ts'
 import { isAbandoned } from '../../../../src/network/reachability/baseline-learner.ts'
 import { MAX_OUTSIDE_PREFIXES } from '../../../../src/network/reachability/route-observer.ts'

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import type { AgentRecord } from '../../../../src/model/queries/store-reader.ts'
+import type { AgentRecord } from '../../../../src/contracts/queries/store-reader.ts'
 import { CheckSnapshot } from '../../../../src/network/state/snapshot.ts'
 import { findPathProbe, type ProbedPath } from '../../../../src/query/trace/path-probe.ts'
 import type { Row, StoredRow } from '../../../../src/tables/core/table.ts'

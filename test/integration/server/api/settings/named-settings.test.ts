@@ -1,8 +1,8 @@
 import { fastify } from 'fastify'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
-import { errorToProblem } from '../../../../../src/model/messages/error-http.ts'
-import { SETTING_WRITE_RPCS } from '../../../../../src/model/protocol/setting-writes.ts'
-import { NAMED_SETTINGS } from '../../../../../src/model/settings/registry.ts'
+import { errorToProblem } from '../../../../../src/contracts/messages/error-http.ts'
+import { SETTING_WRITE_RPCS } from '../../../../../src/contracts/protocol/setting-writes.ts'
+import { NAMED_SETTINGS } from '../../../../../src/contracts/settings/registry.ts'
 import {
   listSettingNames,
   registerNamedSettingRoutes,

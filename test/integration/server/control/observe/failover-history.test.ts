@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { MASTER_CHANGE_CAUSES } from '../../../../../src/model/messages/failover-causes.ts'
+import { MASTER_CHANGE_CAUSES } from '../../../../../src/contracts/messages/failover-causes.ts'
 import {
   formatFailoverHistory,
   readLastMasterChange,

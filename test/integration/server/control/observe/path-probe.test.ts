@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { createConnection, createServer } from 'node:net'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import { PEER_PORT } from '../../../../../src/model/protocol/peer.ts'
+import { PEER_PORT } from '../../../../../src/contracts/protocol/peer.ts'
 import { probePath } from '../../../../../src/server/control/observe/path-probe.ts'
 import { spliceSockets } from '../../../../../src/server/peers/replication-relay.ts'
 import { REDIS_PORT } from '../../../../../src/store/client/constants.ts'

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { decodeServerStatus } from '../../../../../src/model/messages/server-status.ts'
+import { decodeServerStatus } from '../../../../../src/contracts/messages/server-status.ts'
 import type { ServerStatusRow } from '../../../../../src/server/control/observe/server-status-table.ts'
 import { StatusAgeTracker } from '../../../../../src/server/control/observe/status-age-tracker.ts'
 import { buildStoreKeys } from '../../../../../src/store/client/keys.ts'

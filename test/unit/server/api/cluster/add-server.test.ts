@@ -3,11 +3,11 @@ import type {
   ClusterChangeProposal,
   PeerPollResult,
   ServerReport,
-} from '../../../../../src/model/cluster/server-report.ts'
-import { controllerReasons } from '../../../../../src/model/messages/controller-reasons.ts'
-import { EXIT_STATUS } from '../../../../../src/model/messages/exit-status.ts'
-import { type ProgressStep, progressSteps } from '../../../../../src/model/messages/progress.ts'
-import { unreachableReasons } from '../../../../../src/model/messages/unreachable-reasons.ts'
+} from '../../../../../src/contracts/cluster/server-report.ts'
+import { controllerReasons } from '../../../../../src/contracts/messages/controller-reasons.ts'
+import { EXIT_STATUS } from '../../../../../src/contracts/messages/exit-status.ts'
+import { type ProgressStep, progressSteps } from '../../../../../src/contracts/messages/progress.ts'
+import { unreachableReasons } from '../../../../../src/contracts/messages/unreachable-reasons.ts'
 import { applyServerList, type ServerListChange } from '../../../../../src/server/api/cluster/add-server.ts'
 import type { AdminCommandDeps } from '../../../../../src/server/api/core/deps.ts'
 import type { ProposalOutcome } from '../../../../../src/server/control/decide/proposal-outcome.ts'

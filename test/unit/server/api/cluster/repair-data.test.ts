@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import type { OwedData } from '../../../../../src/model/cluster/data-version.ts'
-import { progressSteps } from '../../../../../src/model/messages/progress.ts'
+import type { OwedData } from '../../../../../src/contracts/cluster/data-version.ts'
+import { progressSteps } from '../../../../../src/contracts/messages/progress.ts'
 import { repairDamagedData } from '../../../../../src/server/api/cluster/repair-data.ts'
 import { A, B, C, member, redis, view } from '../../../../support/server/model/reports.ts'
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import type { ServerReport } from '../../../../../src/model/cluster/server-report.ts'
-import { controllerReasons } from '../../../../../src/model/messages/controller-reasons.ts'
+import type { ServerReport } from '../../../../../src/contracts/cluster/server-report.ts'
+import { controllerReasons } from '../../../../../src/contracts/messages/controller-reasons.ts'
 import { findNonConvergenceReason } from '../../../../../src/server/api/core/convergence.ts'
 import { configuredServer } from '../../../../support/server/model/reports.ts'
 

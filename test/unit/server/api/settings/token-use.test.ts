@@ -1,5 +1,5 @@
 import { beforeEach, expect, it, vi } from 'vitest'
-import { TokenUseAggregator } from '../../../../../src/model/events/token-use-aggregator.ts'
+import { TokenUseAggregator } from '../../../../../src/contracts/events/token-use-aggregator.ts'
 import { TokenUseTracker } from '../../../../../src/server/api/settings/token-use.ts'
 
 const token = { name: 'ci', created: 7 }

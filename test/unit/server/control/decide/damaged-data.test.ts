@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import type { ServerReport } from '../../../../../src/model/cluster/server-report.ts'
+import type { ServerReport } from '../../../../../src/contracts/cluster/server-report.ts'
 import { decideNextAction } from '../../../../../src/server/control/decide/decide.ts'
 import {
   A,

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { canLoadFrom } from '../../../../../src/model/cluster/engine.ts'
-import { controllerReasons } from '../../../../../src/model/messages/controller-reasons.ts'
+import { canLoadFrom } from '../../../../../src/contracts/cluster/engine.ts'
+import { controllerReasons } from '../../../../../src/contracts/messages/controller-reasons.ts'
 import { decideNextAction } from '../../../../../src/server/control/decide/decide.ts'
 import { ConditionTimers } from '../../../../../src/server/control/observe/condition-timers.ts'
 import {

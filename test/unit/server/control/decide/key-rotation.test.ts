@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import type { ClusterKeyReport } from '../../../../../src/model/cluster/cluster-key.ts'
-import { controllerReasons } from '../../../../../src/model/messages/controller-reasons.ts'
+import type { ClusterKeyReport } from '../../../../../src/contracts/cluster/cluster-key.ts'
+import { controllerReasons } from '../../../../../src/contracts/messages/controller-reasons.ts'
 import { decideNextAction } from '../../../../../src/server/control/decide/decide.ts'
 import { decideKeyStep, evaluateClusterKey } from '../../../../../src/server/control/decide/key-rotation.ts'
 import type { ControlDecisionInput } from '../../../../../src/server/control/decide/types.ts'

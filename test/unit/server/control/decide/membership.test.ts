@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import type { PeerPollResult } from '../../../../../src/model/cluster/server-report.ts'
+import type { PeerPollResult } from '../../../../../src/contracts/cluster/server-report.ts'
 import type { ControlAction } from '../../../../../src/server/control/decide/types.ts'
 import {
   A,

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { controllerReasons } from '../../../../../src/model/messages/controller-reasons.ts'
+import { controllerReasons } from '../../../../../src/contracts/messages/controller-reasons.ts'
 import {
   collectMemberReports,
   collectReports,

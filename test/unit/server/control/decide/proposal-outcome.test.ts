@@ -1,6 +1,9 @@
 import { expect, test } from 'vitest'
-import type { ClusterChangeProposal, ServerReport } from '../../../../../src/model/cluster/server-report.ts'
-import { controllerReasons } from '../../../../../src/model/messages/controller-reasons.ts'
+import type {
+  ClusterChangeProposal,
+  ServerReport,
+} from '../../../../../src/contracts/cluster/server-report.ts'
+import { controllerReasons } from '../../../../../src/contracts/messages/controller-reasons.ts'
 import {
   findProposalOutcome,
   listJoiningServers,

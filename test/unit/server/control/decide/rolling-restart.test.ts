@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
-import type { RedisReport } from '../../../../../src/model/cluster/server-report.ts'
-import { controllerReasons } from '../../../../../src/model/messages/controller-reasons.ts'
-import { PROTOCOL_VERSIONS } from '../../../../../src/model/protocol/version.ts'
+import type { RedisReport } from '../../../../../src/contracts/cluster/server-report.ts'
+import { controllerReasons } from '../../../../../src/contracts/messages/controller-reasons.ts'
+import { PROTOCOL_VERSIONS } from '../../../../../src/contracts/protocol/version.ts'
 import { decideNextAction } from '../../../../../src/server/control/decide/decide.ts'
 import type { ControlAction, ControlDecisionInput } from '../../../../../src/server/control/decide/types.ts'
 import {

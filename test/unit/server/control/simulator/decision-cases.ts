@@ -1,5 +1,5 @@
 import { expect } from 'vitest'
-import type { ControllerReason } from '../../../../../src/model/messages/controller-reasons.ts'
+import type { ControllerReason } from '../../../../../src/contracts/messages/controller-reasons.ts'
 import { decideNextAction } from '../../../../../src/server/control/decide/decide.ts'
 import type { ControlAction, ControlDecisionInput } from '../../../../../src/server/control/decide/types.ts'
 import {

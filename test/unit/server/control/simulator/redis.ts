@@ -1,6 +1,6 @@
 import type { ClusterSecrets } from '../../../../../src/config/secrets.ts'
-import type { RedisReport } from '../../../../../src/model/cluster/server-report.ts'
-import { PEER_PORT } from '../../../../../src/model/protocol/peer.ts'
+import type { RedisReport } from '../../../../../src/contracts/cluster/server-report.ts'
+import { PEER_PORT } from '../../../../../src/contracts/protocol/peer.ts'
 import type { RedisConfigParams } from '../../../../../src/server/redis/config.ts'
 import { REDIS_PORT } from '../../../../../src/store/client/constants.ts'
 import { ModelAccounts, type Password, toPassword } from './accounts.ts'

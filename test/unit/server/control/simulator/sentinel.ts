@@ -1,5 +1,5 @@
 import type { ClusterSecrets } from '../../../../../src/config/secrets.ts'
-import type { SentinelReport } from '../../../../../src/model/cluster/server-report.ts'
+import type { SentinelReport } from '../../../../../src/contracts/cluster/server-report.ts'
 import type { SentinelConfigParams } from '../../../../../src/server/redis/config.ts'
 import { REDIS_PORT, SENTINEL_PORT } from '../../../../../src/store/client/constants.ts'
 import { ModelAccounts, type Password, toPassword } from './accounts.ts'

@@ -1,6 +1,6 @@
 import type { Keyring } from '../../../../../src/config/keyring.ts'
 import type { ClusterSecrets } from '../../../../../src/config/secrets.ts'
-import type { StoreEngine } from '../../../../../src/model/cluster/engine.ts'
+import type { StoreEngine } from '../../../../../src/contracts/cluster/engine.ts'
 import type { PersistedClusterState } from '../../../../../src/server/peers/state-file.ts'
 import type { RedisConfigParams, SentinelConfigParams } from '../../../../../src/server/redis/config.ts'
 import { SimulatedDaemon } from './daemon.ts'

@@ -6,7 +6,7 @@ import type {
   PeerPollResult,
   RedisReport,
   ServerReport,
-} from '../../../../../src/model/cluster/server-report.ts'
+} from '../../../../../src/contracts/cluster/server-report.ts'
 import type { ControlDecisionInput } from '../../../../../src/server/control/decide/types.ts'
 import {
   A,
