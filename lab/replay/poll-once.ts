@@ -1,5 +1,5 @@
 import { RowDiffer } from '../../src/agent/diff/differ.ts'
-import type { DeviceSession, PollResult } from '../../src/poller/driver.ts'
+import type { DeviceSession, PollResult } from '../../src/collect/driver.ts'
 
 /** Polls both scopes. Throws if a row would never reach the store, because the diff stage rejects it. */
 export async function pollOnce(session: DeviceSession): Promise<[state: PollResult, tables: PollResult]> {

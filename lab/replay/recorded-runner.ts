@@ -1,5 +1,5 @@
+import type { ShowCommand } from '../../src/collect/vendors/vendor.ts'
 import type { CommandAnswer, CommandRunner } from '../../src/poller/commands/runner.ts'
-import type { ShowCommand } from '../../src/poller/vendors/vendor.ts'
 
 /** By command: the text that the device printed, or an element of eAPI's `result`. */
 export type RecordedCommands = Readonly<Record<string, unknown>>

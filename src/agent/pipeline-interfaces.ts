@@ -3,12 +3,12 @@
  * the right. Acknowledgments, requests for a full sync and probe assignments are the only feedback.
  */
 
+import type { ChangeAges } from '../collect/linux/core/linux-table.ts'
 import type { Batch } from '../contracts/protocol/batch.ts'
 import type { DocumentKind, SampleData } from '../contracts/protocol/samples.ts'
 import type { AgentReportedInfo, CollectionFailure } from '../contracts/queries/store-reader.ts'
 import type { TableSource } from '../tables/core/source-definitions.ts'
 import type { Row, Table } from '../tables/core/table.ts'
-import type { ChangeAges } from '../tables/linux/core/linux-table.ts'
 
 /**
  * Produces table rows for a RowSink: the TableCollector on a node, or synthetic data in tests and benchmarks.

@@ -1,6 +1,6 @@
+import type { PortCounters } from '../collect/driver.ts'
 import { batchLineEncoders } from '../contracts/protocol/batch.ts'
 import { isSampleInterfaceName } from '../contracts/protocol/samples.ts'
-import type { PortCounters } from './driver.ts'
 
 /** The store would reject the whole batch for one value that is not a whole number. */
 const isCount = (value: bigint | number | undefined): boolean =>

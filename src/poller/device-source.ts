@@ -1,12 +1,4 @@
 import type { RowSource } from '../agent/pipeline-interfaces.ts'
-import { POLL_INTERVALS_MS, type PollStatus } from '../contracts/devices/poll-status.ts'
-import type { AgentReportedInfo } from '../contracts/queries/store-reader.ts'
-import { describeUnexpectedError, errorMessage, isProgrammingError, type Logger } from '../platform/log.ts'
-import type { Row } from '../tables/core/table.ts'
-import { truncatePrintable } from '../text/format/table.ts'
-import { POLL_TIMEOUTS_MS, runBoundedPoll } from './bounded-poll.ts'
-import { DeviceContact } from './device-contact.ts'
-import { DeviceTables, type TableSink } from './device-tables.ts'
 import {
   type DeviceSession,
   DeviceUnreachableError,
@@ -15,7 +7,15 @@ import {
   LoginWithheldError,
   type PollResult,
   type PollScope,
-} from './driver.ts'
+} from '../collect/driver.ts'
+import { POLL_INTERVALS_MS, type PollStatus } from '../contracts/devices/poll-status.ts'
+import type { AgentReportedInfo } from '../contracts/queries/store-reader.ts'
+import { describeUnexpectedError, errorMessage, isProgrammingError, type Logger } from '../platform/log.ts'
+import type { Row } from '../tables/core/table.ts'
+import { truncatePrintable } from '../text/format/table.ts'
+import { POLL_TIMEOUTS_MS, runBoundedPoll } from './bounded-poll.ts'
+import { DeviceContact } from './device-contact.ts'
+import { DeviceTables, type TableSink } from './device-tables.ts'
 import { PollTimer } from './poll-timer.ts'
 
 /** A heartbeat interval, a poll interval and a move fit in this time. Older rows are stale. */

@@ -1,11 +1,11 @@
 import { CollectionHealth } from '../agent/collect/collection-health.ts'
 import type { RowSink } from '../agent/pipeline-interfaces.ts'
+import type { PollScope, TableReading } from '../collect/driver.ts'
 import { AWAITING_FIRST_POLL } from '../contracts/devices/poll-status.ts'
 import type { AgentReportedInfo } from '../contracts/queries/store-reader.ts'
 import type { Row, Table } from '../tables/core/table.ts'
 import { getTableTitle, tables } from '../tables/index.ts'
 import { linkTable } from '../tables/link/link.ts'
-import type { PollScope, TableReading } from './driver.ts'
 import { LinkKeeper } from './link-keeper.ts'
 
 const WITHDRAWN_REASON = 'the device no longer provides it. If that is intended, add the device again'

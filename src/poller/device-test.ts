@@ -1,3 +1,4 @@
+import { LoginRefusedError, type PollResult } from '../collect/driver.ts'
 import { MAX_REASON_CHARS } from '../contracts/devices/poll-status.ts'
 import {
   type DeviceTestRequest,
@@ -8,7 +9,6 @@ import { errorMessage } from '../platform/log.ts'
 import { getTableTitle, queryableTableTitles } from '../tables/index.ts'
 import { truncatePrintable } from '../text/format/table.ts'
 import { runBoundedPoll } from './bounded-poll.ts'
-import { LoginRefusedError, type PollResult } from './driver.ts'
 import type { SessionOpener } from './drivers.ts'
 
 /** Leaves time for the reply. */

@@ -1,3 +1,6 @@
+import { type DeviceSession, DeviceUnreachableError, LoginRefusedError } from '../collect/driver.ts'
+import { VENDORS } from '../collect/vendors/index.ts'
+import type { Vendor } from '../collect/vendors/vendor.ts'
 import { isSnmpLogin, type Login } from '../contracts/devices/credential.ts'
 import type { DeviceEndpoint } from '../contracts/devices/device.ts'
 import { describeLoginMismatch, getTransport } from '../contracts/devices/drivers.ts'
@@ -10,10 +13,7 @@ import type { LoginLedger } from './commands/login-ledger.ts'
 import type { CommandRunner } from './commands/runner.ts'
 import { CommandSession } from './commands/session.ts'
 import { SshRunner } from './commands/ssh-runner.ts'
-import { type DeviceSession, DeviceUnreachableError, LoginRefusedError } from './driver.ts'
 import { snmpDriver } from './snmp/snmp-driver.ts'
-import { VENDORS } from './vendors/index.ts'
-import type { Vendor } from './vendors/vendor.ts'
 
 interface DeviceAccess {
   readonly endpoint: DeviceEndpoint

@@ -1,5 +1,5 @@
+import type { TableReading } from '../collect/driver.ts'
 import type { Row } from '../tables/core/table.ts'
-import type { TableReading } from './driver.ts'
 
 /** Covers two `tables` polls, each of which reads the fields again. */
 const MAX_KEPT_MS = 150_000

@@ -1,4 +1,4 @@
-import type { DeviceSession, PollScope, TableReading } from '../../src/poller/driver.ts'
+import type { DeviceSession, PollScope, TableReading } from '../../src/collect/driver.ts'
 import type { Row, Table } from '../../src/tables/core/table.ts'
 import { routeTable } from '../../src/tables/l3/route.ts'
 import { linkTable } from '../../src/tables/link/link.ts'

@@ -1,4 +1,4 @@
-import type { SnmpColumn, SnmpReader, SnmpValue } from '../../src/poller/snmp/reader.ts'
+import type { SnmpColumn, SnmpReader, SnmpValue } from '../../src/collect/snmp/reader.ts'
 
 export type SnmpObjects = Record<string, SnmpValue>
 

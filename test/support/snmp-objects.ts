@@ -1,7 +1,7 @@
 /** Builds the objects of small devices, and polls them through a FakeSnmpReader. */
 
-import type { PollResult, TableReading } from '../../src/poller/driver.ts'
-import type { SnmpValue } from '../../src/poller/snmp/reader.ts'
+import type { PollResult, TableReading } from '../../src/collect/driver.ts'
+import type { SnmpValue } from '../../src/collect/snmp/reader.ts'
 import { SnmpSession } from '../../src/poller/snmp/session.ts'
 import type { Row } from '../../src/tables/core/table.ts'
 import { FakeSnmpReader, type SnmpObjects } from './fake-snmp-reader.ts'

@@ -1,16 +1,16 @@
 import { SourcePollState, toSourceKey } from '../../../src/agent/collect/source-poll-state.ts'
 import { readTableSource } from '../../../src/agent/sources/read-source.ts'
 import { ThrottledLog } from '../../../src/agent/throttled-log.ts'
+import { linuxContainerdTable } from '../../../src/collect/linux/host/containerd.ts'
+import { linuxDockerTables } from '../../../src/collect/linux/host/docker.ts'
+import { linuxInventoryTables } from '../../../src/collect/linux/host/inventory.ts'
+import { linuxNtpTable } from '../../../src/collect/linux/host/ntp.ts'
+import { linuxSensorsTable } from '../../../src/collect/linux/host/sensors.ts'
+import { linuxTables } from '../../../src/collect/linux/index.ts'
 import type { CollectionFailure } from '../../../src/contracts/queries/store-reader.ts'
 import { createLog, errorMessage } from '../../../src/platform/log.ts'
 import type { Row } from '../../../src/tables/core/table.ts'
 import { getTableTitle } from '../../../src/tables/index.ts'
-import { linuxContainerdTable } from '../../../src/tables/linux/host/containerd.ts'
-import { linuxDockerTables } from '../../../src/tables/linux/host/docker.ts'
-import { linuxInventoryTables } from '../../../src/tables/linux/host/inventory.ts'
-import { linuxNtpTable } from '../../../src/tables/linux/host/ntp.ts'
-import { linuxSensorsTable } from '../../../src/tables/linux/host/sensors.ts'
-import { linuxTables } from '../../../src/tables/linux/index.ts'
 
 const TIMEOUT_MS = 20_000
 /** These describe the machine that runs the lab, and not the node. */

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
+import type { ChangeAges, LinuxTableDefinition } from '../../collect/linux/core/linux-table.ts'
 import type { TableSource } from '../../tables/core/source-definitions.ts'
 import type { Row } from '../../tables/core/table.ts'
-import type { ChangeAges, LinuxTableDefinition } from '../../tables/linux/core/linux-table.ts'
 import type { RowSink } from '../pipeline-interfaces.ts'
 import type { NetlinkEventQueue } from '../sources/netlink-monitor.ts'
 

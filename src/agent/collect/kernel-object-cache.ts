@@ -1,4 +1,7 @@
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
+import { JsonArrayStream } from '../../collect/linux/core/json-stream.ts'
+import type { LinuxTableDefinition } from '../../collect/linux/core/linux-table.ts'
+import { trackSkippedEntries } from '../../collect/linux/core/skipped-entries.ts'
 import type {
   JsonObject,
   KernelEvent,
@@ -6,9 +9,6 @@ import type {
   NetlinkSource,
 } from '../../tables/core/source-definitions.ts'
 import type { Row } from '../../tables/core/table.ts'
-import { JsonArrayStream } from '../../tables/linux/core/json-stream.ts'
-import type { LinuxTableDefinition } from '../../tables/linux/core/linux-table.ts'
-import { trackSkippedEntries } from '../../tables/linux/core/skipped-entries.ts'
 import type { RowSink } from '../pipeline-interfaces.ts'
 import type { CommandOutputSink, SourceReadResult } from '../sources/exec.ts'
 

@@ -1,11 +1,11 @@
+import type { LinuxTableDefinition } from '../../collect/linux/core/linux-table.ts'
+import { trackSkippedEntries } from '../../collect/linux/core/skipped-entries.ts'
 import { describeError, errorMessage } from '../../platform/log.ts'
 import {
   formatTableSource,
   type KernelEvent,
   type TableSource,
 } from '../../tables/core/source-definitions.ts'
-import type { LinuxTableDefinition } from '../../tables/linux/core/linux-table.ts'
-import { trackSkippedEntries } from '../../tables/linux/core/skipped-entries.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import type { RowSink, SourceListener } from '../pipeline-interfaces.ts'
 import { execCommand } from '../sources/exec.ts'

@@ -1,9 +1,9 @@
+import type { ChangeAges } from '../../collect/linux/core/linux-table.ts'
 import { BatchPayloadBuilder } from '../../contracts/protocol/batch.ts'
 import type { AgentReportedInfo, CollectionFailure } from '../../contracts/queries/store-reader.ts'
 import { describeError, type Logger } from '../../platform/log.ts'
 import { formatRowKey, type Row, type Table } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
-import type { ChangeAges } from '../../tables/linux/core/linux-table.ts'
 import { truncateToFitHeartbeat } from '../collect/collection-health.ts'
 import { NtpSyncState } from '../identity/clock-tracking.ts'
 import type {

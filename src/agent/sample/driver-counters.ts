@@ -1,3 +1,4 @@
+import { IS_PORT_FUNCTION } from '../../collect/linux/link/port.ts'
 import {
   type DriverSample,
   HARDWARE_COUNTERS,
@@ -6,7 +7,6 @@ import {
   type SampleData,
 } from '../../contracts/protocol/samples.ts'
 import type { ExecCommand } from '../../tables/core/source-definitions.ts'
-import { IS_PORT_FUNCTION } from '../../tables/linux/link/port.ts'
 
 /**
  * Prints the driver's own counters and the IEEE and RMON groups, which need ethtool 5.13 and a physical

@@ -1,7 +1,7 @@
+import { parseSensorReadings, sensorsSource } from '../../collect/linux/host/sensors.ts'
+import { parseSmonctlReadings, smonctlSource } from '../../collect/linux/host/smonctl.ts'
+import { moduleSource } from '../../collect/linux/link/port.ts'
 import type { SensorSample } from '../../contracts/protocol/samples.ts'
-import { parseSensorReadings, sensorsSource } from '../../tables/linux/host/sensors.ts'
-import { parseSmonctlReadings, smonctlSource } from '../../tables/linux/host/smonctl.ts'
-import { moduleSource } from '../../tables/linux/link/port.ts'
 import type { SampleSink, SourceListener } from '../pipeline-interfaces.ts'
 import { parseOptics } from './optics.ts'
 

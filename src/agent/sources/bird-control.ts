@@ -1,9 +1,9 @@
 import { readdir } from 'node:fs/promises'
 import { connect } from 'node:net'
 import { basename, join } from 'node:path'
+import { formatBirdHeader } from '../../collect/linux/core/bird.ts'
 import { errorMessage } from '../../platform/log.ts'
 import type { BirdSource } from '../../tables/core/source-definitions.ts'
-import { formatBirdHeader } from '../../tables/linux/core/bird.ts'
 import type { SourceReadResult } from './exec.ts'
 
 /** Where Debian's and Red Hat's packages, Calico and a build from source put their control sockets. */

@@ -1,6 +1,4 @@
 import { open } from 'node:fs/promises'
-import { findExecutable } from '../../platform/native/spawn.ts'
-import { ALL_FRR_DAEMONS, type FrrVtySource, toVtyshCommand } from '../../tables/core/source-definitions.ts'
 import {
   FRR_NOTHING_CONFIGURED_PATTERN,
   FRR_UNKNOWN_COMMAND_PATTERN,
@@ -8,7 +6,9 @@ import {
   formatFrrDaemonHeader,
   formatFrrPathspaceHeader,
   VTYSH_NO_DAEMON_PATTERN,
-} from '../../tables/linux/core/frr.ts'
+} from '../../collect/linux/core/frr.ts'
+import { findExecutable } from '../../platform/native/spawn.ts'
+import { ALL_FRR_DAEMONS, type FrrVtySource, toVtyshCommand } from '../../tables/core/source-definitions.ts'
 import { commandEnvironment, execCommand, type SourceReadResult } from './exec.ts'
 
 /** A wrapper such as `docker exec` starts several processes per call, so a result is cached for 3 polls. */

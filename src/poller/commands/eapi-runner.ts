@@ -1,6 +1,6 @@
 import { z } from 'zod'
+import type { ShowCommand } from '../../collect/vendors/vendor.ts'
 import type { PasswordLogin } from '../../contracts/devices/credential.ts'
-import type { ShowCommand } from '../vendors/vendor.ts'
 import { AnswerLimitError, buildRunCmds, EapiClient } from './eapi-client.ts'
 import type { CommandAnswer, CommandRunner } from './runner.ts'
 import { sendShowCommands } from './show-guard.ts'

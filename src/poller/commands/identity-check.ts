@@ -1,4 +1,4 @@
-import { LoginWithheldError } from '../driver.ts'
+import { LoginWithheldError } from '../../collect/driver.ts'
 
 interface IdentityOptions {
   readonly pin: string | undefined

@@ -1,6 +1,11 @@
 import { randomUUID } from 'node:crypto'
+import {
+  LoginAbortedError,
+  LoginQueuedError,
+  LoginRefusedError,
+  LoginWithheldError,
+} from '../../collect/driver.ts'
 import { errorMessage } from '../../platform/log.ts'
-import { LoginAbortedError, LoginQueuedError, LoginRefusedError, LoginWithheldError } from '../driver.ts'
 import {
   applyResult,
   countRefusals,

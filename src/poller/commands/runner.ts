@@ -1,4 +1,4 @@
-import type { ShowCommand } from '../vendors/vendor.ts'
+import type { ShowCommand } from '../../collect/vendors/vendor.ts'
 
 export type CommandAnswer =
   /** eAPI gives a decoded value for a `json` command. Everything else is a string. */

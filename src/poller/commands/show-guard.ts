@@ -1,4 +1,4 @@
-import type { ShowCommand } from '../vendors/vendor.ts'
+import type { ShowCommand } from '../../collect/vendors/vendor.ts'
 import type { CommandAnswer } from './runner.ts'
 
 /** EOS reads a lone `$` as "all". */

@@ -1,13 +1,13 @@
 import { createHash } from 'node:crypto'
 import type { Socket } from 'node:net'
 import ssh2, { type Algorithms, type AnyAuthMethod, type Client, type ParsedKey } from 'ssh2'
-import type { UserLogin } from '../../contracts/devices/credential.ts'
 import {
   DeviceUnreachableError,
   LoginAbortedError,
   LoginRefusedError,
   LoginWithheldError,
-} from '../driver.ts'
+} from '../../collect/driver.ts'
+import type { UserLogin } from '../../contracts/devices/credential.ts'
 import { type TransportOptions, toUnreachableError } from './transport.ts'
 
 /** Offered last, for old devices. The host key signs the negotiation, so no third party can force them. */

@@ -1,8 +1,8 @@
 /** What the runners for eAPI and SSH have in common. */
 
+import { DeviceUnreachableError } from '../../collect/driver.ts'
+import type { ShowCommand, Vendor } from '../../collect/vendors/vendor.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
-import { DeviceUnreachableError } from '../driver.ts'
-import type { ShowCommand, Vendor } from '../vendors/vendor.ts'
 import type { IdentityCheck } from './identity-check.ts'
 import type { TransportLimits } from './limits.ts'
 import type { DeviceLogins } from './login-gate.ts'

@@ -1,7 +1,7 @@
 import snmp from 'net-snmp'
+import type { SnmpColumn, SnmpReader, SnmpValue } from '../../collect/snmp/reader.ts'
 import type { SnmpLogin } from '../../contracts/devices/credential.ts'
 import type { DeviceEndpoint } from '../../contracts/devices/device.ts'
-import type { SnmpColumn, SnmpReader, SnmpValue } from './reader.ts'
 import { ColumnWalk } from './transport/column-walk.ts'
 import { ERROR_STATUS, type Reply, SnmpRequester, WAITS_MS, type Waits } from './transport/requester.ts'
 import { toValue } from './transport/values.ts'

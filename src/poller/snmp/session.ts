@@ -1,3 +1,62 @@
+import {
+  type DeviceSession,
+  DeviceUnreachableError,
+  LoginRefusedError,
+  type PollResult,
+  type PollScope,
+  type TableReading,
+} from '../../collect/driver.ts'
+import { NOT_PROVIDED } from '../../collect/readings.ts'
+import {
+  type DeviceAddresses,
+  IP_SCALARS,
+  readAddresses,
+  toAddressReading,
+  toForwardingReading,
+} from '../../collect/snmp/addresses.ts'
+import { readBgp } from '../../collect/snmp/bgp.ts'
+import { CachedValue } from '../../collect/snmp/cached-value.ts'
+import { readCounters, readHardwareCounters, readSpeeds } from '../../collect/snmp/counters.ts'
+import type { SensorCatalog } from '../../collect/snmp/entity-sensors.ts'
+import { INTERFACE_COLUMNS, type InterfaceDirectory, parseInterfaces } from '../../collect/snmp/interfaces.ts'
+import {
+  type Chassis,
+  readChassis,
+  toBoardReading,
+  toBriefReading,
+  toOsReading,
+} from '../../collect/snmp/inventory.ts'
+import { type BondMembers, LACP_COLUMNS, readBondMembers } from '../../collect/snmp/lag.ts'
+import {
+  LINK_FIELDS,
+  type LinkStates,
+  parseLinkStates,
+  STATUS_COLUMNS,
+  toLinkReading,
+  toPortReading,
+} from '../../collect/snmp/links.ts'
+import { readLldp } from '../../collect/snmp/lldp.ts'
+import { readMacs } from '../../collect/snmp/macs.ts'
+import {
+  type Columns,
+  createEmptyColumns,
+  MibReader,
+  type TablePresence,
+} from '../../collect/snmp/mib-reader.ts'
+import { readNeighbors } from '../../collect/snmp/neighbors.ts'
+import {
+  OSPF_NEIGHBOR_COLUMNS,
+  OSPF_SCALARS,
+  OSPF_SETTING_COLUMNS,
+  OSPF_STATE_COLUMNS,
+  toOspfReading,
+} from '../../collect/snmp/ospf.ts'
+import type { SnmpReader } from '../../collect/snmp/reader.ts'
+import { readRouteEntries } from '../../collect/snmp/route-entries.ts'
+import { toRouteReading } from '../../collect/snmp/routes.ts'
+import { readSensors } from '../../collect/snmp/sensors.ts'
+import { parseSystem, SYSTEM_SCALARS, type SystemInfo } from '../../collect/snmp/system.ts'
+import { type Bridge, NO_BRIDGE, readBridge, toVlanReading } from '../../collect/snmp/vlans.ts'
 import type { Table } from '../../tables/core/table.ts'
 import { boardInventoryTable, inventoryBriefTable, osTable } from '../../tables/host/inventory.ts'
 import { sensorsTable } from '../../tables/host/sensors.ts'
@@ -12,54 +71,6 @@ import { lldpTable } from '../../tables/link/lldp.ts'
 import { physicalPortTable } from '../../tables/link/port.ts'
 import { bgpTable } from '../../tables/routing/bgp.ts'
 import { ospfTable } from '../../tables/routing/ospf.ts'
-import {
-  type DeviceSession,
-  DeviceUnreachableError,
-  LoginRefusedError,
-  type PollResult,
-  type PollScope,
-  type TableReading,
-} from '../driver.ts'
-import { NOT_PROVIDED } from '../readings.ts'
-import {
-  type DeviceAddresses,
-  IP_SCALARS,
-  readAddresses,
-  toAddressReading,
-  toForwardingReading,
-} from './mibs/addresses.ts'
-import { readBgp } from './mibs/bgp.ts'
-import { CachedValue } from './mibs/cached-value.ts'
-import { readCounters, readHardwareCounters, readSpeeds } from './mibs/counters.ts'
-import type { SensorCatalog } from './mibs/entity-sensors.ts'
-import { INTERFACE_COLUMNS, type InterfaceDirectory, parseInterfaces } from './mibs/interfaces.ts'
-import { type Chassis, readChassis, toBoardReading, toBriefReading, toOsReading } from './mibs/inventory.ts'
-import { type BondMembers, LACP_COLUMNS, readBondMembers } from './mibs/lag.ts'
-import {
-  LINK_FIELDS,
-  type LinkStates,
-  parseLinkStates,
-  STATUS_COLUMNS,
-  toLinkReading,
-  toPortReading,
-} from './mibs/links.ts'
-import { readLldp } from './mibs/lldp.ts'
-import { readMacs } from './mibs/macs.ts'
-import { type Columns, createEmptyColumns, MibReader, type TablePresence } from './mibs/mib-reader.ts'
-import { readNeighbors } from './mibs/neighbors.ts'
-import {
-  OSPF_NEIGHBOR_COLUMNS,
-  OSPF_SCALARS,
-  OSPF_SETTING_COLUMNS,
-  OSPF_STATE_COLUMNS,
-  toOspfReading,
-} from './mibs/ospf.ts'
-import { readRouteEntries } from './mibs/route-entries.ts'
-import { toRouteReading } from './mibs/routes.ts'
-import { readSensors } from './mibs/sensors.ts'
-import { parseSystem, SYSTEM_SCALARS, type SystemInfo } from './mibs/system.ts'
-import { type Bridge, NO_BRIDGE, readBridge, toVlanReading } from './mibs/vlans.ts'
-import type { SnmpReader } from './reader.ts'
 
 /** The tables of each scope, with causes before effects. */
 const SCOPE_TABLES: Readonly<Record<PollScope, readonly Table[]>> = {

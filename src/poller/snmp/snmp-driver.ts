@@ -1,5 +1,5 @@
+import type { DeviceDriver } from '../../collect/driver.ts'
 import type { SnmpLogin } from '../../contracts/devices/credential.ts'
-import type { DeviceDriver } from '../driver.ts'
 import { SnmpClient } from './client.ts'
 import { SnmpSession } from './session.ts'
 

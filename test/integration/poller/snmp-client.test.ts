@@ -7,8 +7,8 @@ import {
   type Misbehavior,
 } from '../../../lab/snmp/fake-agent.ts'
 import { V2C_LOGIN, V3_LOGIN } from '../../../lab/snmp/snmpd-config.ts'
+import { DeviceUnreachableError, LoginRefusedError } from '../../../src/collect/driver.ts'
 import type { SnmpLogin } from '../../../src/contracts/devices/credential.ts'
-import { DeviceUnreachableError, LoginRefusedError } from '../../../src/poller/driver.ts'
 import { type ClientLimits, SnmpClient } from '../../../src/poller/snmp/client.ts'
 
 const UPTIME = '1.3.6.1.2.1.1.3.0'

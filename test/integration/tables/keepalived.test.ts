@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process'
 import { expect, it } from 'vitest'
 import { findNetworkBlocker } from '../../../lab/cluster/netns.ts'
-import { KeepalivedParser, keepalivedSource } from '../../../src/tables/linux/routing/keepalived.ts'
+import { KeepalivedParser, keepalivedSource } from '../../../src/collect/linux/routing/keepalived.ts'
 import { skip } from '../../setup/skip.ts'
 
 /** The service is enabled. The fake daemon is a script of that name, which reports its start and waits. */

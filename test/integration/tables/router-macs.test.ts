@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process'
 import { expect, it } from 'vitest'
 import { findNetworkBlocker } from '../../../lab/cluster/netns.ts'
-import { unresolvedNexthopSource } from '../../../src/tables/linux/routing/router-macs.ts'
+import { unresolvedNexthopSource } from '../../../src/collect/linux/routing/router-macs.ts'
 import { skip } from '../../setup/skip.ts'
 import { getLinuxTable } from '../../support/tables/fixtures.ts'
 

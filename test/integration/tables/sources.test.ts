@@ -5,10 +5,10 @@ import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { buildDriverCountersCommand, parseDriverCounters } from '../../../src/agent/sample/driver-counters.ts'
 import { parseOptics } from '../../../src/agent/sample/optics.ts'
+import { nftablesSource } from '../../../src/collect/linux/filter/netfilter.ts'
+import { parseSensorReadings } from '../../../src/collect/linux/host/sensors.ts'
 import type { ExecSource } from '../../../src/tables/core/source-definitions.ts'
 import { findTable } from '../../../src/tables/index.ts'
-import { nftablesSource } from '../../../src/tables/linux/filter/netfilter.ts'
-import { parseSensorReadings } from '../../../src/tables/linux/host/sensors.ts'
 import { captured, caseFixture, getLinuxTable, handwritten } from '../../support/tables/fixtures.ts'
 
 /** Standard Debian tools that the scripts need. A directory of fake programs contains nothing else. */

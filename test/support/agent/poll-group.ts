@@ -4,7 +4,7 @@ import { CollectionHealth } from '../../../src/agent/collect/collection-health.t
 import { TablePollGroup } from '../../../src/agent/collect/poll-group.ts'
 import type { RowSink } from '../../../src/agent/pipeline-interfaces.ts'
 import { ThrottledLog } from '../../../src/agent/throttled-log.ts'
-import type { LinuxTableDefinition } from '../../../src/tables/linux/core/linux-table.ts'
+import type { LinuxTableDefinition } from '../../../src/collect/linux/core/linux-table.ts'
 import { createRowSink, recordingLog } from './helpers.ts'
 
 /** Creates a group for one table without dependencies. It is stopped after the test. */

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import type { LinuxTableDefinition } from '../../../src/collect/linux/core/linux-table.ts'
+import { linuxTables } from '../../../src/collect/linux/index.ts'
 import type { Row, StoredRow, TableQuerySpec } from '../../../src/tables/core/table.ts'
-import type { LinuxTableDefinition } from '../../../src/tables/linux/core/linux-table.ts'
-import { linuxTables } from '../../../src/tables/linux/index.ts'
 
 /**
  * Output captured on a leaf built from network namespaces: a bridge, VXLAN and MACVLAN interfaces, and two

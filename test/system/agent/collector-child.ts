@@ -4,7 +4,7 @@
  */
 
 import { TableCollector } from '../../../src/agent/collect/collector.ts'
-import type { LinuxTableDefinition } from '../../../src/tables/linux/core/linux-table.ts'
+import type { LinuxTableDefinition } from '../../../src/collect/linux/core/linux-table.ts'
 import { createRowSink } from '../../support/agent/helpers.ts'
 
 const print = (value: object) => process.stdout.write(`${JSON.stringify(value)}\n`)

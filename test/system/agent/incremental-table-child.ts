@@ -12,9 +12,9 @@ import { promisify } from 'node:util'
 import { TableCollector } from '../../../src/agent/collect/collector.ts'
 import { RowDiffer } from '../../../src/agent/diff/differ.ts'
 import { commandEnvironment } from '../../../src/agent/sources/exec.ts'
+import { linuxTables } from '../../../src/collect/linux/index.ts'
 import { parseBatchPayload } from '../../../src/contracts/protocol/batch.ts'
 import { type ExecCommand, formatTableSource } from '../../../src/tables/core/source-definitions.ts'
-import { linuxTables } from '../../../src/tables/linux/index.ts'
 import { createRandom, generateChanges, SETUP_COMMANDS } from './random-changes.ts'
 
 const [bursts = 1, size = 1, bufferBytes] = process.argv.slice(2).map(Number)

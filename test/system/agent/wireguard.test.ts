@@ -1,8 +1,8 @@
 import { execFileSync, spawn } from 'node:child_process'
 import { expect, it, onTestFinished } from 'vitest'
+import { createLinuxWireguardTable } from '../../../src/collect/linux/l3/wireguard.ts'
 import { findExecutable } from '../../../src/platform/native/spawn.ts'
 import type { ExecSource } from '../../../src/tables/core/source-definitions.ts'
-import { createLinuxWireguardTable } from '../../../src/tables/linux/l3/wireguard.ts'
 import { skip } from '../../setup/skip.ts'
 
 const POLL = { timeout: 30_000, interval: 250 }

@@ -6,11 +6,11 @@
 import { createInterface } from 'node:readline'
 import { V3_LOGIN } from '../../../lab/snmp/snmpd-config.ts'
 import { TableCollector } from '../../../src/agent/collect/collector.ts'
+import type { TableReading } from '../../../src/collect/driver.ts'
+import { linuxTables } from '../../../src/collect/linux/index.ts'
 import { errorMessage } from '../../../src/platform/log.ts'
-import type { TableReading } from '../../../src/poller/driver.ts'
 import { snmpDriver } from '../../../src/poller/snmp/snmp-driver.ts'
 import type { Row } from '../../../src/tables/core/table.ts'
-import { linuxTables } from '../../../src/tables/linux/index.ts'
 import { createRowSink, recordingLog } from '../../support/agent/helpers.ts'
 
 const names = process.argv.slice(2)

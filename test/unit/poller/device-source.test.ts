@@ -1,15 +1,15 @@
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
-import { AWAITING_FIRST_POLL } from '../../../src/contracts/devices/poll-status.ts'
-import { evaluateLiveness, getLastContact } from '../../../src/network/state/agent-liveness.ts'
-import { findLoginStanding } from '../../../src/poller/commands/login-budget.ts'
-import { DeviceSource } from '../../../src/poller/device-source.ts'
-import { DeviceTables } from '../../../src/poller/device-tables.ts'
 import {
   DeviceUnreachableError,
   LoginQueuedError,
   LoginRefusedError,
   LoginWithheldError,
-} from '../../../src/poller/driver.ts'
+} from '../../../src/collect/driver.ts'
+import { AWAITING_FIRST_POLL } from '../../../src/contracts/devices/poll-status.ts'
+import { evaluateLiveness, getLastContact } from '../../../src/network/state/agent-liveness.ts'
+import { findLoginStanding } from '../../../src/poller/commands/login-budget.ts'
+import { DeviceSource } from '../../../src/poller/device-source.ts'
+import { DeviceTables } from '../../../src/poller/device-tables.ts'
 import { linkTable } from '../../../src/tables/link/link.ts'
 import { FakeDevice } from '../../support/fake-device.ts'
 

@@ -39,8 +39,9 @@ const allowedImports: Record<string, readonly string[]> = {
   'src/server/auth': ['server/audit', 'contracts', 'platform', 'text'],
   'src/server/backup': ['store', 'contracts', 'config', 'platform', 'text'],
   'src/server/health': ['http', 'store', 'contracts', 'tables', 'platform', 'text'],
-  'src/agent': ['store', 'contracts', 'http', 'tables', 'config', 'platform', 'text'],
-  'src/poller': ['agent', 'store', 'contracts', 'http', 'tables', 'config', 'platform', 'text'],
+  'src/collect': ['contracts', 'tables', 'platform', 'text'],
+  'src/agent': ['collect', 'store', 'contracts', 'http', 'tables', 'config', 'platform', 'text'],
+  'src/poller': ['agent', 'collect', 'store', 'contracts', 'http', 'tables', 'config', 'platform', 'text'],
   'src/notifier': ['network/cabling', 'store', 'contracts', 'tables', 'config', 'platform', 'text'],
   'src/container': ['contracts', 'config', 'platform', 'text'],
   'src/support': ['store', 'config', 'platform'],
@@ -179,8 +180,8 @@ describe('imports', () => {
 
 describe('single responsibility', () => {
   it('only the agent loads the table parsers', () => {
-    const agent = /^src\/(tables\/linux\/|agent\/|app\/netq-agent\.ts$)/
-    const others = imports.filter(({ from, to }) => to.startsWith('src/tables/linux/') && !agent.test(from))
+    const agent = /^src\/(collect\/linux\/|agent\/|app\/netq-agent\.ts$)/
+    const others = imports.filter(({ from, to }) => to.startsWith('src/collect/linux/') && !agent.test(from))
     expect(others.filter(({ from }) => !from.startsWith('lab/')).map(({ where }) => where)).toEqual([])
   })
 

@@ -9,7 +9,7 @@ import { describe, expect, it } from 'vitest'
 
 const root = resolve(import.meta.dirname, '../../..')
 /**
- * Exempt: `model` maps the text of earlier releases, `tables` and `poller/vendors` parse other programs, and
+ * Exempt: `model` maps the text of earlier releases, `tables` and `collect/vendors` parse other programs, and
  * `text` formats text.
  */
 const EXEMPT = /^src\/(model|tables|poller\/vendors|text)\//
@@ -46,10 +46,10 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
   'src/agent/sample/driver-counters.ts': { why: 'a script of its own', literals: ['/^port /m'] },
   'src/poller/commands/eapi-runner.ts': { why: "eAPI's errors", literals: ['*'] },
   'src/poller/commands/mask-json.ts': { why: "keys of devices' JSON", literals: ['*'] },
-  'src/poller/snmp/mibs/interfaces.ts': { why: "devices' interface names and sysDescr", literals: ['*'] },
-  'src/poller/snmp/mibs/inventory.ts': { why: "devices' sysDescr", literals: ['*'] },
-  'src/poller/snmp/mibs/entity-sensors.ts': { why: "devices' sensor names", literals: ['*'] },
-  'src/poller/snmp/mibs/routes.ts': { why: "devices' interface names", literals: ['/^(null|nu) ?0$/i'] },
+  'src/collect/snmp/interfaces.ts': { why: "devices' interface names and sysDescr", literals: ['*'] },
+  'src/collect/snmp/inventory.ts': { why: "devices' sysDescr", literals: ['*'] },
+  'src/collect/snmp/entity-sensors.ts': { why: "devices' sensor names", literals: ['*'] },
+  'src/collect/snmp/routes.ts': { why: "devices' interface names", literals: ['/^(null|nu) ?0$/i'] },
   'src/agent/probe/fping.ts': { why: 'fping', literals: ['*'] },
   'src/agent/sources/vtysh-wrapper.ts': { why: "SONiC's vtysh, and Docker", literals: ['*'] },
   'src/query/topology/tiers.ts': { why: 'names of ports and hosts', literals: ['*'] },

@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import type { LinuxTableDefinition } from '../../../src/collect/linux/core/linux-table.ts'
 import { formatTableSource, type TableSource } from '../../../src/tables/core/source-definitions.ts'
 import type { Row, Table } from '../../../src/tables/core/table.ts'
-import type { LinuxTableDefinition } from '../../../src/tables/linux/core/linux-table.ts'
 import { NOW } from '../../support/query/fake-reader.ts'
 import { getLinuxTable } from '../../support/tables/fixtures.ts'
 

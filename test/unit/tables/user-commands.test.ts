@@ -3,11 +3,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { UserCommandRunner } from '../../../src/agent/user-commands.ts'
+import { linuxServicesTable } from '../../../src/collect/linux/host/services.ts'
 import { readNetqConfig } from '../../../src/config/netq-yml.ts'
 import { readFileIfExists } from '../../../src/platform/files.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
 import { servicesTable } from '../../../src/tables/host/services.ts'
-import { linuxServicesTable } from '../../../src/tables/linux/host/services.ts'
 import { renderRows } from '../../support/tables/fixtures.ts'
 
 function node(yml: string) {

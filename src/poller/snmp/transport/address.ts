@@ -1,6 +1,6 @@
 import { lookup } from 'node:dns/promises'
 import { isIP, isIPv6, SocketAddress } from 'node:net'
-import { DeviceUnreachableError } from '../../driver.ts'
+import { DeviceUnreachableError } from '../../../collect/driver.ts'
 
 const LOOKUP_TIMEOUT_MS = 5000
 const REFRESH_INTERVAL_MS = 60_000

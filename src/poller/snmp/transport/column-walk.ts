@@ -1,5 +1,5 @@
 import type { Varbind } from 'net-snmp'
-import type { SnmpValue } from '../reader.ts'
+import type { SnmpValue } from '../../../collect/snmp/reader.ts'
 import { TAG, toValue } from './values.ts'
 
 /** The progress of a walk in one column. OIDs may come in any order, as long as they are new. */

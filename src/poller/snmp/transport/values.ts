@@ -1,5 +1,5 @@
 import type { Varbind } from 'net-snmp'
-import type { SnmpValue } from '../reader.ts'
+import type { SnmpValue } from '../../../collect/snmp/reader.ts'
 
 export const TAG = { null: 0x05, counter64: 0x46, noSuchObject: 0x80, endOfMibView: 0x82 } as const
 

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { expect, it, vi } from 'vitest'
 import { readTableSource } from '../../../../src/agent/sources/read-source.ts'
 import { readViaVtysh } from '../../../../src/agent/sources/vtysh-wrapper.ts'
-import { bgpSummarySource } from '../../../../src/tables/linux/routing/bgp.ts'
+import { bgpSummarySource } from '../../../../src/collect/linux/routing/bgp.ts'
 import { createTempDir } from '../../../support/agent/helpers.ts'
 import { getLinuxTable } from '../../../support/tables/fixtures.ts'
 

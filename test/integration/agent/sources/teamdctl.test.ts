@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { readTableSource } from '../../../../src/agent/sources/read-source.ts'
-import { parseTeams, teamSource } from '../../../../src/tables/linux/link/team.ts'
+import { parseTeams, teamSource } from '../../../../src/collect/linux/link/team.ts'
 import { createTempDir } from '../../../support/agent/helpers.ts'
 
 /** Uses stand-ins for SONiC's programs. `test/machines/kernel-daemons.test.ts` has a real teamd. */

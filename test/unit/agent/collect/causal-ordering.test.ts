@@ -1,9 +1,9 @@
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { CausalOrdering } from '../../../../src/agent/collect/causal-ordering.ts'
-import { createLinuxConfigTables } from '../../../../src/tables/linux/config/config.ts'
-import type { LinuxTableDefinition } from '../../../../src/tables/linux/core/linux-table.ts'
-import { linuxRouteTable } from '../../../../src/tables/linux/l3/route.ts'
-import { linuxBgpDetailsTable } from '../../../../src/tables/linux/routing/bgp.ts'
+import { createLinuxConfigTables } from '../../../../src/collect/linux/config/config.ts'
+import type { LinuxTableDefinition } from '../../../../src/collect/linux/core/linux-table.ts'
+import { linuxRouteTable } from '../../../../src/collect/linux/l3/route.ts'
+import { linuxBgpDetailsTable } from '../../../../src/collect/linux/routing/bgp.ts'
 import { createRowSink, sampleTable } from '../../../support/agent/helpers.ts'
 
 const link = sampleTable('link', ['ip'], ['link'])

@@ -5,10 +5,10 @@ import type { TablePollGroup } from '../../../../src/agent/collect/poll-group.ts
 import type { RowSink } from '../../../../src/agent/pipeline-interfaces.ts'
 import { execCommand } from '../../../../src/agent/sources/exec.ts'
 import { readTableSource } from '../../../../src/agent/sources/read-source.ts'
+import { parseJsonObjects } from '../../../../src/collect/linux/core/json.ts'
+import type { LinuxTableDefinition } from '../../../../src/collect/linux/core/linux-table.ts'
 import type { ExecSource } from '../../../../src/tables/core/source-definitions.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
-import { parseJsonObjects } from '../../../../src/tables/linux/core/json.ts'
-import type { LinuxTableDefinition } from '../../../../src/tables/linux/core/linux-table.ts'
 import { createTempDir, sampleTable } from '../../../support/agent/helpers.ts'
 import { createPollGroup } from '../../../support/agent/poll-group.ts'
 

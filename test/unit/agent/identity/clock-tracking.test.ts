@@ -7,8 +7,8 @@ import {
   readUptimeMs,
 } from '../../../../src/agent/identity/clock-tracking.ts'
 import { ThrottledLog } from '../../../../src/agent/throttled-log.ts'
+import { linuxNtpTable } from '../../../../src/collect/linux/host/ntp.ts'
 import { ntpTable } from '../../../../src/tables/host/ntp.ts'
-import { linuxNtpTable } from '../../../../src/tables/linux/host/ntp.ts'
 import { recordingLog, sampleTable } from '../../../support/agent/helpers.ts'
 import { caseFixture } from '../../../support/tables/fixtures.ts'
 

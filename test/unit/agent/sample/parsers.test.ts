@@ -3,9 +3,9 @@ import { parseDriverCounters, toHardwareCounters } from '../../../../src/agent/s
 import { parseOptics } from '../../../../src/agent/sample/optics.ts'
 import { PendingSamples } from '../../../../src/agent/sample/pending-samples.ts'
 import { createTableSampler } from '../../../../src/agent/sample/table-sampler.ts'
+import { sensorsSource } from '../../../../src/collect/linux/host/sensors.ts'
+import { smonctlSource } from '../../../../src/collect/linux/host/smonctl.ts'
 import { parseSampleDocument } from '../../../../src/contracts/protocol/samples.ts'
-import { sensorsSource } from '../../../../src/tables/linux/host/sensors.ts'
-import { smonctlSource } from '../../../../src/tables/linux/host/smonctl.ts'
 import { recordingLog } from '../../../support/agent/helpers.ts'
 import { handwritten } from '../../../support/tables/fixtures.ts'
 

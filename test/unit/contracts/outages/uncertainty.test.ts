@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest'
+import { linuxTables } from '../../../../src/collect/linux/index.ts'
 import {
   EVENT_UNCERTAINTY_MS,
   getUncertaintyMs,
   ORDERING_MS,
 } from '../../../../src/contracts/outages/uncertainty.ts'
-import { linuxTables } from '../../../../src/tables/linux/index.ts'
 
 test('a table counts as event-driven only if the agent subscribes to its changes', () => {
   const prompt = linuxTables.filter(({ name }) => getUncertaintyMs(name) === EVENT_UNCERTAINTY_MS)

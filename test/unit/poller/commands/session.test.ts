@@ -1,8 +1,8 @@
 import { afterEach, describe, expect, it, vi } from 'vitest'
+import type { PollScope } from '../../../../src/collect/driver.ts'
+import type { ShowCommand, Vendor } from '../../../../src/collect/vendors/vendor.ts'
 import type { CommandAnswer } from '../../../../src/poller/commands/runner.ts'
 import { CommandSession } from '../../../../src/poller/commands/session.ts'
-import type { PollScope } from '../../../../src/poller/driver.ts'
-import type { ShowCommand, Vendor } from '../../../../src/poller/vendors/vendor.ts'
 import { configTable } from '../../../../src/tables/host/config.ts'
 import { linkTable } from '../../../../src/tables/link/link.ts'
 

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it, vi } from 'vitest'
-import { DeviceUnreachableError, LoginRefusedError } from '../../../../src/poller/driver.ts'
-import type { SnmpValue } from '../../../../src/poller/snmp/reader.ts'
+import { DeviceUnreachableError, LoginRefusedError } from '../../../../src/collect/driver.ts'
+import type { SnmpValue } from '../../../../src/collect/snmp/reader.ts'
 import { formatRowKey, getFieldType } from '../../../../src/tables/core/table.ts'
 import {
   address,

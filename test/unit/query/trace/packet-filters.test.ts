@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { linuxRulesetTable } from '../../../../src/tables/linux/filter/ruleset.ts'
+import { linuxRulesetTable } from '../../../../src/collect/linux/filter/ruleset.ts'
 import { putChain } from '../../../support/query/fake-rulesets.ts'
 import { leafSpine, overlay, trace, traceJson } from './helpers.ts'
 

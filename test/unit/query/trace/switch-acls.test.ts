@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { createLinuxPacketFilterTable } from '../../../../src/tables/linux/filter/packet-filter.ts'
-import { linuxRulesetTable } from '../../../../src/tables/linux/filter/ruleset.ts'
+import { createLinuxPacketFilterTable } from '../../../../src/collect/linux/filter/packet-filter.ts'
+import { linuxRulesetTable } from '../../../../src/collect/linux/filter/ruleset.ts'
 import type { FakeNetwork } from '../../../support/query/fake-network.ts'
 import { getMac, leafSpine, overlay, traceJson } from './helpers.ts'
 

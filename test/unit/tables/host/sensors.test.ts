@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
+import { linuxSensorsTable } from '../../../../src/collect/linux/host/sensors.ts'
 import { sensorsTable } from '../../../../src/tables/host/sensors.ts'
-import { linuxSensorsTable } from '../../../../src/tables/linux/host/sensors.ts'
 import { handwritten, renderRows } from '../../../support/tables/fixtures.ts'
 
 /** Modeled on the kernel's hwmon and power_supply classes, which the capture machine lacks. */

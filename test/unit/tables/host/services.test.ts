@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
+import { linuxServicesTable } from '../../../../src/collect/linux/host/services.ts'
 import type { StoredRow } from '../../../../src/tables/core/table.ts'
 import { servicesTable } from '../../../../src/tables/host/services.ts'
-import { linuxServicesTable } from '../../../../src/tables/linux/host/services.ts'
 import { captured, renderRows } from '../../../support/tables/fixtures.ts'
 
 /**

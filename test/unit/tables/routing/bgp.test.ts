@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest'
 import { RowDiffer } from '../../../../src/agent/diff/differ.ts'
-import type { Row } from '../../../../src/tables/core/table.ts'
 import {
   linuxBgpDetailsTable,
   linuxBgpPrefixesTable,
   linuxBgpTable,
-} from '../../../../src/tables/linux/routing/bgp.ts'
+} from '../../../../src/collect/linux/routing/bgp.ts'
+import type { Row } from '../../../../src/tables/core/table.ts'
 import { bgpDetailsTable, bgpTable } from '../../../../src/tables/routing/bgp.ts'
 import { captured, renderRows } from '../../../support/tables/fixtures.ts'
 

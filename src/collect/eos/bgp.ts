@@ -1,0 +1,133 @@
+import { BGP_STATE_SHUT_DOWN } from '../../tables/routing/bgp.ts'
+import { isLinkLocal } from '../../text/net/ip.ts'
+import { DEFAULT_VRF } from '../readings.ts'
+import type { BgpSession } from '../vendors/bgp.ts'
+import { type ConfigSection, findSections, flattenConfig } from '../vendors/config.ts'
+import { type ParsedEntries, parseEach, toSortedSet } from '../vendors/rows.ts'
+import {
+  type Fields,
+  getAt,
+  memoizeLast,
+  requireObject,
+  requireValue,
+  toAsn,
+  toBoolean,
+  toEntries,
+  toInteger,
+  toIp,
+  toList,
+  toObject,
+  toText,
+} from '../vendors/values.ts'
+import { listAddresses, routesIpv6 } from './addresses.ts'
+import { convertBgpText } from './bgp-text.ts'
+import type { EosOutputs } from './commands.ts'
+import { parseConfig } from './config.ts'
+import { listKnownInterfaces, toInterfaceName } from './interfaces.ts'
+
+const PREFIX_FIELDS = {
+  ipv4Unicast: 'prefixesReceived',
+  ipv6Unicast: 'v6PrefixesReceived',
+  l2VpnEvpn: 'evpnReceived',
+}
+/** The JSON form has the numbers of RFC 5880. */
+const BFD_STATES = ['admindown', 'down', 'init', 'up']
+
+function listPeers(output: unknown): readonly Fields[] {
+  if (output === undefined) return []
+  if (typeof output === 'string') return convertBgpText(output)
+  return toEntries(requireObject(output, 'vrfs')).flatMap(([vrf, entry]) =>
+    toList(requireValue(getAt(entry, 'peerList'), '"peerList"')).map((peer) => ({ ...toObject(peer), vrf })),
+  )
+}
+
+/** `show ip bgp neighbors` omits the sessions over IPv6, which include the unnumbered ones. */
+export const parseBgpSessions = memoizeLast((outputs: EosOutputs): ParsedEntries<BgpSession> | undefined => {
+  const config = parseConfig(outputs.config)
+  const [bgp] = findSections(config, /^router bgp (\S+)$/).values()
+  const peers = [...listPeers(outputs.bgp), ...listPeers(outputs.bgp6)]
+  const { items, leftOut } = parseEach(peers, (peer) => toSession(peer, bgp))
+  if (items.some(({ details }) => String(details.peerAddress).includes(':'))) return { items, leftOut }
+  const lines = bgp ? flattenConfig(bgp) : []
+  const configured = new Set(
+    lines.flatMap(({ text }) => /^neighbor (interface \S+|\S*:\S*) /.exec(text)?.[1] ?? []),
+  )
+  // Without the configuration, a routed port that has only a link-local address suggests a session.
+  const ports = config ? [] : listKnownInterfaces(outputs).filter(({ type }) => type !== 'eth')
+  const unnumbered = ports.filter((port) => {
+    const addresses = listAddresses(port)
+    // The VLAN interface of each layer 3 VNI has such an address too.
+    return (
+      !port.name.startsWith('Vlan') &&
+      addresses.length === 1 &&
+      addresses[0]!.ip.includes(':') &&
+      isLinkLocal(addresses[0]!.ip)
+    )
+  })
+  const unlisted = configured.size + (outputs.bgp6 === undefined ? unnumbered.length : 0)
+  const mayHaveSessions = unlisted > 0 || (outputs.bgp6 === undefined && ports.some(routesIpv6))
+  return items.length === 0 && mayHaveSessions ? undefined : { items, leftOut: leftOut + unlisted }
+})
+
+/** Not every release gives the reason for which a session is idle. */
+function isShutDownInConfig(peer: Fields, bgp: ConfigSection | undefined): boolean {
+  const vrf = toText(peer.vrf) ?? DEFAULT_VRF
+  const own = vrf === DEFAULT_VRF ? bgp : findSections(bgp, /^vrf (\S+)$/).get(vrf)
+  const has = (section: ConfigSection | undefined, line: string) =>
+    section?.children.some(({ text }) => text === line) === true
+  return (
+    has(own, `neighbor ${toText(peer.peerAddress)} shutdown`) ||
+    has(bgp, `neighbor ${toText(peer.peerGroupName)} shutdown`) ||
+    has(own, 'shutdown')
+  )
+}
+
+function toSession(peer: Fields, bgp: ConfigSection | undefined): BgpSession {
+  const [address, zone] = requireValue(toText(peer.peerAddress), '"peerAddress"').split('%')
+  const peerAddress = requireValue(toIp(address), '"peerAddress"')
+  const isUp = requireValue(toText(peer.state), '"state"') === 'Established'
+  const idleReason = toText(peer.idleReason ?? peer.peerStateIdleReason)
+  const reason = toText(peer.establishFailHint) ?? idleReason
+  // A shutdown by the peer starts with `Cease`, and is a failure here.
+  const isShutDown =
+    peer.state === 'Idle' && (/^admin/i.test(idleReason ?? reason ?? '') || isShutDownInConfig(peer, bgp))
+  const capabilities = toEntries(getAt(peer, 'neighborCapabilities', 'multiprotocolCaps'))
+  const listFamilies = (flag: string) =>
+    capabilities.length === 0
+      ? undefined
+      : toSortedSet(capabilities.flatMap(([family, flags]) => (toBoolean(getAt(flags, flag)) ? family : [])))
+  const [sent, received] = [listFamilies('advertised'), listFamilies('received')]
+  const prefixes = Object.entries(PREFIX_FIELDS).flatMap(([family, field]) => {
+    const count = toInteger(peer[field])
+    // A family that is not in use has the count 0 too.
+    const isUsed = count || (sent?.includes(family) && received?.includes(family))
+    return isUp && isUsed && count !== undefined ? [[family, count] as const] : []
+  })
+  const transitions = toInteger(peer.establishedTransitions)
+  return {
+    vrf: toText(peer.vrf) ?? DEFAULT_VRF,
+    peerName: toInterfaceName(zone) ?? peerAddress,
+    asn: toAsn(peer.localAsn),
+    peerAsn: toAsn(peer.asn),
+    state: isUp ? 'established' : isShutDown ? BGP_STATE_SHUT_DOWN : 'failed',
+    reason,
+    prefixes: new Map(prefixes),
+    details: {
+      routerId: toIp(peer.localRouterId),
+      peerRouterId: toIp(peer.routerId),
+      localAddress: toIp(toText(peer.updateSource)?.split('%')[0]),
+      peerAddress,
+      holdTime: isUp ? toInteger(peer.holdTime) : null,
+      keepalive: isUp ? toInteger(peer.keepaliveTime) : null,
+      configuredHoldTime: toInteger(peer.configHoldTime),
+      configuredKeepalive: toInteger(peer.configKeepaliveTime),
+      // A session that is down has received nothing, which is no mismatch.
+      sentFamilies: isUp ? sent : null,
+      receivedFamilies: isUp ? received : null,
+      timesEstablished: transitions,
+      timesDropped: transitions && transitions - (isUp ? 1 : 0),
+      bfd:
+        typeof peer.bfdState === 'number' ? BFD_STATES[peer.bfdState] : toText(peer.bfdState)?.toLowerCase(),
+    },
+  }
+}

@@ -1,0 +1,61 @@
+import { defineSysctlSource, type JsonObject } from '../../../tables/core/source-definitions.ts'
+import type { Row } from '../../../tables/core/table.ts'
+import { forwardingTable } from '../../../tables/l3/forwarding.ts'
+import { getBoolean, getNumber, getString } from '../core/json-getters.ts'
+import { defineLinuxTable } from '../core/linux-table.ts'
+import { parseSysctls } from '../core/sysctl.ts'
+import { interfaceSource, type LinuxLink, parseInterfaces } from '../link/interface-source.ts'
+
+const FORWARDING_SYSCTLS: readonly string[] = [
+  ...['forwarding', 'rp_filter', 'arp_ignore', 'proxy_arp'].map((name) => `net/ipv4/conf/*/${name}`),
+  ...['all/forwarding', '*/force_forwarding', '*/disable_ipv6'].map((name) => `net/ipv6/conf/${name}`),
+]
+
+/** The kernel does not announce `arp_ignore`, and `disable_ipv6` only by removing addresses. */
+const sysctlSource = defineSysctlSource('forwarding', FORWARDING_SYSCTLS, {
+  triggers: ['netconf', 'link', 'address'],
+})
+
+export const linuxForwardingTable = defineLinuxTable(forwardingTable, {
+  sources: [interfaceSource, sysctlSource],
+  parse: ([interfaces, output]) => {
+    const sysctls = parseSysctls(output)
+    return parseInterfaces(interfaces ?? '[]').map((link) => toForwardingRow(link, sysctls))
+  },
+})
+
+function toForwardingRow(link: LinuxLink, sysctls: ReadonlyMap<string, number>): Row {
+  const read = (family: string, setting: string, name = link.name) =>
+    sysctls.get(`net/${family}/conf/${name}/${setting}`) ?? null
+  const readWithAll = (setting: string) => {
+    const own = read('ipv4', setting)
+    return own === null ? null : Math.max(own, read('ipv4', setting, 'all') ?? 0)
+  }
+  const port: JsonObject = link.masterKind === 'bridge' ? link.port : {}
+  const vxlan: JsonObject = link.kind === 'vxlan' ? link.data : {}
+  return {
+    interface: link.name,
+    // Writing `all` or `ip_forward` overwrites the value of every interface, which alone decides.
+    ipv4Forwarding: toFlag(read('ipv4', 'forwarding')),
+    // For IPv6, the interface's own `forwarding` only selects host or router behavior in neighbor discovery.
+    ipv6Forwarding: toFlag(read('ipv6', 'force_forwarding') || read('ipv6', 'forwarding', 'all')),
+    ipv6Disabled: toFlag(read('ipv6', 'disable_ipv6')),
+    rpFilter: readWithAll('rp_filter'),
+    arp: !link.flags.includes('NOARP'),
+    arpIgnore: readWithAll('arp_ignore'),
+    proxyArp: toFlag(readWithAll('proxy_arp')),
+    portState: getString(port, 'state') ?? null,
+    isolated: getBoolean(port, 'isolated') ?? null,
+    locked: getBoolean(port, 'locked') ?? null,
+    hairpin: getBoolean(port, 'hairpin') ?? null,
+    portLearning: getBoolean(port, 'learning') ?? null,
+    flood: getBoolean(port, 'flood') ?? null,
+    broadcastFlood: getBoolean(port, 'bcast_flood') ?? null,
+    neighborSuppression: getBoolean(port, 'neigh_suppress') ?? null,
+    udpPort: getNumber(vxlan, 'port') ?? null,
+    ttl: getNumber(vxlan, 'ttl') || null,
+    underlay: getString(vxlan, 'link') ?? null,
+  }
+}
+
+const toFlag = (value: number | null): boolean | null => (value === null ? null : value !== 0)

@@ -1,0 +1,183 @@
+import type {
+  JsonObject,
+  KernelEvent,
+  KernelObjectKind,
+  TableSource,
+} from '../../../tables/core/source-definitions.ts'
+import type { Row } from '../../../tables/core/table.ts'
+import { DISCARD_ROUTE_LABELS, isLoopbackOrLinkLocal, routeTable } from '../../../tables/l3/route.ts'
+import { naturalCompare } from '../../../text/format/natural-sort.ts'
+import { getNumber, getObject, getObjectList, getString, getStringList } from '../core/json-getters.ts'
+import { defineIncrementalTable, type IncrementalTableSpec } from '../core/linux-table.ts'
+import { interfaceSource, parseInterfaces } from '../link/interface-source.ts'
+import { expandNexthopGroup, indexNexthops, type NexthopObjects, nexthopSource } from './nexthops.ts'
+import { createRouteTableLookup, defineTableNameSource } from './route-tables.ts'
+
+// Dump each family separately, because `table all` otherwise includes MPLS and other non-IP routes. The
+// kernel sends no event for IPv4 routes removed with their link or address, so those changes trigger a dump.
+const routeSource = (version: 4 | 6): TableSource => ({
+  kind: 'netlink',
+  argv: ['ip', `-${version}`, '-d', '-j', 'route', 'show', 'table', 'all'],
+  triggers: ['link', 'address'],
+  objectKind: `ipv${version}-route`,
+  requiredFields: ['dst'],
+})
+const sources: readonly TableSource[] = [
+  routeSource(4),
+  routeSource(6),
+  interfaceSource,
+  nexthopSource,
+  defineTableNameSource('route table names', ['link', 'address']),
+]
+
+/** Route types that the kernel creates automatically for every address. */
+const IGNORED_TYPES = new Set(['broadcast', 'multicast', 'anycast'])
+
+const incremental: IncrementalTableSpec = {
+  dependsOn: 'link',
+  groupKey: (item, kind) => {
+    const dst = getString(item, 'dst')!
+    if (IGNORED_TYPES.has(getRouteType(item)) || isLoopbackOrLinkLocal(dst)) return undefined
+    const from = getString(item, 'from')
+    return from === undefined ? toPrefix(dst, kind) : `${toPrefix(dst, kind)} from ${from}`
+  },
+  isEssential: (item) => getString(item, 'protocol') === 'kernel' || getString(item, 'dst') === 'default',
+  applyEvent: applyRouteEvent,
+  createRowBuilder: ([, , interfaces, nexthops, tableNames], allRoutes) => {
+    const findTable = createRouteTableLookup(parseInterfaces(interfaces ?? '[]'), tableNames)
+    // The prefix keeps the routes of a policy routing table out of the default VRF.
+    const vrf = (table: string) => findTable(table).vrf ?? `table-${findTable(table).name}`
+    const objects = indexNexthops(allRoutes, nexthops)
+    return (prefix, items) => mergeRows(items.map((item) => toRouteRow(item, { prefix, vrf, objects })))
+  },
+}
+
+export const linuxRouteTable = defineIncrementalTable(routeTable, incremental, { sources, requiredSource: 2 })
+
+interface RouteContext {
+  readonly prefix: string
+  readonly vrf: (table: string) => string
+  readonly objects: NexthopObjects
+}
+
+function toRouteRow(item: JsonObject, { prefix, vrf, objects }: RouteContext): Row {
+  const hops = getHops(item, objects)
+  const type = hops.some((hop) => 'blackhole' in hop) ? 'blackhole' : getRouteType(item)
+  const protocol = getString(item, 'protocol') ?? ''
+  const notes = formatRouteNotes(item)
+  return {
+    vrf: vrf(getString(item, 'table') ?? 'main'),
+    prefix,
+    type,
+    metric: getNumber(item, 'metric') ?? 0,
+    origin: type === 'local' || (type === 'unicast' && protocol === 'kernel' && !hops.some(hasGateway)),
+    protocol,
+    nexthops: DISCARD_ROUTE_LABELS[type] ? [] : hops.map((hop) => formatHop(hop, notes)).sort(naturalCompare),
+  }
+}
+
+/** iproute2 before 5.0 prints the type without a key. */
+function getRouteType(item: JsonObject): string {
+  return getString(item, 'type') ?? getString(item, '') ?? 'unicast'
+}
+
+function toPrefix(dst: string, kind: KernelObjectKind): string {
+  if (dst === 'default') return kind === 'ipv4-route' ? '0.0.0.0/0' : '::/0'
+  return dst.includes('/') ? dst : `${dst}/${kind === 'ipv4-route' ? 32 : 128}`
+}
+
+/**
+ * Applies an event to the routes of one prefix. The kernel identifies a route by table, TOS and metric,
+ * unless routes were appended. For appended IPv6 routes, an event can describe either the delta or the
+ * remainder, so that case forces a dump. Deleting an unknown route is a no-op: the dump ran after its
+ * removal.
+ */
+function applyRouteEvent(
+  items: readonly JsonObject[],
+  { kind, op, item }: KernelEvent,
+): readonly JsonObject[] | undefined {
+  const group = items.filter((route) => getRouteIdentity(route) === getRouteIdentity(item))
+  const equal = group.find((route) => getPaths(route).join() === getPaths(item).join())
+  const others = items.filter((route) => route !== equal)
+  if (op === 'gone') {
+    const paths = new Set(getPaths(item))
+    const isPart =
+      kind === 'ipv6-route' && group.some((route) => getPaths(route).some((path) => paths.has(path)))
+    return equal || !isPart ? others : undefined
+  }
+  // The event does not say which of several routes was replaced.
+  if (op === 'replaced')
+    return group.length > 1 ? undefined : [...items.filter((route) => !group.includes(route)), item]
+  if (equal || group.length === 0) return [...others, item]
+  return kind === 'ipv4-route' ? [...items, item] : undefined
+}
+
+function getRouteIdentity(item: JsonObject): string {
+  return ['table', 'tos', 'metric', 'from'].map((field) => String(item[field])).join(' ')
+}
+
+/** Returns a route's paths as comparable strings, without transient flags. */
+function getPaths(item: JsonObject): string[] {
+  const routeKind = `${getRouteType(item)} ${getString(item, 'protocol')}`
+  return getHops(item, new Map())
+    .map((hop) => `${routeKind} ${formatHop({ ...hop, flags: [] }, formatRouteNotes(item))}`)
+    .sort()
+}
+
+function hasGateway(hop: JsonObject): boolean {
+  return 'gateway' in hop || 'via' in hop
+}
+
+/** Returns a route's inline next hops, or those of the nexthop object that it refers to. */
+function getHops(item: JsonObject, objects: NexthopObjects): JsonObject[] {
+  const multipath = getObjectList(item, 'nexthops')
+  if (multipath.length > 0) return multipath
+  const id = getNumber(item, 'nhid')
+  if (id === undefined || 'dev' in item || hasGateway(item)) return [item]
+  return expandNexthopGroup(id, objects.has(id) ? objects : indexNexthops([item], undefined))
+}
+
+/** Formats the attributes of a route that apply to each of its hops. */
+function formatRouteNotes(item: JsonObject): string[] {
+  const tos = getString(item, 'tos')
+  const mtu = getNumber(getObjectList(item, 'metrics')[0] ?? {}, 'mtu')
+  return [...(tos ? [`tos ${tos}`] : []), ...(mtu ? [`mtu ${mtu}`] : [])]
+}
+
+/** Formats a hop as `10.9.2.2: swp2` or `swp2`, followed by any attributes, e.g. `(linkdown)`. */
+function formatHop(hop: JsonObject, routeNotes: readonly string[]): string {
+  const gateway = getString(hop, 'gateway') ?? getString(getObject(hop, 'via'), 'host')
+  const weight = getNumber(hop, 'weight') ?? 1
+  const notes: string[] = getStringList(hop, 'flags').filter((flag) => flag === 'dead' || flag === 'linkdown')
+  if (weight !== 1) notes.push(`weight ${weight}`)
+  notes.push(...formatEncap(hop), ...routeNotes)
+  const target = [gateway, getString(hop, 'dev')].filter((part) => part !== undefined).join(': ')
+  const id = getNumber(hop, 'id')
+  const to = target || (id === undefined ? '' : `nexthop ${id}`)
+  return notes.length > 0 ? `${to} (${notes.join(', ')})` : to
+}
+
+/**
+ * Formats a hop's encapsulation: `encap mpls 100/200`, `encap ip id 4001 10.0.0.12`. iproute2 6.3 and later
+ * nest it in an object; earlier versions mix its keys with those of the route or hop.
+ */
+function formatEncap(hop: JsonObject): string[] {
+  const encap = getObject(hop, 'encap')
+  const kind = getString(encap, 'encap_type')
+  const legacyKind = getString(hop, 'encap')
+  const id = getNumber(encap, 'id')
+  const to = kind ? getString(encap, 'dst') : getString(hop, 'type' in hop ? 'dst#2' : 'dst')
+  if (kind === undefined && legacyKind === undefined) return []
+  return [['encap', kind ?? legacyKind, id === undefined ? '' : `id ${id}`, to].filter(Boolean).join(' ')]
+}
+
+/** Merges the next hops of routes with the same key, e.g. an IPv6 network connected on two interfaces. */
+function mergeRows(rows: readonly Row[]): Row[] {
+  const byKey = Map.groupBy(rows, (row) => routeTable.keys.map((field) => row[field]).join(' '))
+  return [...byKey.values()].map((group) => ({
+    ...group[0]!,
+    origin: group.some((row) => row.origin === true),
+    protocol: [...new Set(group.map((row) => String(row.protocol)))].sort().join(' '),
+    nexthops: [...new Set(group.flatMap((row) => row.nexthops as readonly string[]))].sort(naturalCompare),
+  }))
+}

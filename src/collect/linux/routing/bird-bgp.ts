@@ -1,0 +1,143 @@
+import {
+  type BirdSource,
+  defineBirdSource,
+  POLL_AFTER_LINK_CHANGE,
+} from '../../../tables/core/source-definitions.ts'
+import type { Row } from '../../../tables/core/table.ts'
+import { BGP_PFX_RX_FAMILIES, BGP_STATE_SHUT_DOWN } from '../../../tables/routing/bgp.ts'
+import { splitBirdResponses } from '../core/bird.ts'
+import { unexpectedOutputError } from '../core/json.ts'
+import { matchInteger } from '../core/text-fields.ts'
+
+export const birdSessionsSource = defineBirdSource(['show protocols all'], POLL_AFTER_LINK_CHANGE)
+/** A source of its own, so that `bgp-details` is polled apart from `bgp`, as it is for FRR. */
+export const birdDetailsSource = defineBirdSource(['show status', 'show protocols all'], {
+  follows: 'bgp',
+  pollEvery: 4,
+})
+
+/** Maps BIRD's channel names to FRR's address families, so that both ends of a session compare. */
+const FAMILIES = new Map(
+  Object.entries({
+    ipv4: 'ipv4Unicast',
+    ipv6: 'ipv6Unicast',
+    'ipv4-mc': 'ipv4Multicast',
+    'ipv6-mc': 'ipv6Multicast',
+    'ipv4-mpls': 'ipv4LabeledUnicast',
+    'ipv6-mpls': 'ipv6LabeledUnicast',
+    'vpn4-mpls': 'ipv4Vpn',
+    'vpn6-mpls': 'ipv6Vpn',
+    flow4: 'ipv4Flowspec',
+    flow6: 'ipv6Flowspec',
+    evpn: 'l2VpnEvpn',
+  }),
+)
+const toFamily = (channel: string) => FAMILIES.get(channel) ?? channel
+
+interface BirdSession {
+  readonly vrf: string
+  readonly peerName: string
+  readonly address: string
+  readonly routerId: string | null
+  /** The protocol's part of `show protocols all`. */
+  readonly text: string
+}
+
+/** Returns the value of an indented `Label: value` line. */
+function findField(text: string, label: string): string | null {
+  return new RegExp(`^ +${label}: +(\\S.*)$`, 'm').exec(text)?.[1]?.trim() ?? null
+}
+
+/** A protocol with `neighbor range` has no address, and is no session: it starts a protocol for each. */
+function listSessions(output: string | undefined, source: BirdSource): BirdSession[] {
+  const sessions = splitBirdResponses(output).flatMap((response) => {
+    if (!/^name +proto +table +state/im.test(response.text))
+      throw unexpectedOutputError(source, 'the list of protocols is missing')
+    return response.text.split(/^(?=\S)/m).flatMap((text) => {
+      const protocol = /^(\S+) +BGP /.exec(text)?.[1]
+      const address = protocol && findField(text, 'Neighbor address')
+      if (!address) return []
+      const routerId = findField(text, 'Router ID') ?? response.routerId
+      const name = `${response.name}/${protocol}`
+      return { vrf: findField(text, 'VRF') ?? 'default', address, routerId, text, name }
+    })
+  })
+  // Several protocols can have the same neighbor, such as one per address family.
+  const byNeighbor = Map.groupBy(sessions, ({ vrf, address }) => `${vrf} ${address}`)
+  return [...byNeighbor.values()].flatMap((group) =>
+    group.map(({ name, ...session }) => ({
+      ...session,
+      peerName: group.length > 1 ? name : session.address,
+    })),
+  )
+}
+
+export function parseBirdSessions(output: string | undefined): Row[] {
+  return listSessions(output, birdSessionsSource).map(({ vrf, peerName, text }) => {
+    const error = findField(text, 'Last error')
+    // `disable after error` also stops a protocol, but leaves the error.
+    const isDisabled = /^\S+ +BGP +\S+ +down /.test(text) && error === null
+    const isUp = findField(text, 'BGP state') === 'Established'
+    const state = isUp ? 'established' : isDisabled ? BGP_STATE_SHUT_DOWN : 'failed'
+    return {
+      vrf,
+      peerName,
+      peerHostname: findField(text.split('Neighbor capabilities')[1] ?? '', 'Hostname'),
+      asn: matchInteger(text, /^ +Local AS: +(\d+)/m) || null,
+      peerAsn: matchInteger(text, /^ +Neighbor AS: +(\d+)/m) || null,
+      state,
+      reason: state === 'failed' ? error : null,
+    }
+  })
+}
+
+export function parseBirdPrefixes(output: string | undefined): Row[] {
+  return listSessions(output, birdSessionsSource).map(({ vrf, peerName, address, text }) => {
+    const channels = text.split(/^ {2}Channel /m).slice(1)
+    // BIRD 1 has no channels, and one daemon per IP version.
+    if (channels.length === 0) channels.push(`${address.includes(':') ? 'ipv6' : 'ipv4'}\n${text}`)
+    const counts = new Map(
+      channels.flatMap((channel) => {
+        const count = matchInteger(channel, /^ +Routes: +(\d+) imported/m)
+        return count === null ? [] : [[toFamily(channel.split('\n', 1)[0]!), count] as const]
+      }),
+    )
+    return {
+      vrf,
+      peerName,
+      pfxRx: BGP_PFX_RX_FAMILIES.map((family) => counts.get(family) ?? '-').join('/'),
+      prefixes: [...counts].map(([family, count]) => `${family}: ${count}`),
+    }
+  })
+}
+
+/** BIRD reports neither the configured timers nor a session's past. */
+export function parseBirdDetails(output: string | undefined): Row[] {
+  return listSessions(output, birdDetailsSource).map(({ vrf, peerName, address, routerId, text }) => {
+    const [sent, received] = text
+      .split('Neighbor capabilities')
+      .map((part) => findField(part, 'AF announced')?.split(' ').map(toFamily))
+    return {
+      vrf,
+      peerName,
+      routerId,
+      peerRouterId: findField(text, 'Neighbor ID'),
+      localAddress: findField(text, 'Source address'),
+      peerAddress: address.split('%')[0]!,
+      holdTime: matchInteger(text, /^ +Hold timer: +[\d.]+\/(\d+)/m),
+      keepalive: matchInteger(text, /^ +Keepalive timer: +[\d.]+\/(\d+)/m),
+      configuredHoldTime: null,
+      configuredKeepalive: null,
+      sentFamilies: sent ?? null,
+      receivedFamilies: received ?? null,
+      stalePathTimes: [],
+      timesEstablished: null,
+      timesDropped: null,
+      lastReset: null,
+      lastResetReason: findField(text, 'Last error'),
+      bfd: null,
+      activeFamilies: null,
+      missingPolicies: [],
+    }
+  })
+}

@@ -1,0 +1,59 @@
+import { expect, it } from 'vitest'
+import { linuxMacTable } from '../../../../src/collect/linux/l2/mac.ts'
+import { linuxRouteTable } from '../../../../src/collect/linux/l3/route.ts'
+import type { JsonObject, KernelEvent } from '../../../../src/tables/core/source-definitions.ts'
+
+const via = (gateway: string, overrides: JsonObject = {}): JsonObject => ({
+  type: 'unicast',
+  dst: '10.0.0.0/24',
+  gateway,
+  dev: 'swp1',
+  table: 'main',
+  protocol: 'bgp',
+  ...overrides,
+})
+const kernelEvent = (
+  op: KernelEvent['op'],
+  item: JsonObject,
+  kind: KernelEvent['kind'] = 'ipv4-route',
+): KernelEvent => ({ kind, op, item })
+const applyEvent = (items: readonly JsonObject[], event: KernelEvent) =>
+  linuxRouteTable.incremental!.applyEvent(items, event)
+const [a, b] = [via('192.0.2.1'), via('192.0.2.2')]
+
+it('adds, replaces and removes a route without affecting its siblings', () => {
+  expect(applyEvent([], kernelEvent('added', a))).toEqual([a])
+  expect(applyEvent([a], kernelEvent('replaced', b))).toEqual([b])
+  expect(applyEvent([a], kernelEvent('added', b))).toEqual([a, b])
+  expect(applyEvent([a, b], kernelEvent('gone', a))).toEqual([b])
+  expect(applyEvent([via('192.0.2.1', { metric: 7 })], kernelEvent('added', b))).toHaveLength(2)
+})
+
+it('ignores events that the dump already reflects', () => {
+  expect(applyEvent([b], kernelEvent('gone', a))).toEqual([b])
+  expect(applyEvent([b], kernelEvent('added', b))).toEqual([b])
+})
+
+it('requests a dump when an event is ambiguous', () => {
+  expect(applyEvent([a, b], kernelEvent('replaced', b))).toBeUndefined()
+  const multipath = via('', {
+    gateway: undefined,
+    nexthops: [{ gateway: '2001:db8::1' }, { gateway: '2001:db8::2' }],
+  })
+  const single = via('2001:db8::1', { dev: undefined })
+  expect(applyEvent([multipath], kernelEvent('gone', single, 'ipv6-route'))).toBeUndefined()
+  expect(applyEvent([multipath], kernelEvent('added', single, 'ipv6-route'))).toBeUndefined()
+})
+
+it('ignores a duplicate FDB notification without a VTEP', () => {
+  const localEntry: JsonObject = {
+    mac: '02:00:00:00:00:01',
+    ifname: 'vni10',
+    flags: ['self', 'extern_learn'],
+    state: '',
+  }
+  const groupKey = (item: JsonObject) => linuxMacTable.incremental!.groupKey(item, 'fdb')
+  expect(groupKey({ ...localEntry, dst: '192.0.2.1' })).toBe('02:00:00:00:00:01')
+  expect(groupKey({ ...localEntry, nhid: 7 })).toBe('02:00:00:00:00:01')
+  expect(groupKey(localEntry)).toBeUndefined()
+})
