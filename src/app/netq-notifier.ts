@@ -1,12 +1,12 @@
 import { evaluateLiveness } from '../network/state/agent-liveness.ts'
 import { listUnreadableTables } from '../network/state/unreadable-tables.ts'
 import { listProxyWarnings } from '../notifier/channels/proxy.ts'
-import { Notifier } from '../notifier/notifier.ts'
 import { publishProxyEnvironment } from '../notifier/proxy-environment.ts'
 import { Daemon, type DaemonDeps } from '../platform/daemon/daemon.ts'
 import { errorMessage, type LogLevel } from '../platform/log.ts'
 import { requireSupportedFileFormats } from '../platform/versioned-files.ts'
 import { VERSION } from '../version.ts'
+import { Notifier } from './notifier.ts'
 
 interface NotifierDaemonDeps extends DaemonDeps {
   /** Sets the log threshold. */

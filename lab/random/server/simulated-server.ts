@@ -1,4 +1,6 @@
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
+import { bindCheckSource, CheckSource } from '../../../src/alerting/checks/check-source.ts'
+import { AlertEngine } from '../../../src/alerting/engine/engine.ts'
 import { buildCommands } from '../../../src/cli/commands/index.ts'
 import type { CliCommand } from '../../../src/cli/core/command.ts'
 import { findCommand } from '../../../src/cli/parse/match.ts'
@@ -13,8 +15,6 @@ import {
   EVALUATE_CHANGE_QUERY,
   hasLiveModel,
 } from '../../../src/contracts/queries/specs.ts'
-import { AlertEngine } from '../../../src/notifier/alerts/engine.ts'
-import { bindCheckSource, CheckSource } from '../../../src/notifier/checks/check-source.ts'
 import { parseNotifierSections } from '../../../src/notifier/config/parse.ts'
 import type { Logger } from '../../../src/platform/log.ts'
 import { executeContinuousQuery } from '../../../src/query/checks/continuous-query.ts'

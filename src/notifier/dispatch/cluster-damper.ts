@@ -2,8 +2,8 @@ import type { Recurrence } from '../../contracts/alerts/alert.ts'
 import { getResolveWaitMs } from '../../contracts/alerts/resolution-wait.ts'
 import { getSeverityRank } from '../../contracts/events/notifications.ts'
 import { isRecent } from '../../contracts/protocol/recency.ts'
-import { addReturn, FaultMemory, type PastFault } from '../alerts/flap-damping.ts'
 import type { Event } from '../channels/types.ts'
+import { addReturn, FaultMemory, type PastFault } from './flap-damping.ts'
 
 /** A failure that lasts this long is more than a slow server. Neither it nor its recovery is damped. */
 const LASTING_MS = 60_000

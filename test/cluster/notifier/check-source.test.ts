@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { createLabAgent } from '../../../lab/cluster/synthetic-agent.ts'
-import { createCheckSource } from '../../../src/notifier/checks/check-source.ts'
+import { createCheckSource } from '../../../src/alerting/checks/check-source.ts'
 import { NotifierRedisConnections } from '../../../src/notifier/store/notifier-store.ts'
 import { createLog } from '../../../src/platform/log.ts'
 import { callDaemon } from '../../../src/platform/net/rpc-client.ts'

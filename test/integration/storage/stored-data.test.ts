@@ -7,6 +7,7 @@ import { AgentSecret } from '../../../src/agent/identity/agent-secret.ts'
 import { readProberState } from '../../../src/agent/probe/state-file.ts'
 import { Spool } from '../../../src/agent/spool/spool.ts'
 import { UserCommandRunner } from '../../../src/agent/user-commands.ts'
+import { Notifier } from '../../../src/app/notifier.ts'
 import { readLocalAgentState } from '../../../src/cli/commands/agent-status.ts'
 import {
   deriveSecrets,
@@ -22,7 +23,6 @@ import { PinnedServerCertificates } from '../../../src/http/pinned-certificates.
 import { evaluateLiveness } from '../../../src/network/state/agent-liveness.ts'
 import { listUnreadableTables } from '../../../src/network/state/unreadable-tables.ts'
 import { DeliveryRecordBuffer } from '../../../src/notifier/dispatch/delivery-record-buffer.ts'
-import { Notifier } from '../../../src/notifier/notifier.ts'
 import { readNotifierStatus } from '../../../src/notifier/status-file.ts'
 import { decideSyncAction } from '../../../src/notifier/store/settings-sync.ts'
 import type { InstallPaths } from '../../../src/platform/paths.ts'

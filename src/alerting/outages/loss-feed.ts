@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { AlertCondition } from '../../contracts/alerts/condition.ts'
 import type { CheckProgress, DatedLosses } from '../../contracts/alerts/continuous-checks.ts'
 import type { Boundary, PathCoverage } from '../../contracts/outages/outage.ts'
-import type { PolledSource } from '../alerts/condition-table.ts'
+import type { PolledSource } from '../engine/condition-table.ts'
 
 /** The times at which a condition appeared, changed or vanished, since the last step of the engine. */
 export interface LossChange {

@@ -13,6 +13,8 @@ import {
 } from '../../contracts/outages/outage.ts'
 import { type ChangeLogEntry, parseStoredRowText } from '../../contracts/protocol/batch.ts'
 import { alertSeveritySetting } from '../../contracts/settings/scalar-settings.ts'
+import type { PastFault } from '../../notifier/dispatch/flap-damping.ts'
+import { NotifierStore } from '../../notifier/store/notifier-store.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { scanHash } from '../../store/client/paging.ts'
 import {
@@ -25,8 +27,6 @@ import {
 import { readOutageState } from '../../store/read/outages.ts'
 import { parseRestoreTime } from '../../store/read/store-clock.ts'
 import { readScalarSetting } from '../../store/settings/scalar.ts'
-import { NotifierStore } from '../store/notifier-store.ts'
-import type { PastFault } from './flap-damping.ts'
 import type { TrackedCondition } from './tracked-condition.ts'
 import type { TrackerState } from './tracker.ts'
 

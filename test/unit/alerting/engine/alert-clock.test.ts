@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { AlertClock, shiftTimes } from '../../../../src/notifier/alerts/alert-clock.ts'
+import { AlertClock, shiftTimes } from '../../../../src/alerting/engine/alert-clock.ts'
 
 const NOW = 1_800_000_000_000
 const YEAR_MS = 365 * 86_400_000

@@ -1,36 +1,36 @@
+import { bindCheckSource, createCheckSource } from '../alerting/checks/check-source.ts'
+import { AlertStore } from '../alerting/engine/alert-store.ts'
+import { AlertEngine } from '../alerting/engine/engine.ts'
+import { ThresholdSource } from '../alerting/thresholds/threshold-source.ts'
 import { clusterViewSchema } from '../contracts/cluster/cluster-view-schema.ts'
 import type { ClusterView } from '../contracts/protocol/local-api.ts'
 import type { AgentRecord, StoreHealth } from '../contracts/queries/store-reader.ts'
+import { CheckScheduler } from '../notifier/check-scheduler.ts'
+import { formatOwnConsoleUrl } from '../notifier/dispatch/console-link.ts'
+import { DeliveryRecordBuffer } from '../notifier/dispatch/delivery-record-buffer.ts'
+import { NotificationDispatcher } from '../notifier/dispatch/dispatcher.ts'
+import { PeerWriteProbe } from '../notifier/peer-writes.ts'
+import { NotifierStateFile } from '../notifier/state-file.ts'
+import {
+  type AgentStatusGetter,
+  StatusChangeObserver,
+  type UnreadableTableLister,
+} from '../notifier/status-change-observer.ts'
+import type { NotifierStatus } from '../notifier/status-file.ts'
+import {
+  NotifierRedisConnections,
+  type NotifierStore,
+  type VersionedSettings,
+} from '../notifier/store/notifier-store.ts'
+import { SettingsCache } from '../notifier/store/settings-cache.ts'
+import { type WriteOutage, WriteOutageAlarm } from '../notifier/write-outage-alarm.ts'
+import { findWriteProblem, getWriteOutageReason, readWriteRefusal } from '../notifier/write-state.ts'
 import { BackgroundLoop } from '../platform/daemon/background-loop.ts'
 import { replaceStatusFile } from '../platform/files.ts'
 import { errorMessage, type Logger, type LogLevel } from '../platform/log.ts'
 import { callDaemon } from '../platform/net/rpc-client.ts'
 import type { InstallPaths } from '../platform/paths.ts'
 import type { LocalStoreReader } from '../store/read/reader.ts'
-import { AlertStore } from './alerts/alert-store.ts'
-import { AlertEngine } from './alerts/engine.ts'
-import { CheckScheduler } from './check-scheduler.ts'
-import { bindCheckSource, createCheckSource } from './checks/check-source.ts'
-import { formatOwnConsoleUrl } from './dispatch/console-link.ts'
-import { DeliveryRecordBuffer } from './dispatch/delivery-record-buffer.ts'
-import { NotificationDispatcher } from './dispatch/dispatcher.ts'
-import { PeerWriteProbe } from './peer-writes.ts'
-import { NotifierStateFile } from './state-file.ts'
-import {
-  type AgentStatusGetter,
-  StatusChangeObserver,
-  type UnreadableTableLister,
-} from './status-change-observer.ts'
-import type { NotifierStatus } from './status-file.ts'
-import {
-  NotifierRedisConnections,
-  type NotifierStore,
-  type VersionedSettings,
-} from './store/notifier-store.ts'
-import { SettingsCache } from './store/settings-cache.ts'
-import { ThresholdSource } from './thresholds/threshold-source.ts'
-import { type WriteOutage, WriteOutageAlarm } from './write-outage-alarm.ts'
-import { findWriteProblem, getWriteOutageReason, readWriteRefusal } from './write-state.ts'
 
 /** The interval for polling the servers, the agents and the settings. */
 const POLL_INTERVAL_MS = 2000

@@ -7,8 +7,8 @@ import {
   type Severity,
 } from '../../contracts/events/notifications.ts'
 import { isSilenceActive } from '../../contracts/events/silence.ts'
-import type { NotifierSettings } from '../config/parse.ts'
-import { findSilence, listFilterReceivers, routeEvent } from '../dispatch/routing.ts'
+import type { NotifierSettings } from '../../notifier/config/parse.ts'
+import { findSilence, listFilterReceivers, routeEvent } from '../../notifier/dispatch/routing.ts'
 import { getDiagnosis } from './tracked-condition.ts'
 
 /** Matching is repeated in every step for every open condition, so its results are kept. */

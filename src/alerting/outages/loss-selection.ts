@@ -1,16 +1,16 @@
 import type { AlertCondition } from '../../contracts/alerts/condition.ts'
 import type { TrafficLoss } from '../../contracts/alerts/diagnosis.ts'
 import type { Boundary } from '../../contracts/outages/outage.ts'
-import { findUserLoss } from '../alerts/impact.ts'
-import type { NetworkGraph } from '../alerts/network-graph.ts'
+import { findUserLoss } from '../engine/impact.ts'
+import type { NetworkGraph } from '../engine/network-graph.ts'
 import {
   getDiagnosis,
   getKind,
   isOpen,
   PROBE_RECOVERY_MS,
   type TrackedCondition,
-} from '../alerts/tracked-condition.ts'
-import type { TrackerState } from '../alerts/tracker.ts'
+} from '../engine/tracked-condition.ts'
+import type { TrackerState } from '../engine/tracker.ts'
 import type { LossChange } from './loss-feed.ts'
 
 /** The alerts follow a report within this time, unless they cannot tell whether its loss has ended. */

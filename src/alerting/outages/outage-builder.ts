@@ -2,16 +2,16 @@ import type { ProbableCause, StoredAlert } from '../../contracts/alerts/alert.ts
 import { mayIncludeNode, shortenNodes, toNodeList, uniteNodes } from '../../contracts/outages/node-list.ts'
 import { type Boundary, type LostPaths, MIN_OUTAGE_MS, type Outage } from '../../contracts/outages/outage.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
-import { listOwnFaults } from '../alerts/alert-row.ts'
-import { assessImpact } from '../alerts/impact.ts'
-import type { NetworkGraph } from '../alerts/network-graph.ts'
-import { describeSubject } from '../alerts/titles.ts'
+import { listOwnFaults } from '../engine/alert-row.ts'
+import { assessImpact } from '../engine/impact.ts'
+import type { NetworkGraph } from '../engine/network-graph.ts'
+import { describeSubject } from '../engine/titles.ts'
 import {
   formatConditionId,
   getCausalRank,
   isOpen,
   type TrackedCondition,
-} from '../alerts/tracked-condition.ts'
+} from '../engine/tracked-condition.ts'
 import { isProbe, type LossSelector, type UserLoss } from './loss-selection.ts'
 
 const MAX_PATH_GROUPS = 6

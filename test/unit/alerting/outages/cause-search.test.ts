@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { OutageCauseSearch } from '../../../../src/notifier/outages/cause-search.ts'
+import { OutageCauseSearch } from '../../../../src/alerting/outages/cause-search.ts'
 import { NOW } from '../../../support/query/fake-reader.ts'
 
 const CAUSE = { hostname: 'leaf01', text: 'link swp51: mtu: 9216 -> 1400', time: NOW - 15_000 }

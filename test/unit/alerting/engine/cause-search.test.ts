@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises'
 import { expect, test } from 'vitest'
-import { CauseSearch } from '../../../../src/notifier/alerts/cause-search.ts'
+import { CauseSearch } from '../../../../src/alerting/engine/cause-search.ts'
 import { createLog } from '../../../../src/platform/log.ts'
 
 const fault = (alertId, hostname) => [
