@@ -4,7 +4,7 @@ import { parseJsonWithSchema } from '../contracts/schemas.ts'
 import { createJsonRpcServer } from '../http/json-rpc-server.ts'
 import type { Logger } from '../platform/log.ts'
 import { recordDevice } from './commands/record-device.ts'
-import { testDevice } from './device-test.ts'
+import { testDevice } from './device-trial.ts'
 import type { DeviceDrivers } from './drivers.ts'
 
 /** A private key is the largest login. */

@@ -1,14 +1,14 @@
 import { toCheckName } from '../../contracts/queries/check-specs.ts'
 import { builtinQueries } from '../../contracts/queries/specs.ts'
-import { ADJACENCY_TABLES } from '../../network/reachability/adjacencies.ts'
+import { ADJACENCY_TABLES } from '../../network/expectations/adjacencies.ts'
 import {
   Baseline,
   getSourceHost,
   listOriginNodes,
   parseDestinationKey,
   parseRouteName,
-} from '../../network/reachability/baseline.ts'
-import { selectReachabilityRows } from '../../network/reachability/load-rows.ts'
+} from '../../network/expectations/baseline.ts'
+import { selectReachabilityRows } from '../../network/graph/load-rows.ts'
 import { NetworkModel } from '../../network/state/network-model.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { getStringArgument } from '../../tables/core/filters.ts'
@@ -27,8 +27,8 @@ import {
   planAcceptance,
   planImmediateLearning,
 } from '../../validation/reachability/baseline-edits.ts'
-import { createTally, evaluatePairs } from '../../validation/reachability/forwarding-test.ts'
-import { lostRedundancyTest } from '../../validation/redundancy/lost-redundancy-test.ts'
+import { createTally, evaluatePairs } from '../../validation/reachability/forwarding-switches.ts'
+import { lostRedundancyTest } from '../../validation/redundancy/lost-redundancy.ts'
 import {
   defineQuery,
   type QueryDataSources,

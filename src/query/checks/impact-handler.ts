@@ -7,10 +7,10 @@ import {
   IMPACT_RESULTS,
   type ImpactFinding,
   type ImpactResult,
-} from '../../network/failures/failure.ts'
-import { assessImpact, type Impact, listStaleNodes, summarizeImpact } from '../../network/failures/impact.ts'
-import type { PairListener } from '../../network/failures/pair-impact.ts'
-import { isPhysicalType, PortMap } from '../../network/failures/port-map.ts'
+} from '../../network/analysis/failure.ts'
+import { assessImpact, type Impact, listStaleNodes, summarizeImpact } from '../../network/analysis/impact.ts'
+import type { PairListener } from '../../network/analysis/pair-impact.ts'
+import { isPhysicalType, PortMap } from '../../network/analysis/port-map.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { getStringArgument } from '../../tables/core/filters.ts'
 import { isBondType } from '../../tables/link/link.ts'

@@ -2,20 +2,20 @@ import { queryWarnings } from '../../contracts/messages/query-warnings.ts'
 import { MAX_CHECK_INPUT_CHARS } from '../../contracts/protocol/setting-writes.ts'
 import { builtinQueries } from '../../contracts/queries/specs.ts'
 import { formatIntentFile, type IntentRule, MAX_INTENT_RULES } from '../../contracts/settings/intent.ts'
+import { Baseline } from '../../network/expectations/baseline.ts'
 import {
   createListShortener,
   groupIntoRules,
   type LearnedTarget,
   listLearnedTargets,
-} from '../../network/intent/learned-rules.ts'
-import { NodeAddresses } from '../../network/intent/node-addresses.ts'
-import { Baseline } from '../../network/reachability/baseline.ts'
-import { viewLoadedNetwork } from '../../network/reachability/loaded-network.ts'
+} from '../../network/expectations/intent/learned-rules.ts'
+import { NodeAddresses } from '../../network/expectations/intent/node-addresses.ts'
+import { viewLoadedNetwork } from '../../network/graph/loaded-network.ts'
 import { NetworkModel } from '../../network/state/network-model.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 import { listBaselineWarnings, reachabilityCheck } from '../../validation/checks/reachability.ts'
-import { type JudgedRule, judgeRules, selectIntentRows } from '../../validation/reachability/intent-test.ts'
+import { type JudgedRule, judgeRules, selectIntentRows } from '../../validation/reachability/intent-rules.ts'
 import { buildResultJson, defineQuery, readSelectedHosts } from '../core/handler.ts'
 import { stringSchema } from '../core/json-schema.ts'
 import { defineColumns } from '../core/result-columns.ts'

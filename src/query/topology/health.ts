@@ -12,7 +12,7 @@ import { isManagementPort } from '../../network/cabling/ports.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
-import { assignBlame, groupByEndpoint } from '../../validation/reachability/probe-test.ts'
+import { assignBlame, groupByEndpoint } from '../../validation/reachability/probe-results.ts'
 import {
   type CabledNode,
   joinKey,

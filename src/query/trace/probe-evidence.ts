@@ -5,7 +5,7 @@ import { formatFieldForEvent } from '../../tables/core/event-builder.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { probeTable } from '../../tables/l3/probe.ts'
 import { normalizeIp, parsePrefix } from '../../text/net/ip.ts'
-import { isFailingProbe } from '../../validation/reachability/probe-test.ts'
+import { isFailingProbe } from '../../validation/reachability/probe-results.ts'
 import { findPathProbe } from './path-probe.ts'
 import type { TraceResult } from './trace.ts'
 

@@ -1,5 +1,5 @@
 import { checkSpecs } from '../../contracts/queries/check-specs.ts'
-import { dynamicBgpAdjacencies } from '../../network/reachability/routing-ports.ts'
+import { dynamicBgpAdjacencies } from '../../network/expectations/routing-ports.ts'
 import { createRowIndex } from '../../network/state/row-index.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import type { Row, StoredRow, Table } from '../../tables/core/table.ts'
@@ -29,7 +29,7 @@ import {
   createLostAdjacencyTest,
   LOSS_ID_COLUMN,
   listLossWarnings,
-} from '../reachability/lost-adjacency-test.ts'
+} from '../reachability/lost-adjacencies.ts'
 
 const toSubject = (row: Row) => ({
   vrf: String(row.vrf),

@@ -1,6 +1,6 @@
 import { checkSpecs } from '../../contracts/queries/check-specs.ts'
-import { ADJACENCY_TABLES } from '../../network/reachability/adjacencies.ts'
-import { isisAdjacencies } from '../../network/reachability/routing-ports.ts'
+import { ADJACENCY_TABLES } from '../../network/expectations/adjacencies.ts'
+import { isisAdjacencies } from '../../network/expectations/routing-ports.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import type { Row } from '../../tables/core/table.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
@@ -13,7 +13,7 @@ import {
   createLostAdjacencyTest,
   LOSS_ID_COLUMN,
   listLossWarnings,
-} from '../reachability/lost-adjacency-test.ts'
+} from '../reachability/lost-adjacencies.ts'
 
 const INTERFACES = { table, toSubject: toInterfaceSubject }
 const isActive = ({ type, passive }: Row) => type !== 'Loopback' && passive !== true

@@ -1,4 +1,4 @@
-import { selectReachabilityRows } from '../../network/reachability/load-rows.ts'
+import { selectReachabilityRows } from '../../network/graph/load-rows.ts'
 import { memoizeByHost } from '../../network/state/host-memo.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import type { Row, StoredRow } from '../../tables/core/table.ts'

@@ -1,6 +1,6 @@
 import { checkSpecs } from '../../contracts/queries/check-specs.ts'
-import { ADJACENCY_TABLES } from '../../network/reachability/adjacencies.ts'
-import { listNeighborStates, ospfAdjacencies } from '../../network/reachability/routing-ports.ts'
+import { ADJACENCY_TABLES } from '../../network/expectations/adjacencies.ts'
+import { listNeighborStates, ospfAdjacencies } from '../../network/expectations/routing-ports.ts'
 import type { Row } from '../../tables/core/table.ts'
 import { toListItems } from '../../tables/core/table.ts'
 import { ospfTable as table } from '../../tables/routing/ospf.ts'
@@ -16,7 +16,7 @@ import {
   createLostAdjacencyTest,
   LOSS_ID_COLUMN,
   listLossWarnings,
-} from '../reachability/lost-adjacency-test.ts'
+} from '../reachability/lost-adjacencies.ts'
 
 const INTERFACES = { table, toSubject: toInterfaceSubject }
 const isActive = ({ type, passive }: Row) => type !== 'Loopback' && passive !== true

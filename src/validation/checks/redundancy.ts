@@ -1,8 +1,8 @@
 import { checkSpecs } from '../../contracts/queries/check-specs.ts'
-import { Baseline } from '../../network/reachability/baseline.ts'
+import { Baseline } from '../../network/expectations/baseline.ts'
 import { type CheckDefinition, NODE_SUMMARY_COUNTERS } from '../engine/types.ts'
-import { LOSS_ID_COLUMN, listLossWarnings } from '../reachability/lost-adjacency-test.ts'
-import { lostRedundancyTest } from '../redundancy/lost-redundancy-test.ts'
+import { LOSS_ID_COLUMN, listLossWarnings } from '../reachability/lost-adjacencies.ts'
+import { lostRedundancyTest } from '../redundancy/lost-redundancy.ts'
 import { singlePointList } from '../redundancy/single-point-list.ts'
 import { listBaselineWarnings, reachabilityCheck } from './reachability.ts'
 

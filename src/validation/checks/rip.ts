@@ -1,6 +1,6 @@
 import { checkSpecs } from '../../contracts/queries/check-specs.ts'
-import { ADJACENCY_TABLES } from '../../network/reachability/adjacencies.ts'
-import { ripAdjacencies } from '../../network/reachability/routing-ports.ts'
+import { ADJACENCY_TABLES } from '../../network/expectations/adjacencies.ts'
+import { ripAdjacencies } from '../../network/expectations/routing-ports.ts'
 import { ripTable } from '../../tables/routing/rip.ts'
 import { listOldAgentWarnings } from '../engine/old-agents.ts'
 import { type CheckDefinition, NODE_SUMMARY_COUNTERS } from '../engine/types.ts'
@@ -8,7 +8,7 @@ import {
   createLostAdjacencyTest,
   LOSS_ID_COLUMN,
   listLossWarnings,
-} from '../reachability/lost-adjacency-test.ts'
+} from '../reachability/lost-adjacencies.ts'
 
 export const ripLossTest = createLostAdjacencyTest(ripAdjacencies)
 

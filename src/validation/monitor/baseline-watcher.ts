@@ -1,5 +1,5 @@
 import type { BaselineEdit } from '../../contracts/protocol/baseline.ts'
-import { BaselineLearner } from '../../network/reachability/baseline-learner.ts'
+import { BaselineLearner } from '../../network/expectations/baseline-learner.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { planLearning } from '../reachability/baseline-edits.ts'
 

@@ -1,7 +1,7 @@
 import type { Diagnosis } from '../../contracts/alerts/diagnosis.ts'
 import { LinkMemory } from '../../network/cabling/link-memory.ts'
 import { NeighborMemory } from '../../network/cabling/neighbor-memory.ts'
-import { toBareAddress } from '../../network/reachability/routing-ports.ts'
+import { toBareAddress } from '../../network/expectations/routing-ports.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { vxlanTable } from '../../tables/l2/vxlan.ts'

@@ -1,22 +1,22 @@
 import type { BaselineEdit, BaselineEditReply } from '../../contracts/protocol/baseline.ts'
-import { findRedundancy, observeRedundancy } from '../../network/failures/redundancy.ts'
-import { ROUTING_TABLES } from '../../network/forwarding/network-tables.ts'
-import { observeAdjacencies } from '../../network/reachability/adjacencies.ts'
+import { findRedundancy, observeRedundancy } from '../../network/analysis/redundancy.ts'
+import { observeAdjacencies } from '../../network/expectations/adjacencies.ts'
 import {
   Baseline,
   formatDestinationKey,
   isRedundancyKey,
   type Loss,
   parseDestinationKey,
-} from '../../network/reachability/baseline.ts'
+} from '../../network/expectations/baseline.ts'
 import {
   BaselineLearner,
   type NetworkObservation,
   type Observation,
-} from '../../network/reachability/baseline-learner.ts'
-import { listMissingHosts } from '../../network/reachability/missing-hosts.ts'
-import { findPaths } from '../../network/reachability/path-model.ts'
-import { observeRoutes } from '../../network/reachability/route-observer.ts'
+} from '../../network/expectations/baseline-learner.ts'
+import { listMissingHosts } from '../../network/expectations/missing-hosts.ts'
+import { observeRoutes } from '../../network/expectations/route-observer.ts'
+import { ROUTING_TABLES } from '../../network/forwarding/network-tables.ts'
+import { findPaths } from '../../network/graph/path-model.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { vxlanTable } from '../../tables/l2/vxlan.ts'
 import { addressTable } from '../../tables/l3/address.ts'
@@ -24,8 +24,8 @@ import { rulesetTable } from '../../tables/l3/ruleset.ts'
 import { ROUTING_PROTOCOL_TABLES } from '../../tables/routing/protocols.ts'
 import { hasOldAgent } from '../engine/old-agents.ts'
 import type { CheckTest, TestFinding } from '../engine/types.ts'
-import { expectedRoutesTest } from './expected-routes-test.ts'
-import { evaluatePairs, forwardingTest } from './forwarding-test.ts'
+import { expectedRoutesTest } from './expected-routes.ts'
+import { evaluatePairs, forwardingTest } from './forwarding-switches.ts'
 
 /** Without one of these, a node's endpoints and routes may seem to be gone. */
 const DEFINING_TABLES = [...ROUTING_TABLES, ...ROUTING_PROTOCOL_TABLES, addressTable, vxlanTable]

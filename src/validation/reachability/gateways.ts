@@ -1,6 +1,6 @@
 import { getIpVersion } from '../../network/forwarding/packet.ts'
 import { toDrop } from '../../network/forwarding/path-outcomes.ts'
-import type { FlowEndpoint, HostEndpoint } from '../../network/reachability/endpoints.ts'
+import type { FlowEndpoint, HostEndpoint } from '../../network/graph/endpoints.ts'
 import { memoizeByHost } from '../../network/state/host-memo.ts'
 import { toListItems } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'

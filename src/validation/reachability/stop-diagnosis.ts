@@ -1,6 +1,6 @@
 import type { Diagnosis } from '../../contracts/alerts/diagnosis.ts'
+import { Baseline } from '../../network/expectations/baseline.ts'
 import type { PathStop } from '../../network/forwarding/path.ts'
-import { Baseline } from '../../network/reachability/baseline.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import type { FindingPart } from '../engine/types.ts'
 

@@ -1,4 +1,4 @@
-import type { Redundancy } from '../../network/failures/redundancy.ts'
+import type { Redundancy } from '../../network/analysis/redundancy.ts'
 
 /** Some of the sources that reach a destination through a single point. */
 export interface DependentPairs {

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { DeviceUnreachableError } from '../../../src/collect/driver.ts'
-import { testDevice } from '../../../src/poller/device-test.ts'
+import { testDevice } from '../../../src/poller/device-trial.ts'
 import { MasterLink } from '../../../src/poller/master-link.ts'
 import { Poller } from '../../../src/poller/poller.ts'
 import { AclSynchronizer } from '../../../src/server/logins/acl-synchronizer.ts'

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { SortedPrefixes } from '../../../src/network/intent/prefix-samples.ts'
+import { SortedPrefixes } from '../../../src/network/expectations/intent/prefix-samples.ts'
 import {
   containsSubnet,
   formatIp,

@@ -54,7 +54,7 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
   'src/agent/sources/vtysh-wrapper.ts': { why: "SONiC's vtysh, and Docker", literals: ['*'] },
   'src/query/topology/tiers.ts': { why: 'names of ports and hosts', literals: ['*'] },
   'src/network/forwarding/router.ts': { why: 'selectors of ip rule', literals: ['from all l3mdev set'] },
-  'src/network/reachability/routing-ports.ts': { why: "vendors' OSPF states", literals: ['/^full$/i'] },
+  'src/network/expectations/routing-ports.ts': { why: "vendors' OSPF states", literals: ['/^full$/i'] },
   'src/validation/checks/addresses.ts': { why: 'interface names', literals: ['*'] },
   'src/validation/checks/interfaces.ts': { why: 'interface names', literals: ['/^(management|mgmt)/i'] },
   'src/network/filtering/fields.ts': { why: 'syntax of nft and iptables', literals: ['*'] },

@@ -7,7 +7,7 @@ import { addressTable } from '../../../tables/l3/address.ts'
 import { probeTable } from '../../../tables/l3/probe.ts'
 import { linkTable } from '../../../tables/link/link.ts'
 import { lldpTable } from '../../../tables/link/lldp.ts'
-import { isFailingProbe } from '../../../validation/reachability/probe-test.ts'
+import { isFailingProbe } from '../../../validation/reachability/probe-results.ts'
 import type { LoadedChange } from '../snapshot-loader.ts'
 
 /** What one trace has read of one node. */

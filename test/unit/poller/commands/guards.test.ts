@@ -7,7 +7,7 @@ import { MemoryLoginLedger, StoredLoginLedger } from '../../../../src/poller/com
 import { maskJsonText } from '../../../../src/poller/commands/mask-json.ts'
 import { CommandSession } from '../../../../src/poller/commands/session.ts'
 import { isShowCommand } from '../../../../src/poller/commands/show-guard.ts'
-import { testDevice } from '../../../../src/poller/device-test.ts'
+import { testDevice } from '../../../../src/poller/device-trial.ts'
 import { DeviceDrivers } from '../../../../src/poller/drivers.ts'
 
 test.each(Object.entries(VENDORS))('%s is a driver, and has only show commands', (name, vendor) => {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { type BgpSession, findSessionPeer } from '../../../../src/network/failures/bgp-sessions.ts'
-import { viewLoadedNetwork } from '../../../../src/network/reachability/loaded-network.ts'
+import { type BgpSession, findSessionPeer } from '../../../../src/network/analysis/bgp-sessions.ts'
+import { viewLoadedNetwork } from '../../../../src/network/graph/loaded-network.ts'
 import { NetworkModel } from '../../../../src/network/state/network-model.ts'
 import { CheckSnapshot } from '../../../../src/network/state/snapshot.ts'
 import { listUnreadableTables } from '../../../../src/network/state/unreadable-tables.ts'

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { Baseline } from '../../../../src/network/reachability/baseline.ts'
-import { findEndpoints } from '../../../../src/network/reachability/endpoints.ts'
+import { Baseline } from '../../../../src/network/expectations/baseline.ts'
+import { findEndpoints } from '../../../../src/network/graph/endpoints.ts'
 import { CheckSnapshot } from '../../../../src/network/state/snapshot.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import { isisTable } from '../../../../src/tables/routing/isis.ts'

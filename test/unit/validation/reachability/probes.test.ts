@@ -3,7 +3,7 @@ import type { AgentRecord } from '../../../../src/contracts/queries/store-reader
 import { CheckSnapshot } from '../../../../src/network/state/snapshot.ts'
 import { findPathProbe, type ProbedPath } from '../../../../src/query/trace/path-probe.ts'
 import type { Row, StoredRow } from '../../../../src/tables/core/table.ts'
-import { PROBE_TEST_TABLES, probeTest } from '../../../../src/validation/reachability/probe-test.ts'
+import { PROBE_TEST_TABLES, probeTest } from '../../../../src/validation/reachability/probe-results.ts'
 import { agent, FakeReader, HOUR, healthy, NOW, show, stored } from '../../../support/query/fake-reader.ts'
 
 const NUMBERS = [1, 2, 3, 4]

@@ -1,0 +1,258 @@
+import { stpTable } from '../../tables/l2/stp.ts'
+import { describeWiring } from '../cabling/wiring.ts'
+import { formatDestinationKey } from '../expectations/baseline.ts'
+import type { Observation } from '../expectations/baseline-learner.ts'
+import { getFirstAddress, RouteHoldings } from '../expectations/route-holdings.ts'
+import { followsAllPrefixes } from '../expectations/route-paths.ts'
+import { getIpVersion } from '../forwarding/packet.ts'
+import {
+  findEndpoints,
+  findSubnetOwners,
+  hasTooManyRoutes,
+  listInterfaceSubnets,
+  listRouterSources,
+} from '../graph/endpoints.ts'
+import { findPaths, type NetworkPaths } from '../graph/path-model.ts'
+import { SourceNames, SourceSet } from '../graph/source-set.ts'
+import { mayHideNextHops } from '../state/polled-nodes.ts'
+import type { CheckSnapshot } from '../state/snapshot.ts'
+import { EVPN_FAMILY, findSessionPeer, listSessions } from './bgp-sessions.ts'
+import { carriesData, formatPort, PortMap } from './port-map.ts'
+import { type Dependence, type PointState, type SinglePoint, SinglePointSolver } from './single-points.ts'
+
+interface Destination {
+  /** Its key in the baseline. */
+  readonly key: string
+  /** For example `10.0.0.1` or `its gateway`. */
+  readonly title: string
+  /** The nodes that have it, if it is an address or a subnet of the monitored network. */
+  readonly owners: readonly string[]
+}
+
+/** How the sources reach one destination. Those that do not reach it are left out. */
+export interface Redundancy extends Destination {
+  readonly redundant: ReadonlySet<string>
+  readonly dependent: ReadonlyMap<string, readonly SinglePoint[]>
+  readonly unknown: readonly string[]
+}
+
+/**
+ * Lists the redundancy of the paths from each edge router to the others, to their subnets and to the default
+ * routes, from each host to its gateway, and from each VTEP to its EVPN peers.
+ * @param snapshot has the rows of `selectReachabilityRows`
+ */
+export const findRedundancy = (snapshot: CheckSnapshot): readonly Redundancy[] =>
+  hasTooManyRoutes(findEndpoints(snapshot)) ? [] : snapshot.keep(RedundancyModel).find(snapshot)
+
+/** Uses the latest result, because the learner runs while the alerts of a change are on their way. */
+export function observeRedundancy(snapshot: CheckSnapshot, observations: Map<string, Observation>): void {
+  for (const { key, redundant, owners } of snapshot.keep(RedundancyModel).last?.found ??
+    findRedundancy(snapshot))
+    observations.set(key, { working: redundant, findOrigins: () => owners })
+}
+
+const toKey = (name: string) => formatDestinationKey('redundancy', name)
+
+/** Nodes as the sources of destinations. Equal sets of them share one object. */
+class Sources {
+  readonly hostnames: readonly string[]
+  private readonly names: SourceNames
+
+  constructor(hostnames: readonly string[]) {
+    this.hostnames = hostnames
+    this.names = new SourceNames(hostnames)
+  }
+
+  /** @param results in the order of `hostnames` */
+  summarize(destination: Destination, results: readonly Dependence[]): Redundancy {
+    const [dependent, unknown] = [new Map<string, readonly SinglePoint[]>(), [] as string[]]
+    const redundant = new SourceSet(results.length)
+    results.forEach((result, i) => {
+      if (result === 'unknown') unknown.push(this.hostnames[i]!)
+      else if (result.length === 0) redundant.add(i)
+      else if (result !== 'dropped') dependent.set(this.hostnames[i]!, result)
+    })
+    return { ...destination, redundant: this.names.toNames(redundant), dependent, unknown }
+  }
+}
+
+/** Keeps the result for a loopback for as long as the path model keeps its own, and the cables stay. */
+class RedundancyModel {
+  private inputs: readonly unknown[] = []
+  private edges = new Sources([])
+  private ports: PortMap | undefined
+  /** By the path model's outcome. Those with a single point refer to the ports of one map. */
+  private redundant = new WeakMap<object, Redundancy>()
+  private partial = new WeakMap<object, Redundancy>()
+  last: { readonly paths: WeakRef<NetworkPaths>; readonly found: readonly Redundancy[] } | undefined
+
+  find(snapshot: CheckSnapshot): readonly Redundancy[] {
+    const [paths, ports] = [findPaths(snapshot), PortMap.of(snapshot)]
+    const evpn = assessEvpnPeers(snapshot, paths, ports)
+    if (this.last?.paths.deref() === paths) return this.last.found
+    const inputs = [
+      this.ports === ports ? this.inputs[0] : describeCables(ports),
+      paths.endpoints,
+      ...snapshot.hostnames.map((name) => snapshot.identifyRows(stpTable, name)),
+    ]
+    if (inputs.some((input, i) => input !== this.inputs[i])) {
+      this.inputs = inputs
+      this.edges = new Sources(listEdgeRouters(snapshot, paths))
+      this.redundant = new WeakMap()
+      this.partial = new WeakMap()
+    }
+    if (this.ports !== ports) this.partial = new WeakMap()
+    this.ports = ports
+    const hiding = new Set(snapshot.polledHostnames.filter((name) => mayHideNextHops(snapshot, name)))
+    const solver = new SinglePointSolver(paths, ports, hiding)
+    const assess = this.createAssessor(solver, paths, ports)
+    const found = [
+      ...([4, 6] as const).flatMap((version) => this.assessLoopbacks(paths, version, assess)),
+      ...listPrefixes(snapshot, paths).map(({ vrf, ip, ...destination }) => assess(destination, vrf, ip)),
+      ...assessGateways(solver, paths),
+      evpn,
+    ]
+    this.last = { paths: new WeakRef(paths), found }
+    return found
+  }
+
+  private createAssessor(solver: SinglePointSolver, paths: NetworkPaths, ports: PortMap): Assessor {
+    const { edges } = this
+    const states = new Map<string, readonly PointState[]>()
+    return (destination, vrf, ip) => {
+      const [version, { owners }] = [getIpVersion(ip), destination]
+      const key = `${vrf} ${version}`
+      if (!states.has(key))
+        states.set(
+          key,
+          edges.hostnames.map((hostname) => solver.graph.getState(hostname, vrf, version)),
+        )
+      const results = solver.solve(states.get(key)!, ip, owners.length === 1 ? owners[0] : undefined)
+      return edges.summarize(
+        destination,
+        results.map((result) => (result.length === 1 && isShortcut(result[0]!, paths, ports) ? [] : result)),
+      )
+    }
+  }
+
+  private assessLoopbacks(
+    { endpoints, createSolver }: NetworkPaths,
+    version: 4 | 6,
+    assess: Assessor,
+  ): Redundancy[] {
+    const sources = listRouterSources(endpoints, version)
+    const [flows, edges] = [createSolver(sources, version), new Set(this.edges.hostnames)]
+    const byIp = Map.groupBy(
+      sources.filter(({ hostname }) => edges.has(hostname)),
+      ({ ip }) => ip,
+    )
+    return [...byIp].map(([ip, group]) => {
+      const [outcome, { vrf }] = [flows.solve(ip), group[0]!]
+      const destination = {
+        key: toKey(`${vrf} ${ip}`),
+        title: ip,
+        owners: group.map(({ hostname }) => hostname),
+      }
+      const found = this.redundant.get(outcome) ?? this.partial.get(outcome) ?? assess(destination, vrf, ip)
+      this[found.dependent.size > 0 ? 'partial' : 'redundant'].set(outcome, found)
+      return found
+    })
+  }
+}
+
+/** Leaves out the access ports to hosts without an agent, which come and go. */
+function describeCables({ all }: PortMap): string {
+  return all
+    .filter(({ peer, isBridged }) => peer || !isBridged)
+    .map(
+      (port) => `${formatPort(port)} ${port.bundle} ${port.isActive} ${port.isUsed} ${port.peer?.hostname}`,
+    )
+    .join()
+}
+
+type Assessor = (destination: Destination, vrf: string, ip: string) => Redundancy
+
+/** A spine has one link to each leaf by design, and no user depends on its own paths. */
+function listEdgeRouters(snapshot: CheckSnapshot, { endpoints }: NetworkPaths): string[] {
+  const edges = endpoints.routerNames.difference(new Set(describeWiring(snapshot).transitRouters))
+  return [...(edges.size > 0 ? edges : endpoints.routerNames)]
+}
+
+/** A cable between two leaves is preferred to the spines, but adding it takes no redundancy away. */
+function isShortcut(point: SinglePoint, { endpoints }: NetworkPaths, ports: PortMap): boolean {
+  if (typeof point === 'string' || !point.peer) return false
+  const [near, far] = [point, point.peer].map(
+    ({ hostname }) =>
+      new Set(
+        ports
+          .list(hostname)
+          .filter(carriesData)
+          .map(({ peer }) => peer?.hostname),
+      ),
+  )
+  return !near!.intersection(far!).isDisjointFrom(endpoints.routerNames)
+}
+
+/** Prefixes from outside are left out: their paths change with the routing of other networks. */
+function listPrefixes(snapshot: CheckSnapshot, { network }: NetworkPaths) {
+  const [holdings, subnets] = [RouteHoldings.of(snapshot, network), findSubnetOwners(snapshot)]
+  const links = new Set(
+    PortMap.of(snapshot).all.flatMap(({ hostname, bundle, peer }) =>
+      followsAllPrefixes(snapshot) &&
+      peer &&
+      [hostname, peer.hostname].every((name) => holdings.learners.has(name))
+        ? listInterfaceSubnets(snapshot, hostname, bundle)
+        : [],
+    ),
+  )
+  return [...holdings.listCandidates()].flatMap(([vrf, prefixes]) =>
+    [...prefixes].flatMap((prefix) => {
+      const { text, length, version } = prefix
+      const isLan =
+        followsAllPrefixes(snapshot) &&
+        subnets.has(text) &&
+        !links.has(text) &&
+        length < (version === 4 ? 30 : 126)
+      if ((length > 0 && !isLan) || !holdings.get(vrf, prefix).isLearned) return []
+      const title = vrf === 'default' ? text : `${text} vrf ${vrf}`
+      return {
+        key: toKey(`${vrf} ${text}`),
+        title,
+        owners: subnets.get(text) ?? [],
+        vrf,
+        ip: getFirstAddress(prefix),
+      }
+    }),
+  )
+}
+
+function assessGateways(solver: SinglePointSolver, { endpoints }: NetworkPaths): Redundancy[] {
+  const hosts = new Sources([...new Set(endpoints.hosts.map(({ hostname }) => hostname))])
+  return ['0.0.0.0', '::'].map((ip) =>
+    hosts.summarize(
+      { key: toKey(`gateway ${ip}`), title: 'its gateway', owners: [] },
+      hosts.hostnames.map((name) =>
+        solver.solveFirstHop(solver.graph.getState(name, 'default', getIpVersion(ip)), ip),
+      ),
+    ),
+  )
+}
+
+function assessEvpnPeers(
+  snapshot: CheckSnapshot,
+  { network, endpoints }: NetworkPaths,
+  ports: PortMap,
+): Redundancy {
+  const vteps = new Set(endpoints.routers.flatMap(({ hostname, vnis }) => (vnis.length > 0 ? hostname : [])))
+  const results = [...vteps].map((hostname): Dependence => {
+    const sessions = listSessions(snapshot, hostname).filter(({ families }) => families.includes(EVPN_FAMILY))
+    const all = new Set(sessions.map((session) => findSessionPeer(network, ports, session)))
+    // A leaf's MLAG peer may not pass on what a spine does.
+    const peers = all.size === 2 && !all.isSubsetOf(vteps) ? all.difference(vteps) : all
+    return peers.size === 0 ? 'dropped' : peers.size === 1 ? [...peers] : []
+  })
+  return new Sources([...vteps]).summarize(
+    { key: toKey('evpn'), title: 'its EVPN routes', owners: [] },
+    results,
+  )
+}

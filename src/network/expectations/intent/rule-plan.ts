@@ -1,0 +1,197 @@
+import type { IntentRule } from '../../../contracts/settings/intent.ts'
+import { addressTable } from '../../../tables/l3/address.ts'
+import { linkTable } from '../../../tables/link/link.ts'
+import { formatIp, type IpPrefix, parsePrefix } from '../../../text/net/ip.ts'
+import type { NetworkSnapshot } from '../../forwarding/snapshot.ts'
+import type { FlowEndpoint } from '../../graph/endpoints.ts'
+import type { CheckSnapshot } from '../../state/snapshot.ts'
+import { RouteHoldings } from '../route-holdings.ts'
+import { type NodeAddress, NodeAddresses } from './node-addresses.ts'
+import { isHostPrefix, type PrefixSample, RoutingBoundaries, SortedPrefixes } from './prefix-samples.ts'
+
+export interface RuleSource extends FlowEndpoint {
+  readonly version: 4 | 6
+  /** Absent if the node has no address of this version in the VRF. It can still route such packets. */
+  readonly interface?: string
+}
+
+export interface RuleDestination {
+  /** The item of the rule, or the hostname that it matched. */
+  readonly target: string
+  readonly ip: string
+  readonly version: 4 | 6
+  /** Set if the target is a node. */
+  readonly owner?: NodeAddress
+  /** Set if `ip` is only a sample of this prefix. */
+  readonly prefix?: IpPrefix
+  /** The addresses that monitored nodes have in its subnet. Empty if it is outside their subnets. */
+  readonly attached: readonly NodeAddress[]
+}
+
+/** Why a part of a rule cannot be evaluated. */
+export interface RuleGap {
+  readonly reason: string
+  /** The item of the rule, or the hostname that it matched. */
+  readonly item: string
+}
+
+export interface RulePlan {
+  readonly rule: IntentRule
+  readonly sources: readonly RuleSource[]
+  readonly destinations: readonly RuleDestination[]
+  readonly gaps: readonly RuleGap[]
+}
+
+/** Bounds the work of all rules together. Each destination is solved once for all sources of its rule. */
+const MAX_DESTINATIONS = 50_000
+const UNSPECIFIED_ADDRESSES = { 4: '0.0.0.0', 6: '::' }
+const MANAGEMENT_VRF = 'mgmt'
+
+const listDistinct = (prefixes: readonly IpPrefix[]) => [
+  ...new Map(prefixes.map((one) => [`${one.bits}/${one.length}`, one])).values(),
+]
+
+/** Turns rules into the sources and destinations to solve. The snapshot must have the routes. */
+export class RulePlanner {
+  private readonly snapshot: CheckSnapshot
+  private readonly network: NetworkSnapshot
+  readonly nodes: NodeAddresses
+  private readonly holdings: RouteHoldings
+  private readonly boundaries: SortedPrefixes
+  private readonly discards: SortedPrefixes
+  private remainingDestinations = MAX_DESTINATIONS
+
+  constructor(snapshot: CheckSnapshot, network: NetworkSnapshot) {
+    this.snapshot = snapshot
+    this.network = network
+    this.nodes = new NodeAddresses(snapshot, network)
+    this.holdings = RouteHoldings.of(snapshot, network)
+    this.boundaries = RoutingBoundaries.of(snapshot, network.routes.registry)
+    const discards = snapshot.hostnames.flatMap((hostname) => [...this.holdings.listDiscards(hostname)])
+    this.discards = new SortedPrefixes([...new Set(discards.map(({ prefix }) => prefix))])
+  }
+
+  plan(rule: IntentRule): RulePlan {
+    const gaps: RuleGap[] = []
+    const sources = rule.sources.flatMap((item) => this.listSources(rule, item, gaps))
+    const destinations: RuleDestination[] = []
+    for (const item of rule.targets)
+      for (const destination of this.listDestinations(rule, item, gaps)) {
+        if (this.remainingDestinations-- <= 0) {
+          gaps.push({
+            item: destination.target,
+            reason: `the rules have more than ${MAX_DESTINATIONS} destinations`,
+          })
+          break
+        }
+        destinations.push(destination)
+      }
+    return { rule, sources, destinations, gaps }
+  }
+
+  private selectNodes(item: string, gaps: RuleGap[]): readonly string[] {
+    const hostnames = this.nodes.selectNodes(item)
+    if (hostnames.length === 0) gaps.push({ item, reason: `${item} matches no node` })
+    for (const hostname of hostnames) {
+      const reason = this.snapshot.explainUnknownPeer([linkTable, addressTable], hostname)
+      if (reason) gaps.push({ item: hostname, reason })
+    }
+    return hostnames
+  }
+
+  private listSources(rule: IntentRule, item: string, gaps: RuleGap[]): readonly RuleSource[] {
+    const { nodes } = this
+    const prefix = parsePrefix(item)
+    if (prefix) {
+      const owned = nodes.listWithin(prefix).filter(({ vrf }) => vrf === (rule.vrf ?? vrf))
+      if (owned.length === 0)
+        gaps.push({
+          item,
+          reason: `no node has an address in ${item}${rule.vrf ? ` in VRF ${rule.vrf}` : ''}`,
+        })
+      return owned
+    }
+    const { vrf = 'default' } = rule
+    return this.selectNodes(item, gaps).flatMap((hostname) => {
+      if (vrf !== 'default' && this.snapshot.findLink(hostname, vrf)?.type !== 'vrf') {
+        gaps.push({ item: hostname, reason: `${hostname} has no VRF ${vrf}` })
+        return []
+      }
+      const own =
+        rule.kind === 'never'
+          ? nodes.listAll(hostname).filter((one) => one.vrf === vrf)
+          : nodes.listMain(hostname, vrf)
+      const lacking = ([4, 6] as const).filter((version) => !own.some((one) => one.version === version))
+      return [
+        ...own,
+        ...lacking.map((version) => ({ hostname, vrf, version, ip: UNSPECIFIED_ADDRESSES[version] })),
+      ]
+    })
+  }
+
+  private *listDestinations(rule: IntentRule, item: string, gaps: RuleGap[]): Generator<RuleDestination> {
+    const prefix = parsePrefix(item)
+    if (!prefix) {
+      for (const hostname of this.selectNodes(item, gaps)) {
+        const addresses = this.listTargetAddresses(rule, hostname)
+        if (addresses.length === 0) gaps.push({ item: hostname, reason: `${hostname} has no address` })
+        for (const owner of addresses)
+          yield { target: hostname, ip: owner.ip, version: owner.version, owner, attached: [owner] }
+      }
+      return
+    }
+    const { version } = prefix
+    for (const whole of rule.kind === 'reach' ? this.resolveRange(rule, prefix) : [prefix])
+      for (const { ip } of rule.kind === 'reach'
+        ? this.listTypicalSamples(whole)
+        : this.boundaries.listSamples(whole)) {
+        const attached = this.nodes.listAttached(parsePrefix(ip)!)
+        yield { target: item, ip, version, attached, ...(!isHostPrefix(whole) && { prefix: whole }) }
+      }
+  }
+
+  private listTargetAddresses(
+    { kind, vrf = 'default' }: IntentRule,
+    hostname: string,
+  ): readonly NodeAddress[] {
+    const { nodes } = this
+    if (kind === 'never')
+      return nodes.listAll(hostname).filter((one) => one.vrf !== MANAGEMENT_VRF || one.vrf === vrf)
+    // A server in a tenant's VRF does not know of it.
+    const inVrf = nodes.listMain(hostname, vrf)
+    return inVrf.length > 0 ? inVrf : nodes.listMain(hostname, 'default')
+  }
+
+  /**
+   * A range that is neither routed as a whole nor a subnet stands for the subnets in it. An aggregate
+   * outlasts the loss of its parts, so it also stands for the subnets of the main addresses in it.
+   */
+  private resolveRange({ vrf = 'default' }: IntentRule, range: IpPrefix): readonly IpPrefix[] {
+    const { nodes } = this
+    if (range.length === 0 || isHostPrefix(range) || nodes.listAttached(range).length > 0) return [range]
+    const covering = this.network.routes.registry.listCovering(formatIp(range))
+    const route = covering.find(({ length }) => length === range.length)
+    if (route && this.holdings.get(vrf, route).holders.size > 0) {
+      const main = nodes.listWithin(range).filter((one) => nodes.listMain(one.hostname, vrf).includes(one))
+      return [range, ...listDistinct(main.map(({ subnet }) => subnet))]
+    }
+    const subnets = listDistinct([...nodes.subnets.listWithin(range)])
+    return subnets.length > 0 ? subnets : [range]
+  }
+
+  /** Samples the prefix itself and each part that a node discards, or all parts if they cover it. */
+  private listTypicalSamples(whole: IpPrefix): PrefixSample[] {
+    const findOwn = (prefix: IpPrefix) =>
+      this.boundaries.listSamples(prefix).find(({ part }) => part === prefix)
+    const own = findOwn(whole)
+    // A default route is not meant to cover what is discarded on purpose.
+    if (own && whole.length === 0) return [own]
+    if (!own) {
+      const parts = [...this.boundaries.listSamples(whole)]
+      const shortest = parts.reduce((length, { part }) => Math.min(length, part.length), Infinity)
+      return whole.length === 0 ? parts.filter(({ part }) => part.length === shortest) : parts
+    }
+    const discarded = [...this.discards.listWithin(whole)].filter(({ length }) => length > whole.length)
+    return [own, ...discarded.flatMap((part) => findOwn(part) ?? [])]
+  }
+}

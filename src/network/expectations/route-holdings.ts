@@ -1,0 +1,171 @@
+import { formatIp, isLinkLocal, toNetworkAddress } from '../../text/net/ip.ts'
+import { DISCARD_TYPES } from '../forwarding/policy-rules.ts'
+import { LOCAL_TABLE, MAIN_TABLE, type RouteFinder, type RoutingTables } from '../forwarding/route-lookup.ts'
+import type { RouteAction, RoutePrefix, RouteRegistry } from '../forwarding/route-registry.ts'
+import type { NetworkSnapshot } from '../forwarding/snapshot.ts'
+import { SourceNames, SourceSet } from '../graph/source-set.ts'
+import type { CheckSnapshot } from '../state/snapshot.ts'
+
+/** The nodes that can forward a prefix of one VRF by a route for exactly that prefix. */
+export interface RouteHolding {
+  readonly holders: ReadonlySet<string>
+  /** True if any of them learned it from another router. */
+  readonly isLearned: boolean
+  /** Filled in by `findExits`. */
+  exits?: readonly string[]
+}
+
+export interface VrfPrefix {
+  readonly vrf: string
+  readonly prefix: RoutePrefix
+}
+
+/** A node with more gets them from a list of bogons or of attack targets, which changes all the time. */
+const MAX_DISCARDS_PER_NODE = 1000
+/** The routes of these few holders lead to all the usual exits. */
+const SAMPLED_HOLDERS = 8
+/** Sets of holders that no prefix has any more are dropped at this many. */
+const MAX_HOLDER_SETS = 5000
+
+export const isUsable = (action: RouteAction | undefined): boolean =>
+  action?.type === 'unicast' || action?.type === 'local'
+
+/** Returns the lowest address of a prefix. */
+export const getFirstAddress = (prefix: RoutePrefix): string =>
+  formatIp({ ...prefix, bits: toNetworkAddress(prefix) })
+
+/** Finds a node's route for exactly this prefix, or its own address. */
+export const findExactRoute = (
+  tables: RoutingTables,
+  vrf: string,
+  prefix: RoutePrefix,
+): RouteAction | undefined =>
+  (vrf === MAIN_TABLE ? tables.find(LOCAL_TABLE, prefix) : undefined) ?? tables.find(vrf, prefix)
+
+/** Indexes the routes of all nodes by prefix. A changed route invalidates only its own prefix. */
+export class RouteHoldings {
+  private network: NetworkSnapshot | undefined
+  private registry: RouteRegistry | undefined
+  private hostnames: readonly string[] = []
+  private tables: (RoutingTables | undefined)[] = []
+  /** By VRF, in the order of `tables`. */
+  private readonly finders = new Map<string, (RouteFinder | undefined)[]>()
+  private names = new SourceNames([])
+  /** By VRF: each prefix that a node has learned, and the default routes. */
+  private readonly candidates = new Map<string, Set<RoutePrefix>>()
+  private readonly holdings = new Map<string, Map<RoutePrefix, RouteHolding>>()
+  /** By hostname, then `<table> <prefix>`. */
+  private readonly discards = new Map<string, Map<string, VrfPrefix>>()
+
+  /** The nodes that have had a learned route. */
+  readonly learners = new Set<string>()
+
+  /** Returns the index of the snapshot's model, brought up to date. */
+  static of(snapshot: CheckSnapshot, network: NetworkSnapshot): RouteHoldings {
+    const index = snapshot.keep(RouteHoldings)
+    if (index.network !== network) index.update(snapshot.hostnames.toSorted(), network)
+    index.network = network
+    return index
+  }
+
+  private update(hostnames: readonly string[], network: NetworkSnapshot): void {
+    const { registry } = network.routes
+    if (registry !== this.registry || `${hostnames}` !== `${this.hostnames}`) {
+      this.registry = registry
+      this.hostnames = hostnames
+      this.tables = hostnames.map(() => undefined)
+      this.names = new SourceNames(hostnames)
+      for (const memory of [this.candidates, this.holdings, this.discards, this.learners, this.finders])
+        memory.clear()
+    }
+    if (this.names.size > MAX_HOLDER_SETS) this.names = new SourceNames(hostnames)
+    for (const [i, hostname] of hostnames.entries()) {
+      const [before, tables] = [this.tables[i], network.getRoutes(hostname)]
+      if (tables === before) continue
+      this.tables[i] = tables
+      this.finders.clear()
+      if (!tables) {
+        this.holdings.clear()
+        this.discards.delete(hostname)
+      }
+      const discards = this.discards.get(hostname) ?? new Map<string, VrfPrefix>()
+      let isLearner = false
+      tables?.forEachDifference(before, (table, prefix, action) => {
+        const vrf = table === LOCAL_TABLE ? MAIN_TABLE : table
+        this.holdings.get(vrf)?.delete(prefix)
+        isLearner ||= action?.isLearned === true
+        if (isUsable(action) && (action!.isLearned || prefix.length === 0))
+          (this.candidates.get(vrf) ?? this.candidates.set(vrf, new Set()).get(vrf)!).add(prefix)
+        if (action && prefix.length > 0 && !isUsable(action) && DISCARD_TYPES.includes(action.type))
+          discards.set(`${table} ${prefix.text}`, { vrf, prefix })
+        else if (discards.size > 0) discards.delete(`${table} ${prefix.text}`)
+      })
+      this.discards.set(hostname, discards)
+      if (isLearner) this.learners.add(hostname)
+    }
+  }
+
+  get(vrf: string, prefix: RoutePrefix): RouteHolding {
+    const byPrefix = this.holdings.get(vrf) ?? this.holdings.set(vrf, new Map()).get(vrf)!
+    const known = byPrefix.get(prefix)
+    if (known) return known
+    let isLearned = false
+    const names = vrf === MAIN_TABLE ? [LOCAL_TABLE, vrf] : [vrf]
+    if (!this.finders.has(vrf))
+      this.finders.set(
+        vrf,
+        this.tables.map((tables) => tables?.createFinder(names)),
+      )
+    const holders = SourceSet.of(this.finders.get(vrf)!, (find) => {
+      const action = find?.(prefix)
+      isLearned ||= isUsable(action) && action!.isLearned
+      return isUsable(action)
+    })
+    const holding = { holders: this.names.toNames(holders), isLearned }
+    byPrefix.set(prefix, holding)
+    return holding
+  }
+
+  /** Lists, by VRF, the default routes and the prefixes that a node has learned at some time. */
+  listCandidates(): ReadonlyMap<string, ReadonlySet<RoutePrefix>> {
+    return this.candidates
+  }
+
+  /** Lists the routes of a node that discard less than everything. */
+  listDiscards(hostname: string): Iterable<VrfPrefix> {
+    return this.discards.get(hostname)?.values() ?? []
+  }
+
+  /** Like `listDiscards`, but none if they come from a feed. */
+  listLastingDiscards(hostname: string): VrfPrefix[] {
+    const count = this.discards.get(hostname)?.size ?? 0
+    return count <= MAX_DISCARDS_PER_NODE ? [...this.listDiscards(hostname)] : []
+  }
+
+  /** Returns the nodes where a prefix's learned routes end: those that announce it, or the last ones. */
+  findExits(network: NetworkSnapshot, { vrf, prefix }: VrfPrefix): readonly string[] {
+    const holding = this.get(vrf, prefix)
+    if (holding.exits) return holding.exits
+    const findRoute = (hostname: string) => {
+      const tables = network.getRoutes(hostname)
+      return tables && findExactRoute(tables, vrf, prefix)
+    }
+    const learners = [...holding.holders].filter((hostname) => findRoute(hostname)!.isLearned)
+    const step = Math.ceil(learners.length / SAMPLED_HOLDERS)
+    const reached = new Set(learners.filter((_, i) => i % step === 0))
+    const exits: string[] = []
+    for (const hostname of reached) {
+      const action = findRoute(hostname)
+      const peers = (action?.isLearned ? action.nextHops : []).flatMap((hop) => {
+        if (!hop?.gateway) return []
+        if (!isLinkLocal(hop.gateway)) return network.findPortsByIp(hop.gateway)
+        return network.cabling.listPeersBelow({ hostname, interface: hop.interface })
+      })
+      const next = peers.flatMap((peer) => network.resolveHost(peer.hostname) ?? [])
+      if (next.length === 0) exits.push(hostname)
+      for (const peer of next) reached.add(peer)
+    }
+    holding.exits = exits
+    return exits
+  }
+}

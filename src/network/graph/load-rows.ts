@@ -1,0 +1,133 @@
+import { macTable } from '../../tables/l2/mac.ts'
+import { neighborTable } from '../../tables/l3/neighbor.ts'
+import { parseRouteKeyPrefix, routeTable } from '../../tables/l3/route.ts'
+import { tunnelTable } from '../../tables/l3/tunnel.ts'
+import { wireguardTable } from '../../tables/l3/wireguard.ts'
+import { linkTable } from '../../tables/link/link.ts'
+import { containsSubnet, parsePrefix } from '../../text/net/ip.ts'
+import { memoizeText } from '../../text/text-cache.ts'
+import { Baseline } from '../expectations/baseline.ts'
+import { followsAllPrefixes } from '../expectations/route-paths.ts'
+import type { RowSelector } from '../state/network-model.ts'
+import { createRouteFilter } from '../state/route-filter.ts'
+import type { CheckSnapshot } from '../state/snapshot.ts'
+import { findEndpoints, findSubnetOwners, hasTooManyRoutes } from './endpoints.ts'
+import { viewLoadedNetwork } from './loaded-network.ts'
+import { BridgedMacLister, NextHopLister } from './next-hop-terms.ts'
+
+/** The routes that are held whole: of one node, and on average of all. Larger tables are filtered. */
+const WHOLE_ROUTES = { maxPerNode: 20_000, minPerNode: 2500, total: 2_500_000 }
+
+const isDiscardKey = (key: string) => / (?:blackhole|unreachable|prohibit) /.test(key)
+const isHostRouteKey = (key: string) => /^[\d.]+\/32$|\/128$/.test(parseRouteKeyPrefix(key))
+
+interface FurtherDestinations {
+  /** Addresses that will be solved. */
+  readonly ips?: readonly string[]
+  /** Prefixes whose covering routes are needed. */
+  readonly prefixes?: readonly string[]
+  /** Prefixes within which every route is needed. */
+  readonly ranges?: readonly string[]
+}
+
+const RANGE_TERM = 'within '
+
+function createRangeFilter(terms: Iterable<string>): (key: string) => boolean {
+  const ranges = [...terms].flatMap((term) =>
+    term.startsWith(RANGE_TERM) ? parsePrefix(term.slice(RANGE_TERM.length))! : [],
+  )
+  if (ranges.length === 0) return () => false
+  return memoizeText((key) => {
+    const prefix = parsePrefix(parseRouteKeyPrefix(key))
+    return prefix !== undefined && ranges.some((range) => containsSubnet(range, prefix))
+  })
+}
+
+/**
+ * Loads the baseline, the routes, the neighbors on the path to an endpoint, and the FDB entries of those that
+ * may be behind a bridge. Of a very large routing table, it keeps the routes that cover a known address, and
+ * the discard routes.
+ */
+export async function selectReachabilityRows(
+  snapshot: CheckSnapshot,
+  selector: RowSelector,
+  further?: FurtherDestinations,
+): Promise<CheckSnapshot> {
+  if (further) return loadSelection(snapshot, selector, further)
+  if (!selections.has(snapshot)) selections.set(snapshot, await loadSelection(snapshot, selector, {}))
+  return selections.get(snapshot)!
+}
+
+/** Several tests need the same rows. */
+const selections = new WeakMap<CheckSnapshot, CheckSnapshot>()
+
+async function loadSelection(
+  withoutBaseline: CheckSnapshot,
+  { loadRows, readBaseline }: RowSelector,
+  { ips: extraIps = [], prefixes: extraPrefixes = [], ranges = [] }: FurtherDestinations,
+): Promise<CheckSnapshot> {
+  const small = withoutBaseline.with({ baseline: await readBaseline() })
+  const { hostnames } = small
+  const endpoints = findEndpoints(small)
+  if (hasTooManyRoutes(endpoints)) return small
+  const ips = [
+    ...[...endpoints.routers, ...endpoints.hosts].map(({ ip }) => ip),
+    ...listTunnelEndpoints(small),
+    ...extraIps,
+  ]
+  const prefixes = [...findSubnetOwners(small).keys(), ...Baseline.of(small.baseline).prefixes]
+  const { maxPerNode, minPerNode, total } = WHOLE_ROUTES
+  const routed = await loadRows(small, routeTable, hostnames, {
+    // The unspecified addresses select the default routes.
+    terms: [
+      ...ips,
+      ...prefixes,
+      ...extraPrefixes,
+      ...ranges.map((range) => RANGE_TERM + range),
+      '0.0.0.0',
+      '::',
+    ],
+    createFilter(terms) {
+      const [covers, isInRange] = [createRouteFilter(terms), createRangeFilter(terms)]
+      return (key) => covers(key) || isDiscardKey(key) || isInRange(key)
+    },
+    whole: {
+      maxRows: Math.max(minPerNode, Math.min(maxPerNode, total / hostnames.length)),
+      isRelevant: (key) => !isHostRouteKey(key),
+    },
+  })
+  const network = viewLoadedNetwork(routed)
+  const nextHops = routed
+    .keep(NextHopLister)
+    .list(network, hostnames, followsAllPrefixes(small) ? 'all' : ips)
+  const resolved = await loadRows(routed, neighborTable, hostnames, {
+    terms: [...nextHops, ...ips.map((ip) => `${ip} `)],
+    createFilter: createNeighborFilter,
+  })
+  const gateways = nextHops.values().map((hop) => hop.split(' ')[0]!)
+  const bridged = resolved.keep(BridgedMacLister).list(resolved, new Set([...ips, ...gateways]))
+  // An MLAG switch passes the frames for its peer's router MAC address on.
+  const routerMacs =
+    small.polledHostnames.length > 0 ? [...nextHops].flatMap((hop) => hop.split(' rmac ')[1] ?? []) : []
+  const macs = routerMacs.length > 0 ? bridged.union(new Set(routerMacs)) : bridged
+  const bridges = hostnames.filter((name) => small.findRows(linkTable, name, 'type', 'bridge').length > 0)
+  if (macs.size === 0) return resolved
+  return loadRows(resolved, macTable, bridges, {
+    terms: macs,
+    createFilter: (terms) => (key) => terms.has(key.slice(0, key.indexOf(' '))),
+  })
+}
+
+function listTunnelEndpoints(snapshot: CheckSnapshot): string[] {
+  const rows = [...snapshot.allRows(tunnelTable), ...snapshot.allRows(wireguardTable)]
+  const addresses = rows.flatMap(({ row }) => [row.local, row.remote, row.endpoint])
+  return addresses.flatMap((ip) => (typeof ip === 'string' && parsePrefix(ip) ? ip : []))
+}
+
+/** Selects the `neighbor` keys of the gateways, and of the endpoints on directly connected interfaces. */
+function createNeighborFilter(terms: ReadonlySet<string>): (key: string) => boolean {
+  return memoizeText((key) => {
+    const split = key.indexOf(' ')
+    return terms.has(key) || (terms.has(key.slice(split)) && terms.has(key.slice(0, split + 1)))
+  })
+}

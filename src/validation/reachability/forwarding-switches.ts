@@ -1,0 +1,92 @@
+import { Baseline, formatLossId, getSourceHost, type Loss } from '../../network/expectations/baseline.ts'
+import { listMissingHosts, type MissingHost } from '../../network/expectations/missing-hosts.ts'
+import { toUnknown, untraceableReasons } from '../../network/forwarding/path-outcomes.ts'
+import { type FlowEndpoint, findEndpoints, hasTooManyRoutes } from '../../network/graph/endpoints.ts'
+import { selectReachabilityRows } from '../../network/graph/load-rows.ts'
+import { findPaths } from '../../network/graph/path-model.ts'
+import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import { addressTable } from '../../tables/l3/address.ts'
+import { linkTable } from '../../tables/link/link.ts'
+import { toUnknownOutcome } from '../engine/row-tests.ts'
+import type { CheckTest, TestFinding } from '../engine/types.ts'
+import { CulpritTally } from './culprits.ts'
+import { evaluateGateways } from './gateways.ts'
+import { evaluateHostPairs } from './host-pairs.ts'
+import type { PairContext } from './pair-context.ts'
+import { CONVERGENCE_TIME_MS, evaluateRouterPairs } from './router-pairs.ts'
+
+/** The destinations that remain are reported as unknown, before the whole query is canceled. */
+const MAX_DURATION_MS = 15_000
+
+/** Computes, both ways, whether loopbacks, VTEPs, gateways and hosts reach each other. */
+export const forwardingTest: CheckTest = {
+  name: 'Forwarding Paths',
+  needs: [linkTable, addressTable],
+  settleMs: CONVERGENCE_TIME_MS,
+  selectRows: selectReachabilityRows,
+  createEvaluator(snapshot, hostnames = snapshot.hostnames) {
+    const tally = evaluatePairs(snapshot)
+    if (!tally) return () => toUnknownOutcome(TOO_MANY_PAIRS)
+    const evaluatePaths = tally.createEvaluator(new Set(hostnames))
+    const missing = listMissingHosts(snapshot, findPaths(snapshot).network, Baseline.of(snapshot.baseline))
+    const byHost = Map.groupBy(missing, ({ hostname }) => hostname)
+    return (hostname) => {
+      const { findings, ...counts } = evaluatePaths(hostname)
+      return { ...counts, findings: [...findings, ...(byHost.get(hostname) ?? []).map(toMissingHostFinding)] }
+    }
+  },
+}
+
+function toMissingHostFinding({ key, hostname, interface: port, ip, sources }: MissingHost): TestFinding {
+  const others = [...sources].map(getSourceHost).filter((name) => name !== hostname)
+  const [from = hostname] = others
+  const title = `${hostname} ${port} has lost its address ${ip}`
+  const diagnosis = { kind: 'drop', title, loss: { from: others, to: [hostname] } } as const
+  const losses: Loss[] = [[key, sources]]
+  return {
+    verdict: 'failed',
+    about: { pairs: String(sources.size - 1), example: `${from} to ${ip}`, lossId: formatLossId(ip, losses) },
+    reason: `${title}, and has no other`,
+    pathStop: { code: 'no-address' },
+    listLosses: () => losses,
+    listParts: () => [{ subject: key, interface: port, diagnosis }],
+  }
+}
+
+export const TOO_MANY_PAIRS = 'the network has too many pairs'
+
+export const createTally = (snapshot: CheckSnapshot): CulpritTally =>
+  new CulpritTally(
+    snapshot,
+    findEndpoints(snapshot).routers.filter(({ vnis }) => vnis.length > 0),
+  )
+
+/** Returns undefined if the network is too large. */
+export function evaluatePairs(
+  snapshot: CheckSnapshot,
+  outputs: Pick<PairContext, 'observations' | 'neverWorked' | 'mislearned'> = {},
+): CulpritTally | undefined {
+  const deadlineMs = performance.now() + MAX_DURATION_MS
+  if (hasTooManyRoutes(findEndpoints(snapshot))) return undefined
+  const tally = createTally(snapshot)
+  const hasTimeFor = (destination: FlowEndpoint) => {
+    if (performance.now() < deadlineMs) return true
+    const { hostname } = destination
+    const stop = toUnknown(untraceableReasons.create('not-read', { hostname }))
+    tally.addPair({ hostname, stop }, destination, destination)
+    tally.isComplete = false
+    return false
+  }
+  const baseline = Baseline.of(snapshot.baseline)
+  const context = { ...findPaths(snapshot), ...outputs, snapshot, baseline, tally, hasTimeFor }
+  const hosts = evaluateGateways(context, context.endpoints.hosts)
+  for (const version of [4, 6] as const) {
+    evaluateRouterPairs(context, version)
+    evaluateHostPairs(
+      context,
+      hosts.filter(({ subnet }) => subnet.version === version),
+      version,
+    )
+  }
+  return tally
+}

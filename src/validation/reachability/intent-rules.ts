@@ -1,0 +1,208 @@
+import type { IntentRule } from '../../contracts/settings/intent.ts'
+import { RuleJudge, type RuleProblem, type RuleResult } from '../../network/expectations/intent/rule-judge.ts'
+import { type RulePlan, RulePlanner } from '../../network/expectations/intent/rule-plan.ts'
+import { findEndpoints, hasTooManyRoutes } from '../../network/graph/endpoints.ts'
+import { selectReachabilityRows } from '../../network/graph/load-rows.ts'
+import { viewLoadedNetwork } from '../../network/graph/loaded-network.ts'
+import { findPaths } from '../../network/graph/path-model.ts'
+import type { RowSelector } from '../../network/state/network-model.ts'
+import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import { formatVrfSuffix } from '../../tables/core/event-builder.ts'
+import { naturalCompare } from '../../text/format/natural-sort.ts'
+import { parsePrefix } from '../../text/net/ip.ts'
+import { toUnknownOutcome } from '../engine/row-tests.ts'
+import type { CheckTest, FindingPart, TestFinding } from '../engine/types.ts'
+import { TOO_MANY_PAIRS } from './forwarding-switches.ts'
+import { diagnoseDrop, isGap, listDistinct } from './stop-diagnosis.ts'
+
+/** A rule that fails on more nodes has one finding for the rest, so that it cannot crowd out other rules. */
+const MAX_FINDINGS_PER_RULE = 5
+
+/** Stands in while the rules cannot be read, as when the history is checked without the store. */
+export const unreadIntentTest: CheckTest = {
+  name: 'Intent',
+  needs: [],
+  createEvaluator(snapshot, hostnames = snapshot.hostnames) {
+    const finding = {
+      verdict: 'unknown',
+      isAdvisory: true,
+      about: {},
+      reason: 'the intent cannot be read',
+    } as const
+    return (hostname) =>
+      hostname === hostnames[0] ? { checked: 1, findings: [finding] } : { checked: 0, findings: [] }
+  },
+}
+
+/** Checks the declared `reach` and `never` rules. */
+export function createIntentTest(declared: readonly IntentRule[]): CheckTest {
+  const rules = declared.filter(({ kind }) => kind !== 'anycast')
+  const test = { name: unreadIntentTest.name, needs: [] }
+  if (rules.length === 0) return { ...test, createEvaluator: () => () => ({ checked: 0, findings: [] }) }
+  return {
+    ...test,
+    selectRows: (snapshot, selector) => selectIntentRows(snapshot, selector, rules),
+    createEvaluator(snapshot, hostnames = snapshot.hostnames) {
+      if (hasTooManyRoutes(findEndpoints(snapshot))) return () => toUnknownOutcome(TOO_MANY_PAIRS)
+      const selected = new Set(hostnames.filter((hostname) => snapshot.hasAgent(hostname)))
+      const checked = new Map<string | undefined, number>()
+      const findings = judgeRules(snapshot, rules).flatMap((judged) => {
+        const [anchor] = listRuleHosts(judged).filter((hostname) => selected.has(hostname))
+        checked.set(anchor, (checked.get(anchor) ?? 0) + judged.pairs)
+        const isAll = selected.size === snapshot.hostCount
+        return listFindings(
+          judged,
+          selected,
+          anchor ?? (isAll ? [...selected].sort(naturalCompare)[0] : undefined),
+          snapshot,
+        )
+      })
+      const byHost = Map.groupBy(findings, ([hostname]) => hostname)
+      return (hostname) => ({
+        checked: checked.get(hostname) ?? 0,
+        findings: (byHost.get(hostname) ?? []).map(([, finding]) => finding),
+      })
+    },
+  }
+}
+
+/** The routes decide which addresses are solved, and those decide which neighbors are needed. */
+export async function selectIntentRows(
+  small: CheckSnapshot,
+  selector: RowSelector,
+  rules: readonly IntentRule[],
+): Promise<CheckSnapshot> {
+  const listPrefixes = (some: readonly IntentRule[]) =>
+    some.flatMap(({ targets }) => targets.filter((item) => parsePrefix(item)))
+  const needs = {
+    prefixes: listPrefixes(rules),
+    ranges: listPrefixes(rules.filter(({ kind }) => kind === 'never')),
+  }
+  const routed = await selectReachabilityRows(small, selector, needs)
+  if (hasTooManyRoutes(findEndpoints(routed))) return routed
+  const planner = new RulePlanner(routed, viewLoadedNetwork(routed))
+  const ips = new Set<string>()
+  for (const rule of rules) {
+    const { sources, destinations } = planner.plan(rule)
+    for (const { ip } of [...sources, ...destinations]) ips.add(ip)
+  }
+  return selectReachabilityRows(routed, selector, { ...needs, ips: [...ips] })
+}
+
+export type JudgedRule = RulePlan & RuleResult
+
+/** @param snapshot has the rows of `selectIntentRows` */
+export function judgeRules(snapshot: CheckSnapshot, rules: readonly IntentRule[]): JudgedRule[] {
+  const paths = findPaths(snapshot)
+  const planner = new RulePlanner(snapshot, paths.network)
+  const plans = rules.map((rule) => planner.plan(rule))
+  const judge = new RuleJudge(snapshot, paths, plans)
+  return plans.map((plan) => ({ ...plan, ...judge.judge(plan) }))
+}
+
+const listRuleHosts = ({ sources, destinations }: RulePlan) => [
+  ...sources.map(({ hostname }) => hostname),
+  ...destinations.flatMap(({ owner }) => owner?.hostname ?? []),
+]
+
+type HostFinding = readonly [hostname: string, finding: TestFinding]
+
+/**
+ * @param selected the checked hosts. A problem elsewhere is reported on one that it affects.
+ * @param anchor takes what concerns the rule as a whole
+ */
+function listFindings(
+  judged: JudgedRule,
+  selected: ReadonlySet<string>,
+  anchor: string | undefined,
+  snapshot: CheckSnapshot,
+): HostFinding[] {
+  const { rule, gaps, skipped, pairs, problems } = judged
+  const findHost = ({ culprit = '', example, listSources, listDestinations }: RuleProblem) =>
+    [culprit, example.source.hostname].find((name) => selected.has(name)) ??
+    [...listSources(), ...listDestinations().flatMap(({ owner }) => owner ?? [])].find(({ hostname }) =>
+      selected.has(hostname),
+    )?.hostname
+  const findings = [...Map.groupBy(problems, ({ verdict }) => verdict).values()].flatMap((alike) => {
+    const byHost = Map.groupBy(alike, findHost)
+    const hosts = [...byHost.keys()].filter((name) => name !== undefined).sort(naturalCompare)
+    return hosts.slice(0, MAX_FINDINGS_PER_RULE).map((hostname, i): HostFinding => {
+      const covered = i === MAX_FINDINGS_PER_RULE - 1 ? hosts.slice(i) : [hostname]
+      return [
+        hostname,
+        toRuleFinding(
+          rule,
+          covered.flatMap((name) => byHost.get(name)!),
+          snapshot,
+        ),
+      ]
+    })
+  })
+  const isEmpty = pairs === 0 && problems.length === 0
+  const [first, ...others] = new Set(gaps.map(({ reason }) => reason))
+  const gap = first && `${first}${others.length > 0 ? ` (and ${others.length} more)` : ''}`
+  const reason =
+    skipped.length > 0
+      ? 'not all targets were checked in time'
+      : (gap ?? (isEmpty ? 'it has no pair of a source and another target' : undefined))
+  if (reason === undefined || anchor === undefined) return findings
+  const unknown = {
+    verdict: 'unknown',
+    about: { rule: rule.name },
+    reason: `rule ${rule.name}: ${reason}`,
+  } as const
+  return [
+    ...findings,
+    [anchor, { ...unknown, ...(skipped.length > 0 && { pathStop: { code: 'not-read' } }) }],
+  ]
+}
+
+function toRuleFinding(
+  rule: IntentRule,
+  problems: readonly RuleProblem[],
+  snapshot: CheckSnapshot,
+): TestFinding {
+  const { name, kind } = rule
+  const { verdict, reason, stop, example } = problems[0]!
+  const { source, destination } = example
+  // With ECMP, the same pairs can end in several places.
+  const byPairs = new Map(
+    problems.map((one) => [`${one.example.source.hostname} ${one.example.destination.ip}`, one.pairs]),
+  )
+  const about = {
+    pairs: String(byPairs.values().reduce((sum, count) => sum + count, 0)),
+    example: `${source.hostname} to ${destination.ip}${formatVrfSuffix(source.vrf)}`,
+    rule: name,
+  }
+  const claim = `${source.hostname} must ${kind === 'never' ? 'never ' : ''}reach ${destination.target}`
+  const more = problems.some((other) => other.reason !== reason) ? ' (and similar)' : ''
+  return {
+    verdict,
+    about,
+    reason: `rule ${name}: ${claim}: ${reason}${more}`,
+    examplePath: { from: source.hostname, to: destination.ip, vrf: source.vrf },
+    ...(problems.some((one) => one.stop?.reason.code === 'not-sampled') && { isPending: true }),
+    // Without it, an unknown finding keeps the rule's condition open.
+    ...(stop && verdict === 'failed' && { pathStop: { code: stop.reason.code } }),
+    listParts: () => problems.map((problem) => toRulePart(rule, problem, snapshot)),
+  }
+}
+
+function toRulePart(rule: IntentRule, problem: RuleProblem, snapshot: CheckSnapshot): FindingPart {
+  const { stop, example, culprit: hostname = example.source.hostname } = problem
+  const { target } = example.destination
+  const part = {
+    hostname,
+    subject: `${rule.name} ${target}`,
+    finding: toRuleFinding(rule, [problem], snapshot),
+  }
+  if (rule.kind === 'never' || !stop)
+    return { ...part, diagnosis: { kind: 'other', signatures: [rule.name] } }
+  const to = listDistinct(problem.listDestinations().flatMap(({ owner }) => owner?.hostname ?? []))
+  const from = listDistinct(problem.listSources().map((source) => source.hostname))
+  const loss = { from, to, ...(to.length === 0 && { prefix: target }) }
+  if (isGap(stop, snapshot))
+    return { ...part, diagnosis: { kind: 'host-gap', loss, gap: { target, nodes: [hostname], origins: to } } }
+  const drop = diagnoseDrop(stop)
+  return { ...part, ...drop, subject: `${rule.name} ${drop.subject}`, diagnosis: { ...drop.diagnosis, loss } }
+}
