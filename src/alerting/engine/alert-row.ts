@@ -4,7 +4,7 @@ import { isFlapping } from '../../contracts/alerts/resolution-wait.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import type { AlertRouter } from './alert-router.ts'
 import { splitIntoFaults } from './grouping.ts'
-import { assessImpact, type Impact } from './impact.ts'
+import { type Impact, measureExtent } from './impact.ts'
 import { listConditions } from './listing.ts'
 import { OUTAGE_WAIT_MS } from './pending-times.ts'
 import { listConfirmed, type PolledContext } from './polled-views.ts'
@@ -98,7 +98,7 @@ export function describeAlert(
   const listed = { ...alert, ...listConditions(members, graph) }
   if (current.length === 0)
     return now - (alert.clearedAt ?? now) >= NEW_OUTAGE_PAUSE_MS ? { ...listed, lostNodeCount: 0 } : listed
-  const [impact, faults] = [assessImpact(current, graph), listOwnFaults(members)]
+  const [impact, faults] = [measureExtent(current, graph), listOwnFaults(members)]
   const { cause: known, labels: fixedLabels, ...rest } = listed
   const cause = context.findCause(alert.id) ?? known
   const subject = describeSubject(faults, cause, context.hasAgent)

@@ -28,7 +28,7 @@ export function findUserLoss(member: TrackedCondition, graph: NetworkGraph): Tra
 }
 
 /** @param members at least one */
-export function assessImpact(members: readonly TrackedCondition[], graph: NetworkGraph): Impact {
+export function measureExtent(members: readonly TrackedCondition[], graph: NetworkGraph): Impact {
   const fixedSeverity = SEVERITIES.findLast((level) =>
     members.some(({ condition }) => condition.severity === level),
   )!

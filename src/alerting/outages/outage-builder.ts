@@ -3,7 +3,7 @@ import { mayIncludeNode, shortenNodes, toNodeList, uniteNodes } from '../../cont
 import { type Boundary, type LostPaths, MIN_OUTAGE_MS, type Outage } from '../../contracts/outages/outage.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import { listOwnFaults } from '../engine/alert-row.ts'
-import { assessImpact } from '../engine/impact.ts'
+import { measureExtent } from '../engine/impact.ts'
 import type { NetworkGraph } from '../engine/network-graph.ts'
 import { describeSubject } from '../engine/titles.ts'
 import {
@@ -119,7 +119,7 @@ export class OutageBuilder {
       title: truncatePrintable(subject.title, MAX_TITLE_CHARS),
       // While routes are still being withdrawn, either end of a path may look like the one that is cut off.
       ...((hasGrown || (isBetter && isOnset)) && {
-        affected: toNodeList(assessImpact(members.filter(isOpen), graph).affected),
+        affected: toNodeList(measureExtent(members.filter(isOpen), graph).affected),
       }),
       paths: mergePaths([...outage.paths, ...current]),
       ...(examplePath && { examplePath }),

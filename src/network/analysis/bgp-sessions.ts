@@ -1,9 +1,9 @@
 import { type Row, type Table, toListItems } from '../../tables/core/table.ts'
 import { bgpDetailsTable, bgpPrefixesTable, bgpTable } from '../../tables/routing/bgp.ts'
 import { isLinkLocal, parsePrefix } from '../../text/net/ip.ts'
-import type { NetworkSnapshot } from '../forwarding/snapshot.ts'
+import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import { memoizeByHost } from '../state/host-memo.ts'
-import type { CheckSnapshot } from '../state/snapshot.ts'
+import type { NetworkState } from '../state/network-state.ts'
 import type { PortMap } from './port-map.ts'
 
 export const EVPN_FAMILY = 'l2VpnEvpn'
@@ -23,7 +23,7 @@ export interface BgpSession {
   readonly families: readonly string[]
 }
 
-const findSessionRow = (snapshot: CheckSnapshot, table: Table, hostname: string, { vrf, peerName }: Row) =>
+const findSessionRow = (snapshot: NetworkState, table: Table, hostname: string, { vrf, peerName }: Row) =>
   snapshot.findRows(table, hostname, 'peerName', peerName).find(({ row }) => row.vrf === vrf)?.row
 
 export const listSessions = memoizeByHost(
@@ -50,7 +50,7 @@ export const listSessions = memoizeByHost(
 )
 
 /** Returns the hostname of the peer or, if it has no agent, another name for it. */
-export function findSessionPeer(network: NetworkSnapshot, ports: PortMap, session: BgpSession): string {
+export function findSessionPeer(network: ForwardingView, ports: PortMap, session: BgpSession): string {
   const { hostname, advertisedName, peerIp, peerName } = session
   const owners = peerIp === undefined ? [] : network.findPortsByIp(peerIp)
   // A device's unnumbered ports repeat the address of its loopback.
@@ -66,7 +66,7 @@ export function findSessionPeer(network: NetworkSnapshot, ports: PortMap, sessio
 }
 
 /** Leaves out the families of which the peer is known to send nothing, as when it is drained. */
-export function listSuppliedFamilies(snapshot: CheckSnapshot, session: BgpSession): readonly string[] {
+export function listSuppliedFamilies(snapshot: NetworkState, session: BgpSession): readonly string[] {
   const { hostname, vrf, peerName, families } = session
   const counts = toListItems(
     findSessionRow(snapshot, bgpPrefixesTable, hostname, { vrf, peerName })?.prefixes,

@@ -1,5 +1,5 @@
 import type { NetworkPaths } from '../graph/path-model.ts'
-import type { CheckSnapshot } from '../state/snapshot.ts'
+import type { NetworkState } from '../state/network-state.ts'
 import type { IslandFinder } from './cabling-islands.ts'
 import type { Failure } from './failure.ts'
 import type { FailureSolver } from './failure-solver.ts'
@@ -7,7 +7,7 @@ import type { PortMap } from './port-map.ts'
 
 /** What the assessments of one failure share. */
 export interface ImpactContext extends NetworkPaths {
-  readonly snapshot: CheckSnapshot
+  readonly snapshot: NetworkState
   readonly ports: PortMap
   readonly failure: Failure
   readonly solver: FailureSolver

@@ -13,7 +13,7 @@ import { PER_NODE_TABLES, ROUTING_TABLES } from '../forwarding/network-tables.ts
 import { getIpVersion, VXLAN_UDP_PORT } from '../forwarding/packet.ts'
 import { findEndpoints, hasTooManyRoutes, listRouterSources } from '../graph/endpoints.ts'
 import { findPaths, type NetworkPaths } from '../graph/path-model.ts'
-import type { CheckSnapshot } from '../state/snapshot.ts'
+import type { NetworkState } from '../state/network-state.ts'
 import { assessAttachments } from './attachment-impact.ts'
 import { CablingIslands } from './cabling-islands.ts'
 import { type Failure, IMPACT_RESULTS, type ImpactFinding, type ImpactResult } from './failure.ts'
@@ -50,7 +50,7 @@ const TOO_LARGE: ImpactFinding = {
 }
 
 /** @param snapshot has the rows of `selectReachabilityRows` */
-export function assessImpact(snapshot: CheckSnapshot, failure: Failure, onPair?: PairListener): Impact {
+export function assessImpact(snapshot: NetworkState, failure: Failure, onPair?: PairListener): Impact {
   if (hasTooManyRoutes(findEndpoints(snapshot))) return summarizeImpact([TOO_LARGE])
   const [paths, ports] = [findPaths(snapshot), PortMap.of(snapshot)]
   const deadlineMs = performance.now() + MAX_DURATION_MS
@@ -76,7 +76,7 @@ export function assessImpact(snapshot: CheckSnapshot, failure: Failure, onPair?:
   return summarizeImpact(findings, pairs.counts)
 }
 
-export function listStaleNodes(snapshot: CheckSnapshot, hostnames: readonly string[]): ImpactFinding[] {
+export function listStaleNodes(snapshot: NetworkState, hostnames: readonly string[]): ImpactFinding[] {
   return hostnames.flatMap((hostname): ImpactFinding | [] => {
     const reason = snapshot.explainStale(REQUIRED_TABLES, hostname)
     return reason === undefined ? [] : { result: 'unknown', code: 'not-current', nodes: [hostname], reason }
@@ -102,7 +102,7 @@ export function summarizeImpact(
  * address, and its loss counts.
  */
 function listOwnIps(
-  snapshot: CheckSnapshot,
+  snapshot: NetworkState,
   { network, endpoints }: NetworkPaths,
   { nodes }: Failure,
 ): Set<string> {
@@ -128,7 +128,7 @@ function listOwnIps(
 
 /** The forwarding graph has no packet filters, so the flow solver determines which nodes drop what. */
 function createDropperLookup(
-  snapshot: CheckSnapshot,
+  snapshot: NetworkState,
   { endpoints, createSolver }: NetworkPaths,
 ): (ip: string) => ReadonlySet<string> | undefined {
   const hasFilter = (hostname: string) =>

@@ -4,8 +4,8 @@ import { isBondType, linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import type { PortRef } from '../cabling/ports.ts'
 import { describeNode } from '../cabling/wiring.ts'
+import type { NetworkState } from '../state/network-state.ts'
 import { trackByHost } from '../state/result-cache.ts'
-import type { CheckSnapshot } from '../state/snapshot.ts'
 
 interface PortFacts extends PortRef {
   /** Its bond, or the port itself. */
@@ -81,7 +81,7 @@ export class PortMap {
   }
 
   /** Returns the same object for as long as the ports are the same. */
-  static of(snapshot: CheckSnapshot): PortMap {
+  static of(snapshot: NetworkState): PortMap {
     const [last, facts] = [snapshot.keep(LastPortMap), snapshot.hostnames.map(trackPorts(snapshot))]
     if (!last.map || !isDeepStrictEqual(facts, last.facts)) last.map = new PortMap(facts.flat())
     last.facts = facts

@@ -14,8 +14,8 @@ import {
 } from '../graph/endpoints.ts'
 import { findPaths, type NetworkPaths } from '../graph/path-model.ts'
 import { SourceNames, SourceSet } from '../graph/source-set.ts'
+import type { NetworkState } from '../state/network-state.ts'
 import { mayHideNextHops } from '../state/polled-nodes.ts'
-import type { CheckSnapshot } from '../state/snapshot.ts'
 import { EVPN_FAMILY, findSessionPeer, listSessions } from './bgp-sessions.ts'
 import { carriesData, formatPort, PortMap } from './port-map.ts'
 import { type Dependence, type PointState, type SinglePoint, SinglePointSolver } from './single-points.ts'
@@ -41,11 +41,11 @@ export interface Redundancy extends Destination {
  * routes, from each host to its gateway, and from each VTEP to its EVPN peers.
  * @param snapshot has the rows of `selectReachabilityRows`
  */
-export const findRedundancy = (snapshot: CheckSnapshot): readonly Redundancy[] =>
+export const findRedundancy = (snapshot: NetworkState): readonly Redundancy[] =>
   hasTooManyRoutes(findEndpoints(snapshot)) ? [] : snapshot.keep(RedundancyModel).find(snapshot)
 
 /** Uses the latest result, because the learner runs while the alerts of a change are on their way. */
-export function observeRedundancy(snapshot: CheckSnapshot, observations: Map<string, Observation>): void {
+export function observeRedundancy(snapshot: NetworkState, observations: Map<string, Observation>): void {
   for (const { key, redundant, owners } of snapshot.keep(RedundancyModel).last?.found ??
     findRedundancy(snapshot))
     observations.set(key, { working: redundant, findOrigins: () => owners })
@@ -86,7 +86,7 @@ class RedundancyModel {
   private partial = new WeakMap<object, Redundancy>()
   last: { readonly paths: WeakRef<NetworkPaths>; readonly found: readonly Redundancy[] } | undefined
 
-  find(snapshot: CheckSnapshot): readonly Redundancy[] {
+  find(snapshot: NetworkState): readonly Redundancy[] {
     const [paths, ports] = [findPaths(snapshot), PortMap.of(snapshot)]
     const evpn = assessEvpnPeers(snapshot, paths, ports)
     if (this.last?.paths.deref() === paths) return this.last.found
@@ -173,7 +173,7 @@ function describeCables({ all }: PortMap): string {
 type Assessor = (destination: Destination, vrf: string, ip: string) => Redundancy
 
 /** A spine has one link to each leaf by design, and no user depends on its own paths. */
-function listEdgeRouters(snapshot: CheckSnapshot, { endpoints }: NetworkPaths): string[] {
+function listEdgeRouters(snapshot: NetworkState, { endpoints }: NetworkPaths): string[] {
   const edges = endpoints.routerNames.difference(new Set(describeWiring(snapshot).transitRouters))
   return [...(edges.size > 0 ? edges : endpoints.routerNames)]
 }
@@ -194,7 +194,7 @@ function isShortcut(point: SinglePoint, { endpoints }: NetworkPaths, ports: Port
 }
 
 /** Prefixes from outside are left out: their paths change with the routing of other networks. */
-function listPrefixes(snapshot: CheckSnapshot, { network }: NetworkPaths) {
+function listPrefixes(snapshot: NetworkState, { network }: NetworkPaths) {
   const [holdings, subnets] = [RouteHoldings.of(snapshot, network), findSubnetOwners(snapshot)]
   const links = new Set(
     PortMap.of(snapshot).all.flatMap(({ hostname, bundle, peer }) =>
@@ -239,7 +239,7 @@ function assessGateways(solver: SinglePointSolver, { endpoints }: NetworkPaths):
 }
 
 function assessEvpnPeers(
-  snapshot: CheckSnapshot,
+  snapshot: NetworkState,
   { network, endpoints }: NetworkPaths,
   ports: PortMap,
 ): Redundancy {

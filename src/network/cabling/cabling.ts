@@ -2,19 +2,19 @@ import { macTable } from '../../tables/l2/mac.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import type { SnapshotLoadState } from '../state/load-state.ts'
+import type { NetworkState } from '../state/network-state.ts'
 import { IMPLICIT_BRIDGE } from '../state/polled-links.ts'
-import type { CheckSnapshot } from '../state/snapshot.ts'
 import type { PortDirectory, PortRef, TraceInterface } from './ports.ts'
 
 /** Finds the other end of a cable: from LLDP, or else from learned MAC addresses. */
 export class Cabling {
   private readonly network: PortDirectory
-  private readonly snapshot: CheckSnapshot
+  private readonly snapshot: NetworkState
   private readonly loadState: SnapshotLoadState
   /** The ports that see each `<hostname> <interface>`. */
   private listeners: ReadonlyMap<string, readonly PortRef[]> | undefined
 
-  constructor(network: PortDirectory, snapshot: CheckSnapshot, loadState: SnapshotLoadState) {
+  constructor(network: PortDirectory, snapshot: NetworkState, loadState: SnapshotLoadState) {
     this.network = network
     this.snapshot = snapshot
     this.loadState = loadState

@@ -1,5 +1,5 @@
 import { linkTable } from '../../tables/link/link.ts'
-import type { CheckSnapshot } from '../state/snapshot.ts'
+import type { NetworkState } from '../state/network-state.ts'
 
 /** Remembers which interfaces have been up, because a row does not tell a cut cable from an empty socket. */
 export class LinkMemory {
@@ -7,7 +7,7 @@ export class LinkMemory {
   private readonly byHost = new Map<string, { readonly rows: unknown; readonly ports: Set<unknown> }>()
 
   /** Returns the model's memory, brought up to date. The snapshot must have the link table. */
-  static of(observed: CheckSnapshot): LinkMemory {
+  static of(observed: NetworkState): LinkMemory {
     const [memory, snapshot] = [observed.keep(LinkMemory), observed.unobserved]
     for (const hostname of memory.byHost.keys())
       if (!snapshot.hasAgent(hostname)) memory.byHost.delete(hostname)

@@ -1,5 +1,5 @@
 import { lldpTable } from '../../tables/link/lldp.ts'
-import type { CheckSnapshot } from '../state/snapshot.ts'
+import type { NetworkState } from '../state/network-state.ts'
 
 /** Bounds the memory for a host whose ports come and go, such as one that runs containers. */
 const MAX_PORTS_PER_HOST = 1024
@@ -20,7 +20,7 @@ export class NeighborMemory {
   private readonly learned = new Map<string, { readonly rows: unknown; readonly ports: Set<string> }>()
 
   /** Returns the model's memory, brought up to date. The snapshot must have the LLDP table. */
-  static of(snapshot: CheckSnapshot): NeighborMemory {
+  static of(snapshot: NetworkState): NeighborMemory {
     const memory = snapshot.keep(NeighborMemory)
     memory.retain((hostname) => snapshot.hasAgent(hostname))
     for (const hostname of snapshot.hostnames) memory.learn(snapshot.unobserved, hostname)
@@ -53,7 +53,7 @@ export class NeighborMemory {
       for (const hostname of memory.keys()) if (!isKept(hostname)) memory.delete(hostname)
   }
 
-  private learn(snapshot: CheckSnapshot, hostname: string): void {
+  private learn(snapshot: NetworkState, hostname: string): void {
     const [before, rows] = [this.learned.get(hostname), snapshot.identifyHeldRows(lldpTable, hostname)]
     if (before?.rows === rows) return
     const ports = new Set<string>()

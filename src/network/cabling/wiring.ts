@@ -6,7 +6,7 @@ import { lldpTable } from '../../tables/link/lldp.ts'
 import { ROUTING_PROTOCOL_TABLES } from '../../tables/routing/protocols.ts'
 import { formatIp, isLinkLocal, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
 import { memoizeByHost } from '../state/host-memo.ts'
-import type { CheckSnapshot } from '../state/snapshot.ts'
+import type { NetworkState } from '../state/network-state.ts'
 import { NeighborMemory } from './neighbor-memory.ts'
 import { isManagementPort } from './ports.ts'
 
@@ -74,7 +74,7 @@ export const describeNode = memoizeByHost(WIRING_TABLES, (snapshot, hostname) =>
 })
 
 /** True for a host's port that has nothing configured, while another of its cables is in use. */
-export function isSparePort(snapshot: CheckSnapshot, neighbors: NeighborMemory, port: PortName): boolean {
+export function isSparePort(snapshot: NetworkState, neighbors: NeighborMemory, port: PortName): boolean {
   if (!snapshot.hasAgent(port.hostname)) return false
   const { ports } = describeNode(snapshot, port.hostname)
   const cabled = neighbors.getNeighbors(port.hostname).keys()
@@ -85,7 +85,7 @@ export function isSparePort(snapshot: CheckSnapshot, neighbors: NeighborMemory, 
  * Derives the graph from LLDP and, where a port has none, from its unnumbered BGP session or its subnet.
  * The cables of LLDP are left out while they are down.
  */
-export function describeWiring(snapshot: CheckSnapshot): Wiring {
+export function describeWiring(snapshot: NetworkState): Wiring {
   const neighbors = NeighborMemory.of(snapshot)
   const nodes = new Map(snapshot.hostnames.map((hostname) => [hostname, describeNode(snapshot, hostname)]))
   const routed = snapshot.keep(RoutedPorts)

@@ -2,7 +2,7 @@ import { addressTable } from '../../tables/l3/address.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { bgpRangesTable } from '../../tables/routing/bgp.ts'
-import type { CheckSnapshot } from '../state/snapshot.ts'
+import type { NetworkState } from '../state/network-state.ts'
 import {
   type Baseline,
   formatDestinationKey,
@@ -60,7 +60,7 @@ function listExpected(baseline: Baseline, hostname: string): readonly ExpectedAd
 type AdjacencyState = 'up' | 'lost' | 'undecided' | 'removed'
 
 function judgeAdjacency(
-  snapshot: CheckSnapshot,
+  snapshot: NetworkState,
   { protocol, hostname, interface: name, id, peer }: ExpectedAdjacency,
   ports: readonly RoutingPort[],
 ): AdjacencyState {
@@ -78,7 +78,7 @@ function judgeAdjacency(
   return isRenumbered ? 'removed' : 'lost'
 }
 
-function judgeHost(snapshot: CheckSnapshot, baseline: Baseline, source: AdjacencySource, hostname: string) {
+function judgeHost(snapshot: NetworkState, baseline: Baseline, source: AdjacencySource, hostname: string) {
   const expected = listExpected(baseline, hostname).filter(({ protocol }) =>
     source.protocols.includes(protocol),
   )
@@ -100,7 +100,7 @@ function judgeHost(snapshot: CheckSnapshot, baseline: Baseline, source: Adjacenc
 
 /** Lists the adjacencies of a node that were up, and are gone from a live link that still waits for them. */
 export function listLostAdjacencies(
-  snapshot: CheckSnapshot,
+  snapshot: NetworkState,
   baseline: Baseline,
   source: AdjacencySource,
   hostname: string,
@@ -112,7 +112,7 @@ export function listLostAdjacencies(
 
 /** Adds the adjacencies that are up, and those to keep expecting. The learner removes all others. */
 export function observeAdjacencies(
-  snapshot: CheckSnapshot,
+  snapshot: NetworkState,
   baseline: Baseline,
   observations: Map<string, Observation>,
 ): void {

@@ -1,8 +1,8 @@
 import { addressTable } from '../../tables/l3/address.ts'
 import { isLinkLocal } from '../../text/net/ip.ts'
+import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import { getIpVersion } from '../forwarding/packet.ts'
-import type { NetworkSnapshot } from '../forwarding/snapshot.ts'
-import type { CheckSnapshot } from '../state/snapshot.ts'
+import type { NetworkState } from '../state/network-state.ts'
 import { type Baseline, isAddressOrigin, parseDestinationKey, parsePortName } from './baseline.ts'
 
 /** An interface of a host that has lost its address, and has no other of that IP version. */
@@ -16,8 +16,8 @@ export interface MissingHost {
 
 /** Leaves out the hosts whose interface was deleted, and those whose address has moved. */
 export function listMissingHosts(
-  snapshot: CheckSnapshot,
-  network: NetworkSnapshot,
+  snapshot: NetworkState,
+  network: ForwardingView,
   { expectations }: Baseline,
 ): MissingHost[] {
   return [...expectations].flatMap(([key, { sources, origins }]) => {

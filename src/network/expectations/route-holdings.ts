@@ -1,10 +1,10 @@
 import { formatIp, isLinkLocal, toNetworkAddress } from '../../text/net/ip.ts'
+import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import { DISCARD_TYPES } from '../forwarding/policy-rules.ts'
 import { LOCAL_TABLE, MAIN_TABLE, type RouteFinder, type RoutingTables } from '../forwarding/route-lookup.ts'
 import type { RouteAction, RoutePrefix, RouteRegistry } from '../forwarding/route-registry.ts'
-import type { NetworkSnapshot } from '../forwarding/snapshot.ts'
 import { SourceNames, SourceSet } from '../graph/source-set.ts'
-import type { CheckSnapshot } from '../state/snapshot.ts'
+import type { NetworkState } from '../state/network-state.ts'
 
 /** The nodes that can forward a prefix of one VRF by a route for exactly that prefix. */
 export interface RouteHolding {
@@ -44,7 +44,7 @@ export const findExactRoute = (
 
 /** Indexes the routes of all nodes by prefix. A changed route invalidates only its own prefix. */
 export class RouteHoldings {
-  private network: NetworkSnapshot | undefined
+  private network: ForwardingView | undefined
   private registry: RouteRegistry | undefined
   private hostnames: readonly string[] = []
   private tables: (RoutingTables | undefined)[] = []
@@ -61,14 +61,14 @@ export class RouteHoldings {
   readonly learners = new Set<string>()
 
   /** Returns the index of the snapshot's model, brought up to date. */
-  static of(snapshot: CheckSnapshot, network: NetworkSnapshot): RouteHoldings {
+  static of(snapshot: NetworkState, network: ForwardingView): RouteHoldings {
     const index = snapshot.keep(RouteHoldings)
     if (index.network !== network) index.update(snapshot.hostnames.toSorted(), network)
     index.network = network
     return index
   }
 
-  private update(hostnames: readonly string[], network: NetworkSnapshot): void {
+  private update(hostnames: readonly string[], network: ForwardingView): void {
     const { registry } = network.routes
     if (registry !== this.registry || `${hostnames}` !== `${this.hostnames}`) {
       this.registry = registry
@@ -143,7 +143,7 @@ export class RouteHoldings {
   }
 
   /** Returns the nodes where a prefix's learned routes end: those that announce it, or the last ones. */
-  findExits(network: NetworkSnapshot, { vrf, prefix }: VrfPrefix): readonly string[] {
+  findExits(network: ForwardingView, { vrf, prefix }: VrfPrefix): readonly string[] {
     const holding = this.get(vrf, prefix)
     if (holding.exits) return holding.exits
     const findRoute = (hostname: string) => {

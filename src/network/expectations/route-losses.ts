@@ -1,7 +1,7 @@
 import type { RoutePrefix } from '../forwarding/route-registry.ts'
 import { findSubnetOwners } from '../graph/endpoints.ts'
 import type { NetworkPaths } from '../graph/path-model.ts'
-import type { CheckSnapshot } from '../state/snapshot.ts'
+import type { NetworkState } from '../state/network-state.ts'
 import {
   type Baseline,
   type Expectation,
@@ -30,7 +30,7 @@ export interface NewDiscard extends VrfPrefix {
 
 /** Compares the routes of the nodes with the baseline. */
 export function compareExpectedRoutes(
-  snapshot: CheckSnapshot,
+  snapshot: NetworkState,
   paths: NetworkPaths,
   baseline: Baseline,
 ): ExpectedRoute[] {
@@ -58,7 +58,7 @@ const MIN_AGGREGATE_LENGTHS = { 4: 8, 6: 19 }
 
 /** Lists the discard routes that are not in the baseline, and that take a part from an expected prefix. */
 export function listNewDiscards(
-  snapshot: CheckSnapshot,
+  snapshot: NetworkState,
   { network }: NetworkPaths,
   baseline: Baseline,
 ): NewDiscard[] {

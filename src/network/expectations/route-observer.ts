@@ -2,7 +2,7 @@ import type { RoutingTables } from '../forwarding/route-lookup.ts'
 import type { RoutePrefix } from '../forwarding/route-registry.ts'
 import { findSubnetOwners } from '../graph/endpoints.ts'
 import type { NetworkPaths } from '../graph/path-model.ts'
-import type { CheckSnapshot } from '../state/snapshot.ts'
+import type { NetworkState } from '../state/network-state.ts'
 import { type Baseline, formatDestinationKey } from './baseline.ts'
 import type { Observation } from './baseline-learner.ts'
 import { RouteHoldings, type VrfPrefix } from './route-holdings.ts'
@@ -18,7 +18,7 @@ export const MAX_OUTSIDE_PREFIXES = 1000
  * learn from each other, and a limited number of prefixes from outside. Other host routes are workloads.
  */
 export function observeRoutes(
-  snapshot: CheckSnapshot,
+  snapshot: NetworkState,
   paths: NetworkPaths,
   baseline: Baseline,
   observations: Map<string, Observation>,

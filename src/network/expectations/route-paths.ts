@@ -9,7 +9,7 @@ import type { NetworkPaths } from '../graph/path-model.ts'
 import type { PathSolver } from '../graph/path-solver.ts'
 import { SourceNames, SourceSet } from '../graph/source-set.ts'
 import { memoizeByHost } from '../state/host-memo.ts'
-import type { CheckSnapshot } from '../state/snapshot.ts'
+import type { NetworkState } from '../state/network-state.ts'
 import { findExactRoute, getFirstAddress, type VrfPrefix } from './route-holdings.ts'
 
 /** In a larger network, only the default routes are followed: each pair of VTEPs would be a path. */
@@ -22,7 +22,7 @@ const FAILING_CODES: readonly string[] = ['routing-loop', 'rule-discards']
 /** Names a router in the baseline of a prefix as one whose route also leads somewhere. */
 export const toPathSource = (hostname: string): string => `${hostname} path`
 
-export const followsAllPrefixes = ({ hostCount }: CheckSnapshot): boolean =>
+export const followsAllPrefixes = ({ hostCount }: NetworkState): boolean =>
   hostCount <= MAX_NODES_FOR_ALL_PREFIXES
 
 /** Returns an address that a host in the prefix could have. */
@@ -43,11 +43,11 @@ interface PathFailure {
 
 /** Follows a packet from each router along its route for a prefix, which may exist and yet lead nowhere. */
 export class RoutePathFollower {
-  private readonly snapshot: CheckSnapshot
+  private readonly snapshot: NetworkState
   private readonly paths: NetworkPaths
   private readonly solvers = new Map<string, { readonly solver: PathSolver; readonly names: SourceNames }>()
 
-  constructor(snapshot: CheckSnapshot, paths: NetworkPaths) {
+  constructor(snapshot: NetworkState, paths: NetworkPaths) {
     this.snapshot = snapshot
     this.paths = paths
   }

@@ -6,7 +6,7 @@ import { isisTable, listIsisAdjacencies } from '../../tables/routing/isis.ts'
 import { ospfTable } from '../../tables/routing/ospf.ts'
 import { ripTable } from '../../tables/routing/rip.ts'
 import { containsSubnet, isLinkLocal, parsePrefix } from '../../text/net/ip.ts'
-import type { CheckSnapshot } from '../state/snapshot.ts'
+import type { NetworkState } from '../state/network-state.ts'
 
 interface RoutingNeighbor {
   /** Identifies it on its port: the router ID in OSPF, and otherwise the address. */
@@ -29,10 +29,10 @@ export interface RoutingPort {
 export interface AdjacencySource {
   readonly table: Table
   readonly protocols: readonly string[]
-  listPorts(snapshot: CheckSnapshot, hostname: string): readonly RoutingPort[]
+  listPorts(snapshot: NetworkState, hostname: string): readonly RoutingPort[]
 }
 
-const readRows = (snapshot: CheckSnapshot, table: Table, hostname: string): Row[] =>
+const readRows = (snapshot: NetworkState, table: Table, hostname: string): Row[] =>
   (snapshot.rows(table, hostname) ?? []).map(({ row }) => row)
 
 const isActive = ({ type, passive }: Row) => type !== 'Loopback' && passive !== true
@@ -142,14 +142,14 @@ function covers(prefixText: unknown, address: string): boolean {
   return prefix !== undefined && host !== undefined && containsSubnet(prefix, host)
 }
 
-function isOnSubnet(snapshot: CheckSnapshot, hostname: string, port: string, address: string): boolean {
+function isOnSubnet(snapshot: NetworkState, hostname: string, port: string, address: string): boolean {
   return snapshot
     .findRows(addressTable, hostname, 'interface', port)
     .some(({ row }) => covers(row.address, address))
 }
 
 /** True if LLDP shows a port with this address at the other end. */
-function isCabledTo(snapshot: CheckSnapshot, hostname: string, port: string, address: string): boolean {
+function isCabledTo(snapshot: NetworkState, hostname: string, port: string, address: string): boolean {
   return snapshot.findRows(lldpTable, hostname, 'interface', port).some(({ row }) => {
     const peer = snapshot.resolvePeerPort(row, hostname)
     const rows = peer ? snapshot.findRows(addressTable, peer.hostname, 'interface', peer.interface) : []

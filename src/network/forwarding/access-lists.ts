@@ -2,13 +2,13 @@ import { toListItems } from '../../tables/core/table.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { linkDetailsTable } from '../../tables/link/link-details.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
+import type { NetworkState } from '../state/network-state.ts'
 import { IMPLICIT_BRIDGE } from '../state/polled-links.ts'
-import type { CheckSnapshot } from '../state/snapshot.ts'
 import type { TraceHop } from './path.ts'
 import { type PathWarning, pathWarnings } from './path-outcomes.ts'
 
 /** Warns of the access lists that a packet meets on a polled device. None of them is evaluated. */
-export function findAccessListWarning(snapshot: CheckSnapshot, hop: TraceHop): PathWarning | undefined {
+export function findAccessListWarning(snapshot: NetworkState, hop: TraceHop): PathWarning | undefined {
   const { hostname } = hop
   const details = snapshot.rows(linkDetailsTable, hostname)
   if (!details) return pathWarnings.create('acl-unknown', { hostname })
@@ -32,7 +32,7 @@ export function findAccessListWarning(snapshot: CheckSnapshot, hop: TraceHop): P
 
 /** Lists the interfaces on one side of a hop. The routed interface of a tunnel's outer packet is implied. */
 function listCrossed(
-  snapshot: CheckSnapshot,
+  snapshot: NetworkState,
   hostname: string,
   port: string | null,
   tag: number | null,

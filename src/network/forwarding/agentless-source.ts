@@ -5,8 +5,8 @@ import { neighborTable } from '../../tables/l3/neighbor.ts'
 import { containsSubnet, parsePrefix } from '../../text/net/ip.ts'
 import type { PortRef, TraceInterface } from '../cabling/ports.ts'
 import { IMPLICIT_BRIDGE } from '../state/polled-links.ts'
+import type { ForwardingView } from './forwarding-view.ts'
 import { findAnsweringMac, isPeerLink } from './polled-switch.ts'
-import type { NetworkSnapshot } from './snapshot.ts'
 
 /** Where the packets of a sender without an agent enter the monitored network. */
 export interface IngressPoint extends PortRef {
@@ -24,7 +24,7 @@ export interface IngressPoint extends PortRef {
  * knows it, those that have it as a direct neighbor. Other nodes have neighbor entries too, from EVPN or as
  * members of the subnet.
  */
-export function findIngressPoints(network: NetworkSnapshot, ip: string): readonly IngressPoint[] {
+export function findIngressPoints(network: ForwardingView, ip: string): readonly IngressPoint[] {
   // This is the fallback when no node owns the address, so the address table must be loaded first.
   const addresses = network.allRows(addressTable)
   if (!addresses) return []
@@ -49,7 +49,7 @@ export function findIngressPoints(network: NetworkSnapshot, ip: string): readonl
 }
 
 function toIngressPoint(
-  network: NetworkSnapshot,
+  network: ForwardingView,
   { hostname, row }: StoredRow,
   subnetPorts: readonly PortRef[],
 ): IngressPoint | undefined {

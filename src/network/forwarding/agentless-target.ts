@@ -2,11 +2,11 @@ import { neighborTable } from '../../tables/l3/neighbor.ts'
 import type { Nexthop } from '../../tables/l3/route.ts'
 import { wireguardTable } from '../../tables/l3/wireguard.ts'
 import type { PortRef } from '../cabling/ports.ts'
+import type { ForwardingView } from './forwarding-view.ts'
 import type { L2DeliveredPath, L2Stream } from './l2-forwarding.ts'
 import { getIpVersion, type Packet, type RoutingPoint } from './packet.ts'
 import { appendHop, getLastHop, type TracePath } from './path.ts'
 import { addPathWarning, markDelivered, pathWarnings } from './path-outcomes.ts'
-import type { NetworkSnapshot } from './snapshot.ts'
 
 /** The frame left by a port that is up, to a device without an agent. */
 const LEAVING_CODES: readonly string[] = ['no-agent', 'no-cable']
@@ -16,7 +16,7 @@ const LEAVING_CODES: readonly string[] = ['no-agent', 'no-cable']
  * becomes of them. All others stay incomplete.
  */
 export function* followBeyondAgents(
-  network: NetworkSnapshot,
+  network: ForwardingView,
   at: RoutingPoint,
   nextHop: Nexthop | undefined,
   packet: Packet,
@@ -40,7 +40,7 @@ export function* followBeyondAgents(
  * container runs, and the entry of a default gateway is in constant use.
  */
 function deliverToNeighbor(
-  network: NetworkSnapshot,
+  network: ForwardingView,
   { hostname, vrf }: RoutingPoint,
   name: string,
   { source, destination: ip }: Packet,
@@ -65,7 +65,7 @@ function deliverToNeighbor(
 
 /** WireGuard's handshakes show that a provider carries packets between the two endpoints, and no others. */
 function crossProvider(
-  network: NetworkSnapshot,
+  network: ForwardingView,
   { hostname }: RoutingPoint,
   gateway: string,
   { source, destination }: Packet,

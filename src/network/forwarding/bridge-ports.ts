@@ -1,11 +1,11 @@
 import type { TraceInterface } from '../cabling/ports.ts'
+import type { ForwardingView } from './forwarding-view.ts'
 import type { PathStop } from './path.ts'
 import { toDrop } from './path-outcomes.ts'
-import type { NetworkSnapshot } from './snapshot.ts'
 
 /** Returns why a bridge port passes no frames in either direction, if so. */
 export function findPortStateDrop(
-  network: NetworkSnapshot,
+  network: ForwardingView,
   hostname: string,
   name: string,
 ): PathStop | undefined {
@@ -17,7 +17,7 @@ export function findPortStateDrop(
 
 /** Returns why a bridge does not send a frame from one of its ports to another, if so. */
 export function findEgressDrop(
-  network: NetworkSnapshot,
+  network: ForwardingView,
   hostname: string,
   { name, isUp }: TraceInterface,
   from: string | undefined,
@@ -34,7 +34,7 @@ export function findEgressDrop(
  * an ARP broadcast still gets through, and the reply makes the address known.
  */
 export function findFloodingDrop(
-  network: NetworkSnapshot,
+  network: ForwardingView,
   hostname: string,
   { name, type }: TraceInterface,
 ): PathStop | undefined {

@@ -5,6 +5,7 @@ import { tunnelTable } from '../../tables/l3/tunnel.ts'
 import { listAllowedPrefixes, wireguardTable } from '../../tables/l3/wireguard.ts'
 import { containsSubnet, parsePrefix } from '../../text/net/ip.ts'
 import type { TraceInterface } from '../cabling/ports.ts'
+import type { ForwardingView } from './forwarding-view.ts'
 import type { L2DeliveredPath, L2Stream } from './l2-forwarding.ts'
 import type { Packet } from './packet.ts'
 import {
@@ -27,7 +28,6 @@ import {
   untraceableReasons,
 } from './path-outcomes.ts'
 import { UNBOUND_SOURCE } from './policy-rules.ts'
-import type { NetworkSnapshot } from './snapshot.ts'
 import { findIpTunnelEnd, findWireguardEnd, type TunnelEnd, toPortFacts, toTunnelEnd } from './tunnel-ends.ts'
 import type { Underlay } from './vxlan-tunnel.ts'
 
@@ -51,11 +51,11 @@ const MISSING_DATA_CODES: readonly string[] = ['not-current', 'not-read']
  * hops are kept only if the packet is dropped there.
  */
 export class IpTunnels {
-  private readonly network: NetworkSnapshot
+  private readonly network: ForwardingView
   private readonly underlay: Underlay
   private readonly sourceChecks = new WeakMap<Row, SourceCheck>()
 
-  constructor(network: NetworkSnapshot, underlay: Underlay) {
+  constructor(network: ForwardingView, underlay: Underlay) {
     this.network = network
     this.underlay = underlay
   }

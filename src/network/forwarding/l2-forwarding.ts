@@ -9,6 +9,7 @@ import { isInRanges } from '../../text/parse/number-ranges.ts'
 import { isManagementPort, type PortRef, type TraceInterface } from '../cabling/ports.ts'
 import { IMPLICIT_BRIDGE } from '../state/polled-links.ts'
 import { findEgressDrop, findFloodingDrop, findPortStateDrop } from './bridge-ports.ts'
+import type { ForwardingView } from './forwarding-view.ts'
 import {
   appendHop,
   getLastHop,
@@ -36,7 +37,6 @@ import {
   isPeerLink,
   type RoutedVni,
 } from './polled-switch.ts'
-import type { NetworkSnapshot } from './snapshot.ts'
 import { type TunnelExit, type Underlay, VxlanTunnels } from './vxlan-tunnel.ts'
 
 interface Frame {
@@ -78,10 +78,10 @@ type Tag = number | null
  * bridges, VLANs, bonds and VXLAN tunnels, using each switch's FDB.
  */
 export class L2Forwarder {
-  private readonly network: NetworkSnapshot
+  private readonly network: ForwardingView
   private readonly tunnels: VxlanTunnels
 
-  constructor(network: NetworkSnapshot, underlay: Underlay) {
+  constructor(network: ForwardingView, underlay: Underlay) {
     this.network = network
     this.tunnels = new VxlanTunnels(network, underlay)
   }

@@ -1,5 +1,6 @@
 import type { Nexthop } from '../../tables/l3/route.ts'
 import { followBeyondAgents } from './agentless-target.ts'
+import type { ForwardingView } from './forwarding-view.ts'
 import type { L2Stream } from './l2-forwarding.ts'
 import { NextHopSender } from './next-hop.ts'
 import type { FilterStep } from './node-filter.ts'
@@ -23,7 +24,6 @@ import {
 import { selectsOn, UNBOUND_SOURCE } from './policy-rules.ts'
 import { findRoutedVni } from './polled-switch.ts'
 import { crossPorts, type FilteredPort, listFilteredPorts, markTunneledCables } from './port-filters.ts'
-import type { NetworkSnapshot } from './snapshot.ts'
 import { listSourceAddresses } from './source-address.ts'
 
 /** The hooks of the current node that a packet has yet to pass after a route lookup. */
@@ -34,10 +34,10 @@ type FilterStage = 'send' | 'transmit' | 'done'
  * node. It uses only state reported by agents and sends no probes. Loop detection ends every path.
  */
 export class L3Forwarder {
-  private readonly network: NetworkSnapshot
+  private readonly network: ForwardingView
   readonly sender: NextHopSender
 
-  constructor(network: NetworkSnapshot) {
+  constructor(network: ForwardingView) {
     this.network = network
     this.sender = new NextHopSender(
       network,

@@ -11,8 +11,8 @@ import {
 } from '../../text/net/ip.ts'
 import type { Cabling } from '../cabling/cabling.ts'
 import { memoizeByHost } from '../state/host-memo.ts'
+import type { NetworkState } from '../state/network-state.ts'
 import { mayLagBehind, SAMPLING_LAG_MS } from '../state/sampling.ts'
-import type { CheckSnapshot } from '../state/snapshot.ts'
 import type { NetworkTables } from './network-tables.ts'
 import type { PathStop } from './path.ts'
 import { toUnknown, untraceableReasons } from './path-outcomes.ts'
@@ -41,13 +41,13 @@ const listNewestRoutes = memoizeByHost([routeTable], (snapshot, hostname) => {
  * has just changed, or a port that has just gone down.
  */
 export class LagJudge {
-  private readonly snapshot: CheckSnapshot
+  private readonly snapshot: NetworkState
   private readonly network: CabledNetwork
   private cables: ReadonlyMap<string, ReadonlySet<string>> | undefined
   /** By device: the prefixes that have just changed on its neighbors. */
   private readonly changedPrefixes = new Map<string, readonly IpPrefix[]>()
 
-  constructor(snapshot: CheckSnapshot, network: CabledNetwork) {
+  constructor(snapshot: NetworkState, network: CabledNetwork) {
     this.snapshot = snapshot
     this.network = network
   }

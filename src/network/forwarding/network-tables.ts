@@ -22,9 +22,9 @@ import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { isLinkLocal } from '../../text/net/ip.ts'
 import type { PortRef, TraceInterface } from '../cabling/ports.ts'
 import type { SnapshotLoadState } from '../state/load-state.ts'
+import type { NetworkState } from '../state/network-state.ts'
 import { IMPLICIT_BRIDGE } from '../state/polled-links.ts'
 import { findUntaggedUnit, isNodeLoopback, mayBeHiddenMember } from '../state/polled-nodes.ts'
-import type { CheckSnapshot } from '../state/snapshot.ts'
 import { NodeSettings } from './node-settings.ts'
 import {
   type PathWarning,
@@ -74,7 +74,7 @@ const numberOrNull = (value: FieldValue | undefined) => (typeof value === 'numbe
 
 /** The forwarding state of the network, as reported by live agents. Stale data is excluded. */
 export class NetworkTables {
-  protected readonly snapshot: CheckSnapshot
+  protected readonly snapshot: NetworkState
   private readonly loadState: SnapshotLoadState
   /** Keyed by table and node. Many paths cross the same nodes. */
   private readonly rowCache = new Map<string, readonly Row[]>()
@@ -87,7 +87,7 @@ export class NetworkTables {
   private readonly activePorts = new Map<readonly StoredRow[], readonly PortRef[]>()
   readonly settings: NodeSettings
 
-  constructor(snapshot: CheckSnapshot, loadState: SnapshotLoadState) {
+  constructor(snapshot: NetworkState, loadState: SnapshotLoadState) {
     this.snapshot = snapshot
     this.loadState = loadState
     this.settings = new NodeSettings(snapshot)

@@ -3,6 +3,7 @@ import { neighborTable } from '../../tables/l3/neighbor.ts'
 import type { Nexthop } from '../../tables/l3/route.ts'
 import { isLinkLocal } from '../../text/net/ip.ts'
 import type { PortRef, TraceInterface } from '../cabling/ports.ts'
+import type { ForwardingView } from './forwarding-view.ts'
 import { IpTunnels } from './ip-tunnel.ts'
 import { type L2DeliveredPath, L2Forwarder, type L2Stream } from './l2-forwarding.ts'
 import { getLastHop, lowerLastHopMtu, type PartialPath, type PathStream, type TracePath } from './path.ts'
@@ -16,7 +17,6 @@ import {
   untraceableReasons,
 } from './path-outcomes.ts'
 import { findAnsweringMac } from './polled-switch.ts'
-import type { NetworkSnapshot } from './snapshot.ts'
 import type { Underlay } from './vxlan-tunnel.ts'
 
 /** An IP address that is reached directly through a port. */
@@ -39,11 +39,11 @@ const ETHERNET_TYPES: readonly string[] = ['eth', 'swp', 'bond', 'vlan']
 
 /** Carries a packet one L3 hop: resolves the next hop's MAC address, and switches the frame to its owner. */
 export class NextHopSender {
-  private readonly network: NetworkSnapshot
+  private readonly network: ForwardingView
   private readonly l2: L2Forwarder
   private readonly tunnels: IpTunnels
 
-  constructor(network: NetworkSnapshot, underlay: Underlay) {
+  constructor(network: ForwardingView, underlay: Underlay) {
     this.network = network
     this.l2 = new L2Forwarder(network, underlay)
     this.tunnels = new IpTunnels(network, underlay)

@@ -4,7 +4,7 @@ import { packetFilterTable } from '../../tables/l3/packet-filter.ts'
 import { rulesetTable } from '../../tables/l3/ruleset.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
-import type { CheckSnapshot } from '../state/snapshot.ts'
+import type { NetworkState } from '../state/network-state.ts'
 import { findAccessListWarning } from './access-lists.ts'
 import type { TraceHop } from './path.ts'
 import { type PathWarning, pathWarnings } from './path-outcomes.ts'
@@ -19,9 +19,9 @@ const MAX_STACKED_LINKS = 5
  * dropped only on a reported value.
  */
 export class NodeSettings {
-  private readonly snapshot: CheckSnapshot
+  private readonly snapshot: NetworkState
 
-  constructor(snapshot: CheckSnapshot) {
+  constructor(snapshot: NetworkState) {
     this.snapshot = snapshot
   }
 

@@ -1,7 +1,7 @@
+import type { ForwardingView } from './forwarding-view.ts'
 import { chainSteps, type FilterStep } from './node-filter.ts'
 import type { Packet } from './packet.ts'
 import type { PartialPath } from './path.ts'
-import type { NetworkSnapshot } from './snapshot.ts'
 import type { Underlay } from './vxlan-tunnel.ts'
 
 /** A port on the path of a frame that has chains of the `netdev` family. */
@@ -26,11 +26,7 @@ export const markTunneledCables = (underlay: Underlay): Underlay =>
   }
 
 /** Lists the filtered ports at both ends of the cables from the hop `start` on. */
-export function listFilteredPorts(
-  network: NetworkSnapshot,
-  path: PartialPath,
-  start: number,
-): FilteredPort[] {
+export function listFilteredPorts(network: ForwardingView, path: PartialPath, start: number): FilteredPort[] {
   const ports: FilteredPort[] = []
   const add = (hopIndex: number, hook: FilteredPort['hook']) => {
     const { hostname, [hook === 'ingress' ? 'inPort' : 'outPort']: port } = path.hops[hopIndex]!
@@ -48,7 +44,7 @@ export function listFilteredPorts(
 
 /** `last` is the port that drops the packet, if one does. */
 export function crossPorts(
-  network: NetworkSnapshot,
+  network: ForwardingView,
   ports: readonly FilteredPort[],
   packet: Packet,
 ): FilterStep & { readonly last?: FilteredPort } {

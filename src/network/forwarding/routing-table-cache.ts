@@ -3,10 +3,10 @@ import { parseRouteKeyPrefix, routeTable } from '../../tables/l3/route.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { memoizeByHost } from '../state/host-memo.ts'
 import { toStoredRows } from '../state/host-tables.ts'
+import type { NetworkState } from '../state/network-state.ts'
 import type { HeldRows } from '../state/packed-rows.ts'
 import { PatchedRows } from '../state/patched-rows.ts'
 import { mayHideNextHops } from '../state/polled-nodes.ts'
-import type { CheckSnapshot } from '../state/snapshot.ts'
 import { completePolledRoutes, type LinkFacts } from './polled-routes.ts'
 import { RoutingTables } from './route-lookup.ts'
 import { RouteRegistry } from './route-registry.ts'
@@ -41,7 +41,7 @@ export class RoutingTableCache {
   private initialEntries = 0
 
   /** Returns the cache of the snapshot's model. Call it between evaluations only. */
-  static of(snapshot: CheckSnapshot): RoutingTableCache {
+  static of(snapshot: NetworkState): RoutingTableCache {
     const cache = snapshot.keep(RoutingTableCache)
     if (cache.registry.size > 2 * cache.initialEntries + MAX_CHURN_ENTRIES) {
       cache.registry = new RouteRegistry()
@@ -54,7 +54,7 @@ export class RoutingTableCache {
   }
 
   /** Returns undefined if the node's routes are not known. */
-  get(snapshot: CheckSnapshot, hostname: string): RoutingTables | undefined {
+  get(snapshot: NetworkState, hostname: string): RoutingTables | undefined {
     const pages = snapshot.identifyRows(routeTable, hostname)
     const sizeBefore = this.registry.size
     const tables =
@@ -66,7 +66,7 @@ export class RoutingTableCache {
     return tables
   }
 
-  private parsePolled(snapshot: CheckSnapshot, hostname: string, pages: readonly HeldRows[]) {
+  private parsePolled(snapshot: NetworkState, hostname: string, pages: readonly HeldRows[]) {
     const addresses = snapshot.identifyRows(addressTable, hostname)
     if (!addresses) return undefined
     const byAddresses = this.polled.get(pages) ?? this.polled.set(pages, new WeakMap()).get(pages)!

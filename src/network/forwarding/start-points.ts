@@ -6,6 +6,7 @@ import { isLinkLocal, normalizeIp, parsePrefix } from '../../text/net/ip.ts'
 import { parseTypedHostIp, parseTypedMac } from '../../text/net/typed-address.ts'
 import { isInRanges } from '../../text/parse/number-ranges.ts'
 import { findIngressPoints, type IngressPoint } from './agentless-source.ts'
+import type { ForwardingView } from './forwarding-view.ts'
 import { type PartialPath, startPath, type TracePath } from './path.ts'
 import {
   addPathWarning,
@@ -14,7 +15,6 @@ import {
   type UntraceableReason,
   untraceableReasons,
 } from './path-outcomes.ts'
-import type { NetworkSnapshot } from './snapshot.ts'
 
 /** The node and VRF where a path starts. */
 export interface TraceStart {
@@ -32,7 +32,7 @@ export interface TraceStart {
  * @param version the IP version of the destination; undefined for an L2 trace
  */
 export function resolveTraceSource(
-  network: NetworkSnapshot,
+  network: ForwardingView,
   from: string,
   version?: 4 | 6,
 ): string | TracePath {
@@ -56,7 +56,7 @@ export function resolveTraceSource(
  * @param vrf defaults to the VRF of the address, or to the default VRF for a hostname
  */
 export function findTraceStarts(
-  network: NetworkSnapshot,
+  network: ForwardingView,
   from: string,
   vrf?: string,
 ): TraceStart[] | TracePath {
@@ -107,7 +107,7 @@ export function findTraceStarts(
  * subinterface, a VLAN-aware bridge, or a port that faces an access port of the VLAN. A traditional bridge
  * counts if it has learned the destination MAC address.
  */
-export function findVlanEgresses(network: NetworkSnapshot, hostname: string, vlan: number, mac: string) {
+export function findVlanEgresses(network: ForwardingView, hostname: string, vlan: number, mac: string) {
   const links = [...network.links(hostname).values()].filter(({ isUp }) => isUp)
   const [svi] = links.filter(({ type, vlans }) => type === 'vlan' && vlans[0] === String(vlan))
   if (svi) return [{ out: svi, tag: null }]

@@ -2,9 +2,9 @@ import { addressTable } from '../../tables/l3/address.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { isLinkLocal } from '../../text/net/ip.ts'
+import type { ForwardingView } from './forwarding-view.ts'
 import { getIpVersion } from './packet.ts'
 import { type UntraceableReason, untraceableReasons } from './path-outcomes.ts'
-import type { NetworkSnapshot } from './snapshot.ts'
 
 /**
  * Selects the address that a hostname stands for as a destination: a loopback, else one on a port that is
@@ -13,7 +13,7 @@ import type { NetworkSnapshot } from './snapshot.ts'
  * @param version the source's IP version, if it has one
  */
 export function selectTargetAddress(
-  network: NetworkSnapshot,
+  network: ForwardingView,
   name: string,
   vrf = 'default',
   version?: 4 | 6,

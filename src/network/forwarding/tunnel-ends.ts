@@ -5,9 +5,9 @@ import { IP_TUNNEL_KINDS, tunnelTable } from '../../tables/l3/tunnel.ts'
 import { wireguardTable } from '../../tables/l3/wireguard.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import type { PortRef } from '../cabling/ports.ts'
+import type { ForwardingView } from './forwarding-view.ts'
 import type { PathStop } from './path.ts'
 import { toDrop, toUnknown, untraceableReasons } from './path-outcomes.ts'
-import type { NetworkSnapshot } from './snapshot.ts'
 
 /** One end of a tunnel, with its row in the `tunnel` or the `wireguard` table. */
 export interface TunnelEnd extends PortRef {
@@ -30,7 +30,7 @@ const toUnmonitored = (near: TunnelEnd) =>
  * @param arrival the node that the outer packet was followed to
  */
 export function findWireguardEnd(
-  network: NetworkSnapshot,
+  network: ForwardingView,
   near: TunnelEnd,
   arrival: string | undefined,
 ): TunnelEnd | PathStop {
@@ -61,7 +61,7 @@ const hasHandshake = ({ state, lastHandshake }: Row) =>
   state === 'up' || (state === 'idle' && lastHandshake !== null)
 
 /** The peer may run in a container, or on a node that does not report it. */
-function explainMissingKey(network: NetworkSnapshot, near: TunnelEnd, arrival: string | undefined): PathStop {
+function explainMissingKey(network: ForwardingView, near: TunnelEnd, arrival: string | undefined): PathStop {
   if (arrival === undefined) return toUnmonitored(near)
   const listener = network
     .rowsIfKnown(wireguardTable, arrival)
@@ -86,7 +86,7 @@ const toFamily = (kind: unknown) => (kind === 'sit' ? 'ipip' : kind)
  * @param arrival the node that the outer packet was followed to
  */
 export function findIpTunnelEnd(
-  network: NetworkSnapshot,
+  network: ForwardingView,
   near: TunnelEnd,
   remote: string,
   arrival: string | undefined,

@@ -2,6 +2,7 @@ import { vxlanTable } from '../../tables/l2/vxlan.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import type { TraceInterface } from '../cabling/ports.ts'
+import type { ForwardingView } from './forwarding-view.ts'
 import type { VniMapping } from './network-tables.ts'
 import { type Packet, VXLAN_UDP_PORT } from './packet.ts'
 import {
@@ -21,7 +22,6 @@ import {
   pathWarnings,
   untraceableReasons,
 } from './path-outcomes.ts'
-import type { NetworkSnapshot } from './snapshot.ts'
 
 /**
  * Routes an encapsulated packet from the last hop of a path.
@@ -39,10 +39,10 @@ export interface TunnelExit {
 
 /** Follows a frame from one VXLAN interface through the underlay to that of a remote VTEP. */
 export class VxlanTunnels {
-  private readonly network: NetworkSnapshot
+  private readonly network: ForwardingView
   private readonly underlay: Underlay
 
-  constructor(network: NetworkSnapshot, underlay: Underlay) {
+  constructor(network: ForwardingView, underlay: Underlay) {
     this.network = network
     this.underlay = underlay
   }

@@ -13,8 +13,8 @@ import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatIp, type IpPrefix, isLinkLocal, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
 import { getIpVersion } from '../forwarding/packet.ts'
 import { memoizeByHost } from '../state/host-memo.ts'
+import type { NetworkState } from '../state/network-state.ts'
 import { isNodeLoopback } from '../state/polled-nodes.ts'
-import type { CheckSnapshot } from '../state/snapshot.ts'
 
 /** An address of a node, as the source or the destination of packets. */
 export interface FlowEndpoint {
@@ -75,7 +75,7 @@ export function hasTooManyRoutes({ routers, hosts }: Endpoints): boolean {
 }
 
 /** Returns the same object for as long as the nodes have the same endpoints. */
-export function findEndpoints(snapshot: CheckSnapshot): Endpoints {
+export function findEndpoints(snapshot: NetworkState): Endpoints {
   return snapshot.keep(EndpointFinder).find(snapshot).endpoints
 }
 
@@ -83,7 +83,7 @@ export function findEndpoints(snapshot: CheckSnapshot): Endpoints {
  * Returns the nodes that have each subnet on an interface. An address counts as its own /32 or /128 only if
  * it is on a loopback, so that workloads have none.
  */
-export function findSubnetOwners(snapshot: CheckSnapshot): ReadonlyMap<string, readonly string[]> {
+export function findSubnetOwners(snapshot: NetworkState): ReadonlyMap<string, readonly string[]> {
   return snapshot.keep(EndpointFinder).find(snapshot).subnetOwners
 }
 
@@ -91,7 +91,7 @@ export function findSubnetOwners(snapshot: CheckSnapshot): ReadonlyMap<string, r
 export const listRouterSources = ({ routers }: Endpoints, version: 4 | 6): RouterEndpoint[] =>
   routers.filter(({ ip, isPrimary, vnis }) => getIpVersion(ip) === version && (isPrimary || vnis.length > 0))
 
-export const listInterfaceSubnets = (snapshot: CheckSnapshot, hostname: string, name: string): string[] =>
+export const listInterfaceSubnets = (snapshot: NetworkState, hostname: string, name: string): string[] =>
   readNode(snapshot, hostname).addresses.flatMap((address) =>
     address.interface === name ? address.subnetText : [],
   )
@@ -106,7 +106,7 @@ class EndpointFinder {
   private found: FoundEndpoints | undefined
   private state: object | undefined
 
-  find(snapshot: CheckSnapshot): FoundEndpoints {
+  find(snapshot: NetworkState): FoundEndpoints {
     if (snapshot.identifyState('small') === this.state) {
       snapshot.noteReads(NODE_TABLES)
       return this.found!
@@ -194,10 +194,7 @@ const readNode = memoizeByHost(NODE_TABLES, (snapshot, hostname): NodeEndpoints 
   return { hostname, addresses, virtualIps, loopbacks, vteps, isHost, isRouter }
 })
 
-function toAddress(
-  snapshot: CheckSnapshot,
-  { hostname, row, agentTime: since }: StoredRow,
-): NodeAddress | [] {
+function toAddress(snapshot: NetworkState, { hostname, row, agentTime: since }: StoredRow): NodeAddress | [] {
   const text = String(row.address)
   const prefix = parsePrefix(text)
   if (!prefix || isLinkLocal(text)) return []

@@ -1,12 +1,12 @@
 import type { Nexthop } from '../../tables/l3/route.ts'
 import { parsePrefix } from '../../text/net/ip.ts'
+import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import { L3Forwarder } from '../forwarding/l3-forwarding.ts'
 import { chainSteps, type FilterStep, type NodeFilter } from '../forwarding/node-filter.ts'
 import type { Packet, RoutingPoint } from '../forwarding/packet.ts'
 import { getLastHop, startPath } from '../forwarding/path.ts'
 import { toUnknown, untraceableReasons } from '../forwarding/path-outcomes.ts'
 import { crossPorts, type FilteredPort } from '../forwarding/port-filters.ts'
-import type { NetworkSnapshot } from '../forwarding/snapshot.ts'
 import type { FlowEndpoint } from './endpoints.ts'
 import type { FlowEnd } from './hop-cache.ts'
 import { SourceSet } from './source-set.ts'
@@ -23,12 +23,12 @@ const MAX_TRACE_STEPS = 20_000
  * traced.
  */
 export class FilterGuards {
-  private readonly network: NetworkSnapshot
+  private readonly network: ForwardingView
   private readonly sources: readonly FlowEndpoint[]
   private readonly classes = new Map<string, readonly SourceSet[]>()
   private addresses: readonly bigint[] | undefined
 
-  constructor(network: NetworkSnapshot, sources: readonly FlowEndpoint[]) {
+  constructor(network: ForwardingView, sources: readonly FlowEndpoint[]) {
     this.network = network
     this.sources = sources
   }

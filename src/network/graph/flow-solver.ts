@@ -1,4 +1,5 @@
 import { containsSubnet, parsePrefix } from '../../text/net/ip.ts'
+import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import type { SourceCheck } from '../forwarding/ip-tunnel.ts'
 import type { NodeFilter } from '../forwarding/node-filter.ts'
 import type { Packet, RoutingPoint } from '../forwarding/packet.ts'
@@ -6,7 +7,6 @@ import { toDrop, toUnknown } from '../forwarding/path-outcomes.ts'
 import { selectsOn } from '../forwarding/policy-rules.ts'
 import type { RouteAction } from '../forwarding/route-registry.ts'
 import type { ReverseRoute, Router } from '../forwarding/router.ts'
-import type { NetworkSnapshot } from '../forwarding/snapshot.ts'
 import type { FlowEndpoint } from './endpoints.ts'
 import { FilterGuards, type Guard } from './filter-guards.ts'
 import type { FlowEnd, HopArrival, HopCache } from './hop-cache.ts'
@@ -21,7 +21,7 @@ export interface FlowOutcome {
 }
 
 export interface SolverContext {
-  readonly network: NetworkSnapshot
+  readonly network: ForwardingView
   readonly hops: HopCache
   readonly recorder: InputRecorder
   /** Called when a node's routes to the sources decide which packets it accepts. */
@@ -102,7 +102,7 @@ const MAX_TTL = 255
  * sets of sources flow along its edges, so each decision is made once however many pairs depend on it.
  */
 export class FlowSolver {
-  private readonly network: NetworkSnapshot
+  private readonly network: ForwardingView
   private readonly hops: HopCache
   private readonly recorder: InputRecorder
   private readonly onReverseLookup: SolverContext['onReverseLookup']

@@ -1,13 +1,13 @@
 import { addressTable } from '../../tables/l3/address.ts'
 import type { Nexthop } from '../../tables/l3/route.ts'
 import { wireguardTable } from '../../tables/l3/wireguard.ts'
+import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import type { SourceCheck } from '../forwarding/ip-tunnel.ts'
 import { NextHopSender } from '../forwarding/next-hop.ts'
 import type { RoutingPoint } from '../forwarding/packet.ts'
 import { getLastHop, type PartialPath, type PathStop, startPath } from '../forwarding/path.ts'
 import { toUnknown, untraceableReasons } from '../forwarding/path-outcomes.ts'
 import { type FilteredPort, listFilteredPorts, markTunneledCables } from '../forwarding/port-filters.ts'
-import type { NetworkSnapshot } from '../forwarding/snapshot.ts'
 import type { Underlay } from '../forwarding/vxlan-tunnel.ts'
 import { type HopLeg, listLegs } from './hop-legs.ts'
 import type { InputRecorder, TrackedCache } from './tracked-cache.ts'
@@ -55,14 +55,14 @@ export interface GatewayHop {
  * not depend on what it read: `PathModel` discards them if its results change.
  */
 export class HopCache {
-  private readonly network: NetworkSnapshot
+  private readonly network: ForwardingView
   private readonly sender: NextHopSender
   private readonly recorder: InputRecorder
   private readonly gateways: TrackedCache<GatewayHop>
   private readonly wireguardInterfaces = new Map<string, ReadonlySet<unknown>>()
 
   constructor(
-    network: NetworkSnapshot,
+    network: ForwardingView,
     underlay: Underlay,
     recorder: InputRecorder,
     gateways: TrackedCache<GatewayHop>,

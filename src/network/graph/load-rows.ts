@@ -9,8 +9,8 @@ import { memoizeText } from '../../text/text-cache.ts'
 import { Baseline } from '../expectations/baseline.ts'
 import { followsAllPrefixes } from '../expectations/route-paths.ts'
 import type { RowSelector } from '../state/network-model.ts'
+import type { NetworkState } from '../state/network-state.ts'
 import { createRouteFilter } from '../state/route-filter.ts'
-import type { CheckSnapshot } from '../state/snapshot.ts'
 import { findEndpoints, findSubnetOwners, hasTooManyRoutes } from './endpoints.ts'
 import { viewLoadedNetwork } from './loaded-network.ts'
 import { BridgedMacLister, NextHopLister } from './next-hop-terms.ts'
@@ -49,23 +49,23 @@ function createRangeFilter(terms: Iterable<string>): (key: string) => boolean {
  * the discard routes.
  */
 export async function selectReachabilityRows(
-  snapshot: CheckSnapshot,
+  snapshot: NetworkState,
   selector: RowSelector,
   further?: FurtherDestinations,
-): Promise<CheckSnapshot> {
+): Promise<NetworkState> {
   if (further) return loadSelection(snapshot, selector, further)
   if (!selections.has(snapshot)) selections.set(snapshot, await loadSelection(snapshot, selector, {}))
   return selections.get(snapshot)!
 }
 
 /** Several tests need the same rows. */
-const selections = new WeakMap<CheckSnapshot, CheckSnapshot>()
+const selections = new WeakMap<NetworkState, NetworkState>()
 
 async function loadSelection(
-  withoutBaseline: CheckSnapshot,
+  withoutBaseline: NetworkState,
   { loadRows, readBaseline }: RowSelector,
   { ips: extraIps = [], prefixes: extraPrefixes = [], ranges = [] }: FurtherDestinations,
-): Promise<CheckSnapshot> {
+): Promise<NetworkState> {
   const small = withoutBaseline.with({ baseline: await readBaseline() })
   const { hostnames } = small
   const endpoints = findEndpoints(small)
@@ -118,7 +118,7 @@ async function loadSelection(
   })
 }
 
-function listTunnelEndpoints(snapshot: CheckSnapshot): string[] {
+function listTunnelEndpoints(snapshot: NetworkState): string[] {
   const rows = [...snapshot.allRows(tunnelTable), ...snapshot.allRows(wireguardTable)]
   const addresses = rows.flatMap(({ row }) => [row.local, row.remote, row.endpoint])
   return addresses.flatMap((ip) => (typeof ip === 'string' && parsePrefix(ip) ? ip : []))

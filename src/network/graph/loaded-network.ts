@@ -1,6 +1,6 @@
 import type { StoredRow, Table } from '../../tables/core/table.ts'
-import { NetworkSnapshot } from '../forwarding/snapshot.ts'
-import type { CheckSnapshot } from '../state/snapshot.ts'
+import { ForwardingView } from '../forwarding/forwarding-view.ts'
+import type { NetworkState } from '../state/network-state.ts'
 
 /** Receives what the forwarding model requests. */
 interface NetworkListener {
@@ -11,7 +11,7 @@ interface NetworkListener {
 }
 
 /** Returns a view of a snapshot that already has all the rows that are needed. */
-export function viewLoadedNetwork(snapshot: CheckSnapshot, listener?: NetworkListener): NetworkSnapshot {
+export function viewLoadedNetwork(snapshot: NetworkState, listener?: NetworkListener): ForwardingView {
   const indexes = new Map<string, ReadonlyMap<unknown, readonly StoredRow[]>>()
   const searchRows = (table: Table, field: string, value: string) => {
     listener?.onSearch()
@@ -20,7 +20,7 @@ export function viewLoadedNetwork(snapshot: CheckSnapshot, listener?: NetworkLis
     indexes.set(key, index)
     return index.get(value) ?? []
   }
-  return new NetworkSnapshot(snapshot, {
+  return new ForwardingView(snapshot, {
     hasNode(hostname) {
       listener?.onNode(hostname)
       return true

@@ -4,10 +4,10 @@ import { neighborTable } from '../../tables/l3/neighbor.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import type { PortRef } from '../cabling/ports.ts'
+import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import type { RouteAction, RoutePrefix, RouteRegistry } from '../forwarding/route-registry.ts'
-import type { NetworkSnapshot } from '../forwarding/snapshot.ts'
+import type { NetworkState } from '../state/network-state.ts'
 import { trackByHost } from '../state/result-cache.ts'
-import type { CheckSnapshot } from '../state/snapshot.ts'
 
 /** The union of the hosts' terms is built again once churn has added this many. */
 const MAX_CHURN_TERMS = 50_000
@@ -46,7 +46,7 @@ export class NextHopLister {
   private registry: RouteRegistry | undefined
 
   list(
-    network: NetworkSnapshot,
+    network: ForwardingView,
     hostnames: readonly string[],
     ips: readonly string[] | 'all',
   ): ReadonlySet<string> {
@@ -99,7 +99,7 @@ export class BridgedMacLister {
   private readonly collector = new TermCollector()
   private ips: ReadonlySet<string> = new Set()
 
-  list(snapshot: CheckSnapshot, ips: ReadonlySet<string>): ReadonlySet<string> {
+  list(snapshot: NetworkState, ips: ReadonlySet<string>): ReadonlySet<string> {
     if (this.ips.size > ips.size + MAX_CHURN_TERMS) this.ips = ips
     else if (!ips.isSubsetOf(this.ips)) this.ips = ips.union(this.ips)
     const getRoutedLinks = trackRoutedLinks(snapshot)

@@ -8,14 +8,14 @@ import { routeTable } from '../../tables/l3/route.ts'
 import { rulesetTable } from '../../tables/l3/ruleset.ts'
 import { wireguardTable } from '../../tables/l3/wireguard.ts'
 import { linkTable } from '../../tables/link/link.ts'
+import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import { PER_NODE_TABLES } from '../forwarding/network-tables.ts'
 import { getIpVersion } from '../forwarding/packet.ts'
 import type { RoutingTables } from '../forwarding/route-lookup.ts'
 import type { RoutePrefix, RouteRegistry } from '../forwarding/route-registry.ts'
-import type { NetworkSnapshot } from '../forwarding/snapshot.ts'
 import { ChangeTracker } from '../state/change-tracker.ts'
+import type { NetworkState } from '../state/network-state.ts'
 import { POLLED_LINK_TABLES } from '../state/polled-tables.ts'
-import type { CheckSnapshot } from '../state/snapshot.ts'
 import { type Endpoints, type FlowEndpoint, findEndpoints } from './endpoints.ts'
 import type { FlowOutcome, SolverContext } from './flow-solver.ts'
 import { type GatewayHop, HopCache } from './hop-cache.ts'
@@ -50,7 +50,7 @@ export interface NetworkPaths extends Pick<SolverContext, 'network' | 'hops'> {
 }
 
 /** Returns the paths of a snapshot to which `selectReachabilityRows` has added the rows that they need. */
-export const findPaths = (snapshot: CheckSnapshot): NetworkPaths => snapshot.keep(PathModel).find(snapshot)
+export const findPaths = (snapshot: NetworkState): NetworkPaths => snapshot.keep(PathModel).find(snapshot)
 
 /**
  * Keeps the resolved gateways and the outcome for each destination, with what they read. A changed route
@@ -77,7 +77,7 @@ class PathModel {
   private vtepText = ''
   private last: { readonly state: object; readonly paths: NetworkPaths } | undefined
 
-  find(snapshot: CheckSnapshot): NetworkPaths {
+  find(snapshot: NetworkState): NetworkPaths {
     // The reused results depend on all of these.
     snapshot.noteReads([...HOST_TABLES, routeTable])
     for (const hostname of snapshot.polledHostnames)
@@ -87,7 +87,7 @@ class PathModel {
     return this.last.paths
   }
 
-  private update(snapshot: CheckSnapshot): NetworkPaths {
+  private update(snapshot: NetworkState): NetworkPaths {
     const paths = this.createPaths(snapshot)
     const { network, hops, endpoints } = paths
     const changes = this.tracker.update(snapshot)
@@ -139,7 +139,7 @@ class PathModel {
     this.registry = registry
   }
 
-  private createPaths(snapshot: CheckSnapshot): NetworkPaths {
+  private createPaths(snapshot: NetworkState): NetworkPaths {
     const { recorder } = this
     const watchRoutes = (ip: string) => {
       this.routedIps.add(ip)
@@ -176,8 +176,8 @@ class PathModel {
 
   /** Adds the inputs of a changed node: its name, and the addresses that it had or has. */
   private compareNode(
-    snapshot: CheckSnapshot,
-    network: NetworkSnapshot,
+    snapshot: NetworkState,
+    network: ForwardingView,
     hostname: string,
     changed: Set<string>,
   ): void {
@@ -202,7 +202,7 @@ class PathModel {
   }
 
   /** Adds the addresses that a changed route covers. */
-  private compareRoutes(snapshot: CheckSnapshot, network: NetworkSnapshot, changed: Set<string>): void {
+  private compareRoutes(snapshot: NetworkState, network: ForwardingView, changed: Set<string>): void {
     const { registry } = network.routes
     const all = new Set<RoutePrefix>()
     const covers = (prefixes: ReadonlySet<RoutePrefix>, ip: string) =>
@@ -232,7 +232,7 @@ const formatSources = (sources: readonly FlowEndpoint[]) =>
   sources.map(({ hostname, vrf, ip }) => `${hostname} ${vrf} ${ip}`).join('\n')
 
 /** Describes how a node selects its routes. The settings of an ingress belong to the hop that ends there. */
-function describeRouting(snapshot: CheckSnapshot, network: NetworkSnapshot, hostname: string): string {
+function describeRouting(snapshot: NetworkState, network: ForwardingView, hostname: string): string {
   const blocker = network.findRoutingBlocker('', hostname)
   if (blocker) return blocker.code
   const vrfs = snapshot

@@ -1,8 +1,8 @@
+import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import { L3Forwarder } from '../forwarding/l3-forwarding.ts'
 import type { Packet } from '../forwarding/packet.ts'
 import { getLastHop, startPath, type TracePath } from '../forwarding/path.ts'
 import { listReplies } from '../forwarding/replies.ts'
-import type { NetworkSnapshot } from '../forwarding/snapshot.ts'
 import type { FlowEndpoint } from './endpoints.ts'
 import type { FlowStop } from './hop-cache.ts'
 
@@ -14,7 +14,7 @@ const MAX_TRACE_STEPS = 20_000
  * @param isJudged selects the paths of the ping whose replies are followed
  */
 export function findReplyStop(
-  network: NetworkSnapshot,
+  network: ForwardingView,
   source: FlowEndpoint,
   target: FlowEndpoint,
   isJudged: (request: TracePath) => boolean = () => true,

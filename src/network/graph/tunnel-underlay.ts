@@ -1,8 +1,8 @@
+import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import { L3Forwarder } from '../forwarding/l3-forwarding.ts'
 import { getIpVersion } from '../forwarding/packet.ts'
 import { appendHop, getLastHop } from '../forwarding/path.ts'
 import { markDelivered } from '../forwarding/path-outcomes.ts'
-import type { NetworkSnapshot } from '../forwarding/snapshot.ts'
 import type { Underlay } from '../forwarding/vxlan-tunnel.ts'
 import type { PathSolver } from './path-solver.ts'
 
@@ -14,7 +14,7 @@ const AMPLE_TTL = 16
  * @param getSolver returns the solver whose sources are the VTEPs of an IP version
  */
 export function createTunnelUnderlay(
-  network: NetworkSnapshot,
+  network: ForwardingView,
   getSolver: (version: 4 | 6) => PathSolver,
 ): Underlay {
   const tracer = new L3Forwarder(network)

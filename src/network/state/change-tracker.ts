@@ -1,7 +1,7 @@
 import type { Table } from '../../tables/core/table.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
-import type { CheckSnapshot } from './snapshot.ts'
+import type { NetworkState } from './network-state.ts'
 
 interface SeenHost {
   readonly agent: string
@@ -28,7 +28,7 @@ export class ChangeTracker {
   }
 
   /** Returns undefined if anything may have changed, because the nodes are not the same. */
-  update(snapshot: CheckSnapshot): HostChanges | undefined {
+  update(snapshot: NetworkState): HostChanges | undefined {
     const { tables, seen } = this
     const { hostnames } = snapshot
     const isSameNetwork = seen.size === hostnames.length && hostnames.every((name) => seen.has(name))
@@ -51,7 +51,7 @@ export class ChangeTracker {
   }
 
   /** A cable concerns both ends, and an ambiguous name can resolve differently after a change elsewhere. */
-  private addCablingChanges(snapshot: CheckSnapshot, changes: Map<string, Set<Table>>): void {
+  private addCablingChanges(snapshot: NetworkState, changes: Map<string, Set<Table>>): void {
     const recabled = new Set<string | undefined>()
     const unobserved = snapshot.unobserved
     for (const [hostname, host] of this.seen) {

@@ -1,5 +1,5 @@
 import type { Table } from '../../tables/core/table.ts'
-import type { CheckSnapshot } from './snapshot.ts'
+import type { NetworkState } from './network-state.ts'
 
 /**
  * Caches what follows from some tables of one host, until one of them changes.
@@ -7,8 +7,8 @@ import type { CheckSnapshot } from './snapshot.ts'
  */
 export function memoizeByHost<T>(
   tables: readonly Table[],
-  compute: (snapshot: CheckSnapshot, hostname: string) => T,
-): (snapshot: CheckSnapshot, hostname: string) => T {
+  compute: (snapshot: NetworkState, hostname: string) => T,
+): (snapshot: NetworkState, hostname: string) => T {
   class Results extends Map<string, { readonly inputs: readonly unknown[]; readonly value: T }> {}
   return (snapshot, hostname) => {
     const results = snapshot.keep(Results)

@@ -3,22 +3,22 @@ import type { AgentRecord, StoreHealth, StoreReader } from '../../contracts/quer
 import type { StoredRow, Table } from '../../tables/core/table.ts'
 import { HeldTable, type RowSelection } from './held-table.ts'
 import type { HostTable } from './host-tables.ts'
+import { NetworkState } from './network-state.ts'
 import { addPolledTables } from './polled-tables.ts'
-import { CheckSnapshot } from './snapshot.ts'
 
 /** Adds what a test needs beyond the small tables. */
 export interface RowSelector {
   /** Returns a copy of the snapshot that has at least the selected rows of these hosts. */
   loadRows(
-    into: CheckSnapshot,
+    into: NetworkState,
     table: Table,
     hostnames: readonly string[],
     selection: RowSelection,
-  ): Promise<CheckSnapshot>
+  ): Promise<NetworkState>
   readBaseline(): Promise<BaselineRows>
 }
 
-export type PartialTableLoader = (snapshot: CheckSnapshot, selector: RowSelector) => Promise<CheckSnapshot>
+export type PartialTableLoader = (snapshot: NetworkState, selector: RowSelector) => Promise<NetworkState>
 
 /**
  * The state of the network, kept current by applying each change to it. It reads a table from the store the
@@ -69,7 +69,7 @@ export class NetworkModel {
     tables: readonly Table[],
     { agents, health, at }: { agents: readonly AgentRecord[]; health: StoreHealth; at: number },
     onMalformed?: (hostname: string) => void,
-  ): Promise<CheckSnapshot> {
+  ): Promise<NetworkState> {
     const hostnames = agents.map(({ hostname }) => hostname)
     const held = [...this.tables.values()].map(({ table }) => table).filter(({ isLarge }) => !isLarge)
     const byTable = new Map<string, ReadonlyMap<string, HostTable>>()
@@ -83,7 +83,7 @@ export class NetworkModel {
     // Redis reads one table while another is parsed. No read may outlast the call.
     for (const result of await Promise.allSettled([readTables(), readTables(), readTables()]))
       if (result.status === 'rejected') throw result.reason
-    return CheckSnapshot.fromTables(byTable, agents, health, at, { memory: this.memory, matches: undefined })
+    return NetworkState.fromTables(byTable, agents, health, at, { memory: this.memory, matches: undefined })
   }
 
   createSelector(store: StoreReader, onMalformed?: (hostname: string) => void): RowSelector {

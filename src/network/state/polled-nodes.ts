@@ -2,12 +2,12 @@
 
 import { toListItems } from '../../tables/core/table.ts'
 import { isBondType, linkTable } from '../../tables/link/link.ts'
-import type { CheckSnapshot } from './snapshot.ts'
+import type { NetworkState } from './network-state.ts'
 
 type NodePort = Readonly<Record<'hostname' | 'interface', string>>
 
 /** A node's own addresses are on `lo` or, if it is polled, on any loopback but Junos's internal ones. */
-export function isNodeLoopback(snapshot: CheckSnapshot, hostname: string, name: string): boolean {
+export function isNodeLoopback(snapshot: NetworkState, hostname: string, name: string): boolean {
   if (name === 'lo' || !snapshot.isPolled(hostname)) return name === 'lo'
   return snapshot.findLink(hostname, name)?.type === 'loopback' && !/\.1638\d$/.test(name)
 }
@@ -16,7 +16,7 @@ export function isNodeLoopback(snapshot: CheckSnapshot, hostname: string, name: 
  * True if a device's port may belong to a bond whose members the device does not report, because the other
  * end of its cable is in a bond. The port's own settings then mean nothing.
  */
-export function mayBeHiddenMember(snapshot: CheckSnapshot, port: NodePort, peer: NodePort): boolean {
+export function mayBeHiddenMember(snapshot: NetworkState, port: NodePort, peer: NodePort): boolean {
   const isMember = ({ hostname, interface: name }: NodePort) =>
     isBondType(snapshot.findLink(hostname, snapshot.findLink(hostname, name)?.master)?.type)
   return (
@@ -30,12 +30,12 @@ export function mayBeHiddenMember(snapshot: CheckSnapshot, port: NodePort, peer:
 }
 
 /** True for a polled Linux host, whose snmpd shows only one next hop of each route. */
-export const mayHideNextHops = (snapshot: CheckSnapshot, hostname: string): boolean =>
+export const mayHideNextHops = (snapshot: NetworkState, hostname: string): boolean =>
   snapshot.isPolled(hostname) && snapshot.findLink(hostname, 'lo')?.type === 'loopback'
 
 /** Returns the interface that routes the untagged frames of a port, if that is a unit of it, as in Junos. */
 export function findUntaggedUnit(
-  snapshot: CheckSnapshot,
+  snapshot: NetworkState,
   hostname: string,
   port: unknown,
 ): string | undefined {

@@ -1,7 +1,7 @@
 import type { Table } from '../../tables/core/table.ts'
 import { tables } from '../../tables/index.ts'
 import { ChangeTracker } from './change-tracker.ts'
-import type { CheckSnapshot } from './snapshot.ts'
+import type { NetworkState } from './network-state.ts'
 
 interface CachedResult {
   readonly value: unknown
@@ -29,8 +29,8 @@ interface Computation {
  * that is reused does not report the hosts that it read, so a local test must not use it.
  */
 export function trackByHost<T>(
-  compute: (snapshot: CheckSnapshot, hostname: string) => T,
-): (snapshot: CheckSnapshot) => (hostname: string) => T {
+  compute: (snapshot: NetworkState, hostname: string) => T,
+): (snapshot: NetworkState) => (hostname: string) => T {
   const computation = { needs: [], isLocal: true } as const
   return (snapshot) =>
     snapshot.keep(ResultCache).createReader(computation, snapshot, (hostname) => compute(snapshot, hostname))
@@ -48,7 +48,7 @@ export class ResultCache {
   /** Returns `compute` with a cache. A result that reads a large table or the time is not kept. */
   createReader<T>(
     computation: Computation,
-    snapshot: CheckSnapshot,
+    snapshot: NetworkState,
     compute: (hostname: string) => T,
   ): (hostname: string) => T {
     this.followChanges(snapshot)
@@ -79,7 +79,7 @@ export class ResultCache {
     }
   }
 
-  private followChanges(snapshot: CheckSnapshot): void {
+  private followChanges(snapshot: NetworkState): void {
     if (snapshot.identifyState('small') === this.state) return
     this.state = snapshot.identifyState('small')
     this.revision++

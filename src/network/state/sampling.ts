@@ -6,7 +6,7 @@ import type { Table } from '../../tables/core/table.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { bgpTable } from '../../tables/routing/bgp.ts'
 import { ospfTable } from '../../tables/routing/ospf.ts'
-import type { CheckSnapshot } from './snapshot.ts'
+import type { NetworkState } from './network-state.ts'
 
 const STATE_TABLES: readonly Table[] = [linkTable, bgpTable, ospfTable]
 /** Allows for the poll itself, and for the device's own convergence. */
@@ -20,5 +20,5 @@ export const getSamplingIntervalMs = (table: Table): number =>
   STATE_TABLES.includes(table) ? POLL_INTERVALS_MS.state : POLL_INTERVALS_MS.tables
 
 /** True if a node is polled, and may not have been read since a change at this time. */
-export const mayLagBehind = (snapshot: CheckSnapshot, hostname: string, changedAt: number): boolean =>
+export const mayLagBehind = (snapshot: NetworkState, hostname: string, changedAt: number): boolean =>
   snapshot.isPolled(hostname) && isRecent(changedAt, snapshot.at, SAMPLING_LAG_MS)

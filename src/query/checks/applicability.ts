@@ -1,4 +1,4 @@
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import type { CheckResult } from '../../validation/engine/evaluate.ts'
 import type { CheckDefinition } from '../../validation/engine/types.ts'
@@ -28,7 +28,7 @@ export function isApplicable(check: CheckDefinition, result: CheckResult, mayHav
 }
 
 /** True if a check of links had nothing to evaluate, because no selected node has an LLDP neighbor. */
-export function lacksOnlyLldp(check: CheckDefinition, result: CheckResult, snapshot: CheckSnapshot): boolean {
+export function lacksOnlyLldp(check: CheckDefinition, result: CheckResult, snapshot: NetworkState): boolean {
   return (
     check.appliesToEveryPort === true &&
     !isApplicable(check, result, false) &&

@@ -10,7 +10,7 @@ import {
 } from '../../network/expectations/baseline.ts'
 import { selectReachabilityRows } from '../../network/graph/load-rows.ts'
 import { NetworkModel } from '../../network/state/network-model.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import { getStringArgument } from '../../tables/core/filters.ts'
 import type { Table } from '../../tables/core/table.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
@@ -141,7 +141,7 @@ function listExpected({ expectations }: Baseline, selected: ReadonlySet<string>)
   return records.sort((a, b) => naturalCompare(toOrder(a), toOrder(b)))
 }
 
-function listNeverWorked(snapshot: CheckSnapshot, selected: ReadonlySet<string>): BaselineRecord[] {
+function listNeverWorked(snapshot: NetworkState, selected: ReadonlySet<string>): BaselineRecord[] {
   const neverWorked = createTally(snapshot)
   evaluatePairs(snapshot, { neverWorked })
   return neverWorked
@@ -161,7 +161,7 @@ export async function loadReachability(
   { store, model: getModel }: QueryDataSources,
   at: number,
   otherTables: readonly Table[] = [],
-): Promise<CheckSnapshot> {
+): Promise<NetworkState> {
   const [agents, health] = await Promise.all([store.agents(), store.health()])
   const model = (await getModel?.()) ?? new NetworkModel()
   const small = await model.takeSnapshot(

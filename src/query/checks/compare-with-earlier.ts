@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { EXIT_STATUS } from '../../contracts/messages/exit-status.ts'
 import type { QueryWarning } from '../../contracts/messages/query-warnings.ts'
 import { toCheckName } from '../../contracts/queries/check-specs.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import { formatRowKey, type Row, type StoredRow } from '../../tables/core/table.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { formatTable } from '../../text/format/table.ts'
@@ -134,7 +134,7 @@ export function toChangeVerdict({ change, finding }: FindingChange): 'failed' | 
  * Compares per test. A failure has healed only if the same test evaluated it now, regardless of what other
  * tests could not evaluate.
  */
-function classifyChanges(before: CheckResult, after: CheckResult, snapshot: CheckSnapshot): FindingChange[] {
+function classifyChanges(before: CheckResult, after: CheckResult, snapshot: NetworkState): FindingChange[] {
   // A suppressed or accepted failure has not healed, and is not new when the suppression ends.
   const failedBefore = createFindingMatcher([...before.failed, ...before.suppressed])
   const failsNow = createFindingMatcher([...after.failed, ...after.suppressed, ...after.accepted])
@@ -170,7 +170,7 @@ function classifyChanges(before: CheckResult, after: CheckResult, snapshot: Chec
 function listVanished(
   { inventory }: CheckDefinition,
   before: ReadonlyMap<string, readonly StoredRow[]>,
-  after: CheckSnapshot,
+  after: NetworkState,
   { hostnames, tests: [test] }: CheckResult,
 ): CheckFinding[] {
   // The first test of a check is the one that covers each item.
@@ -211,7 +211,7 @@ const appliesToFindingOrHost = (matches: (finding: CheckFinding) => boolean, fin
 }
 
 /** True if the finding compared two ends of a link that no longer exists. That is not a fix. */
-function isLinkGone({ hostname, about }: CheckFinding, snapshot: CheckSnapshot): boolean {
+function isLinkGone({ hostname, about }: CheckFinding, snapshot: NetworkState): boolean {
   const neighbors = about.peerInterface === undefined ? undefined : snapshot.rows(lldpTable, hostname)
   // A blueprint may name a port by MAC address. Its test already fails if there is no LLDP neighbor.
   const isPort = snapshot.findLink(hostname, about.interface) !== undefined

@@ -2,7 +2,7 @@ import { type QueryWarning, queryWarnings } from '../../contracts/messages/query
 import { findNewestChanges } from '../../history/read/change-scan.ts'
 import type { AvailableHistoryRange } from '../../history/read/history-access.ts'
 import { type ParsedChange, parseTransition } from '../../history/read/parsed-change.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import { buildLossWarnings } from '../../store/read/replica-staleness.ts'
 import type { Table } from '../../tables/core/table.ts'
 import { queryableTables } from '../../tables/index.ts'
@@ -57,7 +57,7 @@ export interface FailureExplanation {
  */
 export async function explainFailures(
   checks: readonly FailedCheck[],
-  snapshot: CheckSnapshot,
+  snapshot: NetworkState,
   range: AvailableHistoryRange,
   timeoutMs = SEARCH_TIMEOUT_MS,
 ): Promise<FailureExplanation> {
@@ -118,7 +118,7 @@ export async function explainFailures(
   return { onsets, searchedFrom, causes: foldCauses(changes), isComplete, warnings }
 }
 
-function toCabling(snapshot: CheckSnapshot, hosts: ReadonlySet<string>): Cabling {
+function toCabling(snapshot: NetworkState, hosts: ReadonlySet<string>): Cabling {
   return {
     neighbors: [...hosts].flatMap((hostname) => snapshot.rows(lldpTable, hostname) ?? []),
     findFarEnd({ hostname, row }) {
@@ -129,7 +129,7 @@ function toCabling(snapshot: CheckSnapshot, hosts: ReadonlySet<string>): Cabling
 }
 
 interface SearchContext {
-  readonly snapshot: CheckSnapshot
+  readonly snapshot: NetworkState
   readonly range: AvailableHistoryRange
   /** On the performance.now() clock. */
   readonly deadline: number
@@ -152,7 +152,7 @@ async function searchOnsets(
   if (test.query !== undefined)
     return { searchedFrom: range.to, why: 'history search is not supported for SQL checks' }
   const hostnames = [...new Set(failed.map(({ hostname }) => hostname))]
-  const findFailing = (earlier: CheckSnapshot) => {
+  const findFailing = (earlier: NetworkState) => {
     const evaluateHost = test.createEvaluator(earlier)
     const findings = hostnames.flatMap((hostname) =>
       evaluateHost(hostname).findings.map((finding) => toCheckFinding(check, test, hostname, finding)),
@@ -246,7 +246,7 @@ function readIntactStart({ file, from, to }: AvailableHistoryRange, hosts: Set<s
 function listInvolvedHosts(
   { hostname, about }: CheckFinding,
   text: string,
-  snapshot: CheckSnapshot,
+  snapshot: NetworkState,
 ): string[] {
   const port = about.interface ?? about.peerName
   const neighbor = snapshot.rows(lldpTable, hostname)?.find(({ row }) => row.interface === port)

@@ -11,7 +11,7 @@ import {
 import { assessImpact, type Impact, listStaleNodes, summarizeImpact } from '../../network/analysis/impact.ts'
 import type { PairListener } from '../../network/analysis/pair-impact.ts'
 import { isPhysicalType, PortMap } from '../../network/analysis/port-map.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import { getStringArgument } from '../../tables/core/filters.ts'
 import { isBondType } from '../../tables/link/link.ts'
 import { bgpPrefixesTable } from '../../tables/routing/bgp.ts'
@@ -162,7 +162,7 @@ function findSelectionProblem(
 }
 
 function assess(
-  snapshot: CheckSnapshot,
+  snapshot: NetworkState,
   nodes: readonly string[],
   port: string | undefined,
   onPair: PairListener | undefined,

@@ -4,7 +4,7 @@
  */
 
 import { toCheckName } from '../../contracts/queries/check-specs.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import { type CheckFinding, type CheckResult, listFindingHosts } from '../../validation/engine/evaluate.ts'
 import type { CheckDefinition } from '../../validation/engine/types.ts'
@@ -12,7 +12,7 @@ import type { CheckDefinition } from '../../validation/engine/types.ts'
 export interface PerTestReportInput {
   readonly check: CheckDefinition
   readonly result: CheckResult
-  readonly snapshot: CheckSnapshot
+  readonly snapshot: NetworkState
 }
 
 function summarizeNodes({ result: { hostnames, failed, counts }, snapshot }: PerTestReportInput) {

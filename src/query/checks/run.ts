@@ -1,7 +1,7 @@
 import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
 import { toCheckName } from '../../contracts/queries/check-specs.ts'
 import { NetworkModel } from '../../network/state/network-model.ts'
-import { CheckSnapshot } from '../../network/state/snapshot.ts'
+import { NetworkState } from '../../network/state/network-state.ts'
 import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
 import { createNameFilter, getStringArgument } from '../../tables/core/filters.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
@@ -24,7 +24,7 @@ import { buildScopeWarnings, selectHosts, selectTests } from './test-and-host-se
 /** The results of a run, the snapshot they are based on, and warnings about its data. */
 export interface CheckRun {
   readonly results: readonly CheckResult[]
-  readonly snapshot: CheckSnapshot
+  readonly snapshot: NetworkState
   readonly warnings: readonly QueryWarning[]
 }
 
@@ -79,7 +79,7 @@ export async function runChecks(
           { agents, health, at },
           onMalformed,
         )
-      : await CheckSnapshot.load(tables, store, agents, health, at, {
+      : await NetworkState.load(tables, store, agents, health, at, {
           onMissing: missing.record,
           matches: matchesVrf,
         })
@@ -151,7 +151,7 @@ function buildUncountedWarnings(
 }
 
 /** Returns the nodes without an agent that a check covers, unless the query selects hosts. */
-function listExtraNodes(check: CheckDefinition, { hostname, args }: QueryParams, snapshot: CheckSnapshot) {
+function listExtraNodes(check: CheckDefinition, { hostname, args }: QueryParams, snapshot: NetworkState) {
   if (hostname !== undefined || args.hostnames !== undefined) return []
   return new Set(check.listExtraNodes?.((name) => snapshot.resolveHost(name) !== undefined))
 }

@@ -1,7 +1,7 @@
 import { builtinQueries } from '../../contracts/queries/specs.ts'
 import type { AgentRecord, StoreReader } from '../../contracts/queries/store-reader.ts'
+import { indexOtherNames } from '../../network/state/network-state.ts'
 import { PeerResolver } from '../../network/state/peer-resolver.ts'
-import { indexOtherNames } from '../../network/state/snapshot.ts'
 import { listUnreadableTables } from '../../network/state/unreadable-tables.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { linkTable } from '../../tables/link/link.ts'

@@ -1,9 +1,9 @@
 import { type QueryWarning, warningsToJson } from '../../contracts/messages/query-warnings.ts'
 import { builtinQueries } from '../../contracts/queries/specs.ts'
+import type { ForwardingView } from '../../network/forwarding/forwarding-view.ts'
 import { EMPTY_HOP, getLastHop, getPathMtu, type TracePath } from '../../network/forwarding/path.ts'
 import { findUnverifiedWarning } from '../../network/forwarding/path-outcomes.ts'
-import type { NetworkSnapshot } from '../../network/forwarding/snapshot.ts'
-import { CheckSnapshot } from '../../network/state/snapshot.ts'
+import { NetworkState } from '../../network/state/network-state.ts'
 import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
 import {
   buildUnknownHostWarnings,
@@ -36,7 +36,7 @@ export const traceHandler: QueryHandler = {
   hasVerdict: true,
   async execute(params, { store, samples }, at) {
     const [agents, health] = await Promise.all([store.agents(), store.health()])
-    const loader = new SnapshotLoader(await CheckSnapshot.load([], store, agents, health, at), store)
+    const loader = new SnapshotLoader(await NetworkState.load([], store, agents, health, at), store)
     const matches = createHostFilter(params)
     const trace = createTracer(params, () => params.args.bidir === true)
     const traced = await loader.run(async (network) =>
@@ -53,7 +53,7 @@ export const traceHandler: QueryHandler = {
   },
 }
 
-function doubtLaggingDrops(network: NetworkSnapshot, result: TraceResult): TraceResult {
+function doubtLaggingDrops(network: ForwardingView, result: TraceResult): TraceResult {
   const [judge, ip] = [network.createLagJudge(), 'ip' in result.to ? result.to.ip : undefined]
   const paths = result.paths.map((path) => {
     const isPolled = path.hops.some(({ hostname }) => network.isPolled(hostname))

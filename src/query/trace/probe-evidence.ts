@@ -1,6 +1,6 @@
+import type { ForwardingView } from '../../network/forwarding/forwarding-view.ts'
 import type { TracePath } from '../../network/forwarding/path.ts'
 import { markUntraceable, untraceableReasons } from '../../network/forwarding/path-outcomes.ts'
-import type { NetworkSnapshot } from '../../network/forwarding/snapshot.ts'
 import { formatFieldForEvent } from '../../tables/core/event-builder.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { probeTable } from '../../tables/l3/probe.ts'
@@ -13,7 +13,7 @@ import type { TraceResult } from './trace.ts'
  * Adds the probe for a trace's endpoints or tunnels. If it fails and no path is dropped, the model has missed
  * something, such as a filter, and no path counts as delivered.
  */
-export function addProbeEvidence(network: NetworkSnapshot, result: TraceResult): TraceResult {
+export function addProbeEvidence(network: ForwardingView, result: TraceResult): TraceResult {
   const stored = findProbe(network, result)
   if (!stored) return result
   const { hostname, row, agentTime } = stored
@@ -39,7 +39,7 @@ export function addProbeEvidence(network: NetworkSnapshot, result: TraceResult):
   return { ...result, probe, paths: result.paths.map(overrule) }
 }
 
-function findProbe(network: NetworkSnapshot, { from, to, vrf, paths }: TraceResult): StoredRow | undefined {
+function findProbe(network: ForwardingView, { from, to, vrf, paths }: TraceResult): StoredRow | undefined {
   const first = paths[0]?.hops[0]
   if (!first || !('ip' in to)) return undefined
   const destination = normalizeIp(to.ip)

@@ -1,8 +1,8 @@
 import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
 import { EXIT_STATUS } from '../../contracts/messages/exit-status.ts'
+import type { ForwardingView } from '../../network/forwarding/forwarding-view.ts'
 import { startPath, type TracePath } from '../../network/forwarding/path.ts'
 import { markUntraceable } from '../../network/forwarding/path-outcomes.ts'
-import type { NetworkSnapshot } from '../../network/forwarding/snapshot.ts'
 import { selectTargetAddress } from '../../network/forwarding/target-host.ts'
 import { getStringArgument, parseMacArgument, parseVlanArgument } from '../../tables/core/filters.ts'
 import { isRoutable, normalizeIp, parsePrefix } from '../../text/net/ip.ts'
@@ -31,7 +31,7 @@ export function createTracer(params: QueryParams, wantsReply: (forward: TraceRes
   })
   const request = parseTraceRequest(params)
   const target = getStringArgument(params.args, 'target')
-  return async (network: NetworkSnapshot): Promise<TraceResult[]> => {
+  return async (network: ForwardingView): Promise<TraceResult[]> => {
     const resolved = target === undefined ? request : resolveTarget(network, request, target)
     const forward = isResult(resolved) ? resolved : await traceForward(network, resolved)
     const isBidirectional = forward !== resolved && wantsReply(forward)
@@ -57,7 +57,7 @@ const isResult = (value: TraceRequest | TraceResult): value is TraceResult => 'p
 
 /** Replaces a hostname with one of its addresses, or returns a result that says why there is none. */
 function resolveTarget(
-  network: NetworkSnapshot,
+  network: ForwardingView,
   request: TraceRequest,
   target: string,
 ): TraceRequest | TraceResult {

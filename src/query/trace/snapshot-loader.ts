@@ -1,12 +1,12 @@
 import type { AgentRecord, StoreReader } from '../../contracts/queries/store-reader.ts'
 import type { ParsedChange } from '../../history/read/parsed-change.ts'
+import { ForwardingView } from '../../network/forwarding/forwarding-view.ts'
 import { PER_NODE_TABLES } from '../../network/forwarding/network-tables.ts'
 import { findRecursiveGateway, MAX_RECURSION_DEPTH } from '../../network/forwarding/polled-routes.ts'
-import { NetworkSnapshot } from '../../network/forwarding/snapshot.ts'
 import type { SnapshotLoadState } from '../../network/state/load-state.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import { POLLED_LINK_TABLES } from '../../network/state/polled-tables.ts'
 import { createRouteFilter } from '../../network/state/route-filter.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import type { StoredRow, Table } from '../../tables/core/table.ts'
 import { formatRowKey, toListItems } from '../../tables/core/table.ts'
 import { macTable } from '../../tables/l2/mac.ts'
@@ -69,7 +69,7 @@ const createKeyFilter = (values: ReadonlySet<string>) => (key: string) =>
  */
 export class SnapshotLoader {
   private store: StoreReader
-  private snapshot: CheckSnapshot
+  private snapshot: NetworkState
   private readonly nodes = new Set<string>()
   private readonly fullTables = new Set<Table>()
   /** All destination addresses so far, and per node the addresses whose routes are loaded. */
@@ -84,7 +84,7 @@ export class SnapshotLoader {
   private readonly onLoad: ((rows: LoadedRows) => void) | undefined
 
   /** @param snapshot needs only the agents, no tables */
-  constructor(snapshot: CheckSnapshot, store: StoreReader, onLoad?: (rows: LoadedRows) => void) {
+  constructor(snapshot: NetworkState, store: StoreReader, onLoad?: (rows: LoadedRows) => void) {
     this.snapshot = snapshot
     this.store = store
     this.onLoad = onLoad
@@ -122,9 +122,8 @@ export class SnapshotLoader {
    * nodes. Reading the store does not count toward the CPU limit.
    */
   async run<T>(
-    walk: (network: NetworkSnapshot) => Promise<T>,
-    createNetwork = (snapshot: CheckSnapshot, state: SnapshotLoadState) =>
-      new NetworkSnapshot(snapshot, state),
+    walk: (network: ForwardingView) => Promise<T>,
+    createNetwork = (snapshot: NetworkState, state: SnapshotLoadState) => new ForwardingView(snapshot, state),
   ): Promise<T> {
     const startedMs = performance.now()
     for (let cpuMs = 0; ; ) {

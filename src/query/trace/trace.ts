@@ -1,4 +1,5 @@
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
+import type { ForwardingView } from '../../network/forwarding/forwarding-view.ts'
 import { doubtUnprovenTunnel } from '../../network/forwarding/ip-tunnel.ts'
 import { L3Forwarder } from '../../network/forwarding/l3-forwarding.ts'
 import { getIpVersion, type Packet } from '../../network/forwarding/packet.ts'
@@ -17,7 +18,6 @@ import {
 } from '../../network/forwarding/path-outcomes.ts'
 import { UNBOUND_SOURCE } from '../../network/forwarding/policy-rules.ts'
 import { listReplies, type PacketTemplate } from '../../network/forwarding/replies.ts'
-import type { NetworkSnapshot } from '../../network/forwarding/snapshot.ts'
 import { listSourceAddresses } from '../../network/forwarding/source-address.ts'
 import {
   findTraceStarts,
@@ -82,7 +82,7 @@ const VERDICT_ORDER: readonly TracePath['end']['verdict'][] = ['dropped', 'unkno
 const rank = ({ end }: TracePath) => VERDICT_ORDER.indexOf(end.verdict)
 
 /** Finds all paths to the destination, within the path and time limits. */
-export async function traceForward(network: NetworkSnapshot, request: TraceRequest): Promise<TraceResult> {
+export async function traceForward(network: ForwardingView, request: TraceRequest): Promise<TraceResult> {
   const version = 'ip' in request.to ? parsePrefix(request.to.ip)?.version : undefined
   const from = resolveTraceSource(network, request.from, version)
   if (typeof from !== 'string') return { ...request, paths: [from], isTruncated: false }
@@ -109,7 +109,7 @@ export async function traceForward(network: NetworkSnapshot, request: TraceReque
   return { ...resolved, paths: annotated.sort((a, b) => rank(a) - rank(b)), isTruncated }
 }
 
-function warnOfFilters(network: NetworkSnapshot, path: TracePath, size = 0): TracePath {
+function warnOfFilters(network: ForwardingView, path: TracePath, size = 0): TracePath {
   const warnings = path.hops.flatMap((hop) => network.settings.findFilterWarning(hop) ?? [])
   const mtu = getPathMtu(path) ?? Infinity
   if (size > mtu) warnings.push(pathWarnings.create('exceeds-mtu', { size, mtu }))
@@ -132,7 +132,7 @@ function warnOfUnequalLengths(paths: readonly TracePath[]): TracePath[] {
 }
 
 function* generatePaths(
-  network: NetworkSnapshot,
+  network: ForwardingView,
   { from, to, vrf, hostnames, packet }: TraceRequest,
 ): PathStream {
   const starts = findTraceStarts(network, from, vrf)
@@ -174,7 +174,7 @@ const getLastAgentHost = ({ hops, end }: TracePath) =>
 
 /** Traces the reply: from the nodes that the forward trace reached, back to its source. */
 export async function traceReturn(
-  network: NetworkSnapshot,
+  network: ForwardingView,
   { from, to, vrf, paths, packet = {} }: TraceResult,
 ): Promise<TraceResult> {
   const starts = findTraceStarts(network, from, vrf)

@@ -1,8 +1,8 @@
 import { checkSpecs } from '../../contracts/queries/check-specs.ts'
 import type { IntentRule } from '../../contracts/settings/intent.ts'
 import { isManagementPort } from '../../network/cabling/ports.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import { trackByHost } from '../../network/state/result-cache.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { type Row, type StoredRow, toListItems } from '../../tables/core/table.ts'
 import { clagTable } from '../../tables/l2/clag.ts'
 import { addressTable as table } from '../../tables/l3/address.ts'
@@ -27,7 +27,7 @@ const TUNNEL = 'tunnel'
  * Returns a key that intentional duplicates share. An anycast gateway has the same MAC address on every node,
  * and an MLAG pair's anycast VTEP address is the local end of its tunnels.
  */
-function findAnycastKey(snapshot: CheckSnapshot, hostname: string, row: Row): string | undefined {
+function findAnycastKey(snapshot: NetworkState, hostname: string, row: Row): string | undefined {
   if (snapshot.findRows(linkTable, hostname, 'vtep', toBareAddress(row)).length > 0) return TUNNEL
   const gateway = findGatewayDetails(snapshot, hostname, row)
   if (typeof gateway?.anycastMac === 'string') return gateway.anycastMac
@@ -38,7 +38,7 @@ function findAnycastKey(snapshot: CheckSnapshot, hostname: string, row: Row): st
 }
 
 /** Returns the `link-details` of a vendor's interface, if the address is its anycast gateway. */
-function findGatewayDetails(snapshot: CheckSnapshot, hostname: string, row: Row): Row | undefined {
+function findGatewayDetails(snapshot: NetworkState, hostname: string, row: Row): Row | undefined {
   if (!snapshot.isPolled(hostname)) return undefined
   const details = snapshot.findRows(linkDetailsTable, hostname, 'interface', row.interface)[0]?.row
   return toListItems(details?.anycastAddresses).includes(toBareAddress(row)) ? details : undefined
@@ -48,7 +48,7 @@ function findGatewayDetails(snapshot: CheckSnapshot, hostname: string, row: Row)
  * True for an address in a LAN whose MAC address is known. MLAG pairs reuse the small subnets that join their
  * two switches.
  */
-function isKnownGateway(snapshot: CheckSnapshot, { hostname, row }: StoredRow): boolean {
+function isKnownGateway(snapshot: NetworkState, { hostname, row }: StoredRow): boolean {
   const subnet = parsePrefix(String(row.address))
   const link = snapshot.findLink(hostname, row.interface)
   if (!subnet || subnet.length >= (subnet.version === 4 ? 29 : 125)) return false
@@ -71,7 +71,7 @@ const MAX_DEPTH = 3
  * A gateway is a macvlan, or a bridge with a tunnel, a peerlink or switch ports. An LLDP neighbor shows that
  * the port is not behind a hypervisor's NAT, where all guests look alike.
  */
-function isHostAttachment(snapshot: CheckSnapshot, hostname: string, link: Row, { address }: Row): boolean {
+function isHostAttachment(snapshot: NetworkState, hostname: string, link: Row, { address }: Row): boolean {
   const isSwitch =
     snapshot.findRows(linkTable, hostname, 'type', 'vxlan').length > 0 &&
     link.type !== 'eth' &&
@@ -101,7 +101,7 @@ function isHostAttachment(snapshot: CheckSnapshot, hostname: string, link: Row, 
 }
 
 /** True only if clagd reports different pairs. Without clagd, another mechanism may pair the nodes. */
-function areKnownNonPeers(snapshot: CheckSnapshot, ...hostnames: [string, string]): boolean {
+function areKnownNonPeers(snapshot: NetworkState, ...hostnames: [string, string]): boolean {
   const [first, second] = hostnames.map((hostname) => snapshot.rows(clagTable, hostname)?.[0]?.row.sysMac)
   return first !== undefined && second !== undefined && first !== second
 }
@@ -110,7 +110,7 @@ function areKnownNonPeers(snapshot: CheckSnapshot, ...hostnames: [string, string
  * A device may not report the virtual MAC address of a gateway, nor what a loopback address is for, and it
  * lists the addresses that join its own cards, which are alike on all devices of a make.
  */
-function mayShareByDesign(snapshot: CheckSnapshot, ...owners: [StoredRow, StoredRow]): boolean {
+function mayShareByDesign(snapshot: NetworkState, ...owners: [StoredRow, StoredRow]): boolean {
   if (!owners.some(({ hostname }) => snapshot.isPolled(hostname))) return false
   if (owners.every((owner) => mayBeBehindNat(snapshot, owner))) return true
   if (owners.every((owner) => isKnownGateway(snapshot, owner))) return false
@@ -122,7 +122,7 @@ function mayShareByDesign(snapshot: CheckSnapshot, ...owners: [StoredRow, Stored
 }
 
 /** Virtual devices have one management address, each behind its own NAT. LLDP would show a real segment. */
-function mayBeBehindNat(snapshot: CheckSnapshot, { hostname, row }: StoredRow): boolean {
+function mayBeBehindNat(snapshot: NetworkState, { hostname, row }: StoredRow): boolean {
   const port = String(row.interface).replace(/\.0$/, '')
   return (
     snapshot.isPolled(hostname) &&

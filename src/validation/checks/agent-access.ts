@@ -1,7 +1,7 @@
 import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
 import type { ClusterView } from '../../contracts/protocol/local-api.ts'
 import { PROTOCOL_VERSION, PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 
 /** An agent that reached the master more recently than this has found it again. */
@@ -10,7 +10,7 @@ const MIN_SILENCE_MS = 10_000
 /** Returns a finding if running agents cannot connect to this server. */
 export function checkAgentAccess(
   { server, role }: ClusterView['servers'][number],
-  snapshot: CheckSnapshot,
+  snapshot: NetworkState,
 ): string[] {
   const searching = new Set(snapshot.servers!.servers.flatMap(({ searchingAgents = [] }) => searchingAgents))
   const hostnames = snapshot.hostnames.filter((hostname) => {
@@ -26,7 +26,7 @@ export function checkAgentAccess(
 }
 
 /** Earlier agents do not report the replicas that they cannot reach. */
-export function listUntestedAgentWarnings(snapshot: CheckSnapshot): QueryWarning[] {
+export function listUntestedAgentWarnings(snapshot: NetworkState): QueryWarning[] {
   const count = snapshot.hostnames.filter((hostname) => {
     const { protocol = PROTOCOL_VERSION } = snapshot.getAgent(hostname)!.info
     return protocol < PROTOCOL_VERSIONS.recovery && !snapshot.isPolled(hostname)

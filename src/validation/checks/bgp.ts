@@ -1,7 +1,7 @@
 import { checkSpecs } from '../../contracts/queries/check-specs.ts'
 import { dynamicBgpAdjacencies } from '../../network/expectations/routing-ports.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import { createRowIndex } from '../../network/state/row-index.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import type { Row, StoredRow, Table } from '../../tables/core/table.ts'
 import { toListItems } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'
@@ -45,7 +45,7 @@ const LOCAL_FIELDS = ['routerId', 'localAddress']
 const REMOTE_FIELDS = ['peerRouterId', 'peerAddress']
 
 /** Returns a lookup from a session to the row that its peer reports for it. */
-function indexRemoteEnds(snapshot: CheckSnapshot): (row: Row) => StoredRow | undefined {
+function indexRemoteEnds(snapshot: NetworkState): (row: Row) => StoredRow | undefined {
   const toKey = (row: Row, fields: readonly string[]) => {
     const names = fields.map((field) => row[field])
     return names.every((name) => typeof name === 'string') ? names.join(' ') : undefined
@@ -57,7 +57,7 @@ function indexRemoteEnds(snapshot: CheckSnapshot): (row: Row) => StoredRow | und
 }
 
 /** Explains why the remote end is unknown although the peer has an agent. */
-function findUnknownPeer({ hostname, row }: StoredRow, needs: readonly Table[], snapshot: CheckSnapshot) {
+function findUnknownPeer({ hostname, row }: StoredRow, needs: readonly Table[], snapshot: NetworkState) {
   const [session] = findSessions(snapshot.rows(table, hostname), `${row.vrf} ${row.peerName}`)
   const peer = snapshot.resolveHost(String(session?.row.peerHostname ?? ''))
   return peer === undefined ? undefined : findPeerProblem(snapshot, needs, peer)
@@ -76,7 +76,7 @@ function parseStalePathTimes(row: Row): ReadonlyMap<string, string> {
 function createPeerComparisonTest(
   name: string,
   extraTables: readonly Table[],
-  findDifferences: (local: StoredRow, remote: StoredRow, snapshot: CheckSnapshot) => string[] | undefined,
+  findDifferences: (local: StoredRow, remote: StoredRow, snapshot: NetworkState) => string[] | undefined,
 ): CheckTest {
   const needs = [bgpDetailsTable, ...extraTables]
   return {
@@ -107,7 +107,7 @@ function createPeerComparisonTest(
 }
 
 /** Lists the rows that a comparison of two ends may rest on. */
-const listInputs = (localEnd: StoredRow, remoteEnd: StoredRow, snapshot: CheckSnapshot) =>
+const listInputs = (localEnd: StoredRow, remoteEnd: StoredRow, snapshot: NetworkState) =>
   [localEnd, remoteEnd].flatMap((end) => [
     end,
     ...snapshot.findRows(
@@ -119,7 +119,7 @@ const listInputs = (localEnd: StoredRow, remoteEnd: StoredRow, snapshot: CheckSn
   ])
 
 /** Returns the link row of the interface that faces the peer; undefined for a multihop session. */
-export function findSessionInterface({ hostname, row }: StoredRow, snapshot: CheckSnapshot): Row | undefined {
+export function findSessionInterface({ hostname, row }: StoredRow, snapshot: NetworkState): Row | undefined {
   const peer = parsePrefix(String(row.peerName))
   if (!peer) return snapshot.findLink(hostname, row.peerName)
   const local = findAddresses(snapshot.rows(addressTable, hostname), `${row.vrf} ${row.localAddress}`)[0]?.row
@@ -147,7 +147,7 @@ const establishmentTest: CheckTest = {
 }
 
 /** The last known rows identify a device, so that its sessions do not fail while it is unreachable. */
-function hasPolledPeer({ peerRouterId, peerAddress }: Row, snapshot: CheckSnapshot): boolean {
+function hasPolledPeer({ peerRouterId, peerAddress }: Row, snapshot: NetworkState): boolean {
   const hasRow = (source: Table, matches: (row: Row) => boolean) =>
     snapshot.polledHostnames.some((device) => {
       snapshot.noteRead(source, device)

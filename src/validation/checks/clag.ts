@@ -1,5 +1,5 @@
 import { checkSpecs } from '../../contracts/queries/check-specs.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import type { FieldValue, Row, Table } from '../../tables/core/table.ts'
 import { toListItems } from '../../tables/core/table.ts'
 import { osTable } from '../../tables/host/inventory.ts'
@@ -27,7 +27,7 @@ const toSubject = (row: Row) => ({ peer: String(row.peer ?? '-'), sysMac: String
 const PAIRS = { table, toSubject }
 
 /** The state that one switch of an MLAG pair reports. */
-const viewSwitch = (snapshot: CheckSnapshot, hostname: string) => ({
+const viewSwitch = (snapshot: NetworkState, hostname: string) => ({
   isPolled: snapshot.isPolled(hostname),
   pair: snapshot.rows(table, hostname)?.[0]?.row,
   findLink: (name?: FieldValue) => snapshot.findLink(hostname, name),
@@ -38,11 +38,11 @@ const viewSwitch = (snapshot: CheckSnapshot, hostname: string) => ({
 type MlagSwitch = ReturnType<typeof viewSwitch>
 
 /** A switch belongs to one pair, however many rows it reports. */
-const where = (row: Row, snapshot: CheckSnapshot, host: string) => row === viewSwitch(snapshot, host).pair
+const where = (row: Row, snapshot: NetworkState, host: string) => row === viewSwitch(snapshot, host).pair
 const OWN_PAIR = { ...PAIRS, extraTables: [linkTable], where }
 
 /** A vendor's switch may not name its peer. That is the other end of the peer link, or has its system MAC. */
-function findPeer(pair: Row, snapshot: CheckSnapshot, hostname: string): string | undefined {
+function findPeer(pair: Row, snapshot: NetworkState, hostname: string): string | undefined {
   const named = snapshot.resolveHost(String(pair.peer))
   if (named !== undefined || !snapshot.isPolled(hostname)) return named
   const members = toListItems(snapshot.findLink(hostname, pair.peerInterface)?.members)
@@ -147,7 +147,7 @@ function findSpanningTree(self: MlagSwitch): Row | undefined {
 }
 
 /** When a bond's local link is down, its traffic crosses the peerlink. */
-function findUncarriedVlans(row: Row, snapshot: CheckSnapshot, hostname: string): string | undefined {
+function findUncarriedVlans(row: Row, snapshot: NetworkState, hostname: string): string | undefined {
   const self = viewSwitch(snapshot, hostname)
   const carried = toListItems(findPeerlink(self, row)?.vlans)
   if (carried.length === 0) return undefined
@@ -172,7 +172,7 @@ function listSwitchedVlans(self: MlagSwitch): number[] {
 }
 
 /** A traditional bridge has a subinterface of the peerlink as its port. */
-function findBridgesWithoutPeerlink(row: Row, snapshot: CheckSnapshot, hostname: string): RowProblem {
+function findBridgesWithoutPeerlink(row: Row, snapshot: NetworkState, hostname: string): RowProblem {
   const self = viewSwitch(snapshot, hostname)
   if (self.isPolled) return NOT_PROVIDED
   const listBridges = (port: Row | undefined) => {

@@ -6,7 +6,7 @@ import { classifyCertificate } from '../../contracts/cluster/installed-certifica
 import { isRedisUnresponsive, serverStatuses } from '../../contracts/messages/server-status.ts'
 import type { ClusterView } from '../../contracts/protocol/local-api.ts'
 import { checkSpecs } from '../../contracts/queries/check-specs.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { type ReportedProblem, toFinding } from '../engine/row-tests.ts'
@@ -103,12 +103,7 @@ function checkBackups({ role, backups }: Server, { servers }: ClusterView, at: n
 /** Creates a test that runs on each server. An unresponsive server is reported as unknown. */
 function createServerTest(
   name: string,
-  findProblems: (
-    server: Server,
-    view: ClusterView,
-    at: number,
-    snapshot: CheckSnapshot,
-  ) => readonly Problem[],
+  findProblems: (server: Server, view: ClusterView, at: number, snapshot: NetworkState) => readonly Problem[],
 ): CheckTest {
   return {
     name,

@@ -1,6 +1,6 @@
 import { isRecent } from '../../contracts/protocol/recency.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import { IMPLICIT_BRIDGE } from '../../network/state/polled-links.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import type { FieldValue, Row, StoredRow } from '../../tables/core/table.ts'
 import { macTable } from '../../tables/l2/mac.ts'
 import { vxlanTable } from '../../tables/l2/vxlan.ts'
@@ -60,7 +60,7 @@ export const macConsistencyTest: CheckTest = {
 }
 
 /** Returns a host's views by VNI. */
-function buildViews(snapshot: CheckSnapshot, hostname: string, isConverged: (stored: StoredRow) => boolean) {
+function buildViews(snapshot: NetworkState, hostname: string, isConverged: (stored: StoredRow) => boolean) {
   const views = new Map<string, VtepView>()
   const vnis = snapshot.findRows(evpnTable, hostname, 'type', 'L2')
   if (vnis.length === 0) return views

@@ -1,4 +1,4 @@
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import type { Row, StoredRow } from '../../tables/core/table.ts'
 import { toListItems } from '../../tables/core/table.ts'
 import { bgpTable } from '../../tables/routing/bgp.ts'
@@ -27,7 +27,7 @@ interface VniMember {
  * and spoke, and passes.
  * @returns the reason for each faulty row of the `evpn` table
  */
-export function findRouteTargetFaults(snapshot: CheckSnapshot): ReadonlyMap<Row, string> {
+export function findRouteTargetFaults(snapshot: NetworkState): ReadonlyMap<Row, string> {
   const members = snapshot.hostnames.flatMap((hostname) => listMembers(snapshot, hostname))
   const importers = new VtepIndex(members, ({ importKeys }) => importKeys)
   const exporters = new VtepIndex(members, ({ exportKeys }) => exportKeys)
@@ -65,7 +65,7 @@ function selectCulprits<T extends VniMember>(suspects: readonly T[]): readonly T
   return suspects.filter(({ plausibility }) => plausibility === lowest)
 }
 
-function listMembers(snapshot: CheckSnapshot, hostname: string): VniMember[] {
+function listMembers(snapshot: NetworkState, hostname: string): VniMember[] {
   const asnsByVrf = new Map<unknown, Set<number>>()
   for (const { row } of snapshot.rows(bgpTable, hostname) ?? [])
     if (typeof row.asn === 'number')

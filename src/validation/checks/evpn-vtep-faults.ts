@@ -1,7 +1,7 @@
 /** Faults of one VTEP that cut it off. `check evpn` reports them, and `check vxlan` assigns blame by them. */
 
+import type { NetworkState } from '../../network/state/network-state.ts'
 import { createRowIndex } from '../../network/state/row-index.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { formatRowKey, type Row, toListItems } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { bgpDetailsTable, bgpTable } from '../../tables/routing/bgp.ts'
@@ -15,7 +15,7 @@ export const NO_EVPN_SESSION = 'no BGP session with EVPN is established'
 export const NOT_ADVERTISED = 'not advertised: advertise-all-vni is off'
 
 /** True if the host has an established session on which neither end is known to omit the EVPN family. */
-export function hasEvpnSession(snapshot: CheckSnapshot, hostname: string): boolean {
+export function hasEvpnSession(snapshot: NetworkState, hostname: string): boolean {
   const lacksEvpn = (families: Row[string] | undefined) => Array.isArray(families) && !hasEvpnFamily(families)
   const details = snapshot.rows(bgpDetailsTable, hostname) ?? []
   const nonEvpn = details.filter(({ row }) => lacksEvpn(row.sentFamilies) || lacksEvpn(row.receivedFamilies))
@@ -27,7 +27,7 @@ export function hasEvpnSession(snapshot: CheckSnapshot, hostname: string): boole
 const findByEvpnFamily = createRowIndex((row) => hasEvpnFamily(row.sentFamilies))
 
 /** True if the host offers the EVPN family to any BGP peer. */
-export const speaksEvpn = (snapshot: CheckSnapshot, hostname: string) =>
+export const speaksEvpn = (snapshot: NetworkState, hostname: string) =>
   findByEvpnFamily(snapshot.rows(bgpDetailsTable, hostname), true).length > 0
 
 /**
@@ -35,7 +35,7 @@ export const speaksEvpn = (snapshot: CheckSnapshot, hostname: string) =>
  * with a replication list has another control plane.
  * @returns a rule for the rows of the `vxlan` table
  */
-export function requireKnownToFrr(snapshot: CheckSnapshot) {
+export function requireKnownToFrr(snapshot: NetworkState) {
   let evpnVnis: ReadonlySet<unknown> | undefined
   return (row: Row, hostname: string): string | undefined => {
     if (snapshot.isPolled(hostname)) return
@@ -52,7 +52,7 @@ export function requireKnownToFrr(snapshot: CheckSnapshot) {
 const findByAddress = createRowIndex(({ address }) => String(address).split('/')[0])
 
 /** The kernel keeps a VXLAN device up when its local address is removed, but cannot send from it. */
-export function findMissingVtepAddress(row: Row, snapshot: CheckSnapshot, hostname: string) {
+export function findMissingVtepAddress(row: Row, snapshot: NetworkState, hostname: string) {
   const addresses = snapshot.rows(addressTable, hostname)
   // FRR in a pathspace has its own network namespace, whose addresses the agent does not see.
   if (typeof row.vtepIp !== 'string' || String(row.daemon).includes('/') || !addresses?.length)
@@ -63,7 +63,7 @@ export function findMissingVtepAddress(row: Row, snapshot: CheckSnapshot, hostna
 }
 
 /** Returns a lookup of the fault, if any, that keeps the VNI of a `vxlan` row from the other VTEPs. */
-export function createVtepFaultLookup(snapshot: CheckSnapshot) {
+export function createVtepFaultLookup(snapshot: NetworkState) {
   const findUnknownToFrr = requireKnownToFrr(snapshot)
   const hasSession = new Map<string, boolean>()
   let routeTargetFaults: ReadonlyMap<Row, string> | undefined

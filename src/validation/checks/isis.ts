@@ -1,7 +1,7 @@
 import { checkSpecs } from '../../contracts/queries/check-specs.ts'
 import { ADJACENCY_TABLES } from '../../network/expectations/adjacencies.ts'
 import { isisAdjacencies } from '../../network/expectations/routing-ports.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import type { Row } from '../../tables/core/table.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { listIsisAdjacencies, isisTable as table } from '../../tables/routing/isis.ts'
@@ -19,7 +19,7 @@ const INTERFACES = { table, toSubject: toInterfaceSubject }
 const isActive = ({ type, passive }: Row) => type !== 'Loopback' && passive !== true
 
 /** Returns the IS-IS interface at the other end of a cable, if it looks for neighbors. */
-function findActiveFarEnd(snapshot: CheckSnapshot, hostname: string, { interface: name }: Row) {
+function findActiveFarEnd(snapshot: NetworkState, hostname: string, { interface: name }: Row) {
   const [neighbor, another] = snapshot.findRows(lldpTable, hostname, 'interface', name)
   const port = neighbor && !another ? snapshot.resolvePeerPort(neighbor.row, hostname) : undefined
   const row = port && snapshot.findRows(table, port.hostname, 'interface', port.interface)[0]?.row
@@ -30,7 +30,7 @@ function findActiveFarEnd(snapshot: CheckSnapshot, hostname: string, { interface
  * Fails only what is wrong by construction. An interface without a neighbor may be a LAN of hosts, and on a
  * LAN, routers of different levels or areas ignore each other by design.
  */
-function findAdjacencyProblem(row: Row, snapshot: CheckSnapshot, hostname: string): string | undefined {
+function findAdjacencyProblem(row: Row, snapshot: NetworkState, hostname: string): string | undefined {
   const adjacencies = listIsisAdjacencies(row)
   const stuck = adjacencies.find(({ isUp }) => !isUp)
   if (stuck) return `adjacency with ${stuck.name} is not up`

@@ -3,7 +3,7 @@ import type { AvailableHistoryRange } from '../../history/read/history-access.ts
 import { parseTransition } from '../../history/read/parsed-change.ts'
 import { readStateAt } from '../../history/read/point-in-time-reader.ts'
 import { memoizeByHost } from '../../network/state/host-memo.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import { parseStoredRow } from '../../store/read/stored-row.ts'
 import { linkTable, toLinkEvent } from '../../tables/link/link.ts'
 import { formatAge } from '../../text/format/duration.ts'
@@ -36,7 +36,7 @@ export const linkFlapTest = createLinkFlapTest(3_600_000, 'hour')
 export const recentLinkFlapTest = createLinkFlapTest(300_000, '5 minutes')
 
 function createLinkFlapTest(windowMs: number, windowText: string): CheckTest {
-  const load = (snapshot: CheckSnapshot, sources: CheckSources) => loadLinkFlaps(snapshot, sources, windowMs)
+  const load = (snapshot: NetworkState, sources: CheckSources) => loadLinkFlaps(snapshot, sources, windowMs)
   return {
     name: 'Flaps',
     needs: [linkTable],
@@ -60,7 +60,7 @@ function createLinkFlapTest(windowMs: number, windowText: string): CheckTest {
 }
 
 /** Reads the history of the window, but only for hosts with a port that changed in that time. */
-async function loadLinkFlaps(snapshot: CheckSnapshot, { history }: CheckSources, windowMs: number) {
+async function loadLinkFlaps(snapshot: NetworkState, { history }: CheckSources, windowMs: number) {
   const [from, to] = [snapshot.at - windowMs, snapshot.at]
   const changed = snapshot.hostnames.filter((hostname) =>
     listCabledPorts(snapshot, hostname).some(({ agentTime }) => agentTime > from),

@@ -1,9 +1,9 @@
 /** Tests of the links that LLDP sees from only one end, or not at all. */
 
 import { isRecent } from '../../contracts/protocol/recency.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import { trackByHost } from '../../network/state/result-cache.ts'
 import { SAMPLING_LAG_MS } from '../../network/state/sampling.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import type { Row, StoredRow } from '../../tables/core/table.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
@@ -19,7 +19,7 @@ const DISCOVERY_MS = 90_000
 const POLLED_DISCOVERY_MS = 120_000 + SAMPLING_LAG_MS
 
 const isLivePort = ({ type, state }: Row) => (type === 'swp' || type === 'eth') && state === 'up'
-const hasNeighbor = (snapshot: CheckSnapshot, hostname: string, name: Row[string] | undefined) =>
+const hasNeighbor = (snapshot: NetworkState, hostname: string, name: Row[string] | undefined) =>
   snapshot.findRows(lldpTable, hostname, 'interface', name).length > 0
 
 /** A link that passes frames in one direction only, such as one with a broken fiber, can keep its carrier. */

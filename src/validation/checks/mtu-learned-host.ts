@@ -1,6 +1,6 @@
 import { selectReachabilityRows } from '../../network/graph/load-rows.ts'
 import { memoizeByHost } from '../../network/state/host-memo.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import type { Row, StoredRow } from '../../tables/core/table.ts'
 import { macTable } from '../../tables/l2/mac.ts'
 import { addressTable } from '../../tables/l3/address.ts'
@@ -41,7 +41,7 @@ export const learnedHostMtuTest: CheckTest = {
 }
 
 /** Returns the hosts' interfaces by MAC address, and by node the ports that are too small for any of them. */
-function findCandidates(snapshot: CheckSnapshot) {
+function findCandidates(snapshot: NetworkState) {
   const links = snapshot.hostnames
     .flatMap((hostname) => listSilentInterfaces(snapshot, hostname))
     .sort((a, b) => getMtu(b) - getMtu(a))

@@ -3,7 +3,7 @@ import { findEndpoints, hasTooManyRoutes } from '../../network/graph/endpoints.t
 import { selectReachabilityRows } from '../../network/graph/load-rows.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
 import { memoizeByHost } from '../../network/state/host-memo.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { forwardingTable } from '../../tables/l3/forwarding.ts'
 import { linkTable } from '../../tables/link/link.ts'
@@ -75,7 +75,7 @@ function toFailure(member: SubnetMember, other: SubnetMember): TestFinding {
 }
 
 /** Separate networks may use the same subnet. */
-function shareSegment(snapshot: CheckSnapshot, from: SubnetMember, to: SubnetMember): boolean {
+function shareSegment(snapshot: NetworkState, from: SubnetMember, to: SubnetMember): boolean {
   if (from.hostname === to.hostname || hasTooManyRoutes(findEndpoints(snapshot))) return false
   const { network, hops } = findPaths(snapshot)
   if (network.findRoutingBlocker(to.ip, from.hostname)) return false
@@ -86,7 +86,7 @@ function shareSegment(snapshot: CheckSnapshot, from: SubnetMember, to: SubnetMem
     )
 }
 
-function listOutliers(snapshot: CheckSnapshot): Outlier[] {
+function listOutliers(snapshot: NetworkState): Outlier[] {
   const members = snapshot.hostnames.flatMap((hostname) => listMembers(snapshot, hostname))
   return [...Map.groupBy(members, ({ subnet }) => subnet).values()].flatMap((group) => {
     if (group.every(({ mtu }) => mtu === group[0]!.mtu)) return []

@@ -1,7 +1,7 @@
+import type { NetworkState } from '../../network/state/network-state.ts'
 import { IMPLICIT_BRIDGE } from '../../network/state/polled-links.ts'
 import { findUntaggedUnit } from '../../network/state/polled-nodes.ts'
 import { trackByHost } from '../../network/state/result-cache.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import type { Row } from '../../tables/core/table.ts'
 import { toListItems } from '../../tables/core/table.ts'
 import { forwardingTable } from '../../tables/l3/forwarding.ts'
@@ -62,7 +62,7 @@ const trackUnderlayPorts = trackByHost((snapshot, hostname) =>
   ),
 )
 
-function findLargestLoad(snapshot: CheckSnapshot, hostname: string): TunnelLoad | undefined {
+function findLargestLoad(snapshot: NetworkState, hostname: string): TunnelLoad | undefined {
   const tunnels = snapshot.findRows(linkTable, hostname, 'type', 'vxlan')
   if (tunnels.length === 0) return undefined
   const jumboPorts = listJumboPorts(snapshot, hostname)
@@ -84,14 +84,14 @@ function findLargestLoad(snapshot: CheckSnapshot, hostname: string): TunnelLoad 
 }
 
 /** Returns the bond that a port belongs to, or else the port. */
-function findLogicalPort(snapshot: CheckSnapshot, hostname: string, name: string): Row | undefined {
+function findLogicalPort(snapshot: NetworkState, hostname: string, name: string): Row | undefined {
   const port = snapshot.findLink(hostname, name)
   const master = snapshot.findLink(hostname, port?.master)
   return master && isBondType(master.type) ? master : port
 }
 
 /** Lists the bridge ports behind which a host is known to send jumbo frames. */
-function listJumboPorts(snapshot: CheckSnapshot, hostname: string) {
+function listJumboPorts(snapshot: NetworkState, hostname: string) {
   const isBridged = (host: string, port: Row) => snapshot.findLink(host, port.master)?.type === 'bridge'
   const ports = (snapshot.rows(lldpTable, hostname) ?? []).flatMap(({ row }) => {
     const port = findLogicalPort(snapshot, hostname, String(row.interface))
@@ -106,7 +106,7 @@ function listJumboPorts(snapshot: CheckSnapshot, hostname: string) {
 }
 
 /** A VXLAN device alone proves nothing: a Kubernetes node that peers with a leaf has its own overlay. */
-function shareOverlay(snapshot: CheckSnapshot, hostname: string, peer: string): boolean {
+function shareOverlay(snapshot: NetworkState, hostname: string, peer: string): boolean {
   if (speaksEvpn(snapshot, hostname) && speaksEvpn(snapshot, peer)) return true
   return snapshot
     .findRows(linkTable, hostname, 'type', 'vxlan')
@@ -118,7 +118,7 @@ function shareOverlay(snapshot: CheckSnapshot, hostname: string, peer: string): 
  * adjacency to another node of the overlay. The routing tables would show that exactly, but are too large to
  * read.
  */
-function listUnderlayPorts(snapshot: CheckSnapshot, hostname: string) {
+function listUnderlayPorts(snapshot: NetworkState, hostname: string) {
   const facingOverlay = new Set<unknown>()
   const neighbors = snapshot.rows(lldpTable, hostname) ?? []
   for (const [peer, rows] of Map.groupBy(neighbors, ({ row }) => snapshot.peers.resolveHost(row)))

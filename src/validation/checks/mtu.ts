@@ -1,5 +1,5 @@
 import { checkSpecs } from '../../contracts/queries/check-specs.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import type { Row } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { linkTable } from '../../tables/link/link.ts'
@@ -22,7 +22,7 @@ import { SUBNET_TABLES, subnetMtuTest } from './mtu-subnet.ts'
 import { UNDERLAY_TABLES, underlayMtuTest } from './mtu-underlay.ts'
 
 const getMtu = (row: Row) => (typeof row.mtu === 'number' ? row.mtu : undefined)
-const isSubinterface = ({ type, parent }: Row, snapshot: CheckSnapshot, hostname: string) =>
+const isSubinterface = ({ type, parent }: Row, snapshot: NetworkState, hostname: string) =>
   type === 'vlan' && snapshot.findLink(hostname, parent) !== undefined
 const LINKS = { table: linkTable, toSubject: toInterfaceSubject, fields: ['mtu'] }
 const BRIDGES = { ...LINKS, where: ({ type }: Row) => type === 'bridge' }
@@ -32,7 +32,7 @@ const compareMtus = compareLinkEndField('mtu', 'MTU Mismatch', 'number')
 function shareSubnet(
   localRow: Row,
   remoteRow: Row,
-  snapshot: CheckSnapshot,
+  snapshot: NetworkState,
   hosts: [string, string],
 ): boolean {
   return ([4, 6] as const).some((version) => {
@@ -43,7 +43,7 @@ function shareSubnet(
 }
 
 /** A bridge's own MTU applies only to the packets that it sends or routes, which takes an address. */
-const hasAddress = (snapshot: CheckSnapshot, hostname: string, { interface: name }: Row) =>
+const hasAddress = (snapshot: NetworkState, hostname: string, { interface: name }: Row) =>
   snapshot
     .findRows(addressTable, hostname, 'interface', name)
     .some(({ row }) => !String(row.address).startsWith('fe80:'))

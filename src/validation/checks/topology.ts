@@ -1,7 +1,7 @@
 import { queryWarnings } from '../../contracts/messages/query-warnings.ts'
 import { checkSpecs } from '../../contracts/queries/check-specs.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import { mayLagBehind } from '../../network/state/sampling.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import type { Row, StoredRow } from '../../tables/core/table.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
@@ -92,7 +92,7 @@ function createCablingTest(cables: readonly ExpectedCable[], listNames: NameList
   }
 }
 
-function checkCable(snapshot: CheckSnapshot, hostname: string, end: ExpectedCable): ItemResult {
+function checkCable(snapshot: NetworkState, hostname: string, end: ExpectedCable): ItemResult {
   const [, port, peer, peerPort] = end
   const about = { interface: port, peerHostname: peer, peerInterface: peerPort }
   const byDescription = readCableOptions(end).match_type === 'portdescr'
@@ -141,7 +141,7 @@ function getPortDescription({ peerPortDescription, peerPortId, peerInterface }: 
 }
 
 /** Finds a local port from its description, which only the peer's LLDP table has. */
-function findDescribedPort(snapshot: CheckSnapshot, hostname: string, [, port, peer]: ExpectedCable) {
+function findDescribedPort(snapshot: NetworkState, hostname: string, [, port, peer]: ExpectedCable) {
   const host = snapshot.resolveHost(peer)
   if (host === undefined) return undefined
   return (snapshot.rows(lldpTable, host) ?? [])
@@ -161,7 +161,7 @@ function requiresFullName(end: ExpectedCable): boolean {
 
 /** Returns whether the neighbor is the expected port, or the reason why that is unknown. */
 function matchNeighbor(
-  snapshot: CheckSnapshot,
+  snapshot: NetworkState,
   { hostname, row }: StoredRow,
   end: ExpectedCable,
 ): boolean | string {

@@ -7,7 +7,7 @@ import { findEndpoints, hasTooManyRoutes } from '../../network/graph/endpoints.t
 import { selectReachabilityRows } from '../../network/graph/load-rows.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
 import type { PartialTableLoader } from '../../network/state/network-model.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import { type Row, toListItems } from '../../tables/core/table.ts'
 import { parseNexthop, routeTable } from '../../tables/l3/route.ts'
 import { tunnelTable } from '../../tables/l3/tunnel.ts'
@@ -32,11 +32,11 @@ const IGNORED_CODES: readonly string[] = ['wireguard-down', 'wireguard-no-endpoi
 
 const toSubject = (row: Row) => ({ interface: `${row.interface}`, peer: `${row.peer ?? row.remote ?? '-'}` })
 
-const isEnabled = (row: Row, snapshot: CheckSnapshot, hostname: string) =>
+const isEnabled = (row: Row, snapshot: NetworkState, hostname: string) =>
   snapshot.findLink(hostname, row.interface)?.adminState === 'up'
 
 /** Selects the peers that ought to answer: monitored nodes, and those with a network behind them. */
-function createPeerFilter(snapshot: CheckSnapshot): (row: Row) => boolean {
+function createPeerFilter(snapshot: NetworkState): (row: Row) => boolean {
   const monitored = new Set(snapshot.allRows(wireguardTable).map(({ row }) => row.keyId))
   return (row) => row.peer !== null && (monitored.has(row.peer) || !isSingleHostPeer(row))
 }

@@ -1,6 +1,6 @@
 import { isRecent } from '../../contracts/protocol/recency.ts'
 import { checkSpecs } from '../../contracts/queries/check-specs.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import { type Row, type StoredRow, toListItems } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { linkTable } from '../../tables/link/link.ts'
@@ -28,7 +28,7 @@ const ROUTERS = { table, toSubject, where: ({ state }: Row) => state !== 'shutdo
  * Identifies the virtual addresses of a router across nodes. The VRID is left out, because routers that
  * disagree on it are both master. A link-local address counts only without others, and only in its subnet.
  */
-function listAddressKeys(snapshot: CheckSnapshot, { hostname, row }: StoredRow): string[] {
+function listAddressKeys(snapshot: NetworkState, { hostname, row }: StoredRow): string[] {
   const addresses = toListItems(row.addresses).slice(0, MAX_ADDRESSES)
   const vrf = truncatePrintable(
     String(row.vrf ?? snapshot.findLink(hostname, row.interface)?.vrf ?? 'default'),
@@ -45,7 +45,7 @@ const listHosts = (routers: readonly StoredRow[]) => [...new Set(routers.map(({ 
 
 /** Evaluates one virtual address by all its routers, including the last known ones of silent nodes. */
 function judgeElection(
-  snapshot: CheckSnapshot,
+  snapshot: NetworkState,
   routers: readonly StoredRow[],
   otherAddresses: ReadonlySet<string>,
 ): RowProblem {

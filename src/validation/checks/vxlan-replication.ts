@@ -1,4 +1,4 @@
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import type { Row, StoredRow } from '../../tables/core/table.ts'
 import { toListItems } from '../../tables/core/table.ts'
 import { isMulticastGroup, vxlanTable } from '../../tables/l2/vxlan.ts'
@@ -17,7 +17,7 @@ interface Replication {
  * BUM traffic reaches only the VTEPs in the replication list. With EVPN, a list lacks a VTEP that fails to
  * advertise itself, so that VTEP fails in place of all the others. An L3 VNI floods nothing and has no list.
  */
-export function requireFullReplication(snapshot: CheckSnapshot, l3Vnis: ReadonlySet<string>) {
+export function requireFullReplication(snapshot: NetworkState, l3Vnis: ReadonlySet<string>) {
   const findFault = createVtepFaultLookup(snapshot)
   const rows = snapshot.allRows(vxlanTable).filter(({ row }) => !l3Vnis.has(String(row.vni)))
   const byVni = aggregateRows(rows, toVni, (group) => analyzeVni(group, findFault))

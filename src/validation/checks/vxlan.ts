@@ -1,5 +1,5 @@
 import { checkSpecs } from '../../contracts/queries/check-specs.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import type { Row, Table } from '../../tables/core/table.ts'
 import { vxlanTable as table } from '../../tables/l2/vxlan.ts'
 import { addressTable } from '../../tables/l3/address.ts'
@@ -25,12 +25,12 @@ const toVni = ({ vni }: Row) => String(vni)
 const toSubject = (row: Row) => ({ vni: toVni(row), vtepIp: String(row.vtepIp ?? '-') })
 const vnisWith = (...extraTables: Table[]) => ({ table, toSubject, extraTables })
 
-function findL3Vnis(snapshot: CheckSnapshot): ReadonlySet<string> {
+function findL3Vnis(snapshot: NetworkState): ReadonlySet<string> {
   return new Set(snapshot.allRows(evpnTable).flatMap(({ row }) => (row.type === 'L3' ? toVni(row) : [])))
 }
 
 /** The VLAN of an L3 VNI is locally significant, and NVUE assigns it automatically. */
-function requireSameVlan(snapshot: CheckSnapshot) {
+function requireSameVlan(snapshot: NetworkState) {
   const l3Vnis = findL3Vnis(snapshot)
   const toL2Vni = (row: Row) => (l3Vnis.has(toVni(row)) ? undefined : toVni(row))
   return requireMajorityValue(snapshot.allRows(table), toL2Vni, 'vlan', 'VLAN')
@@ -39,7 +39,7 @@ function requireSameVlan(snapshot: CheckSnapshot) {
 const IANA_UDP_PORT = 4789
 
 /** A VTEP sends to the port that it listens on. The minority fails; in a tie, the standard port wins. */
-function requireSameUdpPort(snapshot: CheckSnapshot) {
+function requireSameUdpPort(snapshot: NetworkState) {
   const findPort = (row: Row, hostname: string) =>
     snapshot.findRows(forwardingTable, hostname, 'interface', row.interface)[0]?.row.udpPort ?? null
   // Unrelated overlays, such as flannel's and an EVPN fabric, may use the same VNI.
@@ -64,7 +64,7 @@ function requireSameUdpPort(snapshot: CheckSnapshot) {
  * With one bridge per VLAN, a VNI has no VLAN ID, so only the subnet reveals that it is in the wrong bridge.
  * Nodes that differ from the majority fail; in a tie, both sides do.
  */
-function requireSameSubnet(snapshot: CheckSnapshot) {
+function requireSameSubnet(snapshot: NetworkState) {
   const listSubnets = (row: Row, hostname: string) => {
     const port = row.vlan === null ? snapshot.findLink(hostname, row.interface) : undefined
     return port ? listUntaggedSubnets(snapshot, hostname, port, 4) : []

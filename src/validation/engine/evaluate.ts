@@ -1,5 +1,5 @@
+import type { NetworkState } from '../../network/state/network-state.ts'
 import { ResultCache } from '../../network/state/result-cache.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { toFinding, toUnknownOutcome } from './row-tests.ts'
 import type {
   CheckDefinition,
@@ -84,7 +84,7 @@ export type SuppressionLookup = (failure: CheckFinding, test: number) => string 
  */
 export function evaluateCheck(
   check: CheckDefinition,
-  snapshot: CheckSnapshot,
+  snapshot: NetworkState,
   hostnames: readonly string[],
   isSelected: TestSelector,
   findSuppression: SuppressionLookup,
@@ -166,7 +166,7 @@ export function evaluateCheck(
 /** Like the test's own `createEvaluator`, but reuses the outcomes that no change has touched. */
 function createCachingEvaluator(
   test: CheckTest,
-  snapshot: CheckSnapshot,
+  snapshot: NetworkState,
   hostnames: readonly string[],
 ): (hostname: string) => HostTestOutcome {
   // What these tests read is not in the small tables.

@@ -1,5 +1,5 @@
+import type { NetworkState } from '../../network/state/network-state.ts'
 import { findUntaggedUnit, mayBeHiddenMember } from '../../network/state/polled-nodes.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import type { Row, StoredRow, Table } from '../../tables/core/table.ts'
 import { isBondType, linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
@@ -49,7 +49,7 @@ interface LinkComparison {
    * Returns true if two ports must agree even with a switch between them that passes LLDP on. By default,
    * only the two ends of a cable are compared.
    */
-  spansSegment?(local: Row, remote: Row, snapshot: CheckSnapshot, hosts: [string, string]): boolean
+  spansSegment?(local: Row, remote: Row, snapshot: NetworkState, hosts: [string, string]): boolean
   /** Selects the row to compare if an interface has several. */
   matches?(row: Row): boolean
   /**
@@ -57,7 +57,7 @@ interface LinkComparison {
    * in `port`, is passed as an empty row.
    * @param hosts the local and the remote hostname
    */
-  findMismatch(local: Row, remote: Row, snapshot: CheckSnapshot, hosts: [string, string]): string | undefined
+  findMismatch(local: Row, remote: Row, snapshot: NetworkState, hosts: [string, string]): string | undefined
 }
 
 /** Compares a field that both ends report, with this type if given: `<label> (100G, 40G)`, local first. */
@@ -96,12 +96,12 @@ export function createLinkPairTest(comparison: LinkComparison): CheckTest {
 const listTables = ({ table, extraTables = [] }: LinkComparison) => [linkTable, table, ...extraTables]
 
 /** A device's LLDP table is read less often than its links, and may keep a neighbor until that expires. */
-export const isOutdatedNeighbor = (snapshot: CheckSnapshot, { hostname, row }: StoredRow): boolean =>
+export const isOutdatedNeighbor = (snapshot: NetworkState, { hostname, row }: StoredRow): boolean =>
   snapshot.isPolled(hostname) && snapshot.findLink(hostname, row.interface)?.state === 'down'
 
 const isBlank = (value: unknown) => (value ?? null) === null || (Array.isArray(value) && value.length === 0)
 
-function evaluateLink(snapshot: CheckSnapshot, comparison: LinkComparison, neighbor: StoredRow): ItemResult {
+function evaluateLink(snapshot: NetworkState, comparison: LinkComparison, neighbor: StoredRow): ItemResult {
   const { hostname, row } = neighbor
   const about = toLinkSubject(row)
   const unknown = (reason: string) => toFinding({ unknown: reason }, about)
@@ -143,7 +143,7 @@ function evaluateLink(snapshot: CheckSnapshot, comparison: LinkComparison, neigh
 }
 
 /** A NIC's firmware may advertise the same port as its host does, so neighbors are counted by agent. */
-function hasSeveralNeighbors(snapshot: CheckSnapshot, hostname: string, name: string): boolean {
+function hasSeveralNeighbors(snapshot: NetworkState, hostname: string, name: string): boolean {
   const neighbors = snapshot.findRows(lldpTable, hostname, 'interface', name)
   if (neighbors.length < 2) return false
   const hosts = neighbors
@@ -156,7 +156,7 @@ function hasSeveralNeighbors(snapshot: CheckSnapshot, hostname: string, name: st
 const MAX_SUBINTERFACES = 4096
 
 /** Pairs the VLAN subinterfaces of two connected ports by their VLAN ID. */
-export function pairSubinterfaces(local: Row, remote: Row, snapshot: CheckSnapshot, hosts: [string, string]) {
+export function pairSubinterfaces(local: Row, remote: Row, snapshot: NetworkState, hosts: [string, string]) {
   const list = (port: Row, hostname: string) =>
     (port.interface === undefined ? [] : snapshot.findRows(linkTable, hostname, 'parent', port.interface))
       .slice(0, MAX_SUBINTERFACES)
@@ -169,7 +169,7 @@ export function pairSubinterfaces(local: Row, remote: Row, snapshot: CheckSnapsh
 
 /** Returns the row for one end of a link; undefined if the host has no such interface. */
 function findLinkEnd(
-  snapshot: CheckSnapshot,
+  snapshot: NetworkState,
   { table, useBond, matches = () => true }: LinkComparison,
   hostname: string,
   name: string,

@@ -1,14 +1,14 @@
 import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
 import { PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 
 const MAX_LISTED_HOSTS = 5
 
-export const hasOldAgent = (snapshot: CheckSnapshot, hostname: string): boolean =>
+export const hasOldAgent = (snapshot: NetworkState, hostname: string): boolean =>
   !snapshot.isPolled(hostname) && (snapshot.getAgentProtocol(hostname) ?? 0) < PROTOCOL_VERSIONS.baseline
 
 /** Names the agents from before 0.3.0. The tables that they do not collect look empty. */
-export function listOldAgentWarnings(snapshot: CheckSnapshot): QueryWarning[] {
+export function listOldAgentWarnings(snapshot: NetworkState): QueryWarning[] {
   const old = snapshot.hostnames
     .filter((hostname) => hasOldAgent(snapshot, hostname))
     .map((hostname) => ({ hostname }))

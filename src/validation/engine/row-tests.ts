@@ -1,5 +1,5 @@
+import type { NetworkState } from '../../network/state/network-state.ts'
 import { mayLagBehind } from '../../network/state/sampling.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import type { Row, StoredRow, Table } from '../../tables/core/table.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 import type { CheckTest, HostTestOutcome, TestFinding } from './types.ts'
@@ -26,15 +26,15 @@ interface RowScope {
   readonly extraTables?: readonly Table[]
   /** The test does not apply to a polled device's row in which one of these is null. */
   readonly fields?: readonly string[]
-  where?(row: Row, snapshot: CheckSnapshot, hostname: string): boolean
+  where?(row: Row, snapshot: NetworkState, hostname: string): boolean
 }
 
 /** From an agent, null means that there is no value. From a polled device, it means that none is known. */
-export const lacksFields = (snapshot: CheckSnapshot, hostname: string, row: Row, fields: readonly string[]) =>
+export const lacksFields = (snapshot: NetworkState, hostname: string, row: Row, fields: readonly string[]) =>
   snapshot.isPolled(hostname) && fields.some((field) => (row[field] ?? null) === null)
 
 /** Returns the problem of an item whose other end lacks one of these tables, for now or for good. */
-export function findPeerProblem(snapshot: CheckSnapshot, tables: readonly Table[], peer: string): RowProblem {
+export function findPeerProblem(snapshot: NetworkState, tables: readonly Table[], peer: string): RowProblem {
   if (!snapshot.provides(tables, peer)) return NOT_PROVIDED
   const unknown = snapshot.explainUnknownPeer(tables, peer)
   return unknown === undefined ? undefined : { unknown }
@@ -45,7 +45,7 @@ export const toPendingProblem = (reason: string, device: string) =>
   ({ unknown: `${reason}; waiting for the next poll of ${device}`, isPending: true }) as const
 
 /** Returns a mismatch between two rows as pending if one is polled, and the other has only just changed. */
-export function doubtMismatch(snapshot: CheckSnapshot, reason: string, ...ends: readonly RowOrigin[]) {
+export function doubtMismatch(snapshot: NetworkState, reason: string, ...ends: readonly RowOrigin[]) {
   const behind = ends.find((end) =>
     ends.some(
       (other) => other.hostname !== end.hostname && mayLagBehind(snapshot, end.hostname, other.agentTime),
@@ -115,7 +115,7 @@ export const toUnknownOutcome = (unknown: string): HostTestOutcome => ({
 export const createRowTest = (
   name: string,
   scope: RowScope,
-  findProblem: (row: Row, snapshot: CheckSnapshot, hostname: string) => RowProblem,
+  findProblem: (row: Row, snapshot: NetworkState, hostname: string) => RowProblem,
 ): CheckTest => ({
   ...createIndexedRowTest(name, scope, (snapshot) => (row, hostname) => findProblem(row, snapshot, hostname)),
   isLocal: true,
@@ -125,7 +125,7 @@ export const createRowTest = (
 export function createIndexedRowTest(
   name: string,
   { table, toSubject, extraTables = [], fields = [], where = () => true }: RowScope,
-  prepare: (snapshot: CheckSnapshot) => (row: Row, hostname: string) => RowProblem,
+  prepare: (snapshot: NetworkState) => (row: Row, hostname: string) => RowProblem,
 ): CheckTest {
   return {
     name,

@@ -1,6 +1,6 @@
 /** Recognizes the addresses that several nodes may have by design. */
 
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import { type Row, type StoredRow, toListItems } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { forwardingTable } from '../../tables/l3/forwarding.ts'
@@ -27,7 +27,7 @@ export const isHostLocalName = (name: unknown): boolean =>
   /^(docker0|docker_gwbridge|kube-ipvs0|br-[\da-f]{12}|virbr\d+)$/.test(String(name))
 
 /** Lists the bridges of a node that have no port to another node. */
-export function findHostOnlyBridges(snapshot: CheckSnapshot, hostname: string): ReadonlySet<string> {
+export function findHostOnlyBridges(snapshot: NetworkState, hostname: string): ReadonlySet<string> {
   if (snapshot.findRows(linkTable, hostname, 'type', 'bridge').length === 0) return new Set()
   return listHostOnlyBridges(
     snapshot.rows(linkTable, hostname)!.map(({ row }) => row),
@@ -36,7 +36,7 @@ export function findHostOnlyBridges(snapshot: CheckSnapshot, hostname: string): 
 }
 
 /** Lists the addresses for which a node answers to others. A VRRP backup does not for the virtual ones. */
-export function listClaimedAddresses(snapshot: CheckSnapshot, hostname: string): StoredRow[] {
+export function listClaimedAddresses(snapshot: NetworkState, hostname: string): StoredRow[] {
   const bridges = findHostOnlyBridges(snapshot, hostname)
   const hasVrrp = Boolean(snapshot.rows(vrrpTable, hostname)?.length)
   return (snapshot.rows(addressTable, hostname) ?? []).filter(
@@ -62,7 +62,7 @@ const LOOPBACK_TYPES: readonly unknown[] = ['loopback', 'dummy', 'vrf']
  * @param isUnique true for an address of the same IP version that no other node has
  */
 export function classifyAddress(
-  snapshot: CheckSnapshot,
+  snapshot: NetworkState,
   { hostname, row }: StoredRow,
   isUnique: (address: Row) => boolean,
 ): AddressRole {

@@ -9,7 +9,7 @@ import type { QueryWarning } from '../../contracts/messages/query-warnings.ts'
 import type { StoreHealth } from '../../contracts/queries/store-reader.ts'
 import type { Loss } from '../../network/expectations/baseline.ts'
 import type { PartialTableLoader } from '../../network/state/network-model.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import type { QuerySpec, Row, Table } from '../../tables/core/table.ts'
 import type { CheckSources } from './sources.ts'
 
@@ -91,10 +91,10 @@ export interface CheckTest {
   /** The SQL of a custom check. */
   readonly query?: string
   /**
-   * Loads data that is not in a table, for `CheckSnapshot.getLoaded`. It runs once for all selected tests
+   * Loads data that is not in a table, for `NetworkState.getLoaded`. It runs once for all selected tests
    * that declare it.
    */
-  load?(snapshot: CheckSnapshot, sources: CheckSources, tests: CheckTest[]): Promise<unknown>
+  load?(snapshot: NetworkState, sources: CheckSources, tests: CheckTest[]): Promise<unknown>
   readonly selectRows?: PartialTableLoader
   /**
    * Does the work shared by all nodes and returns the per-node evaluator. That is called only for nodes with
@@ -102,7 +102,7 @@ export interface CheckTest {
    * @param hostnames the selected nodes; defaults to all
    */
   createEvaluator(
-    snapshot: CheckSnapshot,
+    snapshot: NetworkState,
     hostnames?: readonly string[],
   ): (hostname: string) => HostTestOutcome
 }
@@ -120,7 +120,7 @@ export interface CheckListing {
   /** JSON omits it while it is empty. */
   readonly isOptional?: true
   list(
-    snapshot: CheckSnapshot,
+    snapshot: NetworkState,
     hostnames: readonly string[],
   ): { readonly rows: readonly Readonly<Record<string, string | null>>[]; readonly total: number }
 }
@@ -161,7 +161,7 @@ export interface CheckDefinition {
   /** Returns remarks that do not affect the verdict. `check all` omits them. */
   listWarnings?(
     health: StoreHealth,
-    snapshot: CheckSnapshot,
+    snapshot: NetworkState,
     failed: readonly TestFinding[],
   ): readonly QueryWarning[]
   /** Returns nodes to evaluate in addition to those with an agent. */

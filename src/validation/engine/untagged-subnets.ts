@@ -1,6 +1,6 @@
+import type { NetworkState } from '../../network/state/network-state.ts'
 import { findUntaggedUnit } from '../../network/state/polled-nodes.ts'
 import { createRowIndex } from '../../network/state/row-index.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import type { FieldValue, Row } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { linkTable } from '../../tables/link/link.ts'
@@ -17,7 +17,7 @@ const MAX_ADDRESSES = 16
  * Returns the subnets of a port's untagged traffic: its own or, for a bridge port, those of the SVI of its
  * PVID. Link-local and host addresses are ignored.
  */
-export function listUntaggedSubnets(snapshot: CheckSnapshot, hostname: string, port: Row, version: 4 | 6) {
+export function listUntaggedSubnets(snapshot: NetworkState, hostname: string, port: Row, version: 4 | 6) {
   const master = snapshot.findLink(hostname, port.master)
   const l3Interfaces = new Set<FieldValue | undefined>()
   if (master?.type !== 'bridge')

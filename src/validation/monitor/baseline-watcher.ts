@@ -1,6 +1,6 @@
 import type { BaselineEdit } from '../../contracts/protocol/baseline.ts'
 import { BaselineLearner } from '../../network/expectations/baseline-learner.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import { planLearning } from '../reachability/baseline-edits.ts'
 
 /** With 1,000 agents, a changing network is shown to the learner every 20 s. */
@@ -26,7 +26,7 @@ export class BaselineWatcher {
   }
 
   /** @param snapshot has the rows of `selectReachabilityRows` */
-  learn(snapshot: CheckSnapshot, now: number): BaselineEdit | undefined {
+  learn(snapshot: NetworkState, now: number): BaselineEdit | undefined {
     const edit = planLearning(snapshot, this.learner, now)
     this.isChanged = false
     this.learnedAt = now

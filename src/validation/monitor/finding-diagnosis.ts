@@ -1,7 +1,7 @@
 import { type Diagnosis, formatBgpObject, type PortName } from '../../contracts/alerts/diagnosis.ts'
 import type { NeighborMemory } from '../../network/cabling/neighbor-memory.ts'
 import { isSparePort } from '../../network/cabling/wiring.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import { type Row, toListItems } from '../../tables/core/table.ts'
 import { vxlanTable } from '../../tables/l2/vxlan.ts'
 import { BGP_STATE_SHUT_DOWN, bgpTable } from '../../tables/routing/bgp.ts'
@@ -13,7 +13,7 @@ const MAX_STACK_DEPTH = 4
 const MAX_REMOTE_NODES = 20
 
 /** Diagnoses a finding that does not describe its own parts. */
-export function diagnoseFinding(check: string, finding: CheckFinding, snapshot: CheckSnapshot): Diagnosis {
+export function diagnoseFinding(check: string, finding: CheckFinding, snapshot: NetworkState): Diagnosis {
   const { hostname, test, about, remoteVteps } = finding
   const kind = classifyKind(check, finding)
   if (kind === 'session-down' && check === 'bgp') {
@@ -47,7 +47,7 @@ export function diagnoseFinding(check: string, finding: CheckFinding, snapshot: 
 /** Describes the cable of an interface, and what is down beneath it. */
 export function diagnosePort(
   port: PortName,
-  snapshot: CheckSnapshot,
+  snapshot: NetworkState,
   neighbors: NeighborMemory,
 ): Partial<Diagnosis> {
   const { hostname } = port
@@ -76,7 +76,7 @@ export function diagnosePort(
 
 const isDown = (link: Row | undefined): boolean => link?.state === 'down'
 
-function listLinksBelow(top: Row | undefined, hostname: string, snapshot: CheckSnapshot): Row[] {
+function listLinksBelow(top: Row | undefined, hostname: string, snapshot: NetworkState): Row[] {
   const found = new Set<Row>()
   for (let depth = 0, level = top ? [top] : []; depth < MAX_STACK_DEPTH; depth++) {
     const names = new Set(level.flatMap(({ parent, members }) => [parent ?? [], toListItems(members)].flat()))

@@ -2,7 +2,7 @@ import type { Diagnosis } from '../../contracts/alerts/diagnosis.ts'
 import { LinkMemory } from '../../network/cabling/link-memory.ts'
 import { NeighborMemory } from '../../network/cabling/neighbor-memory.ts'
 import { toBareAddress } from '../../network/expectations/routing-ports.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { vxlanTable } from '../../tables/l2/vxlan.ts'
 import { addressTable } from '../../tables/l3/address.ts'
@@ -19,7 +19,7 @@ export class FindingLocator {
   private readonly links: LinkMemory
   private owners: ReadonlyMap<string, readonly StoredRow[]> | undefined
 
-  constructor(snapshot: CheckSnapshot) {
+  constructor(snapshot: NetworkState) {
     this.neighbors = NeighborMemory.of(snapshot)
     this.links = LinkMemory.of(snapshot)
   }
@@ -33,7 +33,7 @@ export class FindingLocator {
   locate(
     finding: CheckFinding,
     partInterface: string | undefined,
-    snapshot: CheckSnapshot,
+    snapshot: NetworkState,
   ): { interface?: string; peer?: string; facts?: Partial<Diagnosis> } {
     const { hostname, about } = finding
     const remote = about.peerName ?? about.peer
@@ -59,7 +59,7 @@ export class FindingLocator {
   }
 
   /** BIRD does not name its peers, and across a LAN no cable does. */
-  private findOwner(snapshot: CheckSnapshot, ip: string): string | undefined {
+  private findOwner(snapshot: NetworkState, ip: string): string | undefined {
     if (!parsePrefix(ip)) return undefined
     this.owners ??= Map.groupBy(
       snapshot.hostnames.flatMap((hostname) => snapshot.getLastKnownRows(addressTable, hostname)),
@@ -69,7 +69,7 @@ export class FindingLocator {
     return other === undefined ? owner : undefined
   }
 
-  private findPeer(snapshot: CheckSnapshot, hostname: string, port: string): string | undefined {
+  private findPeer(snapshot: NetworkState, hostname: string, port: string): string | undefined {
     const known = this.neighbors.getNeighbors(hostname)
     if (known.has(port)) return known.get(port)!.peerHostname
     const parent = snapshot.findLink(hostname, port)?.parent
@@ -85,7 +85,7 @@ export class FindingLocator {
 
 function findDownVxlanPort(
   { hostname, test, about }: CheckFinding,
-  snapshot: CheckSnapshot,
+  snapshot: NetworkState,
 ): string | undefined {
   const [device] =
     test === VXLAN_STATE_TEST ? snapshot.findRows(vxlanTable, hostname, 'vni', Number(about.vni)) : []
@@ -95,7 +95,7 @@ function findDownVxlanPort(
 const omitBlank = (value: string | undefined) => (value === '-' ? undefined : value)
 
 /** Returns the interface of a session whose peer is an interface name or a directly connected address. */
-function findPortFacing(snapshot: CheckSnapshot, hostname: string, remote: string): string | undefined {
+function findPortFacing(snapshot: NetworkState, hostname: string, remote: string): string | undefined {
   const address = parsePrefix(remote)
   if (!address) return snapshot.findLink(hostname, remote) && remote
   const connected = (snapshot.rows(addressTable, hostname) ?? []).filter(({ row }) => {

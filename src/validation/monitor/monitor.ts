@@ -12,7 +12,7 @@ import { WIRING_TABLES } from '../../network/cabling/wiring.ts'
 import { selectReachabilityRows } from '../../network/graph/load-rows.ts'
 import { evaluateLiveness } from '../../network/state/agent-liveness.ts'
 import type { NetworkModel } from '../../network/state/network-model.ts'
-import { type CheckSnapshot, describeDevice } from '../../network/state/snapshot.ts'
+import { describeDevice, type NetworkState } from '../../network/state/network-state.ts'
 import { interfacesCheck } from '../checks/interfaces.ts'
 import { linkFlapTest, recentLinkFlapTest } from '../checks/link-flaps.ts'
 import {
@@ -134,7 +134,7 @@ export class CheckMonitor {
     const slowId = this.isSlowTurn ? this.schedule.findNext('slow', now) : undefined
     const reports: TestReport[] = []
     let id = slowId ?? this.schedule.findNext('quick', now)
-    let snapshot: CheckSnapshot | undefined
+    let snapshot: NetworkState | undefined
     if (id !== undefined) {
       const [reads, costBefore] = [new Set<string>(), clock.cost()]
       snapshot = (await this.loadSnapshot(model, sources.store, at)).with({
@@ -183,7 +183,7 @@ export class CheckMonitor {
     keyDigests: ReadonlySet<string>,
     sources: CheckSources,
     at: number,
-    explain: (failing: readonly FailedCheck[], snapshot: CheckSnapshot) => Promise<ProbableCause | undefined>,
+    explain: (failing: readonly FailedCheck[], snapshot: NetworkState) => Promise<ProbableCause | undefined>,
   ): Promise<ProbableCause | undefined> {
     const failing = [...this.outcomes].flatMap(([id, { findings }]) => {
       const parts = [...findings].flatMap(([key, f]) => (keyDigests.has(digestConditionKey(key)) ? f : []))
@@ -279,7 +279,7 @@ export class CheckMonitor {
   }
 
   /** Loads the small tables of all tests. */
-  private async loadSnapshot(model: NetworkModel, store: StoreReader, at: number): Promise<CheckSnapshot> {
+  private async loadSnapshot(model: NetworkModel, store: StoreReader, at: number): Promise<NetworkState> {
     const { agents } = this.context!
     const needed = [...this.tests.values()].flatMap(({ check, test }) => [...check.reads, ...test.needs])
     const health = await store.health()
@@ -294,10 +294,10 @@ export class CheckMonitor {
   private async addTestData(
     test: CheckTest,
     model: NetworkModel,
-    small: CheckSnapshot,
+    small: NetworkState,
     sources: CheckSources,
     loaded = new Map<unknown, unknown>(),
-  ): Promise<CheckSnapshot> {
+  ): Promise<NetworkState> {
     const { store } = sources
     // Whole large tables are too large to keep.
     const whole = [...test.needs, ...(test.reads ?? [])].filter(({ isLarge }) => isLarge)
@@ -312,7 +312,7 @@ export class CheckMonitor {
   private async runTest(
     id: string,
     model: NetworkModel,
-    small: CheckSnapshot,
+    small: NetworkState,
     reads: Set<string>,
     sources: CheckSources,
     now: number,
@@ -334,7 +334,7 @@ export class CheckMonitor {
         readsClock = true
       },
     }
-    const evaluate = (state: CheckSnapshot, nodes: readonly string[]) =>
+    const evaluate = (state: NetworkState, nodes: readonly string[]) =>
       evaluateCheck(check, state, nodes, (other) => other === number, findSuppression)
     const journal = this.paths.summarize(id, snapshot.at)
     const missed = (journal?.missed ?? []).map(({ snapshot: state, changedAt }) => {

@@ -2,8 +2,8 @@ import { POLL_INTERVALS_MS } from '../../contracts/devices/poll-status.ts'
 import { type Boundary, MIN_OUTAGE_MS, type RecordingGap } from '../../contracts/outages/outage.ts'
 import { EVENT_UNCERTAINTY_MS, getUncertaintyMs } from '../../contracts/outages/uncertainty.ts'
 import { PER_NODE_TABLES } from '../../network/forwarding/network-tables.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import { getSamplingIntervalMs, SAMPLING_LAG_MS } from '../../network/state/sampling.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { parseStoredRow } from '../../store/read/stored-row.ts'
 import type { Table } from '../../tables/core/table.ts'
 import { findTable } from '../../tables/index.ts'
@@ -31,7 +31,7 @@ export function isDeciding(change: LoggedChange): boolean {
 /** What happened to the rows of a test between two of its runs. */
 export interface JournalSummary {
   /** The states that lasted long enough to be an outage, and were over before the test could run. */
-  readonly missed: readonly { readonly snapshot: CheckSnapshot; readonly changedAt: Boundary }[]
+  readonly missed: readonly { readonly snapshot: NetworkState; readonly changedAt: Boundary }[]
   /** When the present state came about. */
   readonly changedAt: Boundary
   readonly gap?: RecordingGap
@@ -39,7 +39,7 @@ export interface JournalSummary {
 
 /** Collects the changes to the inputs of one test of paths, from one run until the next. */
 export class PathJournal {
-  private readonly snapshot: CheckSnapshot
+  private readonly snapshot: NetworkState
   private readonly inputs: ReadonlySet<string>
   private readonly changes: LoggedChange[] = []
 
@@ -50,7 +50,7 @@ export class PathJournal {
    * @param snapshot the state that the run has seen
    * @param isPending true if the run has left a drop undecided until a device is polled again
    */
-  constructor(snapshot: CheckSnapshot, inputs: ReadonlySet<string>, isPending = false) {
+  constructor(snapshot: NetworkState, inputs: ReadonlySet<string>, isPending = false) {
     this.waitMs = isPending ? SAMPLING_LAG_MS + POLL_INTERVALS_MS.state : 0
     this.snapshot = snapshot
     this.inputs = inputs
@@ -107,7 +107,7 @@ function splitAtMissedStates(changes: readonly LoggedChange[]): LoggedChange[][]
 }
 
 /** Any of the changes may have decided the result. */
-function findBoundary(all: readonly LoggedChange[], snapshot: CheckSnapshot, waitMs: number): Boundary {
+function findBoundary(all: readonly LoggedChange[], snapshot: NetworkState, waitMs: number): Boundary {
   const changes = all.some(isDeciding) ? all.filter(isDeciding) : all
   const times = [...new Set(changes.map(({ changed }) => changed))].sort((a, b) => a - b)
   const time = times[times.length >> 1]!

@@ -4,7 +4,7 @@ import { toNodeList } from '../../contracts/outages/node-list.ts'
 import type { PathCoverage, RecordingGap } from '../../contracts/outages/outage.ts'
 import type { AgentRecord } from '../../contracts/queries/store-reader.ts'
 import { getLastContact } from '../../network/state/agent-liveness.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import { copyText } from '../../text/text-cache.ts'
 import type { LoggedChange } from './live-model.ts'
 import { DECIDING_TABLES, isDeciding, type JournalSummary, PathJournal } from './path-journal.ts'
@@ -66,7 +66,7 @@ export class PathWatcher {
 
   recordRun(
     { id, isPartial }: TestReport,
-    snapshot: CheckSnapshot,
+    snapshot: NetworkState,
     inputs: ReadonlySet<string>,
     isPending = false,
   ): void {
@@ -75,7 +75,7 @@ export class PathWatcher {
   }
 
   /** @param report of the test that follows all pairs */
-  recordUnknownHosts(report: TestReport, snapshot: CheckSnapshot): void {
+  recordUnknownHosts(report: TestReport, snapshot: NetworkState): void {
     const reported = new Set(report.unknownHosts)
     this.unknownHosts = [...this.agents.values()].flatMap((agent) => {
       const [{ hostname, info }, seen] = [agent, getLastContact(agent)]

@@ -5,7 +5,7 @@ import {
   type TestReport,
 } from '../../contracts/alerts/continuous-checks.ts'
 import { type Diagnosis, LOGIN_OBJECT } from '../../contracts/alerts/diagnosis.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import type { CheckFinding, CheckResult } from '../engine/evaluate.ts'
 import type { FindingPart } from '../engine/types.ts'
@@ -31,7 +31,7 @@ export function buildTestReport(
   check: string,
   test: string,
   { failed, unknownByTest, undecided: doubtful }: CheckResult,
-  snapshot: CheckSnapshot,
+  snapshot: NetworkState,
   peers: FindingLocator,
 ): { report: TestReport; findings: ReadonlyMap<string, CheckFinding> } {
   const id = formatTestId(check, test)
@@ -110,7 +110,7 @@ function describePart(
   check: string,
   whole: CheckFinding,
   part: FindingPart,
-  snapshot: CheckSnapshot,
+  snapshot: NetworkState,
   peers: FindingLocator,
 ): Omit<AlertCondition, 'key' | 'scope' | 'severity'> {
   const finding = { ...whole, ...part.finding, hostname: part.hostname ?? whole.hostname }
@@ -158,7 +158,7 @@ const toPrintablePath = ({ from, to, vrf }: ExamplePath): ExamplePath => ({
 function formatMessage(
   check: string,
   { hostname, test, about, reason }: CheckFinding,
-  snapshot: CheckSnapshot,
+  snapshot: NetworkState,
 ): string {
   const { interface: port, peerHostname, peerInterface, peerName, vrf, pairs, example } = about
   const inVrf = vrf === undefined || vrf === 'default' ? '' : ` (VRF ${vrf})`

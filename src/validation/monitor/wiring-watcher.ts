@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Wiring } from '../../contracts/alerts/diagnosis.ts'
 import { describeWiring, WIRING_TABLES } from '../../network/cabling/wiring.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 
 /**
  * With 1,000 agents, a changing network is described every 20 s. The conditions show what has failed since.
@@ -23,7 +23,7 @@ export class WiringWatcher {
   }
 
   /** Returns undefined if the notifier has this wiring already. */
-  describe(snapshot: CheckSnapshot, now: number): Wiring | undefined {
+  describe(snapshot: NetworkState, now: number): Wiring | undefined {
     const [previous, wiring] = [this.sent, describeWiring(snapshot)]
     this.sent = wiring
     this.isChanged = false

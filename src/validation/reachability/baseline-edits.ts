@@ -17,7 +17,7 @@ import { listMissingHosts } from '../../network/expectations/missing-hosts.ts'
 import { observeRoutes } from '../../network/expectations/route-observer.ts'
 import { ROUTING_TABLES } from '../../network/forwarding/network-tables.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import { vxlanTable } from '../../tables/l2/vxlan.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { rulesetTable } from '../../tables/l3/ruleset.ts'
@@ -31,7 +31,7 @@ import { evaluatePairs, forwardingTest } from './forwarding-switches.ts'
 const DEFINING_TABLES = [...ROUTING_TABLES, ...ROUTING_PROTOCOL_TABLES, addressTable, vxlanTable]
 
 /** Returns what works now; undefined if the network could not be evaluated in full. */
-function observeNetwork(snapshot: CheckSnapshot): NetworkObservation | undefined {
+function observeNetwork(snapshot: NetworkState): NetworkObservation | undefined {
   const observations = new Map<string, Observation>()
   const mislearned: Loss[] = []
   if (!evaluatePairs(snapshot, { observations, mislearned })?.isComplete) return undefined
@@ -55,7 +55,7 @@ function observeNetwork(snapshot: CheckSnapshot): NetworkObservation | undefined
  * @param snapshot has the rows of `selectReachabilityRows`
  */
 export function planLearning(
-  snapshot: CheckSnapshot,
+  snapshot: NetworkState,
   learner: BaselineLearner,
   now: number,
 ): BaselineEdit | undefined {
@@ -67,7 +67,7 @@ export function planLearning(
 }
 
 /** Plans to expect everything that works now. */
-export function planImmediateLearning(snapshot: CheckSnapshot): BaselineEditReply {
+export function planImmediateLearning(snapshot: NetworkState): BaselineEditReply {
   // This renews the result that the learner sees.
   findRedundancy(snapshot)
   const [baseline, network] = [Baseline.of(snapshot.baseline), observeNetwork(snapshot)]
@@ -84,7 +84,7 @@ export type LossSelector = (finding: TestFinding, hostname: string, test: CheckT
  * @param otherTests the tests of other checks that report losses
  */
 export function planAcceptance(
-  snapshot: CheckSnapshot,
+  snapshot: NetworkState,
   isChosen: LossSelector,
   otherTests: readonly CheckTest[],
 ): BaselineEditReply {
@@ -110,7 +110,7 @@ export function planAcceptance(
 }
 
 function toReply(
-  { baseline }: CheckSnapshot,
+  { baseline }: NetworkState,
   edit: BaselineEdit | undefined,
   accepted: BaselineEditReply['accepted'],
 ): BaselineEditReply {

@@ -6,7 +6,7 @@ import { type FlowEndpoint, findEndpoints } from '../../network/graph/endpoints.
 import type { FlowStop } from '../../network/graph/hop-cache.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
 import { type SourceNames, SourceSet } from '../../network/graph/source-set.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import { formatVrfSuffix } from '../../tables/core/event-builder.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
@@ -41,7 +41,7 @@ export interface FailedFlow {
 
 /** Groups failed pairs by the node and the reason where their packets die. */
 export class CulpritTally {
-  private readonly snapshot: CheckSnapshot
+  private readonly snapshot: NetworkState
   private readonly vteps: ReadonlyMap<string, FlowEndpoint>
   private readonly flows: FailedFlow[] = []
   private readonly checked = new Map<string, number>()
@@ -51,7 +51,7 @@ export class CulpritTally {
   /** False if some destinations were skipped for lack of time. */
   isComplete = true
 
-  constructor(snapshot: CheckSnapshot, vteps: readonly FlowEndpoint[]) {
+  constructor(snapshot: NetworkState, vteps: readonly FlowEndpoint[]) {
     this.vteps = new Map(vteps.map((vtep) => [vtep.ip, vtep]))
     this.snapshot = snapshot
   }
@@ -204,14 +204,14 @@ function listSourceHosts(flows: readonly FailedFlow[]): string[] {
 const listSorted = (items: readonly string[]) => formatShortList([...new Set(items)].sort(naturalCompare))
 
 /** A stop may have been found a while ago, so the age of stale data is looked up again. */
-function describeStop(stop: PathStop, snapshot: CheckSnapshot): string {
+function describeStop(stop: PathStop, snapshot: NetworkState): string {
   const hostname = getFact(stop, 'hostname')
   const isSilent = stop.reason.code === 'not-current' && !snapshot.isFresh(hostname)
   const why = isSilent ? snapshot.explainUnknown([linkTable], hostname) : undefined
   return (why ? toUnknown(untraceableReasons.create('not-current', { hostname, why })) : stop).reason.sentence
 }
 
-function describeStops(flows: readonly FailedFlow[], snapshot: CheckSnapshot): string {
+function describeStops(flows: readonly FailedFlow[], snapshot: NetworkState): string {
   const stops = new Map(flows.map(({ end: { stop } }) => [stop.reason.sentence, stop]))
   const sentences = new Set(stops.values().map((stop) => describeStop(stop, snapshot)))
   const [first, ...others] = [...sentences].sort(naturalCompare)

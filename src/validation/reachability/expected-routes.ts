@@ -12,7 +12,7 @@ import { ROUTING_TABLES } from '../../network/forwarding/network-tables.ts'
 import { findEndpoints, hasTooManyRoutes } from '../../network/graph/endpoints.ts'
 import { selectReachabilityRows } from '../../network/graph/load-rows.ts'
 import { findPaths, type NetworkPaths } from '../../network/graph/path-model.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import { formatVrfSuffix } from '../../tables/core/event-builder.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
@@ -81,7 +81,7 @@ const describePrefix = ({ vrf, prefix }: VrfPrefix) =>
 /** @param loopbacks as `<vrf> <ip>` */
 function listProblems(
   route: ExpectedRoute,
-  snapshot: CheckSnapshot,
+  snapshot: NetworkState,
   baseline: Baseline,
   loopbacks: ReadonlySet<string>,
 ): RouteProblem[] {
@@ -146,7 +146,7 @@ function toDiscardProblem(
 function groupProblems(
   problems: readonly RouteProblem[],
   selected: ReadonlySet<string>,
-  snapshot: CheckSnapshot,
+  snapshot: NetworkState,
 ): ReadonlyMap<string | undefined, TestFinding[]> {
   const findHost = ({ culprit, nodes }: RouteProblem) =>
     [culprit, ...nodes].find((name) => selected.has(name))

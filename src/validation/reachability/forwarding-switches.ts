@@ -4,7 +4,7 @@ import { toUnknown, untraceableReasons } from '../../network/forwarding/path-out
 import { type FlowEndpoint, findEndpoints, hasTooManyRoutes } from '../../network/graph/endpoints.ts'
 import { selectReachabilityRows } from '../../network/graph/load-rows.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { toUnknownOutcome } from '../engine/row-tests.ts'
@@ -55,7 +55,7 @@ function toMissingHostFinding({ key, hostname, interface: port, ip, sources }: M
 
 export const TOO_MANY_PAIRS = 'the network has too many pairs'
 
-export const createTally = (snapshot: CheckSnapshot): CulpritTally =>
+export const createTally = (snapshot: NetworkState): CulpritTally =>
   new CulpritTally(
     snapshot,
     findEndpoints(snapshot).routers.filter(({ vnis }) => vnis.length > 0),
@@ -63,7 +63,7 @@ export const createTally = (snapshot: CheckSnapshot): CulpritTally =>
 
 /** Returns undefined if the network is too large. */
 export function evaluatePairs(
-  snapshot: CheckSnapshot,
+  snapshot: NetworkState,
   outputs: Pick<PairContext, 'observations' | 'neverWorked' | 'mislearned'> = {},
 ): CulpritTally | undefined {
   const deadlineMs = performance.now() + MAX_DURATION_MS

@@ -6,7 +6,7 @@ import { selectReachabilityRows } from '../../network/graph/load-rows.ts'
 import { viewLoadedNetwork } from '../../network/graph/loaded-network.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
 import type { RowSelector } from '../../network/state/network-model.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import { formatVrfSuffix } from '../../tables/core/event-builder.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { parsePrefix } from '../../text/net/ip.ts'
@@ -68,10 +68,10 @@ export function createIntentTest(declared: readonly IntentRule[]): CheckTest {
 
 /** The routes decide which addresses are solved, and those decide which neighbors are needed. */
 export async function selectIntentRows(
-  small: CheckSnapshot,
+  small: NetworkState,
   selector: RowSelector,
   rules: readonly IntentRule[],
-): Promise<CheckSnapshot> {
+): Promise<NetworkState> {
   const listPrefixes = (some: readonly IntentRule[]) =>
     some.flatMap(({ targets }) => targets.filter((item) => parsePrefix(item)))
   const needs = {
@@ -92,7 +92,7 @@ export async function selectIntentRows(
 export type JudgedRule = RulePlan & RuleResult
 
 /** @param snapshot has the rows of `selectIntentRows` */
-export function judgeRules(snapshot: CheckSnapshot, rules: readonly IntentRule[]): JudgedRule[] {
+export function judgeRules(snapshot: NetworkState, rules: readonly IntentRule[]): JudgedRule[] {
   const paths = findPaths(snapshot)
   const planner = new RulePlanner(snapshot, paths.network)
   const plans = rules.map((rule) => planner.plan(rule))
@@ -115,7 +115,7 @@ function listFindings(
   judged: JudgedRule,
   selected: ReadonlySet<string>,
   anchor: string | undefined,
-  snapshot: CheckSnapshot,
+  snapshot: NetworkState,
 ): HostFinding[] {
   const { rule, gaps, skipped, pairs, problems } = judged
   const findHost = ({ culprit = '', example, listSources, listDestinations }: RuleProblem) =>
@@ -160,7 +160,7 @@ function listFindings(
 function toRuleFinding(
   rule: IntentRule,
   problems: readonly RuleProblem[],
-  snapshot: CheckSnapshot,
+  snapshot: NetworkState,
 ): TestFinding {
   const { name, kind } = rule
   const { verdict, reason, stop, example } = problems[0]!
@@ -188,7 +188,7 @@ function toRuleFinding(
   }
 }
 
-function toRulePart(rule: IntentRule, problem: RuleProblem, snapshot: CheckSnapshot): FindingPart {
+function toRulePart(rule: IntentRule, problem: RuleProblem, snapshot: NetworkState): FindingPart {
   const { stop, example, culprit: hostname = example.source.hostname } = problem
   const { target } = example.destination
   const part = {

@@ -3,7 +3,7 @@ import { type ExpectedAdjacency, listLostAdjacencies } from '../../network/expec
 import { Baseline, formatLossId } from '../../network/expectations/baseline.ts'
 import type { AdjacencySource } from '../../network/expectations/routing-ports.ts'
 import type { PartialTableLoader } from '../../network/state/network-model.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import type { Row } from '../../tables/core/table.ts'
 import type { CheckTest, TestFinding } from '../engine/types.ts'
 
@@ -16,9 +16,9 @@ interface LostAdjacencyOptions {
   /** Selects the rows that count as checked. */
   where?(row: Row): boolean
   /** Defaults to the interface. */
-  toSubject?(adjacency: ExpectedAdjacency, snapshot: CheckSnapshot): TestFinding['about']
+  toSubject?(adjacency: ExpectedAdjacency, snapshot: NetworkState): TestFinding['about']
   /** Returns true if another test of the check already fails for the loss. */
-  isReported?(adjacency: ExpectedAdjacency, snapshot: CheckSnapshot): boolean
+  isReported?(adjacency: ExpectedAdjacency, snapshot: NetworkState): boolean
 }
 
 /** Creates the test that every adjacency in the baseline is up, unless its link is down. */

@@ -4,13 +4,13 @@ import { isFilterDrop } from '../../network/forwarding/path-outcomes.ts'
 import type { FlowEndpoint } from '../../network/graph/endpoints.ts'
 import type { NetworkPaths } from '../../network/graph/path-model.ts'
 import type { SourceSet } from '../../network/graph/source-set.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import { hasOldAgent } from '../engine/old-agents.ts'
 import type { CulpritTally, FailedFlow, PairMemory } from './culprits.ts'
 
 /** What the checking of router pairs and of host pairs share. */
 export interface PairContext extends NetworkPaths {
-  readonly snapshot: CheckSnapshot
+  readonly snapshot: NetworkState
   readonly baseline: Baseline
   readonly tally: CulpritTally
   /** If set, it receives what works, by destination key. */

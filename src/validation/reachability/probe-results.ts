@@ -1,5 +1,5 @@
 import { isRecent } from '../../contracts/protocol/recency.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import { formatFieldForEvent, formatVrfSuffix } from '../../tables/core/event-builder.ts'
 import { formatRowKey, type Row, type StoredRow, type Table } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'
@@ -54,7 +54,7 @@ export const isFailingProbe = (row: Row): boolean =>
   (row.state === 'lossy' && (Boolean(row.impairment) || Number(row.lossPercent) >= FAILING_LOSS_PERCENT))
 
 /** An agent learns that an address or a host was removed some seconds after the store does. */
-function hasBothAddresses({ hostname, row }: StoredRow, snapshot: CheckSnapshot): boolean {
+function hasBothAddresses({ hostname, row }: StoredRow, snapshot: NetworkState): boolean {
   const holds = (host: string, address: unknown) =>
     snapshot.hasHost(host) &&
     (snapshot
@@ -112,7 +112,7 @@ export function assignBlame(
 function moveBlameToSwitches(
   blamed: Map<string, StoredRow[]>,
   pairsByHost: ReadonlyMap<string, readonly StoredRow[]>,
-  snapshot: CheckSnapshot,
+  snapshot: NetworkState,
 ): ReadonlyMap<string, readonly string[]> {
   const moved = new Map<string, readonly string[]>()
   if (blamed.size < 2) return moved

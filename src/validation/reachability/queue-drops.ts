@@ -1,6 +1,6 @@
 import { findSubnetOwners } from '../../network/graph/endpoints.ts'
 import { selectReachabilityRows } from '../../network/graph/load-rows.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import { type StoredRow, toListItems } from '../../tables/core/table.ts'
 import { macTable } from '../../tables/l2/mac.ts'
 import { vxlanTable } from '../../tables/l2/vxlan.ts'
@@ -54,7 +54,7 @@ export const queueDropsTest: CheckTest = {
 }
 
 /** Names a monitored node, a routing neighbor or a VTEP that an interface leads to. */
-function findPeer(snapshot: CheckSnapshot, hostname: string, port: string): string | undefined {
+function findPeer(snapshot: NetworkState, hostname: string, port: string): string | undefined {
   const listLinks = (field: string) =>
     snapshot.findRows(linkTable, hostname, field, port).map(({ row }) => String(row.interface))
   const master = snapshot.findLink(hostname, snapshot.findLink(hostname, port)?.master)
@@ -67,7 +67,7 @@ function findPeer(snapshot: CheckSnapshot, hostname: string, port: string): stri
   return undefined
 }
 
-type PeerFinder = (snapshot: CheckSnapshot, hostname: string, name: string) => string | undefined
+type PeerFinder = (snapshot: NetworkState, hostname: string, name: string) => string | undefined
 
 const findCabledNode: PeerFinder = (snapshot, hostname, name) =>
   snapshot
@@ -117,7 +117,7 @@ const findLearnedNode: PeerFinder = (snapshot, hostname, name) => {
     .find((link) => link.hostname !== hostname && macs.has(link.row.macAddress))?.hostname
 }
 
-const listAddresses = (snapshot: CheckSnapshot, hostname: string, name: string) =>
+const listAddresses = (snapshot: NetworkState, hostname: string, name: string) =>
   snapshot
     .findRows(addressTable, hostname, 'interface', name)
     .flatMap(({ row }) => parsePrefix(String(row.address)) ?? [])

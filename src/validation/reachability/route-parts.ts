@@ -4,7 +4,7 @@ import { toDrop } from '../../network/forwarding/path-outcomes.ts'
 import { DISCARD_TYPES } from '../../network/forwarding/policy-rules.ts'
 import { findSubnetOwners } from '../../network/graph/endpoints.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import { formatVrfSuffix } from '../../tables/core/event-builder.ts'
 import type { FindingPart, TestFinding } from '../engine/types.ts'
 import { diagnoseDrop, getFact, groupIntoParts, isGap, listDistinct } from './stop-diagnosis.ts'
@@ -24,7 +24,7 @@ export interface RouteProblem extends VrfPrefix {
 export function toRouteParts(
   problems: readonly RouteProblem[],
   toFinding: (problems: readonly RouteProblem[]) => TestFinding,
-  snapshot: CheckSnapshot,
+  snapshot: NetworkState,
 ): FindingPart[] {
   const { network } = findPaths(snapshot)
   const parts: FindingPart[] = []

@@ -5,7 +5,7 @@ import { isFilterDrop } from '../../network/forwarding/path-outcomes.ts'
 import { listRouterSources, type RouterEndpoint } from '../../network/graph/endpoints.ts'
 import { collectDelivered, type FlowOutcome } from '../../network/graph/flow-solver.ts'
 import { SourceNames, SourceSet } from '../../network/graph/source-set.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import { ipRuleTable } from '../../tables/l3/ip-rule.ts'
 import { routeTable } from '../../tables/l3/route.ts'
 import { rulesetTable } from '../../tables/l3/ruleset.ts'
@@ -101,7 +101,7 @@ function listVtepPorts({ network }: PairContext, { hostname, ip }: RouterEndpoin
 }
 
 /** Returns a test of whether a node's host route for an address has only just changed. */
-function createConvergenceTest(snapshot: CheckSnapshot): (hostname: string, ip: string) => boolean {
+function createConvergenceTest(snapshot: NetworkState): (hostname: string, ip: string) => boolean {
   const recent = new Map<string, ReadonlySet<string | undefined>>()
   return (hostname, ip) => {
     if (!recent.has(hostname)) {

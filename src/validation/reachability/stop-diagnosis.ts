@@ -1,7 +1,7 @@
 import type { Diagnosis } from '../../contracts/alerts/diagnosis.ts'
 import { Baseline } from '../../network/expectations/baseline.ts'
 import type { PathStop } from '../../network/forwarding/path.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import type { FindingPart } from '../engine/types.ts'
 
 /** Beyond this number, the rest of a finding is one part. A cut-off leaf lacks a route to every other. */
@@ -21,7 +21,7 @@ export const isMissingRoute = (stop: PathStop): boolean =>
   (stop.reason.code === 'route-to-nowhere' && getFact(stop, 'prefix').endsWith('/0'))
 
 /** The discard route of an aggregate is normal, and is matched only once a longer route is gone. */
-export function isGap(stop: PathStop, { baseline }: CheckSnapshot): boolean {
+export function isGap(stop: PathStop, { baseline }: NetworkState): boolean {
   if (isMissingRoute(stop) || GAP_CODES.includes(stop.reason.code)) return true
   const prefix = getFact(stop, 'prefix')
   const isLearnedAs = (kind: 'discard' | 'route') =>

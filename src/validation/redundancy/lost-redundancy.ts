@@ -5,7 +5,7 @@ import { NeighborMemory } from '../../network/cabling/neighbor-memory.ts'
 import { Baseline, formatLossId, type Loss, NO_SOURCES } from '../../network/expectations/baseline.ts'
 import { findEndpoints, hasTooManyRoutes } from '../../network/graph/endpoints.ts'
 import { selectReachabilityRows } from '../../network/graph/load-rows.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { toUnknownOutcome } from '../engine/row-tests.ts'
@@ -47,7 +47,7 @@ export const lostRedundancyTest: CheckTest = {
   },
 }
 
-function toFinding(snapshot: CheckSnapshot, hostname: string, pairs: readonly DependentPairs[]): TestFinding {
+function toFinding(snapshot: NetworkState, hostname: string, pairs: readonly DependentPairs[]): TestFinding {
   const uses = new Map<SinglePoint, number>()
   for (const { destination, sources } of pairs)
     for (const source of sources)
@@ -94,7 +94,7 @@ function describePoint(point: SinglePoint, hostname: string): string {
 const MAX_ALTERNATIVES = 20
 
 /** Names the nodes that probably had the lost paths: those that are cabled most like the one that remains. */
-function listAlternatives(snapshot: CheckSnapshot, hostname: string, point: SinglePoint): string[] {
+function listAlternatives(snapshot: NetworkState, hostname: string, point: SinglePoint): string[] {
   const memory = snapshot.keep(NeighborMemory)
   const listPeers = (node: string) =>
     [...memory.getNeighbors(node).values()].map(({ peerHostname }) => peerHostname)

@@ -4,7 +4,7 @@ import { formatPort, PortMap } from '../../network/analysis/port-map.ts'
 import { findRedundancy } from '../../network/analysis/redundancy.ts'
 import type { SinglePoint } from '../../network/analysis/single-points.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 import type { CheckListing } from '../engine/types.ts'
@@ -63,7 +63,7 @@ export const singlePointList: CheckListing = {
 }
 
 /** Returns the nodes that depend on each point, each with one of its pairs. */
-function collectPoints(snapshot: CheckSnapshot): Map<SinglePoint, Map<string, DependentPairs>> {
+function collectPoints(snapshot: NetworkState): Map<SinglePoint, Map<string, DependentPairs>> {
   const points = new Map<SinglePoint, Map<string, DependentPairs>>()
   for (const [hostname, groups] of groupByDependent(findRedundancy(snapshot)))
     for (const { destination, sources } of groups)

@@ -3,7 +3,7 @@ import { forEachTransition } from '../../../src/history/read/change-scan.ts'
 import { type ParsedChange, parseTransition } from '../../../src/history/read/parsed-change.ts'
 import { selectReachabilityRows } from '../../../src/network/graph/load-rows.ts'
 import { NetworkModel } from '../../../src/network/state/network-model.ts'
-import type { CheckSnapshot } from '../../../src/network/state/snapshot.ts'
+import type { NetworkState } from '../../../src/network/state/network-state.ts'
 import { formatRowKey } from '../../../src/tables/core/table.ts'
 import { tables } from '../../../src/tables/index.ts'
 import { routeTable } from '../../../src/tables/l3/route.ts'
@@ -42,7 +42,7 @@ test('a model of a past time steps through the history, and agrees with one load
     const selector = { ...model.createSelector(store), readBaseline: async () => network.baseline }
     return selectReachabilityRows(small, selector)
   }
-  const listFailures = (snapshot: CheckSnapshot) =>
+  const listFailures = (snapshot: NetworkState) =>
     evaluateCheck(
       reachabilityCheck,
       snapshot,

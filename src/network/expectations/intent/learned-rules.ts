@@ -2,7 +2,7 @@ import type { IntentRule } from '../../../contracts/settings/intent.ts'
 import { naturalCompare } from '../../../text/format/natural-sort.ts'
 import { formatIp, parsePrefix } from '../../../text/net/ip.ts'
 import { findSelectorProblem } from '../../../text/net/node-selector.ts'
-import type { CheckSnapshot } from '../../state/snapshot.ts'
+import type { NetworkState } from '../../state/network-state.ts'
 import { type Baseline, parseDestinationKey, parsePortName, parseRouteName } from '../baseline.ts'
 import { SetAlgebra } from '../set-algebra.ts'
 import type { NodeAddress, NodeAddresses } from './node-addresses.ts'
@@ -90,7 +90,7 @@ const MIN_NODES_PER_PATTERN = 3
 
 /** Returns a function that replaces hostnames with the labels and globs that match none but them. */
 export function createListShortener(
-  snapshot: CheckSnapshot,
+  snapshot: NetworkState,
   nodes: NodeAddresses,
 ): (items: readonly string[]) => string[] {
   const roles = nodes.hostnames.flatMap((hostname) => {

@@ -3,10 +3,10 @@ import { naturalCompare } from '../../../text/format/natural-sort.ts'
 import { normalizeHostname } from '../../../text/net/hostname.ts'
 import { type IpPrefix, isLinkLocal, parsePrefix, toNetworkAddress } from '../../../text/net/ip.ts'
 import { createNodeMatcher } from '../../../text/net/node-selector.ts'
-import type { NetworkSnapshot } from '../../forwarding/snapshot.ts'
+import type { ForwardingView } from '../../forwarding/forwarding-view.ts'
 import { type FlowEndpoint, findEndpoints } from '../../graph/endpoints.ts'
+import type { NetworkState } from '../../state/network-state.ts'
 import { isNodeLoopback } from '../../state/polled-nodes.ts'
-import type { CheckSnapshot } from '../../state/snapshot.ts'
 import { SortedPrefixes } from './prefix-samples.ts'
 
 /** An interface's address, as a full-length prefix. */
@@ -17,7 +17,7 @@ export interface NodeAddress extends FlowEndpoint, IpPrefix {
 
 const addressesByRows = new WeakMap<object, readonly NodeAddress[]>()
 
-function readAddresses(snapshot: CheckSnapshot, hostname: string): readonly NodeAddress[] {
+function readAddresses(snapshot: NetworkState, hostname: string): readonly NodeAddress[] {
   const held = snapshot.identifyHeldRows(addressTable, hostname)
   snapshot.noteRead(addressTable, hostname)
   if (held === 'oversized') return []
@@ -39,8 +39,8 @@ function readAddresses(snapshot: CheckSnapshot, hostname: string): readonly Node
  * because the node is missing from it.
  */
 export class NodeAddresses {
-  private readonly snapshot: CheckSnapshot
-  private readonly network: NetworkSnapshot
+  private readonly snapshot: NetworkState
+  private readonly network: ForwardingView
   readonly hostnames: readonly string[]
   private readonly addresses: SortedPrefixes<NodeAddress>
   readonly subnets: SortedPrefixes
@@ -50,7 +50,7 @@ export class NodeAddresses {
   private readonly mainAddresses = new Map<string, readonly NodeAddress[]>()
   private readonly matches = new Map<string, readonly string[]>()
 
-  constructor(snapshot: CheckSnapshot, network: NetworkSnapshot) {
+  constructor(snapshot: NetworkState, network: ForwardingView) {
     this.snapshot = snapshot
     this.network = network
     this.hostnames = snapshot.hostnames.toSorted(naturalCompare)

@@ -7,7 +7,7 @@ import {
   toNetworkAddress,
 } from '../../../text/net/ip.ts'
 import type { RouteRegistry } from '../../forwarding/route-registry.ts'
-import type { CheckSnapshot } from '../../state/snapshot.ts'
+import type { NetworkState } from '../../state/network-state.ts'
 
 /** An address that every node routes like the rest of `part`, apart from its smaller parts. */
 export interface PrefixSample {
@@ -78,7 +78,7 @@ export class RoutingBoundaries {
   private key = ''
   private sorted = new SortedPrefixes<IpPrefix>([])
 
-  static of(snapshot: CheckSnapshot, registry: RouteRegistry): SortedPrefixes {
+  static of(snapshot: NetworkState, registry: RouteRegistry): SortedPrefixes {
     const known = snapshot.keep(RoutingBoundaries)
     const selected = snapshot
       .allRows(ipRuleTable)

@@ -10,7 +10,7 @@ import type { NetworkPaths } from '../../graph/path-model.ts'
 import type { PathSolver } from '../../graph/path-solver.ts'
 import { findReplyStop } from '../../graph/round-trip.ts'
 import type { SourceSet } from '../../graph/source-set.ts'
-import type { CheckSnapshot } from '../../state/snapshot.ts'
+import type { NetworkState } from '../../state/network-state.ts'
 import type { RuleDestination, RulePlan, RuleSource } from './rule-plan.ts'
 
 /** Pairs of a rule that fail, or cannot be evaluated, for one reason. */
@@ -83,7 +83,7 @@ export class RuleJudge {
   private readonly deadlineMs = performance.now() + MAX_DURATION_MS
   private remainingSteps = 0
 
-  constructor(snapshot: CheckSnapshot, paths: NetworkPaths, plans: readonly RulePlan[]) {
+  constructor(snapshot: NetworkState, paths: NetworkPaths, plans: readonly RulePlan[]) {
     this.paths = paths
     this.lag = paths.network.createLagJudge(snapshot)
     const senders = plans.flatMap(({ rule, sources, destinations }) => [

@@ -2,9 +2,9 @@ import type { IntentRule } from '../../../contracts/settings/intent.ts'
 import { addressTable } from '../../../tables/l3/address.ts'
 import { linkTable } from '../../../tables/link/link.ts'
 import { formatIp, type IpPrefix, parsePrefix } from '../../../text/net/ip.ts'
-import type { NetworkSnapshot } from '../../forwarding/snapshot.ts'
+import type { ForwardingView } from '../../forwarding/forwarding-view.ts'
 import type { FlowEndpoint } from '../../graph/endpoints.ts'
-import type { CheckSnapshot } from '../../state/snapshot.ts'
+import type { NetworkState } from '../../state/network-state.ts'
 import { RouteHoldings } from '../route-holdings.ts'
 import { type NodeAddress, NodeAddresses } from './node-addresses.ts'
 import { isHostPrefix, type PrefixSample, RoutingBoundaries, SortedPrefixes } from './prefix-samples.ts'
@@ -53,15 +53,15 @@ const listDistinct = (prefixes: readonly IpPrefix[]) => [
 
 /** Turns rules into the sources and destinations to solve. The snapshot must have the routes. */
 export class RulePlanner {
-  private readonly snapshot: CheckSnapshot
-  private readonly network: NetworkSnapshot
+  private readonly snapshot: NetworkState
+  private readonly network: ForwardingView
   readonly nodes: NodeAddresses
   private readonly holdings: RouteHoldings
   private readonly boundaries: SortedPrefixes
   private readonly discards: SortedPrefixes
   private remainingDestinations = MAX_DESTINATIONS
 
-  constructor(snapshot: CheckSnapshot, network: NetworkSnapshot) {
+  constructor(snapshot: NetworkState, network: ForwardingView) {
     this.snapshot = snapshot
     this.network = network
     this.nodes = new NodeAddresses(snapshot, network)

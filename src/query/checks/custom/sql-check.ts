@@ -1,6 +1,6 @@
 import { type QueryWarning, queryWarnings } from '../../../contracts/messages/query-warnings.ts'
 import type { CustomSqlCheck } from '../../../contracts/settings/custom-check.ts'
-import type { CheckSnapshot } from '../../../network/state/snapshot.ts'
+import type { NetworkState } from '../../../network/state/network-state.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import type { Table } from '../../../tables/core/table.ts'
 import { truncatePrintable } from '../../../text/format/table.ts'
@@ -46,7 +46,7 @@ export function createSqlTest({ name, query, message }: CustomSqlCheck): CheckTe
 }
 
 /** Runs the queries at the time of the snapshot, keyed by SQL text. A failed query is an unknown result. */
-async function runTestQueries(snapshot: CheckSnapshot, sources: QueryDataSources, tests: CheckTest[]) {
+async function runTestQueries(snapshot: NetworkState, sources: QueryDataSources, tests: CheckTest[]) {
   const results = new Map<string, TestQueryResult>()
   const deadline = performance.now() + 1000 * LIMITS.seconds
   for (const sql of new Set(tests.flatMap(({ query }) => query ?? []))) {
@@ -71,7 +71,7 @@ const HISTORY_GAP_CODES: QueryWarning['code'][] = [
 async function runTestQuery(
   sql: string,
   seconds: number,
-  snapshot: CheckSnapshot,
+  snapshot: NetworkState,
   sources: QueryDataSources,
 ): Promise<TestQueryResult> {
   let tables: readonly Table[] = []

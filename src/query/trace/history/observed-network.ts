@@ -1,7 +1,7 @@
 import type { PortRef, TraceInterface } from '../../../network/cabling/ports.ts'
-import { NetworkSnapshot } from '../../../network/forwarding/snapshot.ts'
+import { ForwardingView } from '../../../network/forwarding/forwarding-view.ts'
 import type { SnapshotLoadState } from '../../../network/state/load-state.ts'
-import type { CheckSnapshot } from '../../../network/state/snapshot.ts'
+import type { NetworkState } from '../../../network/state/network-state.ts'
 import { changesOnly, type Row, type Table } from '../../../tables/core/table.ts'
 import { addressTable } from '../../../tables/l3/address.ts'
 import { probeTable } from '../../../tables/l3/probe.ts'
@@ -37,7 +37,7 @@ const isPortFlap = ({ table, hostname, before, after }: LoadedChange) =>
 
 /** Records what the latest trace has read, to tell which changes can alter its result. */
 export class TraceObserver {
-  private snapshot: CheckSnapshot | undefined
+  private snapshot: NetworkState | undefined
   private readonly nodes = new Map<string, NodeReads>()
   /** The IP and MAC addresses whose owners were looked up. */
   private readonly addresses = new Set<string>()
@@ -48,7 +48,7 @@ export class TraceObserver {
   private readonly watchedLinks = new WeakMap<object, ReadonlyMap<string, TraceInterface>>()
 
   /** Returns the network for the next trace, and forgets the reads of the last. */
-  observe(snapshot: CheckSnapshot, state: SnapshotLoadState): NetworkSnapshot {
+  observe(snapshot: NetworkState, state: SnapshotLoadState): ForwardingView {
     this.snapshot = snapshot
     for (const reads of [this.nodes, this.addresses, this.searched]) reads.clear()
     const observed = snapshot.with({
@@ -155,10 +155,10 @@ export class TraceObserver {
   }
 }
 
-class ObservedNetwork extends NetworkSnapshot {
+class ObservedNetwork extends ForwardingView {
   private readonly observer: TraceObserver
 
-  constructor(observer: TraceObserver, snapshot: CheckSnapshot, state: SnapshotLoadState) {
+  constructor(observer: TraceObserver, snapshot: NetworkState, state: SnapshotLoadState) {
     super(snapshot, state)
     this.observer = observer
   }

@@ -5,9 +5,9 @@ import type { AgentRecord, HistoryGap } from '../../../contracts/queries/store-r
 import type { HistoryRange } from '../../../history/read/change-scan.ts'
 import type { AvailableHistoryRange } from '../../../history/read/history-access.ts'
 import { PointInTimeReader } from '../../../history/read/point-in-time-reader.ts'
+import type { ForwardingView } from '../../../network/forwarding/forwarding-view.ts'
 import { untraceableReasons } from '../../../network/forwarding/path-outcomes.ts'
-import type { NetworkSnapshot } from '../../../network/forwarding/snapshot.ts'
-import { CheckSnapshot } from '../../../network/state/snapshot.ts'
+import { NetworkState } from '../../../network/state/network-state.ts'
 import { SnapshotLoader } from '../snapshot-loader.ts'
 import { MAX_TRACE_WALL_MS, type TraceResult } from '../trace.ts'
 import { BlindSpots } from './blind-spots.ts'
@@ -16,7 +16,7 @@ import { IntervalList, type PathInterval, type Step } from './intervals.ts'
 import { TraceObserver } from './observed-network.ts'
 import { type Outcome, toOutcome, toUnknownOutcome } from './outcome.ts'
 
-type Tracer = (network: NetworkSnapshot) => Promise<TraceResult[]>
+type Tracer = (network: ForwardingView) => Promise<TraceResult[]>
 
 /** They bound the output, the memory and the work on a path that flaps. */
 export const REPLAY_LIMITS = { intervals: 200, queuedChanges: 200_000, wallMs: MAX_TRACE_WALL_MS / 2 }
@@ -91,7 +91,7 @@ class Replayer {
     this.blindSpots = new BlindSpots(range)
     this.queue = new ChangeQueue(range, this.blindSpots, [...this.gapEdges], maxQueued)
     const health = { markerTime: from, writableSince: 0 }
-    const empty = CheckSnapshot.fromTables(new Map(), [], health, from, {
+    const empty = NetworkState.fromTables(new Map(), [], health, from, {
       memory: new Map(),
       matches: undefined,
     })

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { Clos } from '../../../../bench/clos.ts'
-import { assessImpact } from '../../../../src/alerting/engine/impact.ts'
+import { measureExtent } from '../../../../src/alerting/engine/impact.ts'
 import { NetworkGraph } from '../../../../src/alerting/engine/network-graph.ts'
 import { AlertPipeline } from '../../../support/notifier/alert-pipeline.ts'
 import { FakeNetwork } from '../../../support/query/fake-network.ts'
@@ -37,5 +37,5 @@ test('a dead leaf affects the hosts and routers behind it, also before the route
     { isOriginal: true, condition: { hostname: 'leaf1', diagnosis: { kind: 'node-down' } } },
     { condition: { hostname: 'spine', peer: 'leaf1', diagnosis: { kind: 'link-down', loss } } },
   ]
-  expect(assessImpact(members, graph).affected).toEqual(['server', 'branch', 'leaf1'])
+  expect(measureExtent(members, graph).affected).toEqual(['server', 'branch', 'leaf1'])
 })

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { CheckSnapshot } from '../../../../src/network/state/snapshot.ts'
+import { NetworkState } from '../../../../src/network/state/network-state.ts'
 import { explainFailures } from '../../../../src/query/checks/explain-failures.ts'
 import { linkTable } from '../../../../src/tables/link/link.ts'
 import { bgpCheck } from '../../../../src/validation/checks/bgp.ts'
@@ -144,7 +144,7 @@ it.each(['leaf0', 'leaf7'])('skips the churn of a large network to find a cause 
   const wide = { ...bgpCheck, detailColumns: ['pairs'], tests: [test] }
   const range = history.history.openRange({ from: 0, to: NOW }, NOW)
   const { store } = range
-  const snapshot = await CheckSnapshot.load(
+  const snapshot = await NetworkState.load(
     [linkTable],
     store,
     await store.agents(),

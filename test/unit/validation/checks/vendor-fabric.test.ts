@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { type BgpSession, findSessionPeer } from '../../../../src/network/analysis/bgp-sessions.ts'
 import { viewLoadedNetwork } from '../../../../src/network/graph/loaded-network.ts'
 import { NetworkModel } from '../../../../src/network/state/network-model.ts'
-import { CheckSnapshot } from '../../../../src/network/state/snapshot.ts'
+import { NetworkState } from '../../../../src/network/state/network-state.ts'
 import { listUnreadableTables } from '../../../../src/network/state/unreadable-tables.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import { addressTable } from '../../../../src/tables/l3/address.ts'
@@ -165,7 +165,7 @@ it("the impact of a failure knows a device's BGP peer by its loopback, and needs
     peerIp: '10.0.0.99',
     advertisedName: '',
   }
-  const snapshot = await CheckSnapshot.load(
+  const snapshot = await NetworkState.load(
     [linkTable, addressTable],
     network.reader(),
     [...network.agents.values()],

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { Baseline } from '../../../../src/network/expectations/baseline.ts'
 import { findEndpoints } from '../../../../src/network/graph/endpoints.ts'
-import { CheckSnapshot } from '../../../../src/network/state/snapshot.ts'
+import { NetworkState } from '../../../../src/network/state/network-state.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import { isisTable } from '../../../../src/tables/routing/isis.ts'
 import { ripTable } from '../../../../src/tables/routing/rip.ts'
@@ -92,7 +92,7 @@ describe.for([
   it('makes its node a router', async () => {
     const network = createLan(protocol)
     const agents = [...network.agents.values()]
-    const snapshot = await CheckSnapshot.load(reachabilityCheck.reads, network.reader(), agents, healthy, NOW)
+    const snapshot = await NetworkState.load(reachabilityCheck.reads, network.reader(), agents, healthy, NOW)
     const { routerNames, hosts } = findEndpoints(snapshot)
     expect([[...routerNames], hosts.map(({ hostname }) => hostname)]).toEqual([['r1'], ['r2']])
   })

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { AgentRecord } from '../../../../src/contracts/queries/store-reader.ts'
-import { CheckSnapshot } from '../../../../src/network/state/snapshot.ts'
+import { NetworkState } from '../../../../src/network/state/network-state.ts'
 import { findPathProbe, type ProbedPath } from '../../../../src/query/trace/path-probe.ts'
 import type { Row, StoredRow } from '../../../../src/tables/core/table.ts'
 import { PROBE_TEST_TABLES, probeTest } from '../../../../src/validation/reachability/probe-results.ts'
@@ -31,7 +31,7 @@ async function evaluate(
 ) {
   const reader = new FakeReader(agents, { probe, address, lldp })
   const evaluateHost = probeTest.createEvaluator(
-    await CheckSnapshot.load(PROBE_TEST_TABLES, reader, agents, healthy, NOW),
+    await NetworkState.load(PROBE_TEST_TABLES, reader, agents, healthy, NOW),
   )
   const outcomes = agents.map(({ hostname }) => ({ hostname, ...evaluateHost(hostname) }))
   return {

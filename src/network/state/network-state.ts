@@ -105,10 +105,10 @@ const NO_BASELINE: BaselineRows = new Map()
  * read: stale rows are treated as unknown, however healthy they look. So is a table that a polled device does
  * not provide: see `provides`.
  */
-export class CheckSnapshot {
+export class NetworkState {
   private readonly data: SnapshotData
   private peerResolver: PeerResolver | undefined
-  private quietCopy: CheckSnapshot | undefined
+  private quietCopy: NetworkState | undefined
   private observer: ReadObserver | undefined
 
   private constructor(data: SnapshotData) {
@@ -123,10 +123,10 @@ export class CheckSnapshot {
     health: StoreHealth,
     at: number,
     selection: RowLoadOptions = {},
-  ): Promise<CheckSnapshot> {
+  ): Promise<NetworkState> {
     const hostnames = agents.map(({ hostname }) => hostname)
     const loaded = await loadHostTables(store, addPolledTables(tables, agents), hostnames, selection)
-    return CheckSnapshot.fromTables(loaded, agents, health, at, {
+    return NetworkState.fromTables(loaded, agents, health, at, {
       memory: new Map(),
       matches: selection.matches,
     })
@@ -139,25 +139,25 @@ export class CheckSnapshot {
     health: StoreHealth,
     at: number,
     extra: Pick<SnapshotData, 'memory' | 'matches'>,
-  ): CheckSnapshot {
+  ): NetworkState {
     const byName = new Map(agents.map((agent) => [agent.hostname, agent]))
     const caches = {
       livenessByHost: new Map(),
       hostnames: [...byName.keys()],
       derived: { tables: new Map() },
     }
-    return new CheckSnapshot({ agents: byName, tables, health, at, ...caches, ...extra })
+    return new NetworkState({ agents: byName, tables, health, at, ...caches, ...extra })
   }
 
   /** Returns a copy with the same rows and other agents. */
-  withAgents(agents: readonly AgentRecord[]): CheckSnapshot {
+  withAgents(agents: readonly AgentRecord[]): NetworkState {
     const { tables, health, at, memory, matches } = this.data
-    return CheckSnapshot.fromTables(tables, agents, health, at, { memory, matches })
+    return NetworkState.fromTables(tables, agents, health, at, { memory, matches })
   }
 
   /** Returns a copy in which a large table has these rows. */
-  withTable({ name }: Table, byHost: ReadonlyMap<string, HostTable>): CheckSnapshot {
-    return new CheckSnapshot({ ...this.data, tables: new Map(this.data.tables).set(name, byHost) })
+  withTable({ name }: Table, byHost: ReadonlyMap<string, HostTable>): NetworkState {
+    return new NetworkState({ ...this.data, tables: new Map(this.data.tables).set(name, byHost) })
   }
 
   /** Returns a copy in which these tables of these hosts have the selected rows. */
@@ -166,24 +166,24 @@ export class CheckSnapshot {
     hostnames: readonly string[],
     store: StoreReader,
     selection: RowLoadOptions = {},
-  ): Promise<CheckSnapshot> {
+  ): Promise<NetworkState> {
     const merged = new Map(this.data.tables)
     for (const [name, byHost] of await loadHostTables(store, tables, hostnames, selection)) {
       const others = new Map(merged.get(name))
       for (const hostname of hostnames) others.delete(hostname)
       merged.set(name, new Map([...others, ...byHost]))
     }
-    return new CheckSnapshot({ ...this.data, tables: merged, derived: { tables: new Map() } })
+    return new NetworkState({ ...this.data, tables: merged, derived: { tables: new Map() } })
   }
 
   /** Returns a copy with the changes made, such as those of the history. They must be oldest first. */
-  apply(changes: readonly RowChange[]): CheckSnapshot {
+  apply(changes: readonly RowChange[]): NetworkState {
     const toKey = ({ table, before, after }: RowChange) => formatRowKey(table, (after ?? before)!.row)
     return this.patch(changes.map((change) => ({ ...change, key: toKey(change) })))
   }
 
   /** Like `apply`, for the change log, which has only the key of a deleted row. */
-  patch(changes: readonly (RowChange & { readonly key: string })[]): CheckSnapshot {
+  patch(changes: readonly (RowChange & { readonly key: string })[]): NetworkState {
     const tables = new Map(this.data.tables)
     for (const [table, tableChanges] of Map.groupBy(changes, (change) => change.table)) {
       const byHost = new Map(tables.get(table.name))
@@ -197,17 +197,17 @@ export class CheckSnapshot {
         if (pages !== 'oversized') byHost.set(hostname, [PatchedRows.apply(table, pages, new Map(patch))])
       }
     }
-    return new CheckSnapshot({ ...this.data, tables, derived: { tables: new Map() } })
+    return new NetworkState({ ...this.data, tables, derived: { tables: new Map() } })
   }
 
   /** Returns a copy with the changes undone. They must be ordered newest first. */
-  revert(changes: readonly RowChange[]): CheckSnapshot {
+  revert(changes: readonly RowChange[]): NetworkState {
     return this.apply(changes.map((change) => ({ ...change, before: change.after, after: change.before })))
   }
 
   /** Returns a copy with data that does not come from tables, or with a read listener. */
-  with(extra: Pick<SnapshotData, 'servers' | 'loaded' | 'onRead' | 'onRows' | 'baseline'>): CheckSnapshot {
-    return new CheckSnapshot({ ...this.data, ...extra })
+  with(extra: Pick<SnapshotData, 'servers' | 'loaded' | 'onRead' | 'onRows' | 'baseline'>): NetworkState {
+    return new NetworkState({ ...this.data, ...extra })
   }
 
   /**
@@ -232,7 +232,7 @@ export class CheckSnapshot {
   }
 
   /** A copy whose reads are not reported. */
-  get unobserved(): CheckSnapshot {
+  get unobserved(): NetworkState {
     this.quietCopy ??= this.with({ onRead: () => {}, onRows: () => {} })
     return this.quietCopy
   }

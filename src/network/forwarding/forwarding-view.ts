@@ -1,7 +1,7 @@
 import { rulesetTable } from '../../tables/l3/ruleset.ts'
 import { Cabling } from '../cabling/cabling.ts'
 import type { SnapshotLoadState } from '../state/load-state.ts'
-import type { CheckSnapshot } from '../state/snapshot.ts'
+import type { NetworkState } from '../state/network-state.ts'
 import { LagJudge } from './lag-judge.ts'
 import { NetworkTables } from './network-tables.ts'
 import { NodeFilter, readRuleset } from './node-filter.ts'
@@ -10,12 +10,12 @@ import { Router } from './router.ts'
 import { RoutingTableCache } from './routing-table-cache.ts'
 
 /** The network's tables, with the cabling and the routers that follow from them. */
-export class NetworkSnapshot extends NetworkTables {
+export class ForwardingView extends NetworkTables {
   readonly cabling: Cabling
   private readonly routers = new Map<string, Router>()
   readonly routes: RoutingTableCache
 
-  constructor(snapshot: CheckSnapshot, loadState: SnapshotLoadState) {
+  constructor(snapshot: NetworkState, loadState: SnapshotLoadState) {
     super(snapshot, loadState)
     this.routes = RoutingTableCache.of(snapshot)
     this.cabling = new Cabling(this, snapshot, loadState)
