@@ -26,7 +26,7 @@ export interface RowSource {
   readonly probes?: ProbeAssignmentListener
 }
 
-/** Receives the probe targets that the master assigns (model/protocol/probe-assignment.ts). */
+/** Receives the probe targets that the master assigns (contracts/protocol/probe-assignment.ts). */
 export interface ProbeAssignmentListener {
   readonly isOn: boolean
   /** The master sends an assignment only if it has another version. */

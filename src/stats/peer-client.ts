@@ -16,7 +16,7 @@ const MAX_RANGE_MS = 24 * 3600 * 1000
 /** The response limit. It matches that of cts-auth, which relays the samples. */
 const MAX_RESPONSE_BYTES = 128_000_000
 
-/** cts-auth has already enforced the size limits on the peer's response (model/protocol/peer.ts). */
+/** cts-auth has already enforced the size limits on the peer's response (contracts/protocol/peer.ts). */
 const responseSchemas = {
   holding: z.object({
     counts: z.array(z.tuple([z.int(), z.int()])),

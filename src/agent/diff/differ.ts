@@ -9,7 +9,7 @@ import { formatRowKey, type Row, type Table } from '../../tables/core/table.ts'
 import { SkippedRowKeeper } from './skipped-rows.ts'
 
 /**
- * Turns table snapshots into batch payloads (model/protocol/batch.ts). Stores only the JSON text of each
+ * Turns table snapshots into batch payloads (contracts/protocol/batch.ts). Stores only the JSON text of each
  * key's latest row, about 250 bytes per route.
  *
  * For duplicate keys, the last row wins. A row that is too large for the store, or does not have exactly the

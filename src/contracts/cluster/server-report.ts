@@ -297,7 +297,7 @@ export const reportFieldsSchema = z.object({
 })
 
 export interface ServerReport extends SchemaOutput<typeof reportFieldsSchema> {
-  /** See model/protocol/version.ts. */
+  /** See contracts/protocol/version.ts. */
   readonly protocol: number
   /** The reason for the control loop's latest decision, or the error that blocks it. */
   readonly doing: ControllerReason

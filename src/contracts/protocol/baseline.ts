@@ -1,6 +1,6 @@
 /**
  * The stored form of the baseline: what has worked, and so is expected to. Only netqd reads the rows
- * (network/reachability/baseline.ts). The other processes store and forward them.
+ * (network/expectations/baseline.ts). The other processes store and forward them.
  */
 
 /** The key of the row that changes with every edit. */

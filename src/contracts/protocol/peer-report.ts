@@ -10,7 +10,9 @@ import { idSchema, optionalField, safeTextSchema, uncheckedField } from '../sche
 import { formatLegacyReason, parseLegacyReason } from './legacy-reasons.ts'
 import { PROTOCOL_VERSIONS, resolveProtocolVersion } from './version.ts'
 
-/** The wire format of a server report (model/cluster/server-report.ts), compatible with other versions. */
+/**
+ * The wire format of a server report (contracts/cluster/server-report.ts), compatible with other versions.
+ */
 
 /** Decodes a reason, falling back to its text if the peer sent no code or an unknown one. */
 function decodeReason({ sentence, reason }: { sentence: string; reason?: unknown }): ControllerReason {

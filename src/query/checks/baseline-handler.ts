@@ -8,7 +8,7 @@ import {
   parseDestinationKey,
   parseRouteName,
 } from '../../network/expectations/baseline.ts'
-import { selectReachabilityRows } from '../../network/graph/load-rows.ts'
+import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
 import { NetworkModel } from '../../network/state/network-model.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { getStringArgument } from '../../tables/core/filters.ts'
@@ -27,7 +27,7 @@ import {
   planAcceptance,
   planImmediateLearning,
 } from '../../validation/reachability/baseline-edits.ts'
-import { createTally, evaluatePairs } from '../../validation/reachability/forwarding-switches.ts'
+import { createTally, evaluatePairs } from '../../validation/reachability/forwarding-paths.ts'
 import { lostRedundancyTest } from '../../validation/redundancy/lost-redundancy.ts'
 import {
   defineQuery,

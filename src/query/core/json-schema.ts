@@ -35,7 +35,7 @@ export const createObjectSchema = (properties: object): JsonSchema => ({ type: '
 export const createArraySchema = (items: JsonSchema): JsonSchema => ({ type: 'array', items })
 /** An object whose keys depend on its context. Generators type a bare `object` as empty. */
 export const openObjectSchema: JsonSchema = { type: 'object', additionalProperties: true }
-/** A catalog message (see model/messages/catalog.ts): its code, details and text. */
+/** A catalog message (see contracts/messages/catalog.ts): its code, details and text. */
 export const messageJsonSchema: JsonSchema = {
   type: 'object',
   properties: { code: stringSchema, facts: openObjectSchema, sentence: stringSchema },

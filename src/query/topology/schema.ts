@@ -48,7 +48,7 @@ const problems = describe(
 export const NODE_TITLES = { hostname: 'Hostname', problems: 'Node Problem' }
 const percent = withFormat(nullableNumberSchema, 'percent')
 
-/** Describes the types in model/protocol/topology.ts. */
+/** Describes the types in contracts/protocol/topology.ts. */
 export const TOPOLOGY_SCHEMA: ResultSchema = {
   name: 'links',
   columns: defineColumns({

@@ -28,7 +28,7 @@ export interface DialOptions {
   readonly vrf?: string
   /** The source address; chosen by the system if omitted. */
   readonly localAddress?: string
-  /** Identifies the agent to the rate limiter (model/protocol/connection-name.ts). */
+  /** Identifies the agent to the rate limiter (contracts/protocol/connection-name.ts). */
   readonly name?: string
 }
 

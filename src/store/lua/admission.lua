@@ -4,19 +4,19 @@
 -- Assumed for agents that do not report their heartbeat interval.
 local DEFAULT_HEARTBEAT_MS = 30000
 -- An agent without a secret can take over a hostname only after its holder has missed three heartbeats and
--- been silent for at least this long (model/protocol/heartbeat-timing.ts).
+-- been silent for at least this long (contracts/protocol/heartbeat-timing.ts).
 local MIN_SILENCE_MS = 90000
 -- Limits on the list of agents pending approval, which has one entry per hostname. An entry that has not
--- retried for a minute can be evicted, and it expires after ten (model/settings/enrollment.ts). Agents retry
--- every 10 s; an entry is rewritten at most every 5 s, so that a flood of hellos is not a flood of writes.
--- The list is swept at most every 10 s, which takes 1.2 ms for 1,000 entries (a hello takes 17 us, even a
--- rejected one).
+-- retried for a minute can be evicted, and it expires after ten (contracts/settings/enrollment.ts). Agents
+-- retry every 10 s; an entry is rewritten at most every 5 s, so that a flood of hellos is not a flood of
+-- writes. The list is swept at most every 10 s, which takes 1.2 ms for 1,000 entries (a hello takes 17 us,
+-- even a rejected one).
 local MAX_PENDING, EVICTABLE_MS, EXPIRY_MS, REFRESH_MS, SWEEP_INTERVAL_MS = 1000, 60000, 600000, 5000, 10000
 local PENDING, PENDING_COUNT, OWNERS = DATA .. 'asking', DATA .. 'asking-n', DATA .. 'owners'
--- The owner of a polled device's hostname (model/devices/poll-status.ts). No digest starts with it.
+-- The owner of a polled device's hostname (contracts/devices/poll-status.ts). No digest starts with it.
 local POLLED_OWNER = 'polled'
 
--- Returns the silence in ms after which an agent counts as dead (model/protocol/heartbeat-timing.ts).
+-- Returns the silence in ms after which an agent counts as dead (contracts/protocol/heartbeat-timing.ts).
 local function silence_threshold(heartbeat)
   return max(MIN_SILENCE_MS, 3 * (heartbeat or DEFAULT_HEARTBEAT_MS))
 end

@@ -41,7 +41,7 @@ end
 
 -- Builds the reply to a hello or heartbeat. It includes the certificate pins set by netq_vouch (which an
 -- agent trusts only over TLS from a pinned server), the IDs of the clusters that this store belonged to
--- before, and the protocol version (model/protocol/version.ts).
+-- before, and the protocol version (contracts/protocol/version.ts).
 local function build_full_reply(last_seq, cluster)
   local reply = build_reply('OK', last_seq, cluster)
   reply[6] = cluster[4] or ''
@@ -161,7 +161,7 @@ local function heartbeat_interval(info)
   return floor(min(MAX_HEARTBEAT_MS, max(MIN_HEARTBEAT_MS, type(value) == 'number' and value or DEFAULT_HEARTBEAT_MS)))
 end
 
--- Returns a host's probe assignment (model/protocol/probe-assignment.ts), or '' if it has this version.
+-- Returns a host's probe assignment (contracts/protocol/probe-assignment.ts), or '' if it has this version.
 local function read_probe_assignment(host, version, cluster)
   local is_off = cluster[9] ~= 'on' or call('HGET', CONTROL .. 'cluster', 'drill')
   local text = is_off and 'off' or call('HGET', CONTROL .. 'probes', host) or 'none []'
@@ -170,8 +170,8 @@ end
 
 -- netq_beat host session agent-time info [probe-version address]
 -- Records a heartbeat, which is neither numbered nor logged. `info` is the agent's status as JSON
--- (AgentReportedInfo in model/queries/store-reader.ts). Returns the same reply as netq_hello. An agent that
--- can probe adds the version of its assignment and the address that it connects from, and gets its
+-- (AgentReportedInfo in contracts/queries/store-reader.ts). Returns the same reply as netq_hello. An agent
+-- that can probe adds the version of its assignment and the address that it connects from, and gets its
 -- assignment as a tenth element.
 local function agent_heartbeat(_, args)
   local host, session, agent_time, info = canonical_host(args[1]), args[2], parse_uint(args[3]),

@@ -1,8 +1,8 @@
 -- The labels that are set on the servers. Called by cts-auth on the master.
 
 -- netq_labels previous-revision revision text
--- Replaces all labels (model/labels/stored-labels.ts), unless they have changed since the caller read them.
--- Returns OK, or otherwise TAKEN.
+-- Replaces all labels (contracts/labels/stored-labels.ts), unless they have changed since the caller read
+-- them. Returns OK, or otherwise TAKEN.
 local function replace_labels(_, args)
   local hash = CONTROL .. 'labels'
   if (call('HGET', hash, 'revision') or '') ~= args[1] then return 'TAKEN' end

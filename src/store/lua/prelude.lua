@@ -72,7 +72,7 @@
 |                          |        | staged staged-at      | the restore that is being staged, and its last step
 |                          |        | ready fence restored  | its later steps, and the last restore (netq_restore)
 |                          |        | drill                 | 1 while the store holds a restore drill
-|                          |        | <setting>             | a scalar setting (model/settings/scalar-settings.ts)
+|                          |        | <setting>             | a scalar setting (contracts/settings/scalar-settings.ts)
 |                          |        | <setting>-chosen      | 1 once an operator has set it
 | CONTROL events           | STREAM | from to epoch why     | a change of master
 |                          |        | last                  | the heartbeat before it
@@ -85,15 +85,15 @@
 | CONTROL alert-conditions | HASH   | <source> <key>        | a member of an open alert, as JSON
 | CONTROL cursors          | HASH   | <integration>         | the last log line delivered: "<entry>.<line>"
 |                          |        | <integration> backlog | what it still has to send before that, as JSON
-| CONTROL notifications    | STREAM | n                     | a delivery record (model/events/notifications.ts)
-| CONTROL audit:<category> | STREAM | e                     | an audit entry (model/events/audit.ts)
+| CONTROL notifications    | STREAM | n                     | a delivery record (contracts/events/notifications.ts)
+| CONTROL audit:<category> | STREAM | e                     | an audit entry (contracts/events/audit.ts)
 | CONTROL audit-senders    | HASH   | <run of a cts-auth>   | "<last sequence number> <time>"
 | CONTROL audit-state      | HASH   | syslog problem        | forwarding (store/read/audit-log.ts)
 |                          |        | cursor:<category>     | the last entry that was forwarded
 |                          |        | expired               | entries before this time were deleted as too old
 |                          |        | full:<category>       | entries before this time were deleted to make room
 | CONTROL settings         | HASH   | version text          | the notifier's sections of netq.yml
-| CONTROL limits           | HASH   | <limit>               | an operator's override (model/settings/limits.ts)
+| CONTROL limits           | HASH   | <limit>               | an operator's override (contracts/settings/limits.ts)
 | CONTROL tokens           | HASH   | <SHA-256 of a token>  | an API token's metadata, as JSON
 | CONTROL recipients       | HASH   | <name>                | a recipient of encrypted backups, as JSON
 | CONTROL sso              | HASH   | oidc                  | the single sign-on setting with its secret, as JSON
@@ -103,14 +103,14 @@
 | CONTROL suppressions     | HASH   | <name>                | a suppression of check failures, as JSON
 | CONTROL validations      | HASH   | <name>                | a scheduled check, as JSON
 | CONTROL thresholds       | HASH   | <name>                | a threshold rule, as JSON
-| CONTROL devices          | HASH   | <host>                | a polled device, as JSON (model/devices/device.ts)
+| CONTROL devices          | HASH   | <host>                | a polled device, as JSON (contracts/devices/device.ts)
 | CONTROL credentials      | HASH   | <name>                | a device login with its secrets, as JSON
 | CONTROL checks           | HASH   | blueprint             | the expected cabling
 |                          |        | own <ip>              | that server's custom checks
-| CONTROL intent           | HASH   | rules                 | the declared intent (model/settings/intent.ts)
-| CONTROL labels           | HASH   | revision text         | the nodes' labels (model/labels/stored-labels.ts)
+| CONTROL intent           | HASH   | rules                 | the declared intent (contracts/settings/intent.ts)
+| CONTROL labels           | HASH   | revision text         | the nodes' labels (contracts/labels/stored-labels.ts)
 | CONTROL poller-key       | HASH   | key servers           | the pollers' key, and the server list it was made for
-| CONTROL probes           | HASH   | <host>                | its assignment (model/protocol/probe-assignment.ts)
+| CONTROL probes           | HASH   | <host>                | its assignment (contracts/protocol/probe-assignment.ts)
 | CONTROL enrolment        | HASH   | choice                | the enrollment mode: open (default), token or approve
 | CONTROL revoked          | HASH   | <host>                | the owner that was revoked or decommissioned
 | CONTROL departed         | HASH   | <host>                | revoked with its server: "<fingerprint> <SHA-1>"

@@ -1,8 +1,8 @@
 -- The agents' probe assignments. Called by cts-auth on the master.
 
 -- netq_assign_probes [host assignment]...
--- Replaces assignments (model/protocol/probe-assignment.ts). Empty text deletes one. Does nothing if probes
--- were turned off in the meantime.
+-- Replaces assignments (contracts/protocol/probe-assignment.ts). Empty text deletes one. Does nothing if
+-- probes were turned off in the meantime.
 local function assign_probes(_, args)
   if call('HGET', CONTROL .. 'cluster', 'probes') ~= 'on' then return 'OK' end
   local key = CONTROL .. 'probes'

@@ -1,5 +1,5 @@
--- Restores a backup. Called by cts-auth. model/settings/restore-rules.ts declares what happens to each key,
--- and server/backup/restore-plan.ts predicts it for the operator.
+-- Restores a backup. Called by cts-auth. contracts/settings/restore-rules.ts declares what happens to each
+-- key, and server/backup/restore-plan.ts predicts it for the operator.
 
 -- Checks whether stream entry ID a is later than b.
 local function is_after(a, b)

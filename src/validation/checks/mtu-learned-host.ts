@@ -1,4 +1,4 @@
-import { selectReachabilityRows } from '../../network/graph/load-rows.ts'
+import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
 import { memoizeByHost } from '../../network/state/host-memo.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import type { Row, StoredRow } from '../../tables/core/table.ts'

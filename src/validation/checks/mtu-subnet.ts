@@ -1,6 +1,6 @@
+import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
 import { PER_NODE_TABLES } from '../../network/forwarding/network-tables.ts'
 import { findEndpoints, hasTooManyRoutes } from '../../network/graph/endpoints.ts'
-import { selectReachabilityRows } from '../../network/graph/load-rows.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
 import { memoizeByHost } from '../../network/state/host-memo.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'

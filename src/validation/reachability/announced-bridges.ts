@@ -1,6 +1,6 @@
+import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
 import { RouteHoldings } from '../../network/expectations/route-holdings.ts'
 import { findEndpoints, findSubnetOwners, hasTooManyRoutes } from '../../network/graph/endpoints.ts'
-import { selectReachabilityRows } from '../../network/graph/load-rows.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
 import { memoizeByHost } from '../../network/state/host-memo.ts'
 import { addressTable } from '../../tables/l3/address.ts'

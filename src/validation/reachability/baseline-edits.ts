@@ -25,7 +25,7 @@ import { ROUTING_PROTOCOL_TABLES } from '../../tables/routing/protocols.ts'
 import { hasOldAgent } from '../engine/old-agents.ts'
 import type { CheckTest, TestFinding } from '../engine/types.ts'
 import { expectedRoutesTest } from './expected-routes.ts'
-import { evaluatePairs, forwardingTest } from './forwarding-switches.ts'
+import { evaluatePairs, forwardingTest } from './forwarding-paths.ts'
 
 /** Without one of these, a node's endpoints and routes may seem to be gone. */
 const DEFINING_TABLES = [...ROUTING_TABLES, ...ROUTING_PROTOCOL_TABLES, addressTable, vxlanTable]

@@ -1,4 +1,5 @@
 import { Baseline, formatLossId, type Loss } from '../../network/expectations/baseline.ts'
+import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
 import { getFirstAddress, type VrfPrefix } from '../../network/expectations/route-holdings.ts'
 import {
   compareExpectedRoutes,
@@ -10,7 +11,6 @@ import { getExampleAddress, RoutePathFollower, toPathSource } from '../../networ
 import type { LagJudge } from '../../network/forwarding/lag-judge.ts'
 import { ROUTING_TABLES } from '../../network/forwarding/network-tables.ts'
 import { findEndpoints, hasTooManyRoutes } from '../../network/graph/endpoints.ts'
-import { selectReachabilityRows } from '../../network/graph/load-rows.ts'
 import { findPaths, type NetworkPaths } from '../../network/graph/path-model.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { formatVrfSuffix } from '../../tables/core/event-builder.ts'
@@ -19,7 +19,7 @@ import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 import { toFinding, toUnknownOutcome } from '../engine/row-tests.ts'
 import type { CheckTest, TestFinding } from '../engine/types.ts'
-import { TOO_MANY_PAIRS } from './forwarding-switches.ts'
+import { TOO_MANY_PAIRS } from './forwarding-paths.ts'
 import { type RouteProblem, toRouteParts } from './route-parts.ts'
 
 /** A node's first few prefixes are separate findings, so that an old one does not hide a new one. */

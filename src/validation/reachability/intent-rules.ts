@@ -1,8 +1,8 @@
 import type { IntentRule } from '../../contracts/settings/intent.ts'
 import { RuleJudge, type RuleProblem, type RuleResult } from '../../network/expectations/intent/rule-judge.ts'
 import { type RulePlan, RulePlanner } from '../../network/expectations/intent/rule-plan.ts'
+import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
 import { findEndpoints, hasTooManyRoutes } from '../../network/graph/endpoints.ts'
-import { selectReachabilityRows } from '../../network/graph/load-rows.ts'
 import { viewLoadedNetwork } from '../../network/graph/loaded-network.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
 import type { RowSelector } from '../../network/state/network-model.ts'
@@ -12,7 +12,7 @@ import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { parsePrefix } from '../../text/net/ip.ts'
 import { toUnknownOutcome } from '../engine/row-tests.ts'
 import type { CheckTest, FindingPart, TestFinding } from '../engine/types.ts'
-import { TOO_MANY_PAIRS } from './forwarding-switches.ts'
+import { TOO_MANY_PAIRS } from './forwarding-paths.ts'
 import { diagnoseDrop, isGap, listDistinct } from './stop-diagnosis.ts'
 
 /** A rule that fails on more nodes has one finding for the rest, so that it cannot crowd out other rules. */

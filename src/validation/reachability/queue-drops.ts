@@ -1,5 +1,5 @@
+import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
 import { findSubnetOwners } from '../../network/graph/endpoints.ts'
-import { selectReachabilityRows } from '../../network/graph/load-rows.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { type StoredRow, toListItems } from '../../tables/core/table.ts'
 import { macTable } from '../../tables/l2/mac.ts'

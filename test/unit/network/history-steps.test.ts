@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { forEachTransition } from '../../../src/history/read/change-scan.ts'
 import { type ParsedChange, parseTransition } from '../../../src/history/read/parsed-change.ts'
-import { selectReachabilityRows } from '../../../src/network/graph/load-rows.ts'
+import { selectReachabilityRows } from '../../../src/network/expectations/load-rows.ts'
 import { NetworkModel } from '../../../src/network/state/network-model.ts'
 import type { NetworkState } from '../../../src/network/state/network-state.ts'
 import { formatRowKey } from '../../../src/tables/core/table.ts'

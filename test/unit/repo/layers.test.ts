@@ -69,7 +69,7 @@ const allowedImports: Record<string, readonly string[]> = {
     'tables',
     'text',
   ],
-  'src/network/expectations': [...NETWORK_LAYERS.slice(0, -2), 'contracts', 'tables', 'text'],
+  'src/network/graph': [...NETWORK_LAYERS.slice(0, -2), 'contracts', 'tables', 'text'],
   'src/network/expectations': [...NETWORK_LAYERS.slice(0, -1), 'contracts', 'tables', 'text'],
   'src/network/analysis': [...NETWORK_LAYERS, 'contracts', 'tables', 'text'],
   'src/validation/engine': [...NETWORK_LAYERS, 'history', 'contracts', 'tables', 'text'],

@@ -9,10 +9,10 @@ import { describe, expect, it } from 'vitest'
 
 const root = resolve(import.meta.dirname, '../../..')
 /**
- * Exempt: `model` maps the text of earlier releases, `tables` and `collect/vendors` parse other programs, and
+ * Exempt: `contracts` maps the text of earlier releases, `tables` and `collect` parse other programs, and
  * `text` formats text.
  */
-const EXEMPT = /^src\/(model|tables|poller\/vendors|text)\//
+const EXEMPT = /^src\/(contracts|tables|collect\/(linux|vendors|eos|nxos|junos)|text)\//
 
 /** Foreign text that a file may match; `*` allows any. */
 const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals: readonly string[] }>> = {
