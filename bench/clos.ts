@@ -1,5 +1,18 @@
 import type { Row } from '../src/tables/core/table.ts'
-import { tables } from '../src/tables/index.ts'
+import {
+  addLink,
+  buildMac,
+  type ClosNode,
+  completeRow,
+  computeNexthops,
+  linkLocal,
+  loopback,
+  type NodeTables,
+  portMac,
+  portRow,
+} from './clos-nodes.ts'
+
+export type { NodeTables }
 
 /**
  * A 5-stage Clos network with EVPN: pods of leaves and spines, joined by one superspine plane per spine.
@@ -29,31 +42,16 @@ const SMALL_LEAVES: ClosShape = {
   externalPrefixes: 0,
 }
 
-export type NodeTables = readonly (readonly [table: string, rows: readonly Row[]])[]
-
-interface Node {
-  readonly name: string
-  /** Unique in the network. */
-  readonly id: number
-  readonly asn: number
-  /** The remote ends of its links, by local port. */
-  readonly cables: Map<string, { readonly node: Node; readonly port: string }>
-}
-
-const loopback = ({ id }: Node) => `10.0.${id >> 8}.${id & 255}`
-const buildMac = (kind: number, id: number, n = 0) =>
-  `02:0${kind}:${[id >> 8, id & 255, n >> 8, n & 255].map((byte) => byte.toString(16).padStart(2, '0')).join(':')}`
-const linkLocal = ({ id }: Node, port: string) => `fe80::${id.toString(16)}:${port.slice(3)}`
 /** The first three octets of a leaf's own subnet. */
-const leafSubnet = ({ id }: Node) => `172.${16 + (id >> 8)}.${id & 255}`
+const leafSubnet = ({ id }: ClosNode) => `172.${16 + (id >> 8)}.${id & 255}`
 
 /** Returns the first three octets of an external prefix. */
 export const getExternalSubnet = (index: number) => `100.${64 + (index >> 8)}.${index & 255}`
 
 /** Generates the tables that the agents would report. */
 export class Clos {
-  readonly leaves: readonly Node[]
-  private readonly nodes: Node[] = []
+  readonly leaves: readonly ClosNode[]
+  private readonly nodes: ClosNode[] = []
   private readonly shape: ClosShape
 
   /** Each pod also has 4 spines, and 40 superspines are added. */
@@ -111,13 +109,13 @@ export class Clos {
     }
   }
 
-  private node(name: string, asn: number): Node {
+  private node(name: string, asn: number): ClosNode {
     const node = { name, asn, id: this.nodes.length + 1, cables: new Map() }
     this.nodes.push(node)
     return node
   }
 
-  private common(node: Node): NodeTables {
+  private common(node: ClosNode): NodeTables {
     const cables = [...node.cables]
     const vrf = 'default'
     const peers = cables.map(([port, { node: peer }]) => ({
@@ -201,7 +199,7 @@ export class Clos {
   }
 
   /** A leaf's additional rows: the bridge with its VLANs and VNIs, the L3 VNI, and learned entries. */
-  private leaf(node: Node): NodeTables {
+  private leaf(node: ClosNode): NodeTables {
     const { leavesPerPod, learnedPerVlan, externalPrefixes } = this.shape
     const pod = Math.floor(this.leaves.indexOf(node) / leavesPerPod)
     const inPod = this.leaves.slice(pod * leavesPerPod, (pod + 1) * leavesPerPod)
@@ -341,44 +339,6 @@ export class Clos {
   }
 }
 
-function addLink(one: Node, port: string, other: Node, otherPort: string): void {
-  one.cables.set(port, { node: other, port: otherPort })
-  other.cables.set(otherPort, { node: one, port })
-}
-
-/** Returns the next hops from a node to every other one: the ports on the shortest paths. */
-function computeNexthops(node: Node): ReadonlyMap<Node, string[]> {
-  const nexthops = new Map<Node, string[]>([[node, ['lo']]])
-  let layer = new Map(
-    [...node.cables].map(([port, end]) => [end.node, new Set([`${linkLocal(end.node, end.port)}: ${port}`])]),
-  )
-  while (layer.size > 0) {
-    for (const [reached, hops] of layer) nexthops.set(reached, [...hops])
-    const next = new Map<Node, Set<string>>()
-    for (const [reached, hops] of layer)
-      for (const { node: peer } of reached.cables.values())
-        if (!nexthops.has(peer))
-          next.set(peer, next.has(peer) ? new Set([...next.get(peer)!, ...hops]) : hops)
-    layer = next
-  }
-  return nexthops
-}
-
-const portMac = ({ id }: Node, port: string) => buildMac(9, id, Number(port.slice(3)))
-
-const portRow = (name: string, changed: Row): Row => ({
-  interface: name,
-  type: 'swp',
-  state: 'up',
-  adminState: 'up',
-  vrf: 'default',
-  mtu: 9216,
-  members: [],
-  vlans: [],
-  active: [],
-  ...changed,
-})
-
 const toForwardingRow = ({ interface: name, type, master }: Row): Row => ({
   interface: name!,
   ipv4Forwarding: true,
@@ -419,9 +379,3 @@ const routeRow = (vrf: string, prefix: string, nexthops: string[], type = 'unica
   origin: type === 'local',
   protocol: 'bgp',
 })
-
-const fieldsByTable = new Map(tables.map(({ name, fields }) => [name, fields]))
-
-/** Fills in all fields of the table in their order, as an agent does. */
-const completeRow = (table: string, row: Row): Row =>
-  Object.fromEntries(fieldsByTable.get(table)!.map((field) => [field, row[field] ?? null]))
