@@ -1,7 +1,7 @@
 import { stpTable } from '../../tables/l2/stp.ts'
 import { describeWiring } from '../cabling/wiring.ts'
-import { formatDestinationKey } from '../expectations/baseline.ts'
-import type { Observation } from '../expectations/baseline-learner.ts'
+import { type DestinationKey, toRedundancyKey } from '../expectations/baseline-keys.ts'
+import type { Observations } from '../expectations/baseline-learner.ts'
 import { getFirstAddress, RouteHoldings } from '../expectations/route-holdings.ts'
 import { followsAllPrefixes } from '../expectations/route-paths.ts'
 import { getIpVersion } from '../forwarding/packet.ts'
@@ -22,7 +22,7 @@ import { type Dependence, type PointState, type SinglePoint, SinglePointSolver }
 
 interface Destination {
   /** Its key in the baseline. */
-  readonly key: string
+  readonly key: DestinationKey
   /** For example `10.0.0.1` or `its gateway`. */
   readonly title: string
   /** The nodes that have it, if it is an address or a subnet of the monitored network. */
@@ -45,13 +45,11 @@ export const findRedundancy = (snapshot: NetworkState): readonly Redundancy[] =>
   hasTooManyRoutes(findEndpoints(snapshot)) ? [] : snapshot.keep(RedundancyModel).find(snapshot)
 
 /** Uses the latest result, because the learner runs while the alerts of a change are on their way. */
-export function observeRedundancy(snapshot: NetworkState, observations: Map<string, Observation>): void {
+export function observeRedundancy(snapshot: NetworkState, observations: Observations): void {
   for (const { key, redundant, owners } of snapshot.keep(RedundancyModel).last?.found ??
     findRedundancy(snapshot))
     observations.set(key, { working: redundant, findOrigins: () => owners })
 }
-
-const toKey = (name: string) => formatDestinationKey('redundancy', name)
 
 /** Nodes as the sources of destinations. Equal sets of them share one object. */
 class Sources {
@@ -149,7 +147,7 @@ class RedundancyModel {
     return [...byIp].map(([ip, group]) => {
       const [outcome, { vrf }] = [flows.solve(ip), group[0]!]
       const destination = {
-        key: toKey(`${vrf} ${ip}`),
+        key: toRedundancyKey(`${vrf} ${ip}`),
         title: ip,
         owners: group.map(({ hostname }) => hostname),
       }
@@ -216,7 +214,7 @@ function listPrefixes(snapshot: NetworkState, { network }: NetworkPaths) {
       if ((length > 0 && !isLan) || !holdings.get(vrf, prefix).isLearned) return []
       const title = vrf === 'default' ? text : `${text} vrf ${vrf}`
       return {
-        key: toKey(`${vrf} ${text}`),
+        key: toRedundancyKey(`${vrf} ${text}`),
         title,
         owners: subnets.get(text) ?? [],
         vrf,
@@ -230,7 +228,7 @@ function assessGateways(solver: SinglePointSolver, { endpoints }: NetworkPaths):
   const hosts = new Sources([...new Set(endpoints.hosts.map(({ hostname }) => hostname))])
   return ['0.0.0.0', '::'].map((ip) =>
     hosts.summarize(
-      { key: toKey(`gateway ${ip}`), title: 'its gateway', owners: [] },
+      { key: toRedundancyKey(`gateway ${ip}`), title: 'its gateway', owners: [] },
       hosts.hostnames.map((name) =>
         solver.solveFirstHop(solver.graph.getState(name, 'default', getIpVersion(ip)), ip),
       ),
@@ -252,7 +250,7 @@ function assessEvpnPeers(
     return peers.size === 0 ? 'dropped' : peers.size === 1 ? [...peers] : []
   })
   return new Sources([...vteps]).summarize(
-    { key: toKey('evpn'), title: 'its EVPN routes', owners: [] },
+    { key: toRedundancyKey('evpn'), title: 'its EVPN routes', owners: [] },
     results,
   )
 }

@@ -3,14 +3,9 @@ import { linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { bgpRangesTable } from '../../tables/routing/bgp.ts'
 import type { NetworkState } from '../state/network-state.ts'
-import {
-  type Baseline,
-  formatDestinationKey,
-  NO_SOURCES,
-  parseDestinationKey,
-  parsePortName,
-} from './baseline.ts'
-import type { Observation } from './baseline-learner.ts'
+import { type Baseline, NO_SOURCES } from './baseline.ts'
+import { type DestinationKey, toAdjacencyKey } from './baseline-keys.ts'
+import type { Observations } from './baseline-learner.ts'
 import {
   type AdjacencySource,
   dynamicBgpAdjacencies,
@@ -27,12 +22,8 @@ const ADJACENCY_SOURCES = [dynamicBgpAdjacencies, ospfAdjacencies, isisAdjacenci
 export const ADJACENCY_TABLES = [linkTable, addressTable, lldpTable, bgpRangesTable]
 
 /** An adjacency in the baseline. */
-export interface ExpectedAdjacency {
-  readonly key: string
-  readonly protocol: string
-  readonly hostname: string
-  readonly interface: string
-  readonly id: string
+export interface ExpectedAdjacency extends DestinationKey<'adjacency'> {
+  readonly key: DestinationKey
   /** The neighbor's hostname, if it has had an agent. */
   readonly peer: string | undefined
 }
@@ -41,13 +32,7 @@ const expectedByBaseline = new WeakMap<Baseline, ReadonlyMap<string, readonly Ex
 
 function listExpected(baseline: Baseline, hostname: string): readonly ExpectedAdjacency[] {
   if (!expectedByBaseline.has(baseline)) {
-    const all = [...baseline.expectations].flatMap(([key, { origins }]) => {
-      const { kind, name } = parseDestinationKey(key)
-      if (kind !== 'adjacency') return []
-      const protocol = name.split(' ', 1)[0]!
-      const [host, port, id] = parsePortName(name.slice(protocol.length + 1))
-      return { key, protocol, hostname: host, interface: port, id, peer: origins[0] }
-    })
+    const all = baseline.list('adjacency').map(([key, { origins }]) => ({ ...key, key, peer: origins[0] }))
     expectedByBaseline.set(
       baseline,
       Map.groupBy(all, (adjacency) => adjacency.hostname),
@@ -114,7 +99,7 @@ export function listLostAdjacencies(
 export function observeAdjacencies(
   snapshot: NetworkState,
   baseline: Baseline,
-  observations: Map<string, Observation>,
+  observations: Observations,
 ): void {
   let owners: Map<string, { readonly hostname: string }[]> | undefined
   const findOwner = (address: string, local: string) => {
@@ -134,7 +119,7 @@ export function observeAdjacencies(
       for (const { protocol, interface: name, neighbors } of ports) {
         if (snapshot.findLink(hostname, name)?.state !== 'up') continue
         for (const { id, address } of neighbors) {
-          const key = formatDestinationKey('adjacency', `${protocol} ${hostname} ${name} ${id}`)
+          const key = toAdjacencyKey(protocol, hostname, name, id)
           // The addresses of a peer whose agent is silent are unknown, but it is still the same peer.
           const findOrigins = () => {
             const [found, known] = [

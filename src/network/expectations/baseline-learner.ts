@@ -1,13 +1,6 @@
-import {
-  type Baseline,
-  type Expectation,
-  formatDestinationKey,
-  getSourceHost,
-  type Loss,
-  listOriginNodes,
-  NO_SOURCES,
-  parseDestinationKey,
-} from './baseline.ts'
+import { parsePrefix } from '../../text/net/ip.ts'
+import { type Baseline, type Expectation, type Expectations, type Loss, NO_SOURCES } from './baseline.ts'
+import { type BaselineSource, type DestinationKey, getSourceHost } from './baseline-keys.ts'
 import { SetAlgebra } from './set-algebra.ts'
 
 /** What has worked for this long is expected, and what has been removed for this long expires. */
@@ -15,18 +8,22 @@ const LEARNING_TIME_MS = 120_000
 
 /** What works now for one destination. */
 export interface Observation {
-  readonly working: ReadonlySet<string>
+  readonly working: ReadonlySet<BaselineSource>
   findOrigins(): readonly string[]
+  /** The address of a `host`. */
+  readonly address?: string
 }
 
+export type Observations = Map<DestinationKey, Observation>
+
 export interface NetworkObservation {
-  /** By destination key. A `router` or `host` without an entry does not exist, or its node is unknown. */
-  readonly destinations: ReadonlyMap<string, Observation>
+  /** A `router` or `host` without an entry does not exist, or its node is unknown. */
+  readonly destinations: ReadonlyMap<DestinationKey, Observation>
   hasAgent(hostname: string): boolean
   /** True if the node's addresses and routes are current. */
   isKnown(hostname: string): boolean
-  /** The keys of the hosts whose address is gone without a replacement. They are losses, not removals. */
-  readonly missingHosts: ReadonlySet<string>
+  /** The hosts whose address is gone without a replacement. They are losses, not removals. */
+  readonly missingHosts: ReadonlySet<DestinationKey>
   /** The nodes whose agents are too old to report rules. */
   readonly oldAgents: ReadonlySet<string>
   hasKnownRules(hostname: string): boolean
@@ -36,7 +33,7 @@ export interface NetworkObservation {
 
 /** Sources that have worked without a break since a time. */
 interface Candidate {
-  readonly sources: ReadonlySet<string>
+  readonly sources: ReadonlySet<BaselineSource>
   readonly since: number
 }
 
@@ -48,7 +45,7 @@ const MAX_ORIGINS = 16
  * or with the address that it stands for. Times are in milliseconds on a monotonic clock.
  */
 export class BaselineLearner {
-  private candidates = new Map<string, readonly Candidate[]>()
+  private candidates = new Map<DestinationKey, readonly Candidate[]>()
   /** Since when each other change has been waiting. */
   private waiting = new Map<string, number>()
   private readonly learningTimeMs: number
@@ -87,9 +84,9 @@ export class BaselineLearner {
       return hasLasted(this.waiting.get(change)!, LEARNING_TIME_MS)
     }
     const next = forgetRemoved(baseline.accept(network.mislearned), network, hasWaited)
-    for (const [key, { working, findOrigins }] of network.destinations) {
+    for (const [key, { working, findOrigins, address }] of network.destinations) {
       const expected = next.get(key)
-      let sources = expected?.sources ?? NO_SOURCES
+      let sources: Expectation['sources'] = expected?.sources ?? NO_SOURCES
       let unclaimed = sets.apply('difference', working, sources)
       const candidates: Candidate[] = []
       for (const { sources: claimed, since } of [
@@ -101,17 +98,20 @@ export class BaselineLearner {
         unclaimed = sets.apply('difference', unclaimed, still)
         candidates.push({ sources: still, since })
         // A discard route must be known before the prefix around it is.
-        if (parseDestinationKey(key).kind === 'discard' || hasLasted(since))
-          sources = sets.apply('union', sources, still)
+        if (key.kind === 'discard' || hasLasted(since)) sources = sets.apply('union', sources, still)
       }
       // A candidate stays until the store has it.
       if (candidates.length > 0) this.candidates.set(key, candidates)
       if (sources.size === 0) continue
       // While a destination is lost, what seems to be its origin is only where the remaining routes end.
       const isIntact = sets.apply('difference', sources, working).size === 0
-      const found = isIntact || !expected ? findOrigins().toSorted().slice(0, MAX_ORIGINS) : expected.origins
-      const isMoved = `${found}` !== `${expected?.origins}` && (!expected || hasWaited(`${key}\t${found}`))
-      next.set(key, { sources, origins: isMoved ? found : expected!.origins })
+      const found =
+        isIntact || !expected
+          ? { origins: findOrigins().toSorted().slice(0, MAX_ORIGINS), address }
+          : expected
+      const isSame = `${found.origins}` === `${expected?.origins}` && found.address === expected?.address
+      const isMoved = !expected || (!isSame && hasWaited(`${key.text}\t${found.origins}\t${found.address}`))
+      next.set(key, { ...(isMoved ? found : expected), sources })
     }
     // An upgraded agent's first heartbeat can arrive before its rules.
     const isSettled = (hostname: string) =>
@@ -121,63 +121,66 @@ export class BaselineLearner {
   }
 }
 
-const LINK_SUBNET_PATTERN = /\.\d+\/3[01]$|\/12[67]$/
+function isLinkSubnet(text: string): boolean {
+  const prefix = parsePrefix(text)
+  return prefix !== undefined && [1, 2].includes((prefix.version === 4 ? 32 : 128) - prefix.length)
+}
 
 /** True if all the nodes of a destination have been decommissioned, or one end of a link's subnet. */
 export function isAbandoned(
-  key: string,
+  key: DestinationKey,
   { origins }: Expectation,
   hasAgent: (hostname: string) => boolean,
 ): boolean {
-  const { kind, name } = parseDestinationKey(key)
-  const nodes = listOriginNodes(origins)
-  const isLink = kind === 'route' && nodes.length === 2 && LINK_SUBNET_PATTERN.test(name)
-  return isLink ? !nodes.every(hasAgent) : nodes.length > 0 && !nodes.some(hasAgent)
+  if (origins.every(hasAgent)) return false
+  return !origins.some(hasAgent) || (key.kind === 'route' && origins.length === 2 && isLinkSubnet(key.prefix))
 }
 
 /** Returns the expectations without decommissioned nodes, removed addresses and removed discard routes. */
 function forgetRemoved(
-  expectations: Baseline['expectations'],
+  expectations: Expectations,
   { destinations, hasAgent: hasAgentNow, isKnown, missingHosts }: NetworkObservation,
   hasWaited: (change: string) => boolean,
-): Map<string, Expectation> {
+): Map<DestinationKey, Expectation> {
   // After a restore, a node is missing until its agent connects.
   const hasAgent = (hostname: string) => hasAgentNow(hostname) || !hasWaited(hostname)
   const next = new Map(expectations)
   for (const [key, expected] of expectations) {
-    const { kind } = parseDestinationKey(key)
+    const { kind } = key
     const observed = destinations.get(key)
     if (isAbandoned(key, expected, hasAgent)) {
       const sources = expected.sources.intersection(observed?.working ?? NO_SOURCES)
-      next.set(key, { sources, origins: observed?.findOrigins().toSorted().slice(0, MAX_ORIGINS) ?? [] })
+      const origins = observed?.findOrigins().toSorted().slice(0, MAX_ORIGINS) ?? []
+      next.set(key, { sources, origins, address: observed?.address })
     } else if (kind === 'discard') {
       const isGone = (hostname: string) =>
-        isKnown(hostname) && !observed?.working.has(hostname) && hasWaited(`${key}\t${hostname}`)
+        isKnown(hostname) && !observed?.working.has(hostname) && hasWaited(`${key.text}\t${hostname}`)
       next.set(key, {
         ...expected,
-        sources: new Set(expected.sources.values().filter((host) => !isGone(host))),
+        sources: new Set(expected.sources.values().filter((host) => !isGone(getSourceHost(host)))),
       })
     } else if (
       kind !== 'route' &&
       !observed &&
       !missingHosts.has(key) &&
-      listOriginNodes(expected.origins).filter(hasAgent).every(isKnown) &&
-      hasWaited(key)
+      expected.origins.filter(hasAgent).every(isKnown) &&
+      hasWaited(key.text)
     ) {
       next.delete(key)
     }
   }
-  const kept = new Map<ReadonlySet<string>, ReadonlySet<string>>()
-  for (const [key, { sources, origins }] of next) {
+  const kept = new Map<Expectation['sources'], Expectation['sources']>()
+  const exists = (source: BaselineSource) =>
+    hasAgent(getSourceHost(source)) &&
+    (typeof source === 'string' || source.kind !== 'host' || next.has(source))
+  for (const [key, expected] of next) {
+    const { sources } = expected
     if (!kept.has(sources)) {
-      const isHost = parseDestinationKey(key).kind === 'host'
-      const names = [...sources].filter(
-        (name) => hasAgent(getSourceHost(name)) && (!isHost || next.has(formatDestinationKey('host', name))),
-      )
+      const names = [...sources].filter(exists)
       kept.set(sources, names.length === sources.size ? sources : new Set(names))
     }
     if (kept.get(sources)!.size === 0) next.delete(key)
-    else next.set(key, { sources: kept.get(sources)!, origins })
+    else next.set(key, { ...expected, sources: kept.get(sources)! })
   }
   return next
 }

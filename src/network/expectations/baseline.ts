@@ -5,59 +5,32 @@ import {
   type BaselineEdit,
   type BaselineRows,
 } from '../../contracts/protocol/baseline.ts'
+import { parsePrefix } from '../../text/net/ip.ts'
+import {
+  type BaselineSource,
+  type DestinationKey,
+  type DestinationKind,
+  formatSource,
+  parseStoredKey,
+  parseStoredSource,
+  renameHost,
+} from './baseline-keys.ts'
 import { SetAlgebra } from './set-algebra.ts'
-
-/**
- * What a destination is, and how it and its sources are named. A source's name starts with its hostname.
- * - `router`: a loopback or VTEP address. A source is a node's main loopback, or `<hostname> vtep`.
- * - `host`: `<hostname> <interface> <subnet>`, and so is a source. The address may change.
- * - `route`: `<vrf> <prefix>`. A source is a node that has a route for it, or `<hostname> path`.
- * - `discard`: `<vrf> <prefix>`. A source is a node on which a discard route for it is normal.
- * - `adjacency`: `<protocol> <hostname> <interface> <neighbor>`. The source is that node.
- * - `redundancy`: see `../analysis/redundancy.ts`. A source is a node whose paths to it share nothing.
- */
-const KINDS = ['router', 'host', 'route', 'discard', 'adjacency', 'redundancy'] as const
-export type DestinationKind = (typeof KINDS)[number]
-
-export const formatDestinationKey = (kind: DestinationKind, name: string): string => `${kind} ${name}`
-
-export function parseDestinationKey(key: string): { kind: DestinationKind; name: string } {
-  const split = key.indexOf(' ')
-  return { kind: key.slice(0, split) as DestinationKind, name: key.slice(split + 1) }
-}
-
-export const isRedundancyKey = (key: string): boolean => parseDestinationKey(key).kind === 'redundancy'
-
-/** Splits the name of a `route` or a `discard`. */
-export function parseRouteName(name: string): { vrf: string; prefix: string } {
-  const split = name.lastIndexOf(' ')
-  return { vrf: name.slice(0, split), prefix: name.slice(split + 1) }
-}
-
-/** Splits `<hostname> <interface> <subnet or neighbor>`. A polled device's interface may contain spaces. */
-export function parsePortName(name: string): [hostname: string, port: string, last: string] {
-  const [hostname = '', ...words] = name.split(' ')
-  return [hostname, words.slice(0, -1).join(' '), words.at(-1) ?? '']
-}
-
-export const getSourceHost = (name: string): string => name.split(' ', 1)[0]!
 
 /** What is expected of one destination. */
 export interface Expectation {
   /** Destinations with equal sources share one set. */
-  readonly sources: ReadonlySet<string>
+  readonly sources: ReadonlySet<BaselineSource>
   /** The nodes that the destination is on or behind. Decommissioning them all ends the expectation. */
   readonly origins: readonly string[]
+  /** The last address of a `host`, which tells a move from a loss. */
+  readonly address?: string | undefined
 }
 
-/** A `host` also has its last address among its origins, which tells a move from a loss. */
-export const toAddressOrigin = (ip: string): string => `@${ip}`
-export const isAddressOrigin = (origin: string): boolean => origin.startsWith('@')
-export const listOriginNodes = (origins: readonly string[]): string[] =>
-  origins.filter((origin) => !isAddressOrigin(origin))
+export type Expectations = ReadonlyMap<DestinationKey, Expectation>
 
 /** Some sources that no longer reach a destination or, for a `discard`, that newly discard it. */
-export type Loss = readonly [destinationKey: string, sources: Iterable<string>]
+export type Loss = readonly [key: DestinationKey, sources: Iterable<BaselineSource>]
 
 const FORMAT_VERSION = 1
 /** The bounds on what is remembered: the destinations, and the size of the stored rows. */
@@ -65,6 +38,8 @@ export const BASELINE_LIMITS = { destinations: 50_000, chars: 8 * 2 ** 20 }
 const MAX_DESTINATIONS_PER_ROW = 1000
 /** A row without destinations, whose sources are `Baseline.oldAgents`. */
 const OLD_AGENTS_KEY = 'old-agents'
+/** Precedes `Expectation.address`, which is stored among the origins. */
+const ADDRESS_MARK = '@'
 
 /** A row holds destinations that have the same sources, each as its key followed by its origins. */
 const rowSchema = z.object({
@@ -80,7 +55,7 @@ const parsedBaselines = new WeakMap<BaselineRows, Baseline>()
 /** What has worked, and so is expected to. It is immutable. */
 export class Baseline {
   readonly rows: BaselineRows
-  readonly expectations: ReadonlyMap<string, Expectation>
+  readonly expectations: Expectations
   /** The prefixes of the expected routes. */
   readonly prefixes: readonly string[]
   /** The nodes whose agents reported no rules during learning. Their filters are not reflected. */
@@ -89,22 +64,16 @@ export class Baseline {
   readonly isFull: boolean
   /** True if a row is corrupt, or from a later release. Such a baseline is never edited. */
   readonly isUnreadable: boolean
+  private byKind: Map<DestinationKind, [DestinationKey, Expectation][]> | undefined
 
   private constructor(rows: BaselineRows) {
     this.rows = rows
     const revision = parseJson(revisionSchema, rows.get(BASELINE_REVISION_KEY) ?? '{"version":1}')
     const groups = [...rows]
       .filter(([key]) => key !== BASELINE_REVISION_KEY)
-      .map(([, text]) => parseJson(rowSchema, text))
-    const expectations = new Map<string, Expectation>()
-    for (const group of groups) {
-      const sources = new Set(group?.sources)
-      for (const [key, ...origins] of group ? [...group.destinations, ...group.redundancy] : [])
-        expectations.set(key, { sources, origins })
-    }
-    this.expectations = expectations
-    const routes = [...expectations.keys()].map(parseDestinationKey).filter(({ kind }) => kind === 'route')
-    this.prefixes = routes.map(({ name }) => parseRouteName(name).prefix)
+      .map(([, text]) => parseRow(text))
+    this.expectations = new Map(groups.flatMap((group) => group ?? []))
+    this.prefixes = this.list('route').map(([{ prefix }]) => prefix)
     this.oldAgents = new Set(parseJson(rowSchema, rows.get(OLD_AGENTS_KEY) ?? '{}')?.sources)
     this.isFull = revision?.isFull === true
     this.isUnreadable = revision?.version !== FORMAT_VERSION || groups.includes(undefined)
@@ -115,36 +84,38 @@ export class Baseline {
     return parsedBaselines.get(rows)!
   }
 
-  getSources(kind: DestinationKind, name: string): ReadonlySet<string> {
-    return this.expectations.get(formatDestinationKey(kind, name))?.sources ?? NO_SOURCES
+  getSources(key: DestinationKey): ReadonlySet<BaselineSource> {
+    return this.expectations.get(key)?.sources ?? NO_SOURCES
+  }
+
+  /** Lists the expectations of one kind. */
+  list<K extends DestinationKind>(kind: K): readonly (readonly [DestinationKey<K>, Expectation])[] {
+    this.byKind ??= Map.groupBy(this.expectations, ([key]) => key.kind)
+    return (this.byKind.get(kind) ?? []) as [DestinationKey<K>, Expectation][]
   }
 
   /** Returns the expectations without the lost pairs, and with the new discard routes. */
-  accept(losses: readonly Loss[]): Map<string, Expectation> {
+  accept(losses: readonly Loss[]): Map<DestinationKey, Expectation> {
     const next = new Map(this.expectations)
     for (const [key, lost] of losses) {
-      const { sources = NO_SOURCES, origins = [] } = next.get(key) ?? {}
-      const isDiscard = parseDestinationKey(key).kind === 'discard'
-      next.set(key, { sources: sources[isDiscard ? 'union' : 'difference'](new Set(lost)), origins })
+      const expected: Expectation = next.get(key) ?? { sources: NO_SOURCES, origins: [] }
+      const sources = expected.sources[key.kind === 'discard' ? 'union' : 'difference'](new Set(lost))
+      next.set(key, { ...expected, sources })
     }
     return next
   }
 
   /** Returns the edit that gives a node another name; undefined if nothing is expected of it. */
   planRename(from: string, to: string): BaselineEdit | undefined {
-    const replaceHost = (name: string, position = 0) => {
-      const words = name.split(' ')
-      return words[position] === from ? words.with(position, to).join(' ') : name
-    }
-    const renameAll = (names: Iterable<string>) => new Set([...names].map((name) => replaceHost(name)))
-    const next = new Map<string, Expectation>()
+    const renameAll = <T extends BaselineSource>(sources: Iterable<T>) =>
+      new Set([...sources].map((source) => renameHost(source, from, to)))
+    const next = new Map<DestinationKey, Expectation>()
     for (const [shared, entries] of Map.groupBy(this.expectations, ([, { sources }]) => sources)) {
       const sources = renameAll(shared)
-      for (const [key, { origins }] of entries) {
-        const { kind } = parseDestinationKey(key)
-        const renamed =
-          kind === 'host' ? replaceHost(key, 1) : kind === 'adjacency' ? replaceHost(key, 2) : key
+      for (const [key, { origins, address }] of entries) {
+        const renamed = renameHost(key, from, to)
         next.set(renamed, {
+          address,
           sources: next.get(renamed)?.sources.union(sources) ?? sources,
           origins: [...renameAll(origins)].sort(),
         })
@@ -159,7 +130,7 @@ export class Baseline {
    * @param isLearning false for an acceptance, which must take effect whatever its size
    */
   planEdit(
-    expectations: ReadonlyMap<string, Expectation>,
+    expectations: Expectations,
     isLearning: boolean,
     oldAgents = this.oldAgents,
   ): BaselineEdit | undefined {
@@ -182,19 +153,23 @@ export class Baseline {
   }
 
   /** Returns the rows of all expectations, or else those of the stored and the most important new ones. */
-  private selectFitting(expectations: ReadonlyMap<string, Expectation>) {
+  private selectFitting(expectations: Expectations) {
     const fits = (rows: ReadonlyMap<string, string>) =>
       rows.values().reduce((sum, text) => sum + text.length, 0) <= BASELINE_LIMITS.chars
     const all = expectations.size <= BASELINE_LIMITS.destinations ? formatRows(expectations) : undefined
     if (all && fits(all)) return { rows: all, isFull: false }
     const sets = new SetAlgebra()
-    const kept = [...this.expectations].flatMap(([key, { sources, origins }]) => {
+    const kept = [...this.expectations].flatMap(([key, expected]) => {
       const next = expectations.get(key)?.sources
-      return next ? [[key, { sources: sets.apply('intersection', sources, next), origins }] as const] : []
+      return next
+        ? [[key, { ...expected, sources: sets.apply('intersection', expected.sources, next) }] as const]
+        : []
     })
     const added = [...expectations]
       .filter(([key]) => !this.expectations.has(key))
-      .sort(([a], [b]) => rankDestination(a) - rankDestination(b))
+      .map((entry) => ({ entry, rank: rankDestination(entry[0]) }))
+      .sort((a, b) => a.rank - b.rank)
+      .map(({ entry }) => entry)
     for (let count = Math.max(0, BASELINE_LIMITS.destinations - kept.length); ; count >>= 1) {
       const rows = formatRows(new Map([...kept, ...added.slice(0, count)]))
       if (count === 0 || fits(rows)) return { rows, isFull: true }
@@ -203,13 +178,12 @@ export class Baseline {
 }
 
 /** Discard routes come first, because one that is left out would seem new. Default routes are next. */
-function rankDestination(key: string): number {
-  const { kind, name } = parseDestinationKey(key)
-  if (kind === 'route' && name.endsWith('/0')) return 1
-  return { discard: 0, router: 2, host: 3, route: 4, adjacency: 5, redundancy: 6 }[kind]
+function rankDestination(key: DestinationKey): number {
+  if (key.kind === 'route' && parsePrefix(key.prefix)?.length === 0) return 1
+  return { discard: 0, router: 2, host: 3, route: 4, adjacency: 5, redundancy: 6 }[key.kind]
 }
 
-export const NO_SOURCES: ReadonlySet<string> = new Set()
+export const NO_SOURCES: ReadonlySet<never> = new Set()
 
 const digest = (text: string) => createHash('sha256').update(text).digest('hex').slice(0, 16)
 
@@ -221,8 +195,8 @@ const digest = (text: string) => createHash('sha256').update(text).digest('hex')
 export function formatLossId(subject: string, losses: readonly Loss[] = []): string {
   // Many destinations share one set of sources.
   const lines = [...Map.groupBy(losses, ([, sources]) => sources)].flatMap(([sources, shared]) => {
-    const names = digest([...sources].sort().join('\t'))
-    return shared.map(([key]) => `${key}\t${names}`)
+    const names = digest([...sources].map(formatSource).sort().join('\t'))
+    return shared.map(([key]) => `${key.text}\t${names}`)
   })
   return digest([subject, ...[...new Set(lines)].sort()].join('\n')).slice(0, 6)
 }
@@ -235,25 +209,44 @@ function parseJson<T>(schema: z.ZodType<T>, text: string): T | undefined {
   }
 }
 
+/** Returns undefined if any part of the row is malformed. */
+function parseRow(text: string): (readonly [DestinationKey, Expectation])[] | undefined {
+  const row = parseJson(rowSchema, text)
+  if (!row) return undefined
+  const sources = new Set(row.sources.map(parseStoredSource))
+  const entries = [...row.destinations, ...row.redundancy].map(([key, ...stored]) => {
+    const origins = stored.filter((origin) => !origin.startsWith(ADDRESS_MARK))
+    const address = stored.find((origin) => origin.startsWith(ADDRESS_MARK))?.slice(1)
+    return [parseStoredKey(key), { sources, origins, ...(address && { address }) }] as const
+  })
+  const isMalformed = sources.has(undefined) || entries.some(([key]) => !key)
+  return isMalformed ? undefined : (entries as (readonly [DestinationKey, Expectation])[])
+}
+
+const formatEntry = ([key, { origins, address }]: readonly [DestinationKey, Expectation]) => [
+  key.text,
+  ...(address ? [ADDRESS_MARK + address, ...origins].sort() : origins),
+]
+
 /** The nodes of a fabric mostly reach the same destinations, so 1,000 of them need about 50 rows. */
-function formatRows(expectations: ReadonlyMap<string, Expectation>): Map<string, string> {
-  const groups = new Map<string, (readonly string[])[]>()
+function formatRows(expectations: Expectations): Map<string, string> {
+  const groups = new Map<string, [DestinationKey, Expectation][]>()
   for (const [sources, entries] of Map.groupBy(expectations, ([, expectation]) => expectation.sources)) {
     if (sources.size === 0) continue
-    const text = JSON.stringify([...sources].sort())
-    groups.set(text, [...(groups.get(text) ?? []), ...entries.map(([key, { origins }]) => [key, ...origins])])
+    const text = JSON.stringify([...sources].map(formatSource).sort())
+    groups.set(text, [...(groups.get(text) ?? []), ...entries])
   }
   const rows = new Map<string, string>()
   for (const [sources, destinations] of groups) {
-    destinations.sort((a, b) => (a[0]! < b[0]! ? -1 : 1))
+    destinations.sort(([a], [b]) => (a.text < b.text ? -1 : 1))
     for (let i = 0; i < destinations.length; i += MAX_DESTINATIONS_PER_ROW) {
-      const part = Object.groupBy(destinations.slice(i, i + MAX_DESTINATIONS_PER_ROW), ([key]) =>
-        isRedundancyKey(key!) ? 'redundancy' : 'destinations',
-      )
-      rows.set(
-        `${digest(sources)} ${i}`,
-        `{"sources":${sources},${JSON.stringify({ destinations: [], ...part }).slice(1)}`,
-      )
+      const part: Record<string, string[][]> = { destinations: [] }
+      for (const entry of destinations.slice(i, i + MAX_DESTINATIONS_PER_ROW)) {
+        const field = entry[0].kind === 'redundancy' ? 'redundancy' : 'destinations'
+        part[field] ??= []
+        part[field].push(formatEntry(entry))
+      }
+      rows.set(`${digest(sources)} ${i}`, `{"sources":${sources},${JSON.stringify(part).slice(1)}`)
     }
   }
   return rows

@@ -50,7 +50,7 @@ export class RouteHoldings {
   private tables: (RoutingTables | undefined)[] = []
   /** By VRF, in the order of `tables`. */
   private readonly finders = new Map<string, (RouteFinder | undefined)[]>()
-  private names = new SourceNames([])
+  private names = new SourceNames<string>([])
   /** By VRF: each prefix that a node has learned, and the default routes. */
   private readonly candidates = new Map<string, Set<RoutePrefix>>()
   private readonly holdings = new Map<string, Map<RoutePrefix, RouteHolding>>()

@@ -2,13 +2,8 @@ import type { RoutePrefix } from '../forwarding/route-registry.ts'
 import { findSubnetOwners } from '../graph/endpoints.ts'
 import type { NetworkPaths } from '../graph/path-model.ts'
 import type { NetworkState } from '../state/network-state.ts'
-import {
-  type Baseline,
-  type Expectation,
-  formatDestinationKey,
-  parseDestinationKey,
-  parseRouteName,
-} from './baseline.ts'
+import type { Baseline, Expectation } from './baseline.ts'
+import { type DestinationKey, toDiscardKey, toRouteKey } from './baseline-keys.ts'
 import { isAbandoned } from './baseline-learner.ts'
 import { type PrefixFate, PrefixWalker } from './prefix-walker.ts'
 import { getFirstAddress, RouteHoldings, type VrfPrefix } from './route-holdings.ts'
@@ -16,14 +11,14 @@ import { SetAlgebra } from './set-algebra.ts'
 
 /** An expected prefix, and the nodes on which it no longer works. */
 export interface ExpectedRoute extends VrfPrefix, Expectation {
-  readonly key: string
+  readonly key: DestinationKey
   /** Only nodes with current data. */
   readonly missing: ReadonlyMap<Exclude<PrefixFate, 'routed'>, readonly string[]>
 }
 
 /** A route that discards a part of a prefix that its node is expected to forward. */
 export interface NewDiscard extends VrfPrefix {
-  readonly key: string
+  readonly key: DestinationKey
   readonly hostname: string
   readonly within: string
 }
@@ -37,14 +32,15 @@ export function compareExpectedRoutes(
   const { network } = paths
   const [holdings, sets] = [RouteHoldings.of(snapshot, network), new SetAlgebra()]
   const owners = findSubnetOwners(snapshot)
-  return [...baseline.expectations].flatMap(([key, expected]) => {
-    const { kind, name } = parseDestinationKey(key)
-    const { vrf, prefix: text } = parseRouteName(name)
-    const prefix = kind === 'route' ? network.routes.registry.register(text) : undefined
+  return baseline.list('route').flatMap(([key, expected]) => {
+    const [{ vrf }, prefix] = [key, network.routes.registry.register(key.prefix)]
     if (!prefix || isAbandoned(key, expected, (hostname) => snapshot.hasAgent(hostname))) return []
     const others = [...sets.apply('difference', expected.sources, holdings.get(vrf, prefix).holders)]
     const known = others.filter(
-      (hostname) => snapshot.hasAgent(hostname) && !network.findRoutingBlocker('', hostname),
+      (hostname): hostname is string =>
+        typeof hostname === 'string' &&
+        snapshot.hasAgent(hostname) &&
+        !network.findRoutingBlocker('', hostname),
     )
     const walker = known.length > 0 ? new PrefixWalker(paths, prefix, owners.has(prefix.text)) : undefined
     const missing = Map.groupBy(known, (hostname) => walker!.follow({ hostname, vrf }))
@@ -68,22 +64,23 @@ export function listNewDiscards(
   for (const text of baseline.prefixes) registry.register(text)
   return snapshot.hostnames.flatMap((hostname) =>
     holdings.listLastingDiscards(hostname).flatMap(({ vrf, prefix }) => {
-      const isExpected = (kind: 'discard' | 'route', { text }: RoutePrefix) =>
-        baseline.getSources(kind, `${vrf} ${text}`).has(hostname)
+      const isExpected = (toKey: typeof toRouteKey | typeof toDiscardKey, { text }: RoutePrefix) =>
+        baseline.getSources(toKey(vrf, text)).has(hostname)
       const outer = registry
         .listCovering(getFirstAddress(prefix))
         .find(
           (other) =>
-            other.length <= prefix.length && (isExpected('discard', other) || isExpected('route', other)),
+            other.length <= prefix.length &&
+            (isExpected(toDiscardKey, other) || isExpected(toRouteKey, other)),
         )
       // A discard route for an expected prefix itself is the loss of that prefix.
-      if (!outer || outer === prefix || isExpected('discard', outer)) return []
+      if (!outer || outer === prefix || isExpected(toDiscardKey, outer)) return []
       // A node that announces an aggregate, or a block of pod addresses, discards the unused rest of it.
       const isAggregate =
         prefix.length >= MIN_AGGREGATE_LENGTHS[prefix.version] &&
         (outer.length === 0 || holdings.get(vrf, prefix).isLearned) &&
         network.getRoutes(hostname)!.hasRouteWithin(vrf, prefix)
-      const key = formatDestinationKey('discard', `${vrf} ${prefix.text}`)
+      const key = toDiscardKey(vrf, prefix.text)
       return isAggregate ? [] : { key, vrf, prefix, hostname, within: outer.text }
     }),
   )

@@ -3,11 +3,12 @@ import type { RoutePrefix } from '../forwarding/route-registry.ts'
 import { findSubnetOwners } from '../graph/endpoints.ts'
 import type { NetworkPaths } from '../graph/path-model.ts'
 import type { NetworkState } from '../state/network-state.ts'
-import { type Baseline, formatDestinationKey } from './baseline.ts'
-import type { Observation } from './baseline-learner.ts'
+import type { Baseline } from './baseline.ts'
+import { type BaselineSource, toDiscardKey, toPathSource, toRouteKey } from './baseline-keys.ts'
+import type { Observations } from './baseline-learner.ts'
 import { RouteHoldings, type VrfPrefix } from './route-holdings.ts'
 import { listNewDiscards } from './route-losses.ts'
-import { RoutePathFollower, toPathSource } from './route-paths.ts'
+import { RoutePathFollower } from './route-paths.ts'
 import { SetAlgebra } from './set-algebra.ts'
 
 /** A VRF with more prefixes from outside has an Internet table, or a part of one. Those come and go. */
@@ -21,7 +22,7 @@ export function observeRoutes(
   snapshot: NetworkState,
   paths: NetworkPaths,
   baseline: Baseline,
-  observations: Map<string, Observation>,
+  observations: Observations,
 ): void {
   const { network, endpoints } = paths
   const [holdings, sets] = [RouteHoldings.of(snapshot, network), new SetAlgebra()]
@@ -30,14 +31,14 @@ export function observeRoutes(
   const discards = snapshot.hostnames.flatMap((hostname) =>
     holdings
       .listLastingDiscards(hostname)
-      .map((discard) => ({ ...discard, hostname, name: `${discard.vrf} ${discard.prefix.text}` })),
+      .map((discard) => ({ ...discard, hostname, key: toDiscardKey(discard.vrf, discard.prefix.text) })),
   )
   const blocks = new Set(
-    discards.filter((one) => isPodBlock(one, network.getRoutes(one.hostname)!)).map(({ name }) => name),
+    discards.filter((one) => isPodBlock(one, network.getRoutes(one.hostname)!)).map(({ key }) => key.name),
   )
   // The routes of a host follow its leases.
   const routers = endpoints.routerNames.union(holdings.learners)
-  const pathSources = new Map<ReadonlySet<string>, ReadonlySet<string>>()
+  const pathSources = new Map<ReadonlySet<string>, ReadonlySet<BaselineSource>>()
   const toPathSources = (hostnames: ReadonlySet<string>) =>
     pathSources.get(hostnames) ??
     pathSources.set(hostnames, new Set(hostnames.values().map(toPathSource))).get(hostnames)!
@@ -49,11 +50,11 @@ export function observeRoutes(
       return !outside.filter(isLearned).drop(MAX_OUTSIDE_PREFIXES).next().done
     })
     for (const prefix of candidates) {
-      const name = `${vrf} ${prefix.text}`
       const isExcluded = isOutside(prefix)
         ? isTooMany[Number(prefix.version === 6)]
         : prefix.isHost && !owners.has(prefix.text)
-      if (isExcluded || blocks.has(name) || (prefix.length > 0 && !isLearned(prefix))) continue
+      if (isExcluded || blocks.has(`${vrf} ${prefix.text}`) || (prefix.length > 0 && !isLearned(prefix)))
+        continue
       const all = sets.apply('intersection', holdings.get(vrf, prefix).holders, routers)
       // A server that gives up an anycast address need not reach it.
       const isAnycast = prefix.isHost && owners.get(prefix.text)!.length > 1
@@ -66,15 +67,15 @@ export function observeRoutes(
         const attached = (owners.get(prefix.text) ?? []).filter((hostname) => all.has(hostname))
         return attached.length > 0 ? attached : holdings.findExits(network, { vrf, prefix })
       }
-      observations.set(formatDestinationKey('route', name), { working, findOrigins })
+      observations.set(toRouteKey(vrf, prefix.text), { working, findOrigins })
     }
   }
   const losses = new Set(
-    listNewDiscards(snapshot, paths, baseline).map(({ key, hostname }) => `${key} ${hostname}`),
+    listNewDiscards(snapshot, paths, baseline).map(({ key, hostname }) => `${key.text} ${hostname}`),
   )
-  const normal = discards
-    .map(({ hostname, name }) => ({ hostname, key: formatDestinationKey('discard', name) }))
-    .filter(({ hostname, key }) => routers.has(hostname) && !losses.has(`${key} ${hostname}`))
+  const normal = discards.filter(
+    ({ hostname, key }) => routers.has(hostname) && !losses.has(`${key.text} ${hostname}`),
+  )
   for (const [key, nodes] of Map.groupBy(normal, (discard) => discard.key))
     observations.set(key, { working: new Set(nodes.map(({ hostname }) => hostname)), findOrigins: () => [] })
 }

@@ -10,6 +10,7 @@ import type { PathSolver } from '../graph/path-solver.ts'
 import { SourceNames, SourceSet } from '../graph/source-set.ts'
 import { memoizeByHost } from '../state/host-memo.ts'
 import type { NetworkState } from '../state/network-state.ts'
+import { type BaselineSource, toPathSource } from './baseline-keys.ts'
 import { findExactRoute, getFirstAddress, type VrfPrefix } from './route-holdings.ts'
 
 /** In a larger network, only the default routes are followed: each pair of VTEPs would be a path. */
@@ -18,9 +19,6 @@ const MAX_NODES_FOR_ALL_PREFIXES = 100
 const OUTSIDE_ADDRESSES = { 4: '198.51.100.1', 6: '2001:db8::1' }
 /** One address stands for a prefix, so the drops that may concern only that address do not count. */
 const FAILING_CODES: readonly string[] = ['routing-loop', 'rule-discards']
-
-/** Names a router in the baseline of a prefix as one whose route also leads somewhere. */
-export const toPathSource = (hostname: string): string => `${hostname} path`
 
 export const followsAllPrefixes = ({ hostCount }: NetworkState): boolean =>
   hostCount <= MAX_NODES_FOR_ALL_PREFIXES
@@ -45,7 +43,10 @@ interface PathFailure {
 export class RoutePathFollower {
   private readonly snapshot: NetworkState
   private readonly paths: NetworkPaths
-  private readonly solvers = new Map<string, { readonly solver: PathSolver; readonly names: SourceNames }>()
+  private readonly solvers = new Map<
+    string,
+    { readonly solver: PathSolver; readonly names: SourceNames<BaselineSource> }
+  >()
 
   constructor(snapshot: NetworkState, paths: NetworkPaths) {
     this.snapshot = snapshot
@@ -53,7 +54,9 @@ export class RoutePathFollower {
   }
 
   /** @returns the failures, and the path sources of the other routers; undefined if it is not followed */
-  follow(route: VrfPrefix): { working: ReadonlySet<string>; failures: readonly PathFailure[] } | undefined {
+  follow(
+    route: VrfPrefix,
+  ): { working: ReadonlySet<BaselineSource>; failures: readonly PathFailure[] } | undefined {
     const { vrf, prefix } = route
     if (prefix.isHost || (prefix.length > 0 && !followsAllPrefixes(this.snapshot))) return undefined
     const { solver, names } = this.getSolver(vrf, prefix.version)

@@ -4,16 +4,16 @@ type SetOperation = 'union' | 'intersection' | 'difference'
 export class SetAlgebra {
   private readonly results = new Map<
     object,
-    Map<object, Partial<Record<SetOperation, ReadonlySet<string>>>>
+    Map<object, Partial<Record<SetOperation, ReadonlySet<unknown>>>>
   >()
 
-  apply(operation: SetOperation, a: ReadonlySet<string>, b: ReadonlySet<string>): ReadonlySet<string> {
+  apply<T>(operation: SetOperation, a: ReadonlySet<T>, b: ReadonlySet<T>): ReadonlySet<T> {
     const byOther = this.results.get(a) ?? this.results.set(a, new Map()).get(a)!
     const results = byOther.get(b) ?? byOther.set(b, {}).get(b)!
     if (!results[operation]) {
       const result = a[operation](b)
       results[operation] = result.size === a.size ? a : result
     }
-    return results[operation]
+    return results[operation] as ReadonlySet<T>
   }
 }

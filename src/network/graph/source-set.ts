@@ -68,13 +68,13 @@ export class SourceSet {
 }
 
 /** Converts between the sets of one solver and sets of names. Equal sets share one object. */
-export class SourceNames {
-  private readonly names: readonly (string | undefined)[]
-  private readonly byKey = new Map<string, ReadonlySet<string>>()
+export class SourceNames<T = string> {
+  private readonly names: readonly (T | undefined)[]
+  private readonly byKey = new Map<string, ReadonlySet<T>>()
   private readonly byNames = new WeakMap<object, SourceSet>()
 
   /** @param names undefined for a source that has no lasting name */
-  constructor(names: readonly (string | undefined)[]) {
+  constructor(names: readonly (T | undefined)[]) {
     this.names = names
   }
 
@@ -82,15 +82,15 @@ export class SourceNames {
     return this.byKey.size
   }
 
-  toNames(sources: SourceSet): ReadonlySet<string> {
+  toNames(sources: SourceSet): ReadonlySet<T> {
     const { key } = sources
     if (!this.byKey.has(key))
-      this.byKey.set(key, new Set(this.names.filter((name, i): name is string => !!name && sources.has(i))))
+      this.byKey.set(key, new Set(this.names.filter((name, i): name is T => !!name && sources.has(i))))
     return this.byKey.get(key)!
   }
 
   /** The caller must not change the result. */
-  toSources(names: ReadonlySet<string>): SourceSet {
+  toSources(names: ReadonlySet<unknown>): SourceSet {
     if (!this.byNames.has(names))
       this.byNames.set(
         names,

@@ -1,13 +1,8 @@
 import { toCheckName } from '../../contracts/queries/check-specs.ts'
 import { builtinQueries } from '../../contracts/queries/specs.ts'
 import { ADJACENCY_TABLES } from '../../network/expectations/adjacencies.ts'
-import {
-  Baseline,
-  getSourceHost,
-  listOriginNodes,
-  parseDestinationKey,
-  parseRouteName,
-} from '../../network/expectations/baseline.ts'
+import { Baseline } from '../../network/expectations/baseline.ts'
+import { getSourceHost } from '../../network/expectations/baseline-keys.ts'
 import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
 import { NetworkModel } from '../../network/state/network-model.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
@@ -122,15 +117,14 @@ function listExpected({ expectations }: Baseline, selected: ReadonlySet<string>)
     const isSelected = (names: readonly string[]) => names.some((name) => selected.has(name))
     const [hasSelected, detail] = [isSelected(hostnames), formatShortList(hostnames)]
     return entries.flatMap(([key, { origins }]) => {
-      const { kind, name } = parseDestinationKey(key)
+      const { kind } = key
       if (kind === 'redundancy') return []
-      const { vrf, prefix } =
-        kind === 'route' || kind === 'discard' ? parseRouteName(name) : { vrf: null, prefix: name }
+      const { vrf, prefix } = 'prefix' in key ? key : { vrf: null, prefix: key.name }
       const record = {
         kind: KIND_TITLES[kind],
         destination: prefix,
         vrf,
-        origins: listOriginNodes(origins),
+        origins,
         sources: kind === 'route' ? hostnames.length : sources.size,
         detail,
       }

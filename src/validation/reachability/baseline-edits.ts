@@ -1,21 +1,17 @@
 import type { BaselineEdit, BaselineEditReply } from '../../contracts/protocol/baseline.ts'
 import { findRedundancy, observeRedundancy } from '../../network/analysis/redundancy.ts'
 import { observeAdjacencies } from '../../network/expectations/adjacencies.ts'
-import {
-  Baseline,
-  formatDestinationKey,
-  isRedundancyKey,
-  type Loss,
-  parseDestinationKey,
-} from '../../network/expectations/baseline.ts'
+import { Baseline, type Loss } from '../../network/expectations/baseline.ts'
+import { toRouteKey } from '../../network/expectations/baseline-keys.ts'
 import {
   BaselineLearner,
   type NetworkObservation,
-  type Observation,
+  type Observations,
 } from '../../network/expectations/baseline-learner.ts'
 import { listMissingHosts } from '../../network/expectations/missing-hosts.ts'
 import { observeRoutes } from '../../network/expectations/route-observer.ts'
 import { ROUTING_TABLES } from '../../network/forwarding/network-tables.ts'
+import { getIpVersion } from '../../network/forwarding/packet.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { vxlanTable } from '../../tables/l2/vxlan.ts'
@@ -32,7 +28,7 @@ const DEFINING_TABLES = [...ROUTING_TABLES, ...ROUTING_PROTOCOL_TABLES, addressT
 
 /** Returns what works now; undefined if the network could not be evaluated in full. */
 function observeNetwork(snapshot: NetworkState): NetworkObservation | undefined {
-  const observations = new Map<string, Observation>()
+  const observations: Observations = new Map()
   const mislearned: Loss[] = []
   if (!evaluatePairs(snapshot, { observations, mislearned })?.isComplete) return undefined
   const [paths, baseline] = [findPaths(snapshot), Baseline.of(snapshot.baseline)]
@@ -99,11 +95,11 @@ export function planAcceptance(
   const baseline = Baseline.of(snapshot.baseline)
   const losses = chosen.flatMap((finding) => finding.listLosses!())
   // A node that does not reach a loopback has usually lost the route to it as well.
-  const routes = losses.flatMap(([key, sources]): Loss[] => {
-    const { kind, name } = parseDestinationKey(key)
-    const route = formatDestinationKey('route', `default ${name}/${name.includes(':') ? 128 : 32}`)
-    return kind === 'router' ? [[route, sources]] : []
-  })
+  const routes = losses.flatMap(([key, sources]): Loss[] =>
+    key.kind === 'router'
+      ? [[toRouteKey('default', `${key.ip}/${getIpVersion(key.ip) === 6 ? 128 : 32}`), sources]]
+      : [],
+  )
   const edit = baseline.planEdit(baseline.accept([...losses, ...routes]), false)
   const accepted = chosen.map(({ about, hostname, reason }) => ({ id: about.lossId!, hostname, reason }))
   return toReply(snapshot, edit, edit ? accepted : [])
@@ -120,6 +116,6 @@ function toReply(
     ...(edit && { edit }),
     ...(isUnreadable && { problem: 'it is corrupt, or from a later release of netq' }),
     accepted,
-    destinations: [...expectations.keys()].filter((key) => !isRedundancyKey(key)).length,
+    destinations: [...expectations.keys()].filter(({ kind }) => kind !== 'redundancy').length,
   }
 }

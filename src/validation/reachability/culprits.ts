@@ -1,4 +1,5 @@
 import { formatLossId, type Loss } from '../../network/expectations/baseline.ts'
+import type { BaselineSource, DestinationKey } from '../../network/expectations/baseline-keys.ts'
 import type { LagJudge } from '../../network/forwarding/lag-judge.ts'
 import type { PathStop } from '../../network/forwarding/path.ts'
 import { toUnknown, untraceableReasons } from '../../network/forwarding/path-outcomes.ts'
@@ -23,8 +24,8 @@ import {
 
 /** The sources that the baseline has for a destination. */
 export interface PairMemory {
-  readonly key: string
-  readonly names: SourceNames
+  readonly key: DestinationKey
+  readonly names: SourceNames<BaselineSource>
   readonly remembered: SourceSet
 }
 
@@ -86,13 +87,15 @@ export class CulpritTally {
    */
   createEvaluator(selected: ReadonlySet<string>): (hostname: string) => HostTestOutcome {
     const isUnadvertised = this.createWithdrawalTest()
-    const groups = Map.groupBy(this.flows, (flow) =>
-      isUnadvertised(flow)
-        ? `${this.findUnrouted(flow).hostname}\tunadvertised`
-        : `${this.findCulprit(flow.end)}\t${flow.end.stop.reason.code}`,
-    )
-    const findings = [...groups].flatMap(([key, flows]) => {
-      const [culprit = '', code] = key.split('\t')
+    const blamed = this.flows.map((flow) => {
+      const [culprit, code] = isUnadvertised(flow)
+        ? [this.findUnrouted(flow).hostname, 'unadvertised']
+        : [this.findCulprit(flow.end), flow.end.stop.reason.code]
+      return { flow, culprit, code }
+    })
+    const groups = Map.groupBy(blamed, ({ culprit, code }) => `${culprit}\t${code}`)
+    const findings = [...groups].flatMap(([key, group]) => {
+      const [{ culprit, code }, flows] = [group[0]!, group.map(({ flow }) => flow)]
       const hostname = selected.has(culprit) ? culprit : findAffectedHost(flows, selected)
       if (hostname === undefined) return []
       const describe = (some: readonly FailedFlow[]) => {

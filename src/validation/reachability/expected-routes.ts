@@ -1,4 +1,5 @@
 import { Baseline, formatLossId, type Loss } from '../../network/expectations/baseline.ts'
+import { toPathSource, toRouterKey } from '../../network/expectations/baseline-keys.ts'
 import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
 import { getFirstAddress, type VrfPrefix } from '../../network/expectations/route-holdings.ts'
 import {
@@ -7,7 +8,7 @@ import {
   listNewDiscards,
   type NewDiscard,
 } from '../../network/expectations/route-losses.ts'
-import { getExampleAddress, RoutePathFollower, toPathSource } from '../../network/expectations/route-paths.ts'
+import { getExampleAddress, RoutePathFollower } from '../../network/expectations/route-paths.ts'
 import type { LagJudge } from '../../network/forwarding/lag-judge.ts'
 import { ROUTING_TABLES } from '../../network/forwarding/network-tables.ts'
 import { findEndpoints, hasTooManyRoutes } from '../../network/graph/endpoints.ts'
@@ -90,7 +91,7 @@ function listProblems(
   // `Forwarding Paths` follows the pairs with a loopback, and knows better where they fail.
   const ip = getFirstAddress(prefix)
   const paired =
-    prefix.isHost && loopbacks.has(`${vrf} ${ip}`) ? baseline.getSources('router', ip) : undefined
+    prefix.isHost && loopbacks.has(`${vrf} ${ip}`) ? baseline.getSources(toRouterKey(ip)) : undefined
   const listNodes = (...fates: ('lost' | 'default' | 'unknown')[]) =>
     fates.flatMap((fate) => missing.get(fate) ?? []).sort(naturalCompare)
   const lost = listNodes('lost', 'default').filter(
@@ -152,7 +153,7 @@ function groupProblems(
     [culprit, ...nodes].find((name) => selected.has(name))
   // Default routes first.
   const sorted = problems.toSorted(
-    (a, b) => a.prefix.length - b.prefix.length || naturalCompare(a.key, b.key),
+    (a, b) => a.prefix.length - b.prefix.length || naturalCompare(a.key.text, b.key.text),
   )
   const toFindings = (all: readonly RouteProblem[]) =>
     [...Map.groupBy(all, ({ code }) => code).values()].flatMap((group) => {
@@ -186,7 +187,7 @@ function toRouteFinding(problems: readonly RouteProblem[]): TestFinding {
   }
   if (code === 'unknown') return { verdict: 'unknown', about, ...finding, ...(isPending && { isPending }) }
   // The ID covers the prefixes and nodes, so that it cannot accept a loss that the operator has not seen.
-  const lossId = formatLossId(`${code} ${problems.map((problem) => `${problem.key} ${problem.nodes}`)}`)
+  const lossId = formatLossId(`${code} ${problems.map((problem) => `${problem.key.text} ${problem.nodes}`)}`)
   const toSources = (hostname: string) =>
     code === 'discarded'
       ? hostname

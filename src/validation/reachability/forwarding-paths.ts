@@ -1,4 +1,5 @@
-import { Baseline, formatLossId, getSourceHost, type Loss } from '../../network/expectations/baseline.ts'
+import { Baseline, formatLossId, type Loss } from '../../network/expectations/baseline.ts'
+import { getSourceHost } from '../../network/expectations/baseline-keys.ts'
 import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
 import { listMissingHosts, type MissingHost } from '../../network/expectations/missing-hosts.ts'
 import { toUnknown, untraceableReasons } from '../../network/forwarding/path-outcomes.ts'
@@ -49,7 +50,7 @@ function toMissingHostFinding({ key, hostname, interface: port, ip, sources }: M
     reason: `${title}, and has no other`,
     pathStop: { code: 'no-address' },
     listLosses: () => losses,
-    listParts: () => [{ subject: key, interface: port, diagnosis }],
+    listParts: () => [{ subject: key.text, interface: port, diagnosis }],
   }
 }
 

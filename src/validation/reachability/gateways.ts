@@ -1,3 +1,4 @@
+import { type DestinationKey, toHostKey } from '../../network/expectations/baseline-keys.ts'
 import { getIpVersion } from '../../network/forwarding/packet.ts'
 import { toDrop } from '../../network/forwarding/path-outcomes.ts'
 import type { FlowEndpoint, HostEndpoint } from '../../network/graph/endpoints.ts'
@@ -17,9 +18,8 @@ export interface AttachedHost extends HostEndpoint {
   readonly tenant: string | undefined
 }
 
-/** Names a host endpoint in the baseline. Its address is left out, because a lease may change it. */
-export const formatHostName = (host: HostEndpoint): string =>
-  `${host.hostname} ${host.interface} ${host.subnetText}`
+export const toEndpointKey = (host: HostEndpoint): DestinationKey<'host'> =>
+  toHostKey(host.hostname, host.interface, host.subnetText)
 
 /**
  * Checks the path from each host to its gateways. A gateway without an agent, as on most management networks,
@@ -45,7 +45,7 @@ export function evaluateGateways(context: PairContext, hosts: readonly HostEndpo
     const isCabled = network.cabling
       .listPeersBelow(host)
       .some(({ hostname }) => network.resolveHost(hostname))
-    const hasWorked = context.baseline.getSources('host', formatHostName(host)).size > 0
+    const hasWorked = context.baseline.getSources(toEndpointKey(host)).size > 0
     return tenant !== undefined || isCabled || hasWorked ? { ...host, gateways, tenant } : []
   })
 }

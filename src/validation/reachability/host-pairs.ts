@@ -1,11 +1,11 @@
-import { formatDestinationKey, toAddressOrigin } from '../../network/expectations/baseline.ts'
+import type { BaselineSource } from '../../network/expectations/baseline-keys.ts'
 import type { PathStop } from '../../network/forwarding/path.ts'
 import { isFilterDrop } from '../../network/forwarding/path-outcomes.ts'
 import type { FlowEndpoint } from '../../network/graph/endpoints.ts'
 import { collectDelivered } from '../../network/graph/flow-solver.ts'
 import { SourceNames, SourceSet } from '../../network/graph/source-set.ts'
 import { isLinkLocal } from '../../text/net/ip.ts'
-import { type AttachedHost, formatHostName } from './gateways.ts'
+import { type AttachedHost, toEndpointKey } from './gateways.ts'
 import { judgeFlow, type PairContext } from './pair-context.ts'
 import { judgeUnansweredPairs, type SolvedHost } from './unanswered-pairs.ts'
 
@@ -39,7 +39,7 @@ export function evaluateHostPairs(
   ]
   const indexes = new Map(sources.map((source, i) => [toKey(source), i]))
   const solver = context.createSolver(sources, version)
-  const names = new SourceNames(sources.map((_, i) => hosts[i] && formatHostName(hosts[i])))
+  const names = new SourceNames<BaselineSource>(sources.map((_, i) => hosts[i] && toEndpointKey(hosts[i])))
   const tenantBySubnet = new Map(
     hosts.flatMap(({ subnetText, tenant }) => (tenant ? [[subnetText, tenant] as const] : [])),
   )
@@ -57,11 +57,11 @@ export function evaluateHostPairs(
   const solved: (SolvedHost | undefined)[] = hosts.map(() => undefined)
   for (const [index, host] of hosts.entries()) {
     if (!context.hasTimeFor(host)) continue
-    const [name, own, stray] = [formatHostName(host), findOwn(host), strays.get(host.subnetText)!]
+    const [key, own, stray] = [toEndpointKey(host), findOwn(host), strays.get(host.subnetText)!]
     const local = findSubnet(host).subtract(own)
     for (const gateway of host.gateways) if (!isLinkLocal(gateway.ip)) local.add(indexes.get(toKey(gateway))!)
-    const remembered = names.toSources(context.baseline.getSources('host', name)).subtract(own)
-    const memory = { key: formatDestinationKey('host', name), names, remembered }
+    const remembered = names.toSources(context.baseline.getSources(key)).subtract(own)
+    const memory = { key, names, remembered }
     const related = host.tenant === undefined ? findSubnet(host) : findTenant(host)
     const attempted = related.subtract(own).addAll(local).addAll(remembered)
     const outcome = solver.solve(host.ip, attempted)
@@ -85,7 +85,8 @@ export function evaluateHostPairs(
     context.tally.countPairs(host.hostname, checked.size)
     context.observations?.set(memory.key, {
       working: names.toNames(working),
-      findOrigins: () => [host.hostname, toAddressOrigin(host.ip)],
+      findOrigins: () => [host.hostname],
+      address: host.ip,
     })
   }
   judgeUnansweredPairs(context, sources, solved)

@@ -50,13 +50,13 @@ export function createLostAdjacencyTest(
 function toFinding(group: readonly ExpectedAdjacency[], about: TestFinding['about']): TestFinding {
   const { hostname, id, peer } = group[0]!
   const protocols = group.map(({ protocol }) => protocol).sort()
-  const keys = group.map(({ key }) => key).sort()
+  const keys = group.map(({ key }) => key.text).sort()
   return {
     verdict: 'failed',
     about: { ...about, lossId: formatLossId(keys.join()) },
     reason: `lost the ${protocols.join(' and ')} neighbor ${peer ? `${peer} (${id})` : id} while the link is up`,
     ...(peer !== undefined && { peer }),
-    listLosses: () => keys.map((key) => [key, [hostname]]),
+    listLosses: () => group.map(({ key }) => [key, [hostname]]),
   }
 }
 

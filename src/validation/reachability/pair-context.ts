@@ -1,5 +1,5 @@
 import type { Baseline, Loss } from '../../network/expectations/baseline.ts'
-import type { Observation } from '../../network/expectations/baseline-learner.ts'
+import type { Observations } from '../../network/expectations/baseline-learner.ts'
 import { isFilterDrop } from '../../network/forwarding/path-outcomes.ts'
 import type { FlowEndpoint } from '../../network/graph/endpoints.ts'
 import type { NetworkPaths } from '../../network/graph/path-model.ts'
@@ -13,8 +13,8 @@ export interface PairContext extends NetworkPaths {
   readonly snapshot: NetworkState
   readonly baseline: Baseline
   readonly tally: CulpritTally
-  /** If set, it receives what works, by destination key. */
-  readonly observations?: Map<string, Observation> | undefined
+  /** If set, it receives what works. */
+  readonly observations?: Observations | undefined
   /** If set, it receives the dropped pairs that are no failure. */
   readonly neverWorked?: CulpritTally | undefined
   /** If set, it receives the pairs of the baseline that the first rules of an upgraded agent drop. */

@@ -1,3 +1,4 @@
+import type { DestinationKey } from '../../network/expectations/baseline-keys.ts'
 import { getFirstAddress, type VrfPrefix } from '../../network/expectations/route-holdings.ts'
 import type { PathStop } from '../../network/forwarding/path.ts'
 import { toDrop } from '../../network/forwarding/path-outcomes.ts'
@@ -11,7 +12,7 @@ import { diagnoseDrop, getFact, groupIntoParts, isGap, listDistinct } from './st
 
 /** What is wrong with one prefix. */
 export interface RouteProblem extends VrfPrefix {
-  readonly key: string
+  readonly key: DestinationKey
   readonly code: 'lost' | 'astray' | 'discarded' | 'unknown'
   readonly culprit: string
   readonly nodes: readonly string[]

@@ -1,5 +1,5 @@
 import { isRecent } from '../../contracts/protocol/recency.ts'
-import { formatDestinationKey } from '../../network/expectations/baseline.ts'
+import { toRouterKey, toVtepSource } from '../../network/expectations/baseline-keys.ts'
 import { getIpVersion, VXLAN_UDP_PORT } from '../../network/forwarding/packet.ts'
 import { isFilterDrop } from '../../network/forwarding/path-outcomes.ts'
 import { listRouterSources, type RouterEndpoint } from '../../network/graph/endpoints.ts'
@@ -34,7 +34,7 @@ export function evaluateRouterPairs(context: PairContext, version: 4 | 6): void 
   const sources = listRouterSources(context.endpoints, version)
   const solver = context.createSolver(sources, version)
   const names = new SourceNames(
-    sources.map(({ hostname, isPrimary }) => (isPrimary ? hostname : `${hostname} vtep`)),
+    sources.map(({ hostname, isPrimary }) => (isPrimary ? hostname : toVtepSource(hostname))),
   )
   const indexesByHost = Map.groupBy(sources.keys(), (i) => sources[i]!.hostname)
   const isConverging = createConvergenceTest(snapshot)
@@ -54,8 +54,9 @@ export function evaluateRouterPairs(context: PairContext, version: 4 | 6): void 
     const own = solver.createSet()
     for (const { hostname } of owners) for (const i of indexesByHost.get(hostname) ?? []) own.add(i)
     const tunnelPeers = findTunnelPeers(owners).subtract(own)
-    const remembered = names.toSources(baseline.getSources('router', ip)).subtract(own)
-    const memory = { key: formatDestinationKey('router', ip), names, remembered }
+    const key = toRouterKey(ip)
+    const remembered = names.toSources(baseline.getSources(key)).subtract(own)
+    const memory = { key, names, remembered }
     const report = ({ ends }: FlowOutcome, certain: SourceSet, offered: SourceSet, learned?: PairMemory) => {
       for (const [{ hostname, stop }, ended] of ends) {
         if (!stop) continue

@@ -1,5 +1,6 @@
 import type { Diagnosis } from '../../contracts/alerts/diagnosis.ts'
 import { Baseline } from '../../network/expectations/baseline.ts'
+import { toDiscardKey, toRouteKey } from '../../network/expectations/baseline-keys.ts'
 import type { PathStop } from '../../network/forwarding/path.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import type { FindingPart } from '../engine/types.ts'
@@ -24,12 +25,14 @@ export const isMissingRoute = (stop: PathStop): boolean =>
 export function isGap(stop: PathStop, { baseline }: NetworkState): boolean {
   if (isMissingRoute(stop) || GAP_CODES.includes(stop.reason.code)) return true
   const prefix = getFact(stop, 'prefix')
-  const isLearnedAs = (kind: 'discard' | 'route') =>
+  const isLearnedAs = (toKey: typeof toRouteKey | typeof toDiscardKey) =>
     Baseline.of(baseline)
-      .getSources(kind, `${getFact(stop, 'vrf')} ${prefix}`)
+      .getSources(toKey(getFact(stop, 'vrf'), prefix))
       .has(getFact(stop, 'hostname'))
   return (
-    isLearnedAs('discard') && !isLearnedAs('route') && !prefix.endsWith(prefix.includes(':') ? '/128' : '/32')
+    isLearnedAs(toDiscardKey) &&
+    !isLearnedAs(toRouteKey) &&
+    !prefix.endsWith(prefix.includes(':') ? '/128' : '/32')
   )
 }
 

@@ -2,7 +2,14 @@ import { cpSync, mkdirSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { Agent } from '../../../src/agent/agent.ts'
-import { Baseline } from '../../../src/network/expectations/baseline.ts'
+import { Baseline, type Expectation } from '../../../src/network/expectations/baseline.ts'
+import {
+  type DestinationKey,
+  toAdjacencyKey,
+  toHostKey,
+  toRouterKey,
+  toVtepSource,
+} from '../../../src/network/expectations/baseline-keys.ts'
 import { extractEvents } from '../../../src/notifier/dispatch/event-extraction.ts'
 import { readFileIfExists, replaceFile } from '../../../src/platform/files.ts'
 import { type InstallPaths, resolvePaths } from '../../../src/platform/paths.ts'
@@ -147,10 +154,13 @@ test('moves a renamed host with its rows, labels, baseline and probes in one ste
   const [keys, reader, notifier] = [getKeys(), await store.reader(), await store.notifier()]
   const first = await startReporting('one', 'old-1')
   const expectOf = (host: string) =>
-    new Map([
-      [`host ${host} eth1 10.1.0.0/24`, { sources: new Set(['old-10 eth1 10.1.0.0/24']), origins: [host] }],
-      [`adjacency OSPF ${host} eth1 10.0.0.1`, { sources: new Set([host]), origins: ['old-10'] }],
-      ['router 10.0.0.1', { sources: new Set([`${host} vtep`]), origins: ['old-10'] }],
+    new Map<DestinationKey, Expectation>([
+      [
+        toHostKey(host, 'eth1', '10.1.0.0/24'),
+        { sources: new Set([toHostKey('old-10', 'eth1', '10.1.0.0/24')]), origins: [host] },
+      ],
+      [toAdjacencyKey('OSPF', host, 'eth1', '10.0.0.1'), { sources: new Set([host]), origins: ['old-10'] }],
+      [toRouterKey('10.0.0.1'), { sources: new Set([toVtepSource(host)]), origins: ['old-10'] }],
     ])
   const probesOf = (host: string) => ({ [host]: 'a []', peer: `b [{"targetHostname":"${host}"}]` })
   await applyBaselineEdit(store.admin, Baseline.of(new Map()).planEdit(expectOf('old-1'), false)!)

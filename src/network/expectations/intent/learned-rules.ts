@@ -3,7 +3,8 @@ import { naturalCompare } from '../../../text/format/natural-sort.ts'
 import { formatIp, parsePrefix } from '../../../text/net/ip.ts'
 import { findSelectorProblem } from '../../../text/net/node-selector.ts'
 import type { NetworkState } from '../../state/network-state.ts'
-import { type Baseline, parseDestinationKey, parsePortName, parseRouteName } from '../baseline.ts'
+import type { Baseline } from '../baseline.ts'
+import type { BaselineSource, DestinationKey } from '../baseline-keys.ts'
 import { SetAlgebra } from '../set-algebra.ts'
 import type { NodeAddress, NodeAddresses } from './node-addresses.ts'
 import { isHostPrefix } from './prefix-samples.ts'
@@ -17,27 +18,24 @@ export interface LearnedTarget {
 
 /** Names the baseline's destinations as a rule would. VTEPs as sources and discard routes have no rule. */
 export function listLearnedTargets({ expectations }: Baseline, nodes: NodeAddresses): LearnedTarget[] {
-  const findHostAddress = (name: string) => {
-    const [hostname, port, subnetText] = parsePortName(name)
+  const findHostAddress = ({ hostname, interface: port, subnet: subnetText }: DestinationKey<'host'>) => {
     const isSame = ({ interface: other, subnet }: NodeAddress) =>
       other === port && `${formatIp(subnet)}/${subnet.length}` === subnetText
     return [...nodes.listMain(hostname, 'default'), ...nodes.listAll(hostname)].find(isSame)
   }
   const listMain = ({ hostname }: NodeAddress) => nodes.listMain(hostname, 'default')
-  const toSource = (name: string) => {
-    if (!name.includes(' ')) return name
-    const address = findHostAddress(name)
+  const toSource = (source: BaselineSource) => {
+    if (typeof source === 'string') return source
+    const address = source.kind === 'host' ? findHostAddress(source) : undefined
     return !address ? [] : listMain(address).includes(address) ? address.hostname : address.ip
   }
-  const converted = new Map<ReadonlySet<string>, ReadonlySet<string>>()
+  const converted = new Map<ReadonlySet<BaselineSource>, ReadonlySet<string>>()
   const [targets, sets] = [new Map<string, LearnedTarget>(), new SetAlgebra()]
   for (const [key, expected] of expectations) {
-    const { kind, name } = parseDestinationKey(key)
-    const { vrf, prefix: text } =
-      kind === 'route'
-        ? parseRouteName(name)
-        : { vrf: 'default', prefix: kind === 'host' ? findHostAddress(name)?.ip : name }
-    const prefix = ['discard', 'adjacency', 'redundancy'].includes(kind) ? undefined : parsePrefix(text ?? '')
+    if (key.kind !== 'route' && key.kind !== 'router' && key.kind !== 'host') continue
+    const vrf = key.kind === 'route' ? key.vrf : 'default'
+    const text = key.kind === 'route' ? key.prefix : key.kind === 'router' ? key.ip : findHostAddress(key)?.ip
+    const prefix = parsePrefix(text ?? '')
     if (!prefix) continue
     let target = isHostPrefix(prefix) ? formatIp(prefix) : `${formatIp(prefix)}/${prefix.length}`
     const [owner, other] = isHostPrefix(prefix) && vrf === 'default' ? nodes.listWithin(prefix) : []

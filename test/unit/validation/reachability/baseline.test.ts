@@ -1,6 +1,13 @@
 import { describe, expect, it } from 'vitest'
 import { PROTOCOL_VERSIONS } from '../../../../src/contracts/protocol/version.ts'
 import { BASELINE_LIMITS, Baseline } from '../../../../src/network/expectations/baseline.ts'
+import {
+  parseStoredKey,
+  toHostKey,
+  toRedundancyKey,
+  toRouteKey,
+  toRouterKey,
+} from '../../../../src/network/expectations/baseline-keys.ts'
 import { isAbandoned } from '../../../../src/network/expectations/baseline-learner.ts'
 import { MAX_OUTSIDE_PREFIXES } from '../../../../src/network/expectations/route-observer.ts'
 import type { StoredRow } from '../../../../src/tables/core/table.ts'
@@ -404,7 +411,7 @@ describe('a host that has worked', () => {
     expect(await listFailures(network)).toContain(`a: a eth1 has lost its address ${ip}, and has no other`)
     decommission(network, 'a')
     await wait(160)
-    expect(Baseline.of(network.baseline).expectations.has(key)).toBe(false)
+    expect(Baseline.of(network.baseline).expectations.has(parseStoredKey(key)!)).toBe(false)
   })
 
   it('is abandoned only with its node, at every prefix length', () => {
@@ -412,9 +419,11 @@ describe('a host that has worked', () => {
       ...listLengths(0, 33).map((length) => `10.0.0.0/${length}`),
       ...listLengths(0, 129).map((length) => `fd00::/${length}`),
     ]
-    const expected = { sources: new Set<string>(), origins: ['@10.0.0.1', 'a'] }
+    const expected = { sources: new Set<string>(), origins: ['a'], address: '10.0.0.1' }
     const listAbandoned = (agent: string) =>
-      subnets.filter((subnet) => isAbandoned(`host a eth1 ${subnet}`, expected, (name) => name === agent))
+      subnets.filter((subnet) =>
+        isAbandoned(toHostKey('a', 'eth1', subnet), expected, (name) => name === agent),
+      )
     expect([listAbandoned('a'), listAbandoned('b')]).toEqual([[], subnets])
   })
 })
@@ -425,7 +434,7 @@ describe('accepting', () => {
       const { network, ip } = createStar(4, 24, ['a', source])
       putChain(await network.learn(), 'r1', 'forward', [`ip daddr ${ip} drop`])
       const { expectations } = Baseline.of(network.baseline)
-      const towardA = [...expectations].filter(([key]) => !key.startsWith(`host ${source} `))
+      const towardA = [...expectations].filter(([key]) => key.kind !== 'host' || key.hostname !== source)
       network.save(Baseline.of(network.baseline).planEdit(new Map(towardA), false))
       return (await query(network, 'check-reachability')).failedNodes[0].lossId
     }
@@ -508,7 +517,7 @@ describe('accepting', () => {
 
 describe('the monitor', () => {
   const isExpected = (network: FakeNetwork, key: string) =>
-    Baseline.of(network.baseline).expectations.has(key)
+    Baseline.of(network.baseline).expectations.has(parseStoredKey(key)!)
 
   it('expects what has worked for two minutes without a break, and never lets a loss expire', async () => {
     const network = importPrefix(createNetwork(), '198.51.100.0/24')
@@ -545,9 +554,10 @@ describe('the monitor', () => {
     decommission(network, 'leaf02').drop('address', ({ hostname }) => hostname === 'server01')
     await startMonitor(await network.learn())(60)
     for (const [key, { sources }] of Baseline.of(baseline).expectations)
-      expect(sources.difference(Baseline.of(network.baseline).expectations.get(key)!.sources).size, key).toBe(
-        0,
-      )
+      expect(
+        sources.difference(Baseline.of(network.baseline).expectations.get(key)!.sources).size,
+        key.text,
+      ).toBe(0)
   })
 
   it('writes nothing while the network is steady', async () => {
@@ -565,24 +575,24 @@ describe('the stored baseline', () => {
     const expectation = { sources: new Set(['leaf01']), origins: [] }
     const many = Array.from(
       { length: BASELINE_LIMITS.destinations },
-      (_, n) => [`router ${n}`, expectation] as const,
+      (_, n) => [toRouterKey(`${n}`), expectation] as const,
     )
     network.save(
       baseline.planEdit(
         new Map([
           ...many,
           ...baseline.expectations,
-          ['redundancy red ::/0', expectation],
-          ['route red ::/0', { ...expectation, origins: ['gone'] }],
+          [toRedundancyKey('red ::/0'), expectation],
+          [toRouteKey('red', '::/0'), { ...expectation, origins: ['gone'] }],
         ]),
         true,
       ),
     )
     const { expectations } = Baseline.of(network.baseline)
     expect(expectations.size).toBe(BASELINE_LIMITS.destinations)
-    expect(expectations.has('redundancy red ::/0')).toBe(false)
+    expect(expectations.has(toRedundancyKey('red ::/0'))).toBe(false)
     expect(
-      [...baseline.expectations.keys(), 'route red ::/0'].filter((key) => !expectations.has(key)),
+      [...baseline.expectations.keys(), toRouteKey('red', '::/0')].filter((key) => !expectations.has(key)),
     ).toEqual([])
     expect(
       (await show({ question: 'check-reachability', args: {} }, network.reader(), NOW)).warnings,
@@ -592,6 +602,8 @@ describe('the stored baseline', () => {
   it.for([
     ['revision', '{"version":2}'],
     ['x 0', '{"sources":'],
+    ['x 0', '{"sources":["leaf01"],"destinations":[["tunnel a"]]}'],
+    ['x 0', '{"sources":["leaf01 a"],"destinations":[["router 10.0.0.1"]]}'],
   ] as const)('is unknown, and left alone, with the row %s %s', async ([key, text]) => {
     const network = await createNetwork().learn()
     network.baseline = new Map([...network.baseline, [key, text]])

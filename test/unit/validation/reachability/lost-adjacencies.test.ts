@@ -115,8 +115,9 @@ it('the monitor learns an adjacency, keeps it through faults, and removes it whe
       }
       network.save((await monitor.poll(sequence++, sources as never, NOW)).baselineEdit)
     }
-    return [...Baseline.of(network.baseline).expectations.keys()].filter((key) => key.startsWith('adjacency'))
-      .length
+    return Baseline.of(network.baseline)
+      .list('adjacency')
+      .map(([key]) => key.text).length
   }
   expect(await countExpectedLater()).toBe(2)
   setRow(network, 'isis', ROW_BUILDERS.isis([]))

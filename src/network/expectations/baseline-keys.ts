@@ -1,0 +1,130 @@
+/**
+ * The destinations and sources of the baseline. Equal values are the same object, so they serve as keys of
+ * maps and members of sets. `name` and `text` are for storage, digests and display: logic reads the fields.
+ */
+
+type DestinationFields =
+  /** A loopback or VTEP address. A source is a node's main loopback, or its VTEP. */
+  | { readonly kind: 'router'; readonly ip: string }
+  /** Its address is left out, because a lease may change it. A source is another host. */
+  | { readonly kind: 'host'; readonly hostname: string; readonly interface: string; readonly subnet: string }
+  /** A source is a node that has a route for it, or that node's path. */
+  | { readonly kind: 'route'; readonly vrf: string; readonly prefix: string }
+  /** A source is a node on which a discard route for it is normal. */
+  | { readonly kind: 'discard'; readonly vrf: string; readonly prefix: string }
+  /** The source is the node itself. */
+  | {
+      readonly kind: 'adjacency'
+      readonly protocol: string
+      readonly hostname: string
+      readonly interface: string
+      readonly id: string
+    }
+  /** A source is a node whose paths to it share nothing. */
+  | { readonly kind: 'redundancy'; readonly target: string }
+
+type RoleFields = { readonly kind: 'vtep' | 'path'; readonly hostname: string }
+type Named<T> = T & { readonly name: string; readonly text: string }
+
+export type DestinationKind = DestinationFields['kind']
+export type DestinationKey<K extends DestinationKind = DestinationKind> = Named<
+  Extract<DestinationFields, { kind: K }>
+>
+/** A hostname stands for the node itself, so a set of hostnames is a set of sources. */
+export type BaselineSource = string | Named<RoleFields> | DestinationKey<'host'>
+
+const interned = new Map<string, WeakRef<object>>()
+const collected = new FinalizationRegistry<string>((text) => {
+  if (!interned.get(text)?.deref()) interned.delete(text)
+})
+
+function intern<T extends DestinationFields | RoleFields>(fields: T): Named<T> {
+  const name = formatName(fields)
+  const text = `${fields.kind} ${name}`
+  const known = interned.get(text)?.deref()
+  if (known) return known as Named<T>
+  const value = { ...fields, name, text }
+  interned.set(text, new WeakRef(value))
+  collected.register(value, text)
+  return value
+}
+
+function formatName(fields: DestinationFields | RoleFields): string {
+  switch (fields.kind) {
+    case 'router':
+      return fields.ip
+    case 'host':
+      return `${fields.hostname} ${fields.interface} ${fields.subnet}`
+    case 'route':
+    case 'discard':
+      return `${fields.vrf} ${fields.prefix}`
+    case 'adjacency':
+      return `${fields.protocol} ${fields.hostname} ${fields.interface} ${fields.id}`
+    case 'redundancy':
+      return fields.target
+    default:
+      return `${fields.hostname} ${fields.kind}`
+  }
+}
+
+export const toRouterKey = (ip: string): DestinationKey<'router'> => intern({ kind: 'router', ip })
+
+export const toHostKey = (hostname: string, port: string, subnet: string): DestinationKey<'host'> =>
+  intern({ kind: 'host', hostname, interface: port, subnet })
+
+export const toRouteKey = (vrf: string, prefix: string): DestinationKey<'route'> =>
+  intern({ kind: 'route', vrf, prefix })
+
+export const toDiscardKey = (vrf: string, prefix: string): DestinationKey<'discard'> =>
+  intern({ kind: 'discard', vrf, prefix })
+
+export const toAdjacencyKey = (
+  protocol: string,
+  hostname: string,
+  port: string,
+  id: string,
+): DestinationKey<'adjacency'> => intern({ kind: 'adjacency', protocol, hostname, interface: port, id })
+
+export const toRedundancyKey = (target: string): DestinationKey<'redundancy'> =>
+  intern({ kind: 'redundancy', target })
+
+export const toVtepSource = (hostname: string): BaselineSource => intern({ kind: 'vtep', hostname })
+
+/** Stands for a router whose route for a prefix also leads somewhere. */
+export const toPathSource = (hostname: string): BaselineSource => intern({ kind: 'path', hostname })
+
+export const getSourceHost = (source: BaselineSource): string =>
+  typeof source === 'string' ? source : source.hostname
+
+export const formatSource = (source: BaselineSource): string =>
+  typeof source === 'string' ? source : source.name
+
+/** Returns a key or a source as it is once a node has another name. */
+export function renameHost<T extends DestinationKey | BaselineSource>(value: T, from: string, to: string): T {
+  const old: DestinationKey | BaselineSource = value
+  if (typeof old === 'string') return old === from ? (to as T) : value
+  return 'hostname' in old && old.hostname === from ? (intern({ ...old, hostname: to }) as T) : value
+}
+
+/** Reads a stored key; undefined if it is malformed. A polled device's interface may contain spaces. */
+export function parseStoredKey(text: string): DestinationKey | undefined {
+  const [kind, ...words] = text.split(' ')
+  const [first = '', second = ''] = words
+  const last = words.at(-1) ?? ''
+  const joinFrom = (start: number) => words.slice(start, -1).join(' ')
+  if (kind === 'router' && words.length === 1) return toRouterKey(last)
+  if (kind === 'host' && words.length > 2) return toHostKey(first, joinFrom(1), last)
+  if (kind === 'route' && words.length > 1) return toRouteKey(joinFrom(0), last)
+  if (kind === 'discard' && words.length > 1) return toDiscardKey(joinFrom(0), last)
+  if (kind === 'adjacency' && words.length > 3) return toAdjacencyKey(first, second, joinFrom(2), last)
+  return kind === 'redundancy' ? toRedundancyKey(words.join(' ')) : undefined
+}
+
+/** Reads a stored source; undefined if it is malformed. */
+export function parseStoredSource(text: string): BaselineSource | undefined {
+  const [hostname = '', ...words] = text.split(' ')
+  const [kind] = words
+  if (kind === undefined) return hostname
+  if (words.length > 1) return toHostKey(hostname, words.slice(0, -1).join(' '), words.at(-1)!)
+  return kind === 'vtep' || kind === 'path' ? intern({ kind, hostname }) : undefined
+}
