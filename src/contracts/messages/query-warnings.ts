@@ -206,6 +206,11 @@ export const queryWarnings = defineCatalog({
     (f) =>
       `UNVERIFIED: check ${f.check} could not verify ${pluralize(f.items, 'port')}, which its verdict does not cover. For the reasons, see "Not checked" in: netq check ${f.check}`,
   ),
+  'cut-short': defineMessage(
+    { check: safeTextSchema, items: numberFactSchema, why: safeTextSchema },
+    (f) =>
+      `INCOMPLETE: a limit or deadline cut check ${f.check} short, so it may miss failures: ${f.why}. For the ${pluralize(f.items, 'item')} affected, see "Not checked" in: netq check ${f.check}`,
+  ),
   'no-links': defineMessage(
     { checks: textListSchema },
     (f) =>

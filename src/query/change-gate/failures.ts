@@ -3,7 +3,7 @@ import { forEachTransition } from '../../history/read/change-scan.ts'
 import { NetworkModel } from '../../network/state/network-model.ts'
 import { parseStoredRow } from '../../store/read/stored-row.ts'
 import { tables } from '../../tables/index.ts'
-import { type CheckFinding, isAdvisory } from '../../validation/engine/evaluate.ts'
+import { type CheckFinding, isAdvisory, isCutShort } from '../../validation/engine/evaluate.ts'
 import { buildRetentionWarnings } from '../changes/history-range-scan.ts'
 import { prepareChecks } from '../checks/check-all-handler.ts'
 import { type ChangeKind, prepareComparison, toChangeVerdict } from '../checks/compare-with-earlier.ts'
@@ -25,11 +25,13 @@ export async function addFailures(context: GateContext): Promise<void> {
   // Every check has such a finding for a silent agent, which is listed once as missing data.
   const isWorthListing = ({ hostname, verdict }: CheckFinding) =>
     verdict === 'failed' || (run.snapshot.getLiveness(hostname)?.status ?? 'Fresh') === 'Fresh'
-  for (const entry of changes.filter(({ finding }) => isWorthListing(finding))) {
+  for (const entry of changes.filter(({ finding }) => isCutShort(finding) || isWorthListing(finding))) {
     const { check, change, finding } = entry
     const subject = toSubject(check, finding, REASON_SUFFIXES[change])
     const verdict = toChangeVerdict(entry)
-    if (verdict) report.addUnlessExpected(toSection(check), verdict, subject, scope.findExcuse(subject))
+    // What was not evaluated can be anywhere, so no expectation covers it.
+    if (isCutShort(finding)) report.add('coverage', 'unknown', subject)
+    else if (verdict) report.addUnlessExpected(toSection(check), verdict, subject, scope.findExcuse(subject))
     else report.add(toSection(check), 'noted', subject, NOTES[change] ?? 'not checked')
   }
   const listed = new Set(changes.map(({ finding }) => finding))

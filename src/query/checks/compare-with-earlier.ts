@@ -13,6 +13,7 @@ import {
   type CheckResult,
   dedupeFindings,
   isAdvisory,
+  isCutShort,
   toFindingKey,
 } from '../../validation/engine/evaluate.ts'
 import type { CheckDefinition } from '../../validation/engine/types.ts'
@@ -149,14 +150,19 @@ function classifyChanges(before: CheckResult, after: CheckResult, snapshot: Netw
   // An advisory item is as undecided as any other if it was failing, or if LLDP has become one-way, which is
   // how a broken fiber strand looks.
   const toNewlyUnknown = (finding: CheckFinding): FindingChange => {
-    const { isAdvisory: _, ...undecided } = finding
-    return toUnknown(failedBefore(finding) || finding.test === oneWayLldpTest.name ? undecided : finding)
+    const { isAdvisory: _, ...counted } = finding
+    return toUnknown(failedBefore(finding) || finding.test === oneWayLldpTest.name ? counted : finding)
   }
+  // A limit may hide a new failure, even if it applied at the earlier time too.
+  const undecided = after.unknownByTest.filter((finding) => isCutShort(finding) || !wasUnknown(finding))
+  const unfinished = new Set(
+    undecided.flatMap(({ cutShortBy, test }) => (cutShortBy === 'deadline' ? test : [])),
+  )
   return [
     ...after.failed.map((finding): FindingChange => ({ finding, change: classifyFailure(finding) })),
-    ...dedupeFindings(after.unknownByTest.filter((finding) => !wasUnknown(finding))).map(toNewlyUnknown),
+    ...dedupeFindings(undecided).map(toNewlyUnknown),
     ...before.failed.flatMap((finding): FindingChange | [] => {
-      if (failsNow(finding)) return []
+      if (failsNow(finding) || unfinished.has(finding.test)) return []
       if (!snapshot.getLiveness(finding.hostname))
         return toUnknown({ ...finding, reason: 'no agent with this hostname' })
       if (isLinkGone(finding, snapshot)) return toUnknown({ ...finding, reason: 'no LLDP neighbor' })

@@ -1,5 +1,6 @@
 import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
 import { toCheckName } from '../../contracts/queries/check-specs.ts'
+import { Baseline } from '../../network/expectations/baseline.ts'
 import { NetworkModel } from '../../network/state/network-model.ts'
 import { NetworkState } from '../../network/state/network-state.ts'
 import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
@@ -7,7 +8,14 @@ import { createNameFilter, getStringArgument } from '../../tables/core/filters.t
 import type { StoredRow } from '../../tables/core/table.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
-import { type CheckResult, evaluateCheck, isAdvisory } from '../../validation/engine/evaluate.ts'
+import { listBaselineWarnings } from '../../validation/checks/reachability.ts'
+import {
+  type CheckResult,
+  evaluateCheck,
+  isAdvisory,
+  isCutShort,
+  WHOLE_NETWORK,
+} from '../../validation/engine/evaluate.ts'
 import { SuppressionFilter } from '../../validation/engine/suppression.ts'
 import type { CheckDefinition } from '../../validation/engine/types.ts'
 import { AcceptedFailures } from '../../validation/monitor/accepted-failures.ts'
@@ -19,6 +27,7 @@ import {
   type QueryParams,
 } from '../core/handler.ts'
 import { buildUnknownValueWarning } from '../core/not-found-warnings.ts'
+import { isApplicable } from './applicability.ts'
 import { buildScopeWarnings, selectHosts, selectTests } from './test-and-host-selection.ts'
 
 /** The results of a run, the snapshot they are based on, and warnings about its data. */
@@ -126,6 +135,9 @@ export async function runChecks(
     ...extraWarnings,
     ...checks.flatMap((check, i) => buildUncountedWarnings(check, results[i]!)),
     ...(checks.length === 1 ? (checks[0]!.listWarnings?.(health, snapshot, results[0]!.failed) ?? []) : []),
+    ...(checks.length > 1 && checks.some((check, i) => check.listLimits && isApplicable(check, results[i]!))
+      ? listBaselineWarnings(Baseline.of(snapshot.baseline))
+      : []),
     ...(checks.length === 1
       ? buildNotProvidedWarnings(
           matchingAgents.filter(({ hostname, info }) => info.device && nodes.includes(hostname)),
@@ -137,14 +149,16 @@ export async function runChecks(
   return { snapshot, results, warnings }
 }
 
-/** Keeps a pass from being read as covering the items that do not count toward the verdict. */
+/** Keeps a verdict from being read as covering the items that were not evaluated, or do not count. */
 function buildUncountedWarnings(
   { line }: CheckDefinition,
   { unknown, accepted }: CheckResult,
 ): QueryWarning[] {
   const items = unknown.filter(isAdvisory).length
   const [check, failures] = [toCheckName(line), accepted.length]
+  const cut = unknown.filter((finding) => isCutShort(finding) && finding.about !== WHOLE_NETWORK)
   return [
+    ...(cut[0] ? [queryWarnings.create('cut-short', { check, items: cut.length, why: cut[0].reason })] : []),
     ...(items > 0 ? [queryWarnings.create('unverified', { check, items })] : []),
     ...(failures > 0 ? [queryWarnings.create('accepted', { check, failures })] : []),
   ]

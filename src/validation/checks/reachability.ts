@@ -2,6 +2,7 @@ import { type QueryWarning, queryWarnings } from '../../contracts/messages/query
 import { checkSpecs } from '../../contracts/queries/check-specs.ts'
 import { Baseline } from '../../network/expectations/baseline.ts'
 import { PER_NODE_TABLES } from '../../network/forwarding/network-tables.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
 import { bgpDetailsTable } from '../../tables/routing/bgp.ts'
 import { ROUTING_PROTOCOL_TABLES } from '../../tables/routing/protocols.ts'
 import { vrrpTable } from '../../tables/routing/vrrp.ts'
@@ -36,9 +37,16 @@ export const reachabilityCheck: CheckDefinition = {
       tests: reachabilityCheck.tests.map((test) => (test === unreadIntentTest ? intentTest : test)),
     }
   },
+  listLimits: listBaselineLimits,
   listWarnings(_, snapshot, failed) {
     return [...listBaselineWarnings(Baseline.of(snapshot.baseline)), ...listLossWarnings(failed)]
   },
+}
+
+export function listBaselineLimits({ baseline }: NetworkState): string[] {
+  return Baseline.of(baseline).isFull
+    ? ['the baseline is full, so newer paths and routes are not watched']
+    : []
 }
 
 export function listBaselineWarnings({ expectations, isFull }: Baseline): QueryWarning[] {

@@ -4,7 +4,7 @@ import { type CheckDefinition, NODE_SUMMARY_COUNTERS } from '../engine/types.ts'
 import { LOSS_ID_COLUMN, listLossWarnings } from '../reachability/lost-adjacencies.ts'
 import { lostRedundancyTest } from '../redundancy/lost-redundancy.ts'
 import { singlePointList } from '../redundancy/single-point-list.ts'
-import { listBaselineWarnings, reachabilityCheck } from './reachability.ts'
+import { listBaselineLimits, listBaselineWarnings, reachabilityCheck } from './reachability.ts'
 
 export const redundancyCheck: CheckDefinition = {
   line: checkSpecs.redundancy,
@@ -14,6 +14,7 @@ export const redundancyCheck: CheckDefinition = {
   summary: NODE_SUMMARY_COUNTERS,
   tests: [lostRedundancyTest],
   listing: singlePointList,
+  listLimits: listBaselineLimits,
   listWarnings(_, snapshot, failed) {
     return [...listBaselineWarnings(Baseline.of(snapshot.baseline)), ...listLossWarnings(failed)]
   },

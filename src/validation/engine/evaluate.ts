@@ -1,6 +1,6 @@
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { ResultCache } from '../../network/state/result-cache.ts'
-import { toFinding, toUnknownOutcome } from './row-tests.ts'
+import { toFinding, toLimitProblem, toUnknownOutcome } from './row-tests.ts'
 import type {
   CheckDefinition,
   CheckTest,
@@ -11,6 +11,8 @@ import type {
 } from './types.ts'
 
 const NO_AGENT = 'no agent with this hostname'
+/** Keeps a finding about the whole network from standing for the node that it is listed under. */
+export const WHOLE_NETWORK = { scope: 'network' }
 
 /** A finding with the host and the test that produced it. */
 export interface CheckFinding extends TestFinding {
@@ -27,7 +29,13 @@ export function toCheckFinding(
   finding: TestFinding,
 ): CheckFinding {
   const hasDetails = detailColumns?.some((column) => column in finding.about)
-  return { hostname, test: name, ...finding, ...(detailColumns && hasDetails && { detailColumns }) }
+  return {
+    hostname,
+    test: name,
+    ...(finding.pathStop?.code === 'not-read' && { cutShortBy: 'deadline' }),
+    ...finding,
+    ...(detailColumns && hasDetails && { detailColumns }),
+  }
 }
 
 export interface FailedCheck {
@@ -131,6 +139,11 @@ export function evaluateCheck(
         if (suppressedBy === undefined && alertId === undefined) counts[finding.verdict]++
       }
     }
+    for (const limit of (test.selectRows && hostnames.length > 0 && check.listLimits?.(snapshot)) || []) {
+      const finding = toFinding(toLimitProblem(limit), WHOLE_NETWORK)
+      unknownByTest.push(toCheckFinding(check, test, hostnames[0]!, finding))
+      counts.unknown++
+    }
     const verdict = toVerdict(counts.judged, counts.failed, counts.unknown > 0)
     return { number, name: test.name, verdict, ...counts }
   })
@@ -180,6 +193,8 @@ function createCachingEvaluator(
 }
 
 export const isAdvisory = (finding: TestFinding): boolean => finding.isAdvisory === true
+
+export const isCutShort = (finding: TestFinding): boolean => finding.cutShortBy !== undefined
 
 export const listFindingHosts = (found: readonly CheckFinding[]) => [...new Set(found.map((f) => f.hostname))]
 

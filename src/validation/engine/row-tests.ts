@@ -16,7 +16,7 @@ export type RowProblem = ReportedProblem | typeof NOT_PROVIDED | typeof UNDECIDE
 export type ReportedProblem =
   | string
   | Required<Pick<TestFinding, 'reason' | 'remoteVteps'>>
-  | { readonly unknown: string; readonly isAdvisory?: true; readonly isPending?: true }
+  | ({ readonly unknown: string } & Pick<TestFinding, 'isAdvisory' | 'isPending' | 'cutShortBy'>)
 
 /** The rows that a test evaluates on each node. */
 interface RowScope {
@@ -103,13 +103,20 @@ export function toFinding(problem: ReportedProblem, about: TestFinding['about'] 
     reason: problem.unknown,
     ...(problem.isAdvisory && { isAdvisory: true }),
     ...(problem.isPending && { isPending: true }),
+    ...(problem.cutShortBy && { cutShortBy: problem.cutShortBy }),
   }
 }
 
-export const toUnknownOutcome = (unknown: string): HostTestOutcome => ({
+export const toUnknownOutcome = (
+  unknown: string,
+  cutShortBy?: TestFinding['cutShortBy'],
+): HostTestOutcome => ({
   checked: 0,
-  findings: [toFinding({ unknown })],
+  findings: [toFinding({ unknown, ...(cutShortBy && { cutShortBy }) })],
 })
+
+/** Stands for an item that a limit kept from being evaluated. The reason names the limit. */
+export const toLimitProblem = (unknown: string) => ({ unknown, cutShortBy: 'limit' }) as const
 
 /** Creates a test that evaluates each row on its own. */
 export const createRowTest = (

@@ -28,6 +28,12 @@ export interface TestFinding {
   readonly isPending?: true
   /** Set on the unknown item that stands for a device's skipped entries. Its other items were evaluated. */
   readonly isRemainder?: true
+  /**
+   * Set on an unknown item that netq could have evaluated but for a bound of its own. The check then warns and
+   * does not pass, and the monitor raises an alert. A `deadline` may not recur, so the test runs again at
+   * once. Until it finishes, it clears no alert. A path that ends in `not-read` counts as one.
+   */
+  readonly cutShortBy?: 'limit' | 'deadline'
   /** Identifies the item, keyed like the check's columns. */
   readonly about: Readonly<Record<string, string>>
   /** A short phrase without a final period. Suppressions can match it: see legacy-reasons.ts. */
@@ -158,7 +164,12 @@ export interface CheckDefinition {
   prepare?(sources: CheckSources): Promise<CheckDefinition>
   /** Set if that input is not configured. */
   readonly missingInput?: QueryWarning
-  /** Returns remarks that do not affect the verdict. `check all` omits them. */
+  /**
+   * Returns the limits of the baseline, which cut short every test with `selectRows`. They get no warning
+   * apart from those of `listWarnings`.
+   */
+  listLimits?(snapshot: NetworkState): readonly string[]
+  /** Returns remarks that do not affect the verdict. `check all` shows only those about the baseline. */
   listWarnings?(
     health: StoreHealth,
     snapshot: NetworkState,

@@ -43,7 +43,7 @@ const MAX_POLL_MS = 300
 const CONTEXT_AGE_PER_AGENT_MS = 5
 /** Every test runs this often, in case it depends on something that is not tracked. */
 const REFRESH_MS = 600_000
-/** For a SQL check, which may depend on the time or the history, and for a test that timed out. */
+/** For a SQL check, which may depend on the time or the history, and for a test that keeps timing out. */
 const SHORT_REFRESH_MS = 60_000
 /** A failure within a time window ends without any change, and one of a path may with a workload's route. */
 const FAILING_REFRESH_MS = 15_000
@@ -364,7 +364,13 @@ export class CheckMonitor {
     const costMs = this.clock.cost(isSql) - costBefore
     this.schedule.recordRun(
       id,
-      { costMs, inputs, refreshMs, settleMs: readsClock ? test.settleMs : undefined },
+      {
+        costMs,
+        inputs,
+        refreshMs,
+        settleMs: readsClock ? test.settleMs : undefined,
+        isPartial: report.isPartial,
+      },
       now,
     )
     if (!findsLosses({ name, check, test })) return report

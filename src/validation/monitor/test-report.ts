@@ -7,7 +7,7 @@ import {
 import { type Diagnosis, LOGIN_OBJECT } from '../../contracts/alerts/diagnosis.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
-import type { CheckFinding, CheckResult } from '../engine/evaluate.ts'
+import { type CheckFinding, type CheckResult, isCutShort } from '../engine/evaluate.ts'
 import type { FindingPart } from '../engine/types.ts'
 import { listDistinct } from '../reachability/stop-diagnosis.ts'
 import { classifyFailure, LABEL_BY_CHECK, toSubject } from './classification.ts'
@@ -20,6 +20,9 @@ export const MAX_CONDITIONS_PER_TEST = 500
 const MAX_UNDECIDED_ITEMS = 100_000
 const MAX_SUBJECT_CHARS = 200
 const MAX_MESSAGE_CHARS = 300
+/** After a start, a test of paths can miss its deadline a few times while it fills its caches. */
+export const DEADLINE_GRACE_MS = 60_000
+const LOST_COVERAGE = 'lost coverage'
 
 interface Item {
   readonly hostname: string
@@ -39,13 +42,18 @@ export function buildTestReport(
   const findings = new Map<string, CheckFinding>()
   const conditions = new Map<string, AlertCondition>()
   const undecided: Item[] = doubtful.map(toItem)
+  const limits = unknownByTest.filter(isCutShort)
+  let omitted: CheckFinding | undefined
   for (const finding of failed.toSorted((a, b) => (b.since ?? 0) - (a.since ?? 0))) {
     const classification = classifyFailure(check, finding)
     if (!classification) continue
     // The history of a port may be older than this model, so its silence clears nothing.
     const isUnused = check === 'interfaces' && test === 'Carrier' && !peers.hasHadLink(finding)
+    // Without a time to rank it by, a failure beyond the limit may be the newest.
+    const mayHide = finding.since === undefined && classification.severity !== 'INFO'
     if (isUnused || (conditions.size === MAX_CONDITIONS_PER_TEST && !finding.listParts)) {
       undecided.push(toItem(finding))
+      if (!isUnused && mayHide) omitted ??= finding
       continue
     }
     const parts = finding.listParts?.() ?? [
@@ -56,8 +64,10 @@ export function buildTestReport(
       const key = formatConditionKey(id, hostname, subject)
       const known = conditions.get(key)
       if (known) conditions.set(key, { ...known, diagnosis: mergeLosses(known.diagnosis!, part.diagnosis) })
-      else if (conditions.size === MAX_CONDITIONS_PER_TEST) undecided.push({ hostname, subject })
-      else {
+      else if (conditions.size === MAX_CONDITIONS_PER_TEST) {
+        undecided.push({ hostname, subject })
+        if (mayHide) omitted ??= finding
+      } else {
         findings.set(key, finding)
         conditions.set(key, {
           key,
@@ -81,13 +91,20 @@ export function buildTestReport(
     // A path that cannot be traced, such as one to a node without an agent, says nothing about the others.
     else if (!finding.pathStop) undecided.push(toItem(finding))
   }
-  const isPartial =
-    undecided.length > MAX_UNDECIDED_ITEMS ||
-    unknownByTest.some(({ pathStop }) => pathStop?.code === 'not-read')
+  const isFlooded = undecided.length > MAX_UNDECIDED_ITEMS
+  const isPartial = isFlooded || limits.some(({ cutShortBy }) => cutShortBy === 'deadline')
+  const gaps: CoverageGap[] = [...limits]
+  if (omitted)
+    gaps.push({ ...omitted, reason: `failures beyond the first ${MAX_CONDITIONS_PER_TEST} raise no alert` })
+  if (isFlooded)
+    gaps.push({
+      hostname: snapshot.hostnames[0]!,
+      reason: `over ${MAX_UNDECIDED_ITEMS} items are undecided, so no alert resolves`,
+    })
   const byHost = Map.groupBy(isPartial ? [] : undecided, ({ hostname }) => hostname)
   const report = {
     id,
-    conditions: [...conditions.values()],
+    conditions: [...conditions.values(), ...describeLostCoverage(check, test, gaps, snapshot.at)],
     isPartial,
     unknownHosts: [...unknownHosts].filter((name) => snapshot.hasAgent(name)),
     undecided: [...byHost].map(
@@ -95,6 +112,36 @@ export function buildTestReport(
     ),
   }
   return { report, findings }
+}
+
+type CoverageGap = Pick<CheckFinding, 'hostname' | 'reason' | 'cutShortBy'>
+
+/** A test has one such condition. Those of all tests form one alert. */
+function describeLostCoverage(
+  check: string,
+  test: string,
+  gaps: readonly CoverageGap[],
+  at: number,
+): AlertCondition[] {
+  const limit = gaps.find(({ cutShortBy }) => cutShortBy === 'limit')
+  const gap = limit ?? gaps[0]
+  if (!gap) return []
+  const others = gaps.length > 1 ? ` (and ${gaps.length - 1} more)` : ''
+  const message = `lost coverage: check ${check}, ${test}, on ${gap.hostname}: ${gap.reason}${others}`
+  return [
+    {
+      key: formatConditionKey(formatTestId(check, test), '', LOST_COVERAGE),
+      source: 'check',
+      name: check,
+      scope: 'local',
+      severity: 'WARNING',
+      hostname: gap.hostname,
+      message: truncatePrintable(message, MAX_MESSAGE_CHARS),
+      since: at,
+      ...(!limit && { forMs: DEADLINE_GRACE_MS }),
+      diagnosis: { kind: 'other', object: LOST_COVERAGE, signatures: [LOST_COVERAGE] },
+    },
+  ]
 }
 
 /** Returns what the key of a condition has besides its test. */

@@ -20,6 +20,8 @@ const SHARES = { cause: 0.005, quick: 0.01, slow: 0.01 }
 const MAX_SAVED_MS = { incremental: 10_000, cause: 15_000, other: 4000 }
 /** An outage pages 3 s after it is detected. */
 const DEFERRAL_MS = 6000
+/** A run that missed its deadline has filled caches, so the next one gets further. */
+const MAX_IMMEDIATE_RETRIES = 3
 /** Added to each cost when ranking, since the cost of a very cheap test is mostly noise. */
 const MIN_COST_MS = 5
 
@@ -63,6 +65,7 @@ export interface TestRun {
   readonly refreshMs: number
   /** Run once more this long after a change, because the test ignores recent rows. */
   readonly settleMs: number | undefined
+  readonly isPartial?: boolean
 }
 
 interface ScheduledTest {
@@ -70,6 +73,10 @@ interface ScheduledTest {
   costMs: number
   /** Undefined until the first run. */
   inputs?: ReadonlySet<string>
+  /** The latest runs in a row that were partial. */
+  partialRuns: number
+  /** False while its first runs fill the caches. */
+  isWarm: boolean
   /** May be in the future. */
   dueAt: number
   changedAt: number
@@ -97,6 +104,8 @@ export class TestSchedule {
         this.tests.set(id, {
           kind,
           costMs: isCostly(kind) ? MAX_EXPLAINED_TEST_MS : 0,
+          partialRuns: 0,
+          isWarm: false,
           dueAt: now,
           changedAt: now,
         })
@@ -110,14 +119,14 @@ export class TestSchedule {
     }
   }
 
-  /** Returns the best-ranked due test that its budget allows. A first run needs no budget. */
+  /** Returns the best-ranked due test that its budget allows. A cold test needs no budget. */
   findNext(speed: 'quick' | 'slow', now: number): string | undefined {
     this.refill(now)
     let best: { id: string; rank: number } | undefined
-    for (const [id, { kind, costMs, inputs, dueAt }] of this.tests) {
+    for (const [id, { kind, costMs, isWarm, dueAt }] of this.tests) {
       const isSlow = kind === 'deferred' || this.findBudget(id) === this.slow
       if (dueAt > now || isSlow !== (speed === 'slow')) continue
-      if (inputs && !this.findBudget(id).isAvailable) continue
+      if (isWarm && !this.findBudget(id).isAvailable) continue
       const rank = (now - dueAt + 1) / (costMs + MIN_COST_MS)
       if (!best || rank > best.rank) best = { id, rank }
     }
@@ -125,13 +134,22 @@ export class TestSchedule {
   }
 
   /** @param startedAt the time as of which the run saw the data */
-  recordRun(id: string, { costMs, inputs, refreshMs, settleMs }: TestRun, startedAt: number): void {
+  recordRun(
+    id: string,
+    { costMs, inputs, refreshMs, settleMs, isPartial }: TestRun,
+    startedAt: number,
+  ): void {
     const test = this.tests.get(id)!
-    // A first run also fills the cache. Charging for it would blind a new master for a minute.
-    if (test.inputs) this.findBudget(id).spend(costMs)
+    // Charging for the runs that fill the caches would blind a new master for a minute.
+    if (test.isWarm) this.findBudget(id).spend(costMs)
+    const partialRuns = isPartial ? test.partialRuns + 1 : 0
+    const isRetried = partialRuns > 0 && partialRuns <= MAX_IMMEDIATE_RETRIES
     const settledAt = test.changedAt + (settleMs ?? 0)
-    const dueAt = Math.min(startedAt + refreshMs, settledAt > startedAt ? settledAt : Infinity)
-    this.tests.set(id, { ...test, costMs, inputs, dueAt })
+    const dueAt = Math.min(
+      startedAt + (isRetried ? 0 : refreshMs),
+      settledAt > startedAt ? settledAt : Infinity,
+    )
+    this.tests.set(id, { ...test, costMs, inputs, dueAt, partialRuns, isWarm: test.isWarm || !isRetried })
   }
 
   private findBudget(id: string): CpuBudget {

@@ -43,7 +43,7 @@ export function createIntentTest(declared: readonly IntentRule[]): CheckTest {
     ...test,
     selectRows: (snapshot, selector) => selectIntentRows(snapshot, selector, rules),
     createEvaluator(snapshot, hostnames = snapshot.hostnames) {
-      if (hasTooManyRoutes(findEndpoints(snapshot))) return () => toUnknownOutcome(TOO_MANY_PAIRS)
+      if (hasTooManyRoutes(findEndpoints(snapshot))) return () => toUnknownOutcome(TOO_MANY_PAIRS, 'limit')
       const selected = new Set(hostnames.filter((hostname) => snapshot.hasAgent(hostname)))
       const checked = new Map<string | undefined, number>()
       const findings = judgeRules(snapshot, rules).flatMap((judged) => {
@@ -151,10 +151,7 @@ function listFindings(
     about: { rule: rule.name },
     reason: `rule ${rule.name}: ${reason}`,
   } as const
-  return [
-    ...findings,
-    [anchor, { ...unknown, ...(skipped.length > 0 && { pathStop: { code: 'not-read' } }) }],
-  ]
+  return [...findings, [anchor, { ...unknown, ...(skipped.length > 0 && { cutShortBy: 'deadline' }) }]]
 }
 
 function toRuleFinding(
@@ -182,6 +179,7 @@ function toRuleFinding(
     reason: `rule ${name}: ${claim}: ${reason}${more}`,
     examplePath: { from: source.hostname, to: destination.ip, vrf: source.vrf },
     ...(problems.some((one) => one.stop?.reason.code === 'not-sampled') && { isPending: true }),
+    ...(problems.some((one) => one.stop?.reason.code === 'not-read') && { cutShortBy: 'deadline' }),
     // Without it, an unknown finding keeps the rule's condition open.
     ...(stop && verdict === 'failed' && { pathStop: { code: stop.reason.code } }),
     listParts: () => problems.map((problem) => toRulePart(rule, problem, snapshot)),

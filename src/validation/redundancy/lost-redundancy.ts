@@ -20,7 +20,7 @@ export const lostRedundancyTest: CheckTest = {
   selectRows: selectReachabilityRows,
   isDeferred: true,
   createEvaluator(snapshot) {
-    if (hasTooManyRoutes(findEndpoints(snapshot))) return () => toUnknownOutcome(TOO_MANY_PAIRS)
+    if (hasTooManyRoutes(findEndpoints(snapshot))) return () => toUnknownOutcome(TOO_MANY_PAIRS, 'limit')
     const { expectations } = Baseline.of(snapshot.baseline)
     const destinations = findRedundancy(snapshot)
     const [checked, unknown] = [new Set<string>(), new Set<string>()]

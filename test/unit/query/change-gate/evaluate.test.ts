@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { type PlannedChange, toChangeJson } from '../../../../src/contracts/change-gate/change.ts'
 import { formatChangeReport } from '../../../../src/contracts/change-gate/format.ts'
 import { findPatternProblem } from '../../../../src/contracts/change-gate/patterns.ts'
@@ -9,6 +9,7 @@ import { toNodeList } from '../../../../src/contracts/outages/node-list.ts'
 import type { OutageState } from '../../../../src/contracts/outages/outage.ts'
 import { EVALUATE_CHANGE_QUERY } from '../../../../src/contracts/queries/specs.ts'
 import { PLACEHOLDER_AGENT_STATUS } from '../../../../src/history/ingest/agent-status-recorder.ts'
+import { reachabilityCheck } from '../../../../src/validation/checks/reachability.ts'
 import { FakeReader, HOUR, NOW, show } from '../../../support/query/fake-reader.ts'
 import { HistoryFixture } from '../../../support/query/history-fixture.ts'
 
@@ -85,6 +86,14 @@ describe('failures', () => {
   ])('with a new one on a named node and %j: %s', async (patterns, verdict) => {
     fixture.add(DURING, 'spine01', session('swp10', 'failed'))
     expect((await evaluate({ expect: patterns })).verdict).toBe(verdict)
+  })
+
+  it('does not pass if a limit cut a check short, even one that is old and expected', async () => {
+    const fakeLimit = vi.spyOn(reachabilityCheck, 'listLimits').mockReturnValue(['the baseline is full'])
+    onTestFinished(() => fakeLimit.mockRestore())
+    const { verdict, text } = await evaluate({ expect: ['check-reachability'] })
+    expect(verdict).toBe('unknown')
+    expect(text).toMatch(/^coverage unknown check-reachability .* the baseline is full$/m)
   })
 
   it('fails a session that no longer exists', async () => {

@@ -9,10 +9,12 @@ import type { QueryDataSources } from '../../../../src/query/core/handler.ts'
 import { LocalHistory } from '../../../../src/query/core/time-range.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import type { ExpectedCable } from '../../../../src/text/net/expected-cable.ts'
+import { toUnknownOutcome } from '../../../../src/validation/engine/row-tests.ts'
 import { CLASS_BY_TEST, KINDS_BY_CHECK } from '../../../../src/validation/monitor/classification.ts'
 import { LiveModel } from '../../../../src/validation/monitor/live-model.ts'
 import { CheckMonitor } from '../../../../src/validation/monitor/monitor.ts'
-import { MAX_CONDITIONS_PER_TEST } from '../../../../src/validation/monitor/test-report.ts'
+import { DEADLINE_GRACE_MS, MAX_CONDITIONS_PER_TEST } from '../../../../src/validation/monitor/test-report.ts'
+import { forwardingTest } from '../../../../src/validation/reachability/forwarding-paths.ts'
 import { FakeNetwork, linkLocal } from '../../../support/query/fake-network.ts'
 import {
   agent,
@@ -218,9 +220,65 @@ test('a run that exceeds its deadline is unknown, clears nothing, and is a probl
   expect(results).toContainEqual(expect.objectContaining({ check: 'reachability', verdict: 'unknown' }))
   expect(rig.getState(path!)).toBe('unknown')
   expect(rig.conditions.describePartialTests()).toMatch(/ran out of time .*: reachability: Forwarding Paths$/)
+  const [lost, ...others] = rig.list('reachability')
+  expect([lost, others]).toMatchObject([
+    { message: expect.stringMatching(/^lost coverage/), forMs: DEADLINE_GRACE_MS },
+    [],
+  ])
   slowClock.mockRestore()
   await rig.run()
+  expect(rig.getState(lost!)).toBe('cleared')
   expect([rig.getState(path!), rig.conditions.describePartialTests()]).toEqual(['cleared', undefined])
+})
+
+test('a first run that exceeds its deadline is repeated at once, whatever it cost', async () => {
+  const rig = new Rig()
+  const { createEvaluator } = forwardingTest
+  const coldRun = vi.spyOn(forwardingTest, 'createEvaluator').mockImplementation((...args) => {
+    rig.costMs += 15 * SECOND
+    return coldRun.mock.calls.length > 2
+      ? createEvaluator(...args)
+      : () => toUnknownOutcome('slow', 'deadline')
+  })
+  onTestFinished(() => coldRun.mockRestore())
+  const { results } = await rig.run(0)
+  expect(results).toContainEqual(expect.objectContaining({ check: 'reachability', verdict: 'passed' }))
+  expect(rig.list('reachability')).toEqual([])
+})
+
+test('a full baseline is a condition until it has room, and other conditions still clear', async () => {
+  const rig = new Rig(await createFabric().learn())
+  const roomy = rig.network.baseline
+  rig.network.baseline = new Map([
+    ...roomy,
+    ['revision', JSON.stringify({ ...JSON.parse(roomy.get('revision')!), id: 'x', isFull: true })],
+  ])
+  rig.network.settings('spine01', 'swp1', { ipv4Forwarding: false })
+  await rig.run()
+  const paths = rig.list('reachability').filter(({ scope }) => scope === 'path')
+  rig.replace('forwarding', 'spine01')
+  const { results } = await rig.run()
+  expect(new Set(paths.map((one) => rig.getState(one)))).toEqual(new Set(['cleared']))
+  expect(results).toContainEqual(expect.objectContaining({ check: 'reachability', verdict: 'unknown' }))
+  const [lost] = rig.list('reachability')
+  expect(lost).toMatchObject({
+    severity: 'WARNING',
+    message: expect.stringContaining('the baseline is full'),
+  })
+  expect(lost).not.toHaveProperty('forMs')
+  const all = await show({ question: 'check-all', args: { json: true } }, rig.network.reader(), NOW)
+  expect(all.warnings).toContainEqual(expect.objectContaining({ code: 'baseline-full' }))
+  expect(JSON.parse(all.body).checks).toContainEqual(
+    expect.objectContaining({ check: 'reachability', verdict: 'unknown' }),
+  )
+  rig.network.baseline = roomy
+  await rig.run(HOUR)
+  expect(rig.getState(lost!)).toBe('cleared')
+})
+
+test('check all warns of an empty baseline', async () => {
+  const { warnings } = await show({ question: 'check-all', args: {} }, createFabric().reader(), NOW)
+  expect(warnings).toContainEqual(expect.objectContaining({ code: 'baseline-empty' }))
 })
 
 test('a port that cannot be verified is counted, and its check passes as in netq check', async () => {

@@ -36,6 +36,16 @@ const findLongestGap = (times: readonly number[]) =>
 const measureShare = (costs: Readonly<Record<string, number>>, starts: Record<string, number[]>) =>
   Object.entries(costs).reduce((sum, [id, cost]) => sum + cost * starts[id]!.length, 0) / HOUR_MS
 
+test('repeats a partial run MAX_IMMEDIATE_RETRIES times at once, and then waits', () => {
+  const schedule = new TestSchedule()
+  schedule.setTests(new Map([['paths', 'paths']]), 0)
+  const run = { costMs: 15_000, inputs: INPUTS, refreshMs: 60_000, settleMs: undefined, isPartial: true }
+  let runs = 0
+  for (; runs < 10 && schedule.findNext('quick', 0); runs++) schedule.recordRun('paths', run, 0)
+  expect(runs).toBe(4)
+  expect(schedule.findNext('quick', 60_000)).toBe('paths')
+})
+
 test('keeps the tests that start over within their budget, favors cheap ones and starves none', () => {
   const costs = { cheap: 5, medium: 50, costly: 500, slow: 1000 }
   const starts = simulate(costs)
