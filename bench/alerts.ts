@@ -5,41 +5,36 @@ import { json } from 'node:stream/consumers'
 import { setTimeout as delay } from 'node:timers/promises'
 import { expectSuccess } from '../lab/cluster/form.ts'
 import { runNetqInProcess } from '../lab/cluster/run-cli.ts'
-import type { LabServer } from '../lab/cluster/server.ts'
 import { until } from '../lab/util/until.ts'
-import { type CheckSource, createCheckSource } from '../src/alerting/checks/check-source.ts'
 import type { Event } from '../src/contracts/events/notifications.ts'
-import type { BaselineEditReply } from '../src/contracts/protocol/baseline.ts'
-import { batchLineEncoders, parseStoredRowText } from '../src/contracts/protocol/batch.ts'
 import { checkSpecs } from '../src/contracts/queries/check-specs.ts'
-import { EDIT_BASELINE_QUERY } from '../src/contracts/queries/specs.ts'
-import { createLog } from '../src/platform/log.ts'
-import { callDaemon } from '../src/platform/net/rpc-client.ts'
 import { readAlertingStatus } from '../src/store/read/alerts.ts'
-import { applyBaselineEdit } from '../src/store/settings/baseline.ts'
-import { formatRowKey, type Row } from '../src/tables/core/table.ts'
-import { findTable } from '../src/tables/index.ts'
+import type { Row } from '../src/tables/core/table.ts'
 import { expectHealthy, sendQuery } from './checks.ts'
 import { Clos } from './clos.ts'
-import { connectToStore, withCluster } from './clusters.ts'
 import { formatCpuUsage, readPid, readUsage, startCpuMeter, startThreadMeter } from './process-usage.ts'
-import type { Bench, BenchReport } from './report.ts'
-import { seedStore } from './seed-store.ts'
+import type { Bench, BenchOptions } from './report.ts'
+import {
+  applyChanges,
+  learnBaseline,
+  pauseRandomly,
+  type SeededServer,
+  startChecks,
+  sum,
+  timeUntil,
+  withSeededServer,
+} from './seeded-server.ts'
 
 const TARGETS = {
-  conditionSeconds: 2,
+  conditionSeconds: 1,
   notificationSeconds: 5,
-  firstVerdictSeconds: 15,
+  firstVerdictSeconds: 10,
   checkAllMs: 1000,
   cpuPercent: 10,
-  memoryMib: 540,
+  memoryMib: 500,
 }
 const TIMEOUT_MS = 120_000
-const [CHECK_ALL_TRIALS, FAULT_ROUNDS] = [10, 2]
-/** A random pause keeps the measurements from falling in step with the polls and the churn. */
-const MAX_PAUSE_MS = 5000
-const IDLE_MS = 3000
-const MAX_IDLE_SHARE = 0.05
+const CHECK_ALL_TRIALS = 10
 const BASELINE_MS = 20_000
 /** The checks first spend the CPU time that they have saved, which a short measurement would overrate. */
 const WARM_UP_MS = 30_000
@@ -113,60 +108,31 @@ const FAULTS: readonly Fault[] = [
   },
 ]
 
+const PARTS = ['cpu', 'check-all', 'faults', 'notifications']
+
 export const alerts: Bench = {
-  usage: '  alerts [minutes]      the model at 1,000 nodes: CPU, check all, and time from fault to page',
-  async run({ minutes = 2 }, report) {
-    await withCluster(async (cluster) => {
-      const server = cluster.servers[0]!
-      server.extras = ['netq-history']
-      await server.start()
-      const clos = new Clos()
-      report.note(`${await seedStore(server, clos.generateTables())} rows of 1,000 nodes`)
-      const store = await connectToStore(server)
-      const writer = new RowWriter(store)
-      const source = createCheckSource(server.paths, createLog('notifier', 'warning'), async () => store)
-      try {
-        await finishStartup(server, report)
-        await measure({ server, source, writer, store, clos, report }, minutes)
-      } finally {
-        await source.stop()
-        writer.close()
-      }
-    })
+  usage: `  alerts [part...] [trials] [--minutes N]   the checks at 1,000 nodes under churn: first verdict, peak memory, and
+      cpu, check-all                  the CPU of the checks; the latency of check all
+      faults, dead-switch             the time until five faults, or only the last of them, are conditions
+      notifications                   the time until they page`,
+  comparison: 'repeated',
+  async run(options, report) {
+    const unknown = options.parts.find((part) => ![...PARTS, 'dead-switch'].includes(part))
+    if (unknown) throw new Error(`unknown part ${unknown}: ${PARTS.join(', ')}, dead-switch`)
+    const clos = new Clos()
+    await withSeededServer(clos.generateTables(), options, report, (seeded) =>
+      measure({ ...seeded, clos }, options),
+    )
   },
 }
 
-interface Rig {
-  readonly server: LabServer
-  readonly source: CheckSource
-  readonly writer: RowWriter
+interface Rig extends SeededServer {
   readonly clos: Clos
-  readonly store: RowWriter['store']
-  readonly report: BenchReport
 }
 
-/** Has netqd build its key index now, not for minutes in the background, and waits until it is idle. */
-export async function finishStartup(server: LabServer, report: BenchReport): Promise<void> {
-  const pids = new Map((['netqd', 'redis'] as const).map((name) => [name, readPid(server, name)]))
-  const readTotalSeconds = () => sum([...pids.values()].map((pid) => readUsage(pid).cpuSeconds))
-  const secondsBefore = readTotalSeconds()
-  for (const question of ['ip-routes', 'ip-neighbors', 'macs']) {
-    const request = { question, args: { count: true, json: true } }
-    await callDaemon(server.paths.netqdSocket, '/v1/show', request, 3 * TIMEOUT_MS)
-  }
-  const isIdle = async () => {
-    const readCpu = startCpuMeter(pids)
-    await delay(IDLE_MS)
-    return sum(readCpu().values()) < MAX_IDLE_SHARE
-  }
-  await until('netqd and Redis are idle', isIdle, TIMEOUT_MS)
-  report.note(
-    `building the key index: ${Math.round(readTotalSeconds() - secondsBefore)} s of CPU, not counted`,
-  )
-}
-
-async function measure(rig: Rig, minutes: number): Promise<void> {
+async function measure(rig: Rig, { parts, minutes = 2, trials = 2 }: BenchOptions): Promise<void> {
   const { server, source, report } = rig
+  const isSelected = (part: string) => (parts.length > 0 ? parts : PARTS).includes(part)
   const netqd = readPid(server, 'netqd')
   // This process generates the load, and polls in place of the notifier, which is not running.
   const pids = new Map([
@@ -175,27 +141,30 @@ async function measure(rig: Rig, minutes: number): Promise<void> {
     ['benchmark', process.pid],
   ])
   const measureCpu = async (label: string, durationMs: number) => {
+    if (!isSelected('cpu')) return 0
     const [readCpu, readThreads] = [startCpuMeter(pids), startThreadMeter(netqd)]
     await delay(durationMs)
     const used = readCpu()
     report.note(`CPU ${label}: ${formatCpuUsage(used)}; threads of netqd: ${formatCpuUsage(readThreads())}`)
     return 100 * sum(used.values())
   }
+  const faults = isSelected('faults') ? FAULTS : isSelected('dead-switch') ? FAULTS.slice(-1) : []
   let isChurning = true
   const churn = generateChurn(rig, () => isChurning)
   try {
     const without = await measureCpu('without the checks', BASELINE_MS)
-    await measureFirstVerdict(rig)
+    report.target('first complete verdict', await startChecks(rig), TARGETS.firstVerdictSeconds, 's')
     await learnBaseline(rig)
     await measureCpu('while warming up', WARM_UP_MS)
     const total = await measureCpu('with the checks', minutes * 60_000)
-    report.target('CPU of the checks', total - without, TARGETS.cpuPercent, '% of a core')
+    if (isSelected('cpu'))
+      report.target('CPU of the checks', total - without, TARGETS.cpuPercent, '% of a core')
     for (const { message } of source.listActive().slice(0, 3)) report.fail(`healthy, but: ${message}`)
-    await measureCheckAll(rig)
-    for (let round = 0; round < FAULT_ROUNDS; round++)
-      for (const [i, fault] of FAULTS.entries()) await measureFault(rig, fault, 1 + round * FAULTS.length + i)
+    if (isSelected('check-all')) await measureCheckAll(rig)
+    for (let round = 0; round < trials; round++)
+      for (const [i, fault] of faults.entries()) await measureFault(rig, fault, 1 + round * faults.length + i)
     await source.stop()
-    await measureNotifications(rig)
+    if (isSelected('notifications')) await measureNotifications(rig, trials)
   } finally {
     isChurning = false
     await churn
@@ -206,35 +175,13 @@ async function measure(rig: Rig, minutes: number): Promise<void> {
     TARGETS.memoryMib,
     'MiB',
   )
-  for (const { label } of FAULTS)
+  for (const { label } of faults)
     report.target(`${label}, worst`, report.quantile(label, 1), TARGETS.conditionSeconds, 's')
-}
-
-async function measureFirstVerdict({ source, report }: Rig): Promise<void> {
-  const startedAt = performance.now()
-  source.start([])
-  const isComplete = () => source.listResults().length > 0 && source.listPendingChecks().length === 0
-  await until('every check has run', isComplete, 3 * TIMEOUT_MS)
-  report.target(
-    'first complete verdict',
-    (performance.now() - startedAt) / 1000,
-    TARGETS.firstVerdictSeconds,
-    's',
-  )
-}
-
-/** As `netq config ts learn baseline`, instead of a wait of two minutes. */
-async function learnBaseline({ server, store, report }: Rig): Promise<void> {
-  const reply = await sendQuery(server, { question: EDIT_BASELINE_QUERY, args: { learn: true } })
-  const { edit, destinations } = reply as unknown as BaselineEditReply
-  await applyBaselineEdit(store.redis, edit!)
-  const kilobytes = Math.round(sum(edit!.rows.map(([, text]) => text.length)) / 1000)
-  report.note(`baseline: ${destinations} destinations in ${edit!.rows.length} rows, ${kilobytes} kB`)
 }
 
 async function measureCheckAll({ server, report }: Rig): Promise<void> {
   for (let n = 0; n < CHECK_ALL_TRIALS; n++) {
-    await delay(Math.random() * MAX_PAUSE_MS)
+    await pauseRandomly()
     const startedAt = performance.now()
     const { checks } = await sendQuery(server, { question: checkSpecs.all.name, args: { json: true } })
     report.add('check all', 'ms', performance.now() - startedAt)
@@ -243,27 +190,20 @@ async function measureCheckAll({ server, report }: Rig): Promise<void> {
   report.target('check all, median', report.quantile('check all', 0.5), TARGETS.checkAllMs, 'ms')
 }
 
-const sum = (values: Iterable<number>) => [...values].reduce((a, b) => a + b, 0)
-
 /** Returns a function that breaks or repairs a leaf, and then returns the time of its last write. */
 async function prepareFault({ writer, clos }: Rig, fault: Fault, leaf: number) {
-  const edits = await Promise.all(
-    fault.listEdits(clos, leaf).map(async ([host, table, key, change]) => {
-      const healthy = await writer.find(host, table, key)
-      return { host, table, healthy, broken: change && { ...healthy, ...change } }
+  const changes = await Promise.all(
+    fault.listEdits(clos, leaf).map(async ([hostname, table, key, change]) => {
+      const healthy = await writer.find(hostname, table, key)
+      return { hostname, table, healthy, broken: change && { ...healthy, ...change } }
     }),
   )
-  return async (state: 'broken' | 'healthy') => {
-    await delay(Math.random() * MAX_PAUSE_MS)
-    const before = state === 'broken' ? 'healthy' : 'broken'
-    await Promise.all(edits.map((edit) => writer.write(edit.host, edit.table, edit[before], edit[state])))
-    return performance.now()
-  }
+  return (state: 'broken' | 'healthy') => applyChanges(writer, changes, state)
 }
 
 /** Runs the notifier, and times each fault until a webhook has its alert. */
-async function measureNotifications(rig: Rig): Promise<void> {
-  const { server, store, report } = rig
+async function measureNotifications(rig: Rig, rounds: number): Promise<void> {
+  const { server, writer, report } = rig
   const received: Event[] = []
   const webhook = createServer(async (request, response) => {
     const { events } = (await json(request)) as { events: Event[] }
@@ -276,11 +216,11 @@ async function measureNotifications(rig: Rig): Promise<void> {
   const command = `config ts add notifier webhook hook url ${url} secret the-secret-of-this-benchmark`
   await expectSuccess(runNetqInProcess(command.split(' '), { ...process.env, NETQ_ROOT: server.paths.root }))
   const isEvaluating = async () => {
-    const status = await readAlertingStatus(store)
+    const status = await readAlertingStatus(writer.store)
     return status !== undefined && status.checks.length > 0 && !status.pendingChecks
   }
   await until('the notifier evaluates alerts', isEvaluating, TIMEOUT_MS)
-  for (const [i, fault] of Array.from({ length: FAULT_ROUNDS }, () => FAULTS)
+  for (const [i, fault] of Array.from({ length: rounds }, () => FAULTS)
     .flat()
     .entries()) {
     const setState = await prepareFault(rig, fault, 1 + i)
@@ -312,11 +252,10 @@ async function measureFault(rig: Rig, fault: Fault, leaf: number): Promise<void>
   const time = async (name: string, state: 'broken' | 'healthy', isDone: () => boolean) => {
     const startedAt = await setState(state)
     if (state === 'broken' && fault.hasEarlySymptoms) {
-      await until(name, () => source.listActive().length > 0, TIMEOUT_MS)
-      report.add(`${name}, first condition`, 's', (performance.now() - startedAt) / 1000)
+      const hasAny = () => source.listActive().length > 0
+      report.add(`${name}, first condition`, 's', await timeUntil(name, hasAny, startedAt, TIMEOUT_MS))
     }
-    await until(name, isDone, TIMEOUT_MS)
-    report.add(name, 's', (performance.now() - startedAt) / 1000)
+    report.add(name, 's', await timeUntil(name, isDone, startedAt, TIMEOUT_MS))
   }
   await time(fault.label, 'broken', () => findCondition() !== undefined)
   // As the alert engine does.
@@ -340,56 +279,5 @@ async function generateChurn({ writer, clos }: Rig, isRunning: () => boolean): P
       await writer.write(host, 'link', port, { ...port, mtu: Number(port.mtu) + 1 })
     }
     await delay(CHURN_TICK_MS)
-  }
-}
-
-/** Changes rows and logs the changes as the store does for an agent. The seeded hosts have no agents. */
-export class RowWriter {
-  readonly store: Awaited<ReturnType<typeof connectToStore>>
-  private readonly sequences = new Map<string, number>()
-
-  constructor(store: RowWriter['store']) {
-    this.store = store
-  }
-
-  /** @param fields the key fields */
-  async find(host: string, table: string, fields: Row): Promise<Row> {
-    const { redis, keys } = this.store
-    const text = await redis.hget(keys.state(table, host), formatRowKey(findTable(table)!, fields))
-    return JSON.parse(parseStoredRowText(text!).row) as Row
-  }
-
-  /** Adds, replaces or deletes a row. */
-  async write(host: string, table: string, old: Row | undefined, row: Row | undefined): Promise<void> {
-    const { redis, keys } = this.store
-    const [key, json, now] = [formatRowKey(findTable(table)!, (old ?? row)!), JSON.stringify(row), Date.now()]
-    const seq = (this.sequences.get(host) ?? 1) + 1
-    this.sequences.set(host, seq)
-    const line = row ? batchLineEncoders.put(table, key, json) : batchLineEncoders.delete(table, key)
-    const transaction = redis.multi()
-    if (row) transaction.hset(keys.state(table, host), key, `${now} ${now} ${json}`)
-    else transaction.hdel(keys.state(table, host), key)
-    await transaction
-      .xadd(
-        keys.log,
-        '*',
-        'h',
-        host,
-        'p',
-        seq - 1,
-        'q',
-        seq,
-        't',
-        now,
-        'd',
-        line,
-        'o',
-        JSON.stringify(old) ?? '',
-      )
-      .exec()
-  }
-
-  close(): void {
-    this.store.redis.disconnect()
   }
 }

@@ -1,3 +1,4 @@
+import { buildCommit } from '../lab/cluster/commit-build.ts'
 import { errorMessage } from '../src/platform/log.ts'
 import { agent } from './agent.ts'
 import { runSyntheticNodes } from './agents-child.ts'
@@ -26,6 +27,7 @@ import { reconnect } from './reconnect.ts'
 import { relay } from './relay.ts'
 import { type Bench, type BenchOptions, BenchReport } from './report.ts'
 import { scale } from './scale.ts'
+import { shapes } from './shapes.ts'
 import { sites } from './sites.ts'
 import { runFakeSwitch, snmp } from './snmp.ts'
 import { runThresholdSource, thresholds } from './thresholds.ts'
@@ -60,6 +62,7 @@ const benches: Record<string, Bench> = {
   backup,
   checks,
   alerts,
+  shapes,
   impact,
   thresholds,
   topology,
@@ -73,6 +76,10 @@ const usage = `Usage: npm run bench -- <benchmark> [part...] [trials] [--minutes
 ${Object.values(benches)
   .map((bench) => bench.usage)
   .join('\n')}
+With --against <commit>, these also measure that commit, and report the ratios:
+  ${Object.keys(benches)
+    .filter((name) => benches[name]!.comparison)
+    .join(', ')}
 `
 
 async function main(args: readonly string[]): Promise<number> {
@@ -83,18 +90,33 @@ async function main(args: readonly string[]): Promise<number> {
   if (name === 'fake-switch') return runFakeSwitch()
   const bench = Object.hasOwn(benches, name) ? benches[name] : undefined
   const options = parseOptions(rest)
-  if (!bench || !options || (options.against !== undefined && bench !== failover)) {
+  if (!bench || !options || (options.against !== undefined && !bench.comparison)) {
     process.stderr.write(usage)
     return 2
   }
+  const { against: commit } = options
+  const build = commit !== undefined && bench.comparison === 'repeated' ? buildCommit(commit) : undefined
+  const command = `npm run bench -- ${args.join(' ')}`
+  const report = await runBench(bench, options)
+  if (build) {
+    // The failures of an earlier commit are part of the result, and do not fail the benchmark.
+    const earlier = await runBench(bench, { ...options, build })
+    process.stdout.write(
+      `\nCommit ${commit}:${earlier.summary(command)}\nThis build:${report.summary(command)}`,
+    )
+    process.stdout.write(report.compare(earlier, commit!))
+  } else process.stdout.write(report.summary(command))
+  return report.failed ? 1 : 0
+}
+
+async function runBench(bench: Bench, options: BenchOptions): Promise<BenchReport> {
   const report = new BenchReport()
   try {
     await bench.run(options, report)
   } catch (error) {
     report.fail(`the benchmark was aborted: ${errorMessage(error)}`)
   }
-  process.stdout.write(report.summary(`npm run bench -- ${args.join(' ')}`))
-  return report.failed ? 1 : 0
+  return report
 }
 
 /** Parses the arguments after the benchmark's name; undefined if they are invalid. */

@@ -25,8 +25,11 @@ const OTHER_HOSTS = [15, 16, 17].map((last) => ({ name: `ts${last}`, address: `1
 export const PROGRAM = join(import.meta.dirname, 'netq.cjs')
 
 /** Provides three servers that are not yet started, and stops them afterward. */
-export async function withCluster(run: (cluster: LabCluster) => Promise<void>): Promise<void> {
-  await withTempDirectory((folder) => runAndStop(new LabCluster(folder, ADDRESSES, PROGRAM), run))
+export async function withCluster(
+  run: (cluster: LabCluster) => Promise<void>,
+  program = PROGRAM,
+): Promise<void> {
+  await withTempDirectory((folder) => runAndStop(new LabCluster(folder, ADDRESSES, program), run))
 }
 
 /** Provides a healthy cluster of three servers. */

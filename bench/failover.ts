@@ -158,6 +158,7 @@ export const failover: Bench = {
       bad-links                       spurious failovers with packet loss and delay (needs root)
       past                            with silent, server, process or switchover: run netq-history on each server
       --against <commit>              with silent, server or process: alternate with that commit, and compare the medians`,
+  comparison: 'alternating',
   async run(options, report) {
     const named = options.parts.filter((part) => part !== HISTORY_OPTION)
     const isComparison = options.against !== undefined

@@ -1,18 +1,14 @@
-import type { BaselineEditReply } from '../src/contracts/protocol/baseline.ts'
 import type { QueryRequest } from '../src/contracts/protocol/local-api.ts'
 import { checkSpecs } from '../src/contracts/queries/check-specs.ts'
-import { builtinQueries, EDIT_BASELINE_QUERY } from '../src/contracts/queries/specs.ts'
-import { applyBaselineEdit } from '../src/store/settings/baseline.ts'
+import { builtinQueries } from '../src/contracts/queries/specs.ts'
 import { toListItems } from '../src/tables/core/table.ts'
-import { finishStartup, RowWriter } from './alerts.ts'
 import { sendQuery } from './checks.ts'
 import { Clos } from './clos.ts'
-import { connectToStore, withCluster } from './clusters.ts'
 import { readPid, readUsage } from './process-usage.ts'
 import type { Bench } from './report.ts'
-import { seedStore } from './seed-store.ts'
+import { learnBaseline, withSeededServer } from './seeded-server.ts'
 
-const TARGET_MS = 1000
+const TARGET_MS = 300
 
 /** A superspine has one link to each pod, so the loss of a spine takes a withdrawal. */
 const FAILURES = [
@@ -29,12 +25,10 @@ const FAILURES = [
 
 export const impact: Bench = {
   usage: '  impact [trials]       show impact and check redundancy on a Clos network of 1,000 nodes',
-  async run({ trials = 5 }, report) {
-    await withCluster(async (cluster) => {
-      const server = cluster.servers[0]!
-      await server.start()
-      report.note(`${await seedStore(server, new Clos().generateTables())} rows of 1,000 nodes`)
-      await finishStartup(server, report)
+  comparison: 'repeated',
+  async run(options, report) {
+    await withSeededServer(new Clos().generateTables(), options, report, async (seeded) => {
+      const { server, writer } = seeded
       const netqd = readPid(server, 'netqd')
       const time = async (label: string, request: QueryRequest) => {
         const [startedAt, before] = [performance.now(), readUsage(netqd).cpuSeconds]
@@ -50,41 +44,32 @@ export const impact: Bench = {
         })
         if (verdict !== expected) report.fail(`check redundancy, ${label}: ${verdict}`)
       }
-      const writer = new RowWriter(await connectToStore(server))
-      try {
-        // This also loads the model, as the checks behind alerts do on a master.
-        const reply = await time('loading and learning', {
-          question: EDIT_BASELINE_QUERY,
-          args: { learn: true },
-        })
-        await applyBaselineEdit(writer.store.redis, (reply as unknown as BaselineEditReply).edit!)
-        const route = await writer.find('leaf1-2', 'route', {
-          vrf: 'default',
-          prefix: '10.0.3.232/32',
-          type: 'unicast',
-          metric: 20,
-        })
-        const single = { ...route, nexthops: toListItems(route.nexthops).slice(0, 1) }
-        const port = await writer.find('leaf1-2', 'link', { interface: 'swp16' })
-        const uplink = await writer.find('leaf1-2', 'link', { interface: 'swp54' })
-        for (let n = 0; n < trials; n++) {
-          await writer.write('leaf1-2', 'route', route, single)
-          await check('after a route has changed', 'failed')
-          await writer.write('leaf1-2', 'route', single, route)
-          await writer.write('leaf1-2', 'link', port, { ...port, state: n % 2 ? 'up' : 'down' })
-          await check('after an access port has changed', 'passed')
-          for (const state of ['down', 'up']) {
-            await writer.write('leaf1-2', 'link', uplink, { ...uplink, state })
-            await sendQuery(server, { question: checkSpecs.reachability.name, args: { json: true } })
-            await check('after an uplink has changed', 'passed')
-          }
-          for (const { label, expected, ...request } of FAILURES) {
-            const { result } = await time(label, { question: builtinQueries.impact.name, ...request })
-            if (result !== expected) report.fail(`${label}: ${result}`)
-          }
+      // This also loads the model, as the checks behind alerts do on a master.
+      await learnBaseline(seeded)
+      const route = await writer.find('leaf1-2', 'route', {
+        vrf: 'default',
+        prefix: '10.0.3.232/32',
+        type: 'unicast',
+        metric: 20,
+      })
+      const single = { ...route, nexthops: toListItems(route.nexthops).slice(0, 1) }
+      const port = await writer.find('leaf1-2', 'link', { interface: 'swp16' })
+      const uplink = await writer.find('leaf1-2', 'link', { interface: 'swp54' })
+      for (let n = 0; n < (options.trials ?? 5); n++) {
+        await writer.write('leaf1-2', 'route', route, single)
+        await check('after a route has changed', 'failed')
+        await writer.write('leaf1-2', 'route', single, route)
+        await writer.write('leaf1-2', 'link', port, { ...port, state: n % 2 ? 'up' : 'down' })
+        await check('after an access port has changed', 'passed')
+        for (const state of ['down', 'up']) {
+          await writer.write('leaf1-2', 'link', uplink, { ...uplink, state })
+          await sendQuery(server, { question: checkSpecs.reachability.name, args: { json: true } })
+          await check('after an uplink has changed', 'passed')
         }
-      } finally {
-        writer.close()
+        for (const { label, expected, ...request } of FAILURES) {
+          const { result } = await time(label, { question: builtinQueries.impact.name, ...request })
+          if (result !== expected) report.fail(`${label}: ${result}`)
+        }
       }
       for (const { label } of FAILURES)
         report.target(`${label}, median`, report.quantile(label, 0.5), TARGET_MS, 'ms')

@@ -18,7 +18,7 @@ const MINUTE_MS = 60_000
 /** The routes that every leaf lost half an hour ago. */
 const WITHDRAWN_PREFIXES = Array.from({ length: 20 }, (_, i) => `198.18.${i}.0/24`)
 const KNOWN_PREFIX = `${getExternalSubnet(SHAPE.externalPrefixes - 1)}.0/24`
-const ALL = 'netq check all'
+const [ALL, COUNT] = ['netq check all', 'netq query: count of all routes']
 
 type Response = Record<string, unknown>
 
@@ -42,7 +42,8 @@ interface Fabric {
 export const largeAnalysis: Bench = {
   usage:
     '  large-analysis [check|trace|sql|history] [trials] [--agents N]   checks, SQL and history of 250 leaves of 18,000 objects',
-  async run({ parts, trials = 3, agents = 250 }, report) {
+  comparison: 'repeated',
+  async run({ parts, build, trials = 3, agents = 250 }, report) {
     if (agents < 2 * SHAPE.leavesPerPod) throw new Error('the fabric needs two pods: use --agents 50 or more')
     const isSelected = (part: string) => parts.length === 0 || parts.includes(part)
     await withCluster(async (cluster) => {
@@ -75,10 +76,13 @@ export const largeAnalysis: Bench = {
         await measure([createFaultCheck(fabric)])
         report.target(`${ALL}, median`, report.quantile(ALL, 0.5), 15_000, 'ms')
       }
-      if (isSelected('sql')) await measure(listSqlQueries(fabric))
+      if (isSelected('sql')) {
+        await measure(listSqlQueries(fabric))
+        report.target(`${COUNT}, median`, report.quantile(COUNT, 0.5), 1000, 'ms')
+      }
       if (isSelected('history')) await measure(listHistoryQueries(fabric))
       report.target('peak memory of netqd', readUsage(netqd).peakResidentBytes / 1e6, 500, 'MB')
-    })
+    }, build?.program)
   },
 }
 

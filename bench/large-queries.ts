@@ -22,7 +22,7 @@ import type { Bench, BenchReport } from './report.ts'
 import { seedStore } from './seed-store.ts'
 
 const QUERY_TIMEOUT_MS = 120_000
-const TARGET_MS = 300
+const [TARGET_MS, FIRST_LOOKUP_TARGET_MS] = [300, 2000]
 const INDEXING_QUIET_MS = 6000
 const WRITE_INTERVAL_MS = 5
 /** An IPv6 route flaps on this leaf throughout, which leaves the results of the IPv4 queries unchanged. */
@@ -66,7 +66,8 @@ const INDEXED_QUERIES = [
 export const largeQueries: Bench = {
   usage:
     '  large-queries [background|lookups|scans|streams] [trials] [--agents N]   show queries on 250 leaves of 18,000 objects',
-  async run({ parts, trials = 10, agents: leaves = 250 }, report) {
+  comparison: 'repeated',
+  async run({ parts, build, trials = 10, agents: leaves = 250 }, report) {
     const isSelected = (part: string) => parts.length === 0 || parts.includes(part)
     await withCluster(async (cluster) => {
       const [server, node] = cluster.servers
@@ -99,7 +100,7 @@ export const largeQueries: Bench = {
       } finally {
         redis.disconnect()
       }
-    })
+    }, build?.program)
   },
 }
 
@@ -127,12 +128,13 @@ async function measureBackgroundIndexing(run: Run, redis: Redis): Promise<void> 
 
 async function measureLookups(run: Run, trials: number): Promise<void> {
   const { server, report, writer } = run
-  // A new netqd has no index yet, so the first query of each table builds it.
   await restartNetqd(server)
-  await writer.measure('indexing', report, async () => {
+  await writer.measure('first lookups', report, async () => {
     for (const [, [first]] of Map.groupBy(INDEXED_QUERIES, ({ request }) => request.question))
       await timeQuery(run, first!, ', first after a restart')
   })
+  const firstLookup = `${INDEXED_QUERIES[0]!.command}, first after a restart`
+  report.target(firstLookup, report.quantile(firstLookup, 1), FIRST_LOOKUP_TARGET_MS, 'ms')
   await writer.measure('lookups and counts', report, async () => {
     for (const query of INDEXED_QUERIES) for (let n = 0; n < trials; n++) await timeQuery(run, query)
   })

@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { availableParallelism, cpus, loadavg, totalmem } from 'node:os'
+import type { CommitBuild } from '../lab/cluster/commit-build.ts'
 
 /** Command-line options. Each benchmark has its own defaults. */
 export interface BenchOptions {
@@ -11,10 +12,14 @@ export interface BenchOptions {
   readonly agents?: number
   /** The commit to compare with. */
   readonly against?: string
+  /** The build to measure in place of this one. */
+  readonly build?: CommitBuild
 }
 
 export interface Bench {
   readonly usage: string
+  /** How it takes `--against`: it alternates the trials itself, or is run again with the other `build`. */
+  readonly comparison?: 'alternating' | 'repeated'
   run(options: BenchOptions, report: BenchReport): Promise<void>
 }
 
@@ -30,6 +35,8 @@ interface Series {
 export class BenchReport {
   private readonly series = new Map<string, Series>()
   private readonly notes: string[] = []
+  /** The values that have a target, by label. */
+  private readonly figures = new Map<string, { value: number; bound: number; unit: string }>()
   private readonly startedAt = new Date()
   private readonly loadBefore = loadavg()[0]!
   private failures = 0
@@ -69,6 +76,7 @@ export class BenchReport {
     better: 'less' | 'more' = 'less',
   ): void {
     if (value === undefined) return
+    this.figures.set(label, { value, bound, unit })
     const reached = better === 'less' ? value <= bound : value >= bound
     const sign = better === 'less' ? '<=' : '>='
     this.note(
@@ -91,6 +99,16 @@ export class BenchReport {
   quantile(name: string, fraction: number): number | undefined {
     const values = [...(this.series.get(name)?.values ?? [])].sort((a, b) => a - b)
     return values[Math.max(0, Math.ceil(fraction * values.length) - 1)]
+  }
+
+  /** Returns a Markdown table of the values that have a target, beside those of another commit. */
+  compare(other: BenchReport, commit: string): string {
+    const rows = [...this.figures].map(([label, { value, bound, unit }]) => {
+      const earlier = other.figures.get(label)?.value
+      const cells = [earlier, value, earlier ? value / earlier : undefined, bound]
+      return `| ${label}, ${unit} | ${cells.map((cell) => (cell === undefined ? '-' : formatNumber(cell))).join(' | ')} |`
+    })
+    return `\n| measurement | ${commit} | this build | ratio | target |\n|---|---|---|---|---|\n${rows.join('\n')}\n`
   }
 
   /** Returns the results as Markdown. */

@@ -11,6 +11,7 @@ import {
   portMac,
   portRow,
 } from './clos-nodes.ts'
+import type { RowChange } from './row-writer.ts'
 
 export interface RoutedShape {
   readonly pods: number
@@ -36,14 +37,6 @@ export const ROUTED_SHAPES = {
 
 export const ROUTED_FAULTS = ['loop', 'blackhole', 'dead switch'] as const
 export type RoutedFault = (typeof ROUTED_FAULTS)[number]
-
-/** Adds, replaces or deletes a row. If both sides are rows, they have the same key. */
-export interface RowChange {
-  readonly hostname: string
-  readonly table: string
-  readonly healthy: Row | undefined
-  readonly broken: Row | undefined
-}
 
 type TableRow = readonly [table: string, row: Row]
 

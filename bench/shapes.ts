@@ -1,0 +1,127 @@
+import type { AlertCondition } from '../src/contracts/alerts/condition.ts'
+import { formatTestId } from '../src/contracts/alerts/continuous-checks.ts'
+import { checkSpecs } from '../src/contracts/queries/check-specs.ts'
+import { errorMessage } from '../src/platform/log.ts'
+import { sendQuery } from './checks.ts'
+import { readPid, readUsage } from './process-usage.ts'
+import type { Bench } from './report.ts'
+import { ROUTED_FAULTS, ROUTED_SHAPES, RoutedClos, type RoutedFault } from './routed-clos.ts'
+import {
+  applyChanges,
+  learnBaseline,
+  type SeededServer,
+  startChecks,
+  timeUntil,
+  withSeededServer,
+} from './seeded-server.ts'
+
+const TARGETS = { conditionSeconds: 2, hostsMemoryMb: 1000 }
+/** A fault that takes longer counts as missed. */
+const DETECTION_TIMEOUT_MS = 30_000
+const [SHAPES, SIZES] = [['hosts', 'routers'] as const, ['tenth', 'full'] as const]
+const PATH_TEST_ID = formatTestId('reachability', 'Forwarding Paths')
+const MESSAGE_BY_FAULT: Readonly<Record<RoutedFault, RegExp>> = {
+  loop: /loop/,
+  blackhole: /blackhole/,
+  'dead switch': /is down/,
+}
+
+/** What should grow no faster than the rows, by name. */
+type Costs = Record<string, number>
+
+export const shapes: Bench = {
+  usage: `  shapes [hosts|routers] [tenth|full] [trials]   a loop, a blackhole and a dead switch, until they are conditions:
+      hosts, routers                  200 switches with 4,800 dual-stack hosts that have firewalls; 2,000 routers`,
+  comparison: 'repeated',
+  async run(options, report) {
+    const { parts, trials = 1 } = options
+    const known: readonly string[] = [...SHAPES, ...SIZES]
+    const unknown = parts.find((part) => !known.includes(part))
+    if (unknown) throw new Error(`unknown part ${unknown}: ${known.join(', ')}`)
+    const select = <T extends string>(all: readonly T[]) =>
+      all.some((one) => parts.includes(one)) ? all.filter((one) => parts.includes(one)) : all
+    for (const shape of select(SHAPES)) {
+      const costs: Costs[] = []
+      for (const size of select(SIZES)) {
+        const clos = new RoutedClos(ROUTED_SHAPES[shape][size])
+        await withSeededServer(clos.generateTables(), options, report, async (seeded) => {
+          costs.push(await measureShape(seeded, clos, `${shape}, ${size}`, trials))
+        })
+      }
+      if (shape === 'hosts' && select(SIZES).includes('full'))
+        report.target('hosts, full, peak memory of netqd', costs.at(-1)![MEMORY], TARGETS.hostsMemoryMb, 'MB')
+      const [tenth, full] = costs
+      if (!tenth || !full) continue
+      const rowGrowth = Number((full.rows! / tenth.rows!).toPrecision(3))
+      for (const name of Object.keys(full).filter((one) => one !== 'rows' && one in tenth))
+        report.target(`${shape}, growth of ${name}`, full[name]! / tenth[name]!, rowGrowth, 'x')
+    }
+  },
+}
+
+const MEMORY = 'peak memory (MB)'
+
+async function measureShape(
+  seeded: SeededServer,
+  clos: RoutedClos,
+  label: string,
+  trials: number,
+): Promise<Costs> {
+  const { server, report } = seeded
+  const netqd = readPid(server, 'netqd')
+  const secondsBefore = readUsage(netqd).cpuSeconds
+  const costs: Costs = { rows: seeded.rows, 'first verdict (s)': await startChecks(seeded) }
+  costs['its CPU (s)'] = readUsage(netqd).cpuSeconds - secondsBefore
+  await learnBaseline(seeded)
+  await expectAllEvaluated(seeded, label)
+  for (const [i, fault] of ROUTED_FAULTS.entries()) {
+    const name = `${label}, ${fault}`
+    for (let n = 0; n < trials; n++)
+      await measureFault(seeded, clos, fault, (1 + i + n * ROUTED_FAULTS.length) % clos.leaves.length, name)
+    const worstSeconds = report.quantile(name, 1)
+    report.target(`${name}, worst`, worstSeconds, TARGETS.conditionSeconds, 's')
+    if (worstSeconds !== undefined) costs[`${fault} (s)`] = worstSeconds
+  }
+  costs[MEMORY] = readUsage(netqd).peakResidentBytes / 1e6
+  const figures = Object.entries(costs).map(([name, value]) => `${name} ${Number(value.toFixed(1))}`)
+  report.note(`${label}: ${figures.join(', ')}`)
+  return costs
+}
+
+/** Every check must pass, with nothing unknown and no note about a limit. */
+async function expectAllEvaluated({ server, source, report }: SeededServer, label: string): Promise<void> {
+  for (const { check, verdict, unknown } of source.listResults())
+    if (verdict !== 'passed' || unknown > 0)
+      report.fail(`${label}: check ${check} is ${verdict}, with ${unknown} unknown`)
+  const problem = source.getProblem()
+  if (problem !== undefined) report.fail(`${label}: ${problem}`)
+  const { verdict, notes } = await sendQuery(server, {
+    question: checkSpecs.reachability.name,
+    args: { json: true },
+  })
+  if (verdict !== 'passed' || (Array.isArray(notes) && notes.length > 0))
+    report.fail(`${label}: check reachability is ${verdict}, with the notes ${JSON.stringify(notes)}`)
+  const pairs = source.listResults().find(({ check }) => check === 'reachability')?.judged ?? 0
+  report.note(`${label}: ${pairs} pairs evaluated`)
+}
+
+async function measureFault(
+  { source, writer, report }: SeededServer,
+  clos: RoutedClos,
+  fault: RoutedFault,
+  leaf: number,
+  name: string,
+): Promise<void> {
+  const changes = clos.listChanges(fault, leaf)
+  const isExpected = ({ key, message }: AlertCondition) =>
+    key.startsWith(PATH_TEST_ID) && MESSAGE_BY_FAULT[fault].test(message)
+  const time = async (series: string, state: 'broken' | 'healthy', isDone: () => boolean) => {
+    const startedAt = await applyChanges(writer, changes, state)
+    await timeUntil(series, isDone, startedAt, DETECTION_TIMEOUT_MS).then(
+      (seconds) => report.add(series, 's', seconds),
+      (error: unknown) => report.fail(errorMessage(error)),
+    )
+  }
+  await time(name, 'broken', () => source.listActive().some(isExpected))
+  await time(`${name}, repaired`, 'healthy', () => source.listActive().length === 0)
+}
