@@ -15,6 +15,7 @@ const LATE_KEYWORDS: readonly (readonly [RegExp, readonly string[]])[] = [
   [/\bshow bgp /, ['state', 'established', 'failed', 'shutdown']],
   [/\bshow changes /, ['config', 'filter', 'forwarding', 'probe']],
   [/\bshow events /, ['absolute', 'alert', 'isis', 'rip', 'severity', 'tunnel', 'vrrp']],
+  [/\bshow impact /, ['links', 'nodes']],
   [/\bshow sensors /, ['regulator']],
   [/\bshow validation/, ['type']],
   [/\bdiff /, ['aging', 'config', 'exclude', 'filter', 'forwarding', 'probe']],

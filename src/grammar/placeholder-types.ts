@@ -4,7 +4,7 @@ import { PROBE_STATES } from '../tables/l3/probe.ts'
 import { LINK_STATES } from '../tables/link/link.ts'
 import { parseFingerprintPrefix } from '../text/net/fingerprint.ts'
 import { LABEL_KEY_PATTERN, LABEL_KEY_RULE, LABEL_VALUE_RULE, parseLabel } from '../text/net/labels.ts'
-import { findSelectorProblem, isNodePattern } from '../text/net/node-selector.ts'
+import { findSelectorProblem, isNodePattern, splitLinkSelector } from '../text/net/node-selector.ts'
 import {
   explainInvalidIp,
   parseTypedHostAddress,
@@ -177,6 +177,14 @@ const VALUE_TYPES: Readonly<Record<string, PlaceholderType>> = {
     explain: (word) => word.split(',').map(findSelectorProblem).find(Boolean),
     expected: 'a comma-separated list of hostnames',
   },
+  links: {
+    accepts: (word) =>
+      word
+        .split(',')
+        .map(splitLinkSelector)
+        .every(({ node, port }) => hostType.accepts(node) && port !== ''),
+    expected: 'a comma-separated list of links such as leaf01:swp51,leaf02:bond1',
+  },
   label: {
     accepts: (word) => word.split(',').every((item) => parseLabel(item) !== undefined),
     expected: `a label such as role=leaf, with a key of ${LABEL_KEY_RULE}, and a value of ${LABEL_VALUE_RULE}`,
@@ -246,6 +254,7 @@ const VALUE_HELP: Readonly<Record<string, PlaceholderHelp>> = {
     completeFrom: 'hosts',
     isList: true,
   },
+  links: { description: "comma-separated ports or bonds, each after its node: leaf01:swp51,'leaf*:bond1'" },
   checks: { description: 'comma-separated checks: reachability,ntp' },
   tables: {
     description: 'comma-separated tables: neighbor,mac',

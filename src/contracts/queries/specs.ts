@@ -67,8 +67,9 @@ export const builtinQueries = withNames({
     queryClass: 'compared',
   },
   impact: {
-    usage: 'show impact [interface <physical-port>] [detail] [around <text-time>] [json]',
-    summary: 'Show what would be lost if a node or one of its links failed; exits with 0 only if it is safe',
+    usage:
+      'show impact [interface <physical-port>] [nodes <hostnames>] [links <links>] [detail] [around <text-time>] [json]',
+    summary: 'Show what would be lost if nodes or links failed together; exits with 0 only if it is safe',
     queryClass: 'compared',
   },
   'learned-intent': {
@@ -291,8 +292,8 @@ export function usesLiveModel(request: QueryRequest): boolean {
   const { question, args } = request
   if (question === CONTINUOUS_CHECKS_QUERY || question === EDIT_BASELINE_QUERY) return true
   const isCheck = question.startsWith('check-') && question !== checkSpecs.cluster.name
-  if (!isCheck && question !== builtinQueries.baseline.name && question !== builtinQueries.impact.name)
-    return false
+  const solvesPairs = question === builtinQueries.baseline.name && args['never-worked'] === true
+  if (!isCheck && !solvesPairs && question !== builtinQueries.impact.name) return false
   return classifyQuery(request) === 'compared' && !args['mac-consistency'] && !args.vrf
 }
 

@@ -2,23 +2,24 @@ import { EXIT_STATUS } from '../../contracts/messages/exit-status.ts'
 import { isReplicaStale } from '../../contracts/protocol/heartbeat-timing.ts'
 import { builtinQueries } from '../../contracts/queries/specs.ts'
 import {
-  createFailure,
   IMPACT_CODES,
   IMPACT_RESULTS,
   type ImpactFinding,
   type ImpactResult,
 } from '../../network/analysis/failure.ts'
-import { assessImpact, type Impact, listStaleNodes, summarizeImpact } from '../../network/analysis/impact.ts'
+import { assessImpact, type Impact, summarizeImpact } from '../../network/analysis/impact.ts'
 import type { PairListener } from '../../network/analysis/pair-impact.ts'
-import { isPhysicalType, PortMap } from '../../network/analysis/port-map.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
-import { getStringArgument } from '../../tables/core/filters.ts'
-import { isBondType } from '../../tables/link/link.ts'
+import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
 import { bgpPrefixesTable } from '../../tables/routing/bgp.ts'
-import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
-import { formatTable, toPrintable, truncatePrintable } from '../../text/format/table.ts'
-import { buildResultJson, type QueryHandler, readSelectedHosts } from '../core/handler.ts'
+import { formatTable, toPrintable } from '../../text/format/table.ts'
+import {
+  buildResultJson,
+  buildUnknownHostWarnings,
+  createHostFilter,
+  type QueryHandler,
+} from '../core/handler.ts'
 import {
   booleanSchema,
   createArraySchema,
@@ -31,6 +32,7 @@ import {
 } from '../core/json-schema.ts'
 import { createListSchema, defineColumns, toHeaders } from '../core/result-columns.ts'
 import { loadReachability } from './baseline-handler.ts'
+import { type FailureSelection, formatSelection, resolveFailure, selectFailure } from './impact-selection.ts'
 
 /** For each result, with `detail`. */
 const MAX_LISTED_PAIRS = 2000
@@ -40,6 +42,13 @@ const OUTCOMES: Readonly<Record<ImpactResult, { readonly exit: number; readonly 
   reconvergence: { exit: EXIT_STATUS.negative, headline: 'Not safe: traffic needs reconvergence' },
   cut: { exit: EXIT_STATUS.negative, headline: 'Not safe: traffic is cut' },
   unknown: { exit: EXIT_STATUS.indeterminate, headline: 'Unknown: netq cannot tell what is lost' },
+}
+
+const STALE_SERVER: ImpactFinding = {
+  result: 'unknown',
+  code: 'not-current',
+  nodes: [],
+  reason: "this server's data is not current",
 }
 
 const resultSchema = createEnumSchema(...IMPACT_RESULTS)
@@ -90,16 +99,24 @@ const SCHEMA = {
   },
 }
 
-/** Handles `show impact`. The selected nodes, or their links, fail together. */
+/** Handles `show impact`. The selected nodes and links fail together. */
 export const impactHandler: QueryHandler = {
   name: builtinQueries.impact.name,
   command: { line: builtinQueries.impact, records: SCHEMA },
   hasVerdict: true,
   async execute(params, sources, at) {
-    const { args, hostname } = params
-    const { agents, health, hostWarnings: warnings } = await readSelectedHosts(sources.store, params, at)
-    const nodes = hostname === undefined ? [] : agents.map((agent) => agent.hostname).sort(naturalCompare)
-    const port = getStringArgument(args, 'physical-port')
+    const { args } = params
+    const [agents, health] = await Promise.all([sources.store.agents(), sources.store.health()])
+    const isNamed = createHostFilter(params)
+    const warnings = [
+      ...buildReplicaWarnings(health, at, isNamed),
+      ...buildUnknownHostWarnings(
+        agents.filter(({ hostname }) => isNamed(hostname)),
+        params.hostname,
+        health,
+      ),
+    ]
+    const selection = selectFailure(params, agents)
     const listed = new Map(IMPACT_RESULTS.map((result) => [result, [] as Record<string, string>[]]))
     let isTruncated = false
     const listPair: PairListener = (from, to, result) => {
@@ -107,23 +124,19 @@ export const impactHandler: QueryHandler = {
       if (pairs.length === MAX_LISTED_PAIRS) isTruncated = true
       else pairs.push({ result, from: from.hostname, source: from.ip, to: to.hostname, destination: to.ip })
     }
-    const problem = isReplicaStale(health, at)
-      ? toUnknown('not-current', "this server's data is not current")
-      : findSelectionProblem(hostname, nodes)
-    const impact = problem
-      ? summarizeImpact([problem])
-      : assess(
-          await loadReachability(sources, at, [bgpPrefixesTable]),
-          nodes,
-          port,
-          args.detail ? listPair : undefined,
-        )
+    const problems = isReplicaStale(health, at) ? [STALE_SERVER] : selection.problems
+    const impact =
+      problems.length > 0
+        ? summarizeImpact(problems)
+        : assess(
+            await loadReachability(sources, at, [bgpPrefixesTable]),
+            selection,
+            args.detail ? listPair : undefined,
+          )
     const { result, counts, findings } = impact
     const { exit } = OUTCOMES[result]
-    const subject = `${port === undefined ? '' : `${truncatePrintable(port)} of `}${formatShortList(nodes)}`
-    const headline = toPrintable(
-      `${OUTCOMES[result].headline}${nodes.length > 0 ? ` without ${subject}` : ''}.`,
-    )
+    const subject = formatSelection(selection)
+    const headline = toPrintable(`${OUTCOMES[result].headline}${subject && ` without ${subject}`}.`)
     const pairs = [...listed.values()].flat()
     if (args.json !== true)
       return { text: formatImpact(headline, impact, pairs, isTruncated), warnings, exit }
@@ -143,43 +156,13 @@ export const impactHandler: QueryHandler = {
   },
 }
 
-const toUnknown = (code: ImpactFinding['code'], reason: string, nodes: string[] = []): ImpactFinding => ({
-  result: 'unknown',
-  code,
-  nodes,
-  reason,
-})
-
-function findSelectionProblem(
-  hostname: string | undefined,
-  nodes: readonly string[],
-): ImpactFinding | undefined {
-  if (hostname === undefined)
-    return toUnknown('not-found', 'name the node that fails, as in: netq spine01 show impact')
-  return nodes.length === 0
-    ? toUnknown('not-found', `no agent matches ${truncatePrintable(hostname)}`)
-    : undefined
-}
-
 function assess(
   snapshot: NetworkState,
-  nodes: readonly string[],
-  port: string | undefined,
+  selection: FailureSelection,
   onPair: PairListener | undefined,
 ): Impact {
-  const [stale, ports] = [listStaleNodes(snapshot, nodes), PortMap.of(snapshot)]
-  if (stale.length > 0) return summarizeImpact(stale)
-  if (port === undefined) return assessImpact(snapshot, createFailure(ports, nodes), onPair)
-  const lacking = nodes.filter((hostname) => {
-    const type = snapshot.findLink(hostname, port)?.type
-    return !isPhysicalType(type) && !isBondType(type)
-  })
-  if (lacking.length > 0)
-    return summarizeImpact([
-      toUnknown('not-found', `no port or bond is named ${truncatePrintable(port)}`, lacking),
-    ])
-  const failed = nodes.flatMap((hostname) => ports.find({ hostname, interface: port }))
-  return assessImpact(snapshot, createFailure(ports, [], failed), onPair)
+  const failure = resolveFailure(snapshot, selection)
+  return Array.isArray(failure) ? summarizeImpact(failure) : assessImpact(snapshot, failure, onPair)
 }
 
 function formatImpact(

@@ -43,6 +43,12 @@ export function findSelectorProblem(pattern: string): string | undefined {
   return undefined
 }
 
+/** Splits `leaf01:swp51` at the first colon, since the name of a port may have more. */
+export function splitLinkSelector(text: string): { readonly node: string; readonly port: string } {
+  const [node = '', ...port] = text.split(':')
+  return { node, port: port.join(':') }
+}
+
 /** Returns true for a well-formed hostname, glob or label selector. */
 export const isNodePattern = (pattern: string): boolean =>
   isLabelSelector(pattern) ? findSelectorProblem(pattern) === undefined : HOSTNAME_GLOB_PATTERN.test(pattern)

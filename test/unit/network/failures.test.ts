@@ -155,6 +155,39 @@ describe('show impact', () => {
     })
   })
 
+  it.each([
+    [{ hostnames: 'spine01' }, undefined, 'survives', 'spine01'],
+    [{ hostnames: 'spine01,spine02' }, undefined, 'cut', 'spine01, spine02'],
+    [{ hostnames: 'spine01', links: 'leaf01:swp51' }, undefined, 'survives', 'spine01 and swp51 of leaf01'],
+    [{ hostnames: 'spine01', links: 'leaf01:swp52' }, undefined, 'cut', 'spine01 and swp52 of leaf01'],
+    [{ links: 'leaf01:swp51,spine02:swp1' }, undefined, 'cut', 'swp51 of leaf01, swp1 of spine02'],
+    [{ links: 'leaf*:swp51' }, undefined, 'cut', 'swp51 of leaf01, leaf02'],
+    [{ 'physical-port': 'swp51,swp52' }, 'leaf01', 'cut', 'swp51 of leaf01, swp52 of leaf01'],
+    [{ 'physical-port': 'swp5*' }, 'leaf01', 'cut', 'swp5* of leaf01'],
+  ])('fails all of %o together', async (args, hostname, result, subject) => {
+    expect(await query(withBgp(leafSpine()), 'impact', args, hostname)).toMatchObject({
+      result,
+      headline: expect.stringContaining(` without ${subject}.`),
+    })
+  })
+
+  it.each([
+    [{ hostnames: 'spine01,spine09' }, undefined, 'no agent matches spine09'],
+    [{ hostnames: 'spine01', links: 'leaf09:swp51' }, undefined, 'no agent matches leaf09'],
+    [{ hostnames: 'spine01', links: 'leaf01:swp99' }, undefined, 'no port or bond is named swp99'],
+    [{ hostnames: 'spine02' }, 'spine01', 'name all that fails after nodes and links'],
+    [
+      { hostnames: 'spine01', 'physical-port': 'swp1' },
+      undefined,
+      'name all that fails after nodes and links',
+    ],
+  ])('assesses no part of %o', async (args, hostname, reason) => {
+    expect(await query(withBgp(leafSpine()), 'impact', args, hostname)).toMatchObject({
+      exit: 2,
+      impact: [{ code: 'not-found', reason: expect.stringContaining(reason) }],
+    })
+  })
+
   it('is unknown if any data is stale', async () => {
     for (const node of ['spine01', 'server02'])
       expect(await assess(withBgp(leafSpine()).silent(node), 'spine01')).toEqual([

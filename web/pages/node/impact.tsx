@@ -11,7 +11,7 @@ import { RequestFailure } from '../../components/poll-status.tsx'
 import { Select } from '../../components/select.tsx'
 import { useFetch } from '../../lib/api.ts'
 import { type ApiResponse, getResponseRows, getResponseWarnings } from '../../lib/api-rows.ts'
-import { buildUrl, navigate, useLocation } from '../../lib/router.ts'
+import { buildUrl, navigate, type UrlParams, useLocation } from '../../lib/router.ts'
 
 const RESULTS = {
   survives: { level: 'good', title: 'Survives' },
@@ -39,14 +39,28 @@ interface ImpactResponse extends ApiResponse {
   readonly impact: readonly Finding[]
 }
 
-/** Shows what would be lost without a node, or without one of its links. */
+/** @param others further nodes, and links such as `leaf01:swp51`, separated by commas or spaces */
+function toFailureParams(hostname: string, port: string, others: string) {
+  const items = others.split(/[\s,]+/).filter((item) => item !== '')
+  if (items.length === 0) return { hostname, interface: port }
+  const all = [port === '' ? hostname : `${hostname}:${port}`, ...items]
+  const list = (isLink: boolean) => all.filter((item) => item.includes(':') === isLink).join()
+  return { nodes: list(false), links: list(true) }
+}
+
+/** Shows what would be lost without a node or one of its links, and without others at the same time. */
 export function ImpactPage() {
   const { search } = useLocation()
   const [hostname, port] = [search.get('hostname') ?? '', search.get('interface') ?? '']
-  const toUrl = (query: string, params = {}) =>
-    hostname === '' ? undefined : buildUrl(`/api/v1/${query}`, { hostname, ...params })
-  const { data, error, loading } = useFetch<ImpactResponse>(toUrl('impact', { interface: port }))
-  const links = useFetch<ApiResponse>(toUrl('interfaces')).data
+  const others = search.get('with') ?? ''
+  const toUrl = (query: string, params: UrlParams) =>
+    hostname === '' ? undefined : buildUrl(`/api/v1/${query}`, params)
+  const { data, error, loading } = useFetch<ImpactResponse>(
+    toUrl('impact', toFailureParams(hostname, port, others)),
+  )
+  const links = useFetch<ApiResponse>(toUrl('interfaces', { hostname })).data
+  const choose = (params: UrlParams) =>
+    navigate(buildUrl('/impact', { hostname, interface: port, with: others, ...params }))
   if (hostname === '') return <WarningBanner messages={['No host selected.']} />
   const ports = (links ? getResponseRows(links, 'link') : [])
     .flatMap((row) => (LINK_TYPES.includes(row.type) ? String(row.interface) : []))
@@ -58,14 +72,32 @@ export function ImpactPage() {
         <PageLink to={buildUrl('/node', { hostname })}>Open {hostname}</PageLink>
         <PageLink to="/validation/redundancy">Single points of failure</PageLink>
       </div>
-      <div class="node-toolbar">
+      <form
+        class="node-toolbar"
+        onSubmit={(event) => {
+          event.preventDefault()
+          choose({ with: String(new FormData(event.currentTarget).get('with')).trim() })
+        }}
+      >
         <Select
           label="Failure"
           value={port}
           options={{ '': 'The whole node', ...Object.fromEntries(ports.map((name) => [name, name])) }}
-          onChoose={(name) => navigate(buildUrl('/impact', { hostname, interface: name }))}
+          onChoose={(name) => choose({ interface: name })}
         />
-      </div>
+        <label>
+          Together with{' '}
+          <input
+            key={others}
+            name="with"
+            placeholder="spine02, leaf01:swp51"
+            defaultValue={others}
+            autocapitalize="none"
+            spellcheck={false}
+          />
+        </label>
+        <button type="submit">Assess</button>
+      </form>
       <RequestFailure error={error} />
       {loading && <LoadingIndicator />}
       {data && <ImpactReport response={data} />}
