@@ -6,7 +6,6 @@ import {
 } from '../../contracts/protocol/batch.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { formatRowKey, type Row, type Table } from '../../tables/core/table.ts'
-import { SkippedRowKeeper } from './skipped-rows.ts'
 
 /**
  * Turns table snapshots into batch payloads (contracts/protocol/batch.ts). Stores only the JSON text of each
@@ -183,3 +182,32 @@ function hasFieldsInOrder(row: Row, fields: readonly string[]): boolean {
 
 const isSerializable = (value: unknown) =>
   value !== undefined && (typeof value !== 'number' || Number.isFinite(value))
+
+/**
+ * Keeps the stored rows of one table's malformed entries, which would otherwise look deleted. Such an entry
+ * has no key, so it is taken for the rows that vanish in the snapshot in which it first appears.
+ */
+class SkippedRowKeeper {
+  private known: ReadonlySet<string> = new Set()
+  /** The skipped entries that may stand for a row, by row key. */
+  private suspects = new Map<string, readonly string[]>()
+
+  /** Copies to `current` the rows of `previous` that may belong to one of the `skipped` entries. */
+  restore(
+    skipped: ReadonlySet<string>,
+    previous: ReadonlyMap<string, string>,
+    current: Map<string, string>,
+  ): void {
+    const added = [...skipped].filter((entry) => !this.known.has(entry))
+    const suspects = new Map<string, readonly string[]>()
+    for (const [key, text] of skipped.size > 0 ? previous : []) {
+      if (current.has(key)) continue
+      const entries = this.suspects.get(key) ?? added
+      if (!entries.some((entry) => skipped.has(entry))) continue
+      suspects.set(key, entries)
+      current.set(key, text)
+    }
+    this.known = skipped
+    this.suspects = suspects
+  }
+}
