@@ -1,18 +1,24 @@
 import { Daemon, startLoop } from '../platform/daemon/daemon.ts'
+import { openLocalStore } from '../server/api/core/forward-to-master.ts'
+import { editLogins } from '../server/api/security/agent-logins.ts'
+import type { AuditRecorder } from '../server/audit/recorder.ts'
+import { encryptSafetyCopies, readBackupRecipients } from '../server/backup/encryption.ts'
+import { removeOrphanedTempFiles } from '../server/backup/temp-redis.ts'
+import { BackupMonitor } from '../server/backup/trigger-and-monitor.ts'
 import { SearchingAgentDetector } from '../server/health/searching-agents.ts'
 import { grantRenames } from '../server/hosts/renames.ts'
+import { AclSynchronizer } from '../server/logins/acl-synchronizer.ts'
+import { tendServerAgents } from '../server/logins/server-agents.ts'
+import { HttpsCertificateManager } from '../server/pki/https-certificate-manager.ts'
 import { DeviceAssigner } from '../server/pollers/assigner.ts'
 import { ProbeAssigner } from '../server/probes/assigner.ts'
 import { buildStoreKeys } from '../store/client/keys.ts'
 import { VERSION } from '../version.ts'
 import { serveAdminApi } from './cts-auth/admin-api.ts'
 import { createAuditRecorder, startAuditLoops } from './cts-auth/audit.ts'
-import { createBackupMonitor, startBackupLoops } from './cts-auth/backups.ts'
-import { startHttpsCertificates } from './cts-auth/certificates.ts'
 import { type ControlLoop, createControlLoop, startControlLoop } from './cts-auth/control-loop.ts'
 import { createHealthSources, serveHealth } from './cts-auth/health.ts'
-import { type ClusterDaemonDeps, loadLocalServer } from './cts-auth/local-server.ts'
-import { startLoginLoops } from './cts-auth/logins.ts'
+import { type ClusterDaemonDeps, listCertificateNames, loadLocalServer } from './cts-auth/local-server.ts'
 import { isolateMisplacedServer, startAddressChangeCheck } from './cts-auth/misplaced-server.ts'
 import { createNotifierSettings } from './cts-auth/notifier.ts'
 import { servePeers } from './cts-auth/peer-server.ts'
@@ -95,4 +101,62 @@ function startAgentLoops(
   startLoop(deps, 'probe assignment', () => probeAssigner.poll())
   const deviceAssigner = new DeviceAssigner(openStore, deps.log)
   startLoop(deps, 'device assignment', () => deviceAssigner.poll())
+}
+
+/** Starts watching and renewing this server's HTTPS certificate. */
+function startHttpsCertificates(
+  deps: ClusterDaemonDeps,
+  { identity, addresses, addReportFields }: ControlLoop,
+): HttpsCertificateManager {
+  const certificates = new HttpsCertificateManager(deps.paths, identity, deps.log, () =>
+    listCertificateNames(addresses.address),
+  )
+  startLoop(deps, 'HTTPS certificates', async () => certificates.poll(Date.now()))
+  addReportFields(() => certificates.reportFields)
+  return certificates
+}
+
+/** Creates the monitor that reports the age of this server's backups. */
+function createBackupMonitor({ paths }: ClusterDaemonDeps, control: ControlLoop): BackupMonitor {
+  const backups = new BackupMonitor(paths)
+  control.addReportFields(() => (backups.status ? { backups: backups.status } : {}))
+  return backups
+}
+
+/** Starts the monitor, and the cleanup of what backups and restores leave behind. */
+function startBackupLoops(
+  deps: ClusterDaemonDeps,
+  { local, controller }: ControlLoop,
+  backups: BackupMonitor,
+): void {
+  const { paths, log } = deps
+  startLoop(deps, 'backup monitor', () => backups.poll())
+  removeOrphanedTempFiles(paths)
+  startLoop(deps, 'safety copy encryption', () =>
+    encryptSafetyCopies(
+      paths,
+      async () => readBackupRecipients(await local.redis(), controller.secrets.prefix),
+      log,
+    ),
+  )
+}
+
+/** Starts the loops that enforce the store-access setting. */
+function startLoginLoops(deps: ClusterDaemonDeps, control: ControlLoop, audit: AuditRecorder): void {
+  const { self, identity, local, controller } = control
+  const synchronizer = new AclSynchronizer({
+    openAdmin: () => local.redisWithLongTimeout(),
+    secrets: () => controller.secrets,
+  })
+  startLoop(deps, 'Redis users', () => synchronizer.poll())
+  startLoop(deps, "servers' agents", () =>
+    tendServerAgents({
+      paths: deps.paths,
+      self,
+      fingerprint: identity.fingerprint,
+      openStore: () => openLocalStore(control),
+      write: (edit) => editLogins(control, edit),
+      audit: (event) => audit.record(event),
+    }),
+  )
 }
