@@ -1,5 +1,15 @@
 import { MAX_COMMENT_CHARS } from '../../contracts/alerts/alert.ts'
+import type { QueryArguments } from '../../tables/core/table.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
+import { RULE_HELP } from './notifier.ts'
+
+const SILENCE_END = '(for <span>|until <end>)'
+const COMMENT = '[comment <remark>...]'
+const WINDOW_HELP = {
+  start: 'start time, in UTC unless a zone is given: 22:00, 2026-11-23T22:00:00Z',
+  end: 'end time, in UTC unless a zone is given: 02:00, 2026-11-24T02:00:00Z',
+  remark: `up to ${MAX_COMMENT_CHARS} characters, shown with the silence`,
+}
 
 export const alertCommands: AdminCommandSpecs = {
   'ack alert <alert-id> [comment <remark>...]': {
@@ -21,5 +31,45 @@ export const alertCommands: AdminCommandSpecs = {
     summary: 'Remove the acknowledgment of an alert',
     path: '/v1/alerts/unack',
     body: (args) => ({ id: args['alert-id'] }),
+  },
+}
+
+const toWindow = ({ start, end, span, remark }: QueryArguments) => ({
+  from: start,
+  until: end,
+  for: span,
+  comment: remark,
+})
+
+export const silenceCommands: AdminCommandSpecs = {
+  [`silence <hostnames> [interface <interface>] ([from <start>] ${SILENCE_END}|for <span> from <start>) ${COMMENT}`]:
+    {
+      summary: 'Hold back the notifications about nodes during maintenance, now or later',
+      values: WINDOW_HELP,
+      examples: [
+        'netq silence leaf01 for 2h',
+        "netq silence role=leaf from 22:00 until 02:00 comment 'upgrade, ticket 4711'",
+      ],
+      path: '/v1/silences/add',
+      body: (args) => ({ hostnames: args.hostnames, interface: args.interface, ...toWindow(args) }),
+    },
+  'unsilence <name> [interface <interface>]': {
+    summary: 'End or cancel a silence. What is still broken is notified',
+    values: {
+      name: {
+        description: 'name, as listed by netq show silences, or the hostnames as they were silenced',
+        completeFrom: 'silence',
+      },
+    },
+    examples: ['netq unsilence leaf01', 'netq unsilence silence-2'],
+    path: '/v1/silences/delete',
+    body: (args) => ({ name: args.name, interface: args.interface }),
+  },
+  // On the route of the form without `from`, an older server would ignore the start and silence at once.
+  [`config ts add notifier silence <key> <value> from <start> ${SILENCE_END} ${COMMENT}`]: {
+    summary: 'Silence matching events from a later time on',
+    values: { ...RULE_HELP, ...WINDOW_HELP },
+    path: '/v1/silences/add',
+    body: (args) => ({ rule: [args.key, args.value], ...toWindow(args) }),
   },
 }

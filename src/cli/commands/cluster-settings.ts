@@ -5,16 +5,21 @@ import type { UploadFileRequest } from '../../contracts/protocol/local-api.ts'
 import { checkNames, toWireCheckName } from '../../contracts/queries/check-specs.ts'
 import { MAX_INTENT_UPLOAD_BYTES } from '../../contracts/settings/intent.ts'
 import { SAVED_TRACE_USAGE, TRACE_ARGUMENT_NAMES, TRACE_CHECK } from '../../contracts/settings/saved-trace.ts'
+import type { ScalarSetting } from '../../contracts/settings/scalar-setting.ts'
 import { TOKEN_SCOPES } from '../../contracts/settings/token-scopes.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { MAX_BLUEPRINT_UPLOAD_BYTES } from '../../text/net/expected-cable.ts'
 import { parseDuration, parseTime } from '../../text/parse/time.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
+import { readCaFile } from '../core/pem-files.ts'
 
 const CHECK_CHOICES = checkNames.map((name) => (name === 'own' ? 'custom' : name))
 const CHECK_HELP = { description: 'check name', choices: CHECK_CHOICES }
 const NAME_HELP = 'a descriptive name: 1 to 64 letters, digits, dots, dashes or underscores'
 const SNAPSHOT_HELP = 'up to 64 letters, digits, dots, dashes or underscores, starting with a letter'
+
+const SYSLOG_PROTOCOLS = ['udp', 'tcp', 'tls'] as const
+const SYSLOG_PORTS = { udp: 514, tcp: 514, tls: 6514 }
 
 /** Commands for the replicated settings: API tokens, snapshots, suppressions, validations, check inputs. */
 export const settingCommands: AdminCommandSpecs = {
@@ -188,4 +193,101 @@ export function readUserFile(path: string): string {
   } catch (error) {
     throw new UserError(`cannot read ${path} (${errorMessage(error)}). Nothing was changed.`)
   }
+}
+
+/** Builds the commands that change and show a scalar setting. */
+export function toScalarSettingCommands({
+  name,
+  formerName,
+  values,
+  commands,
+  wire,
+}: ScalarSetting): AdminCommandSpecs {
+  if ('byValue' in commands)
+    return Object.fromEntries(
+      Object.entries(commands.byValue).map(([value, { verb, summary }]) => [
+        `config ts ${verb} ${commands.noun}`,
+        { summary, path: wire.setPath, body: () => wire.toRequest(value) },
+      ]),
+    )
+  const aliases = formerName === undefined ? {} : { aliases: { [formerName]: name } }
+  return {
+    [`config ts set ${name} (${values.join('|')})`]: {
+      ...aliases,
+      summary: commands.set,
+      examples: [`netq config ts set ${name} ${commands.example}`],
+      path: wire.setPath,
+      body: (args) => wire.toRequest(values.find((value) => args[value])!),
+    },
+    [`config ts show ${name}`]: { ...aliases, summary: commands.show, path: wire.showPath },
+  }
+}
+
+export const baselineCommands: AdminCommandSpecs = {
+  'config ts accept loss (<loss-id>|all)': {
+    summary: 'Stop expecting something that used to work, so that netq check reachability passes without it',
+    values: { 'loss-id': 'the Loss ID of a failure of netq check reachability' },
+    examples: ['netq config ts accept loss 3fa9c1', 'netq config ts accept loss all'],
+    path: '/v1/baseline/accept',
+    body: (args) => ({ id: args.all ? 'all' : args['loss-id'] }),
+  },
+  'config ts learn baseline': {
+    summary: 'Expect everything that works now, without waiting two minutes. This accepts no loss',
+    path: '/v1/baseline/learn',
+  },
+}
+
+/** Commands for encrypted backups. */
+export const backupEncryptionCommands: AdminCommandSpecs = {
+  'config ts add backup-recipient <name> key <public-key>': {
+    summary: 'Encrypt the backups of all servers to this age public key',
+    values: {
+      name: 'a descriptive name: 1 to 64 letters, digits, dots, dashes or underscores',
+      'public-key': 'an age public key (age1...), as printed by age-keygen',
+    },
+    examples: [
+      'netq config ts add backup-recipient vault key age1xsvr93nvusnthtahz9jk3gr36gcygvx72n7exdjw5ce0gxfae5ksgaxhw3',
+    ],
+    path: '/v1/recipients/add',
+    body: (args) => ({ name: args.name, recipient: args['public-key'] }),
+  },
+  'config ts show backup-recipient': {
+    summary: 'List the public keys to which backups are encrypted',
+    path: '/v1/recipients/show',
+  },
+  'config ts del backup-recipient <name>': {
+    summary: 'Stop encrypting new backups to this public key',
+    values: { name: { description: 'recipient name', completeFrom: 'recipients' } },
+    path: '/v1/recipients/delete',
+    body: ({ name }) => ({ name }),
+  },
+}
+
+/** Commands that forward the audit log. `show audit` is a query. */
+export const auditCommands: AdminCommandSpecs = {
+  'config ts set audit-syslog <ip> [port <1-65535>] [protocol (udp|tcp|tls)] [ca <file>] [server-name <name>]':
+    {
+      summary:
+        'Forward the audit log to a syslog server (default: TCP, or TLS with a CA; port 514, or 6514 for TLS)',
+      values: {
+        file: "PEM file with the CA certificates that verify the syslog server's certificate",
+        name: "DNS name in the syslog server's certificate (default: its IP address)",
+      },
+      examples: [
+        'netq config ts set audit-syslog 10.0.0.9 protocol tls ca ca.pem server-name logs.example.net',
+      ],
+      readsFile: true,
+      path: '/v1/audit-syslog/set',
+      body(args) {
+        const { ip, file, name } = args
+        const protocol = SYSLOG_PROTOCOLS.find((word) => args[word] === true) ?? (file ? 'tls' : 'tcp')
+        const port = Number(args['1-65535'] ?? SYSLOG_PORTS[protocol])
+        return { host: ip, port, protocol, file, ca: file && readCaFile(String(file)), serverName: name }
+      },
+    },
+  'config ts show audit-syslog': {
+    summary: 'Show where the audit log is forwarded, and whether that works',
+    path: '/v1/audit-syslog/show',
+  },
+  'config ts del audit-syslog': { summary: 'Stop forwarding the audit log', path: '/v1/audit-syslog/delete' },
 }

@@ -10,20 +10,21 @@ import { replaceKeywords } from '../parse/aliases.ts'
 import { COMPLETION_SCRIPTS } from '../parse/completion.ts'
 import { EXAMPLE_USAGE, printExample } from '../parse/examples.ts'
 import { printHelp, printHelpList, printVerboseHelp } from '../parse/help.ts'
-import { alertCommands } from './alerts.ts'
-import { auditCommands } from './audit.ts'
-import { backupEncryptionCommands } from './backup-encryption.ts'
-import { baselineCommands } from './baseline.ts'
+import { alertCommands, silenceCommands } from './alerts.ts'
 import { certificateCommands } from './certificate.ts'
 import { changeGateCommands } from './change-gate.ts'
 import { clusterCommands } from './cluster.ts'
-import { settingCommands } from './cluster-settings.ts'
+import {
+  auditCommands,
+  backupEncryptionCommands,
+  baselineCommands,
+  settingCommands,
+  toScalarSettingCommands,
+} from './cluster-settings.ts'
 import { deviceCommands } from './devices.ts'
 import { labelCommands } from './labels.ts'
 import { notifierCommands } from './notifier.ts'
 import { toQueryRequest } from './query-request.ts'
-import { toScalarSettingCommands } from './scalar-settings.ts'
-import { silenceCommands } from './silences.ts'
 import { siteCommands } from './sites.ts'
 import { ssoCommands } from './sso.ts'
 import { thresholdCommands } from './thresholds.ts'
