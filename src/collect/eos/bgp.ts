@@ -20,7 +20,6 @@ import {
   toText,
 } from '../vendors/values.ts'
 import { listAddresses, routesIpv6 } from './addresses.ts'
-import { convertBgpText } from './bgp-text.ts'
 import type { EosOutputs } from './commands.ts'
 import { parseConfig } from './config.ts'
 import { listKnownInterfaces, toInterfaceName } from './interfaces.ts'
@@ -32,6 +31,24 @@ const PREFIX_FIELDS = {
 }
 /** The JSON form has the numbers of RFC 5880. */
 const BFD_STATES = ['admindown', 'down', 'init', 'up']
+
+/** Each named group is a field of the JSON form. */
+const TEXT_FIELD_PATTERNS = [
+  /^BGP neighbor is (?<peerAddress>[^\s,]+), remote AS (?<asn>[\d.]+)/,
+  /remote router ID (?<routerId>[\d.]+)(?:, VRF (?<vrf>\S+))?/,
+  /^ *Hold time is (?<holdTime>\d+), keepalive interval is (?<keepaliveTime>\d+)/m,
+  /^ *Configured hold time is (?<configHoldTime>\d+), keepalive interval is (?<configKeepaliveTime>\d+)/m,
+  /^ *BGP state is (?<state>\w+)(?:[, ]+(?<idleReason>(?!\w+ for \d)\w.*))?/m,
+  /member of peer-group (?<peerGroupName>\S+)/,
+  /^ *Peering failure hint: (?<establishFailHint>.+)/m,
+  /^ *Number of transitions to established: (?<establishedTransitions>\d+)/m,
+  /^ *IPv4 Unicast: +\d+ +(?<prefixesReceived>\d+)/m,
+  /^ *IPv6 Unicast: +\d+ +(?<v6PrefixesReceived>\d+)/m,
+  /^ *(?:L2VPN )?EVPN: +\d+ +(?<evpnReceived>\d+)/m,
+  /^ *Local AS is (?<localAsn>[\d.]+).*?(?:local router ID (?<localRouterId>[\d.]+)|$)/m,
+  /^ *Local TCP address is (?<updateSource>[^\s,]+)/m,
+  /^ *BFD is enabled and state is (?<bfdState>\w+)/m,
+]
 
 function listPeers(output: unknown): readonly Fields[] {
   if (output === undefined) return []
@@ -131,3 +148,24 @@ function toSession(peer: Fields, bgp: ConfigSection | undefined): BgpSession {
     },
   }
 }
+
+/** Turns `IPv4 Unicast` into `ipv4Unicast`. */
+const toFamilyKey = (name: string) =>
+  name === 'L2VPN EVPN'
+    ? 'l2VpnEvpn'
+    : name.toLowerCase().replace(/[ -](\w)/g, (_, letter) => letter.toUpperCase())
+
+/** Converts the text of `show ip bgp neighbors` to the form of its JSON, so that one parser reads both. */
+const convertBgpText = memoizeLast((text: string): Fields[] => {
+  const blocks = text.split(/^(?=BGP neighbor is )/m).filter((block) => block.startsWith('BGP neighbor is '))
+  if (blocks.length === 0 && text.trim() !== '') throw new Error('no "BGP neighbor is"')
+  return blocks.map((block) => {
+    const families = [...block.matchAll(/^ *Multiprotocol ([^:\n]+): (.*)/gm)].map(([, name, flags]) => [
+      toFamilyKey(name!),
+      { advertised: flags!.includes('advertised'), received: flags!.includes('received') },
+    ])
+    const capabilities = families.length > 0 ? { multiprotocolCaps: Object.fromEntries(families) } : {}
+    const fields = TEXT_FIELD_PATTERNS.map((pattern) => pattern.exec(block)?.groups)
+    return Object.assign({ neighborCapabilities: capabilities }, ...fields)
+  })
+})

@@ -1,13 +1,58 @@
+import { defineSysctlSource } from '../../../tables/core/source-definitions.ts'
 import type { Row } from '../../../tables/core/table.ts'
 import { configOrderTable, configTable } from '../../../tables/host/config.ts'
 import { type ConfigLine, type KeyedLine, toKeyedLines } from '../../../tables/host/config-lines.ts'
 import { defineLinuxTable, type LinuxTableDefinition } from '../core/linux-table.ts'
-import { legacyIptablesSource, nftablesSource } from '../filter/netfilter.ts'
-import { qdiscSource, tcFilterSource } from '../filter/traffic-control.ts'
-import { parseNetfilterConfig, parseTcConfig } from './filter-config.ts'
+import { parseSysctls } from '../core/sysctl.ts'
+import {
+  formatChainName,
+  legacyIptablesSource,
+  nftablesSource,
+  parseNetfilterChains,
+} from '../filter/netfilter.ts'
+import { parseQdiscs, parseTcFilters, qdiscSource, tcFilterSource } from '../filter/traffic-control.ts'
+import { POLL_FOR_EDITS } from './edit-polling.ts'
 import { FrrConfigParser, frrConfigSource } from './frr-config.ts'
 import { LineOrder } from './line-order.ts'
-import { parseSysctlConfig, sysctlConfigSource } from './sysctl-config.ts'
+import { maskFilterRule } from './secrets.ts'
+
+const sysctlConfigSource = defineSysctlSource(
+  'configuration',
+  [
+    ...['ip_forward', 'ip_default_ttl', 'ip_no_pmtu_disc', 'ip_forward_use_pmtu'].map(
+      (name) => `net/ipv4/${name}`,
+    ),
+    ...['ipv4/icmp_echo_ignore_all', 'ipv6/conf/all/forwarding'].map((name) => `net/${name}`),
+    ...['ipv4', 'ipv6'].map((family) => `net/${family}/fib_multipath_hash_policy`),
+    ...['iptables', 'ip6tables'].map((name) => `net/bridge/bridge-nf-call-${name}`),
+    ...['forwarding', 'rp_filter', 'arp_ignore', 'arp_filter', 'proxy_arp'].map(
+      (name) => `net/ipv4/conf/*/${name}`,
+    ),
+    ...['disable_ipv6', 'force_forwarding'].map((name) => `net/ipv6/conf/*/${name}`),
+  ],
+  { ...POLL_FOR_EDITS, triggers: ['netconf'] },
+)
+
+/**
+ * Formats the sysctls as in sysctl.conf. An interface is listed only where it differs from `default`, so that
+ * a new interface is no edit, and `ip_forward`, which sets every interface, is one.
+ */
+function parseSysctlConfig(output: string | undefined): ConfigLine[] {
+  const sysctls = parseSysctls(output)
+  const isInherited = (path: string, value: number) => {
+    const [, family, directory, name, setting] = path.split('/')
+    if (directory !== 'conf') return false
+    if (family === 'ipv4' && setting === 'forwarding') return value === sysctls.get('net/ipv4/ip_forward')
+    return (
+      name !== 'all' && name !== 'default' && value === sysctls.get(`net/${family}/conf/default/${setting}`)
+    )
+  }
+  // sysctl swaps dots and slashes, so the interface swp1.10 is written swp1/10.
+  const toName = (path: string) => path.replace(/[./]/g, (sign) => (sign === '.' ? '/' : '.'))
+  return [...sysctls].flatMap(([path, value]) =>
+    isInherited(path, value) ? [] : [{ context: [], text: `${toName(path)} = ${value}` }],
+  )
+}
 
 const sources = [
   frrConfigSource,
@@ -89,3 +134,33 @@ class ConfigRowBuilder {
     return moves
   }
 }
+
+/** Lists the chains of one kind. An empty chain that accepts everything is omitted. */
+function parseNetfilterConfig(kind: string, outputs: readonly (string | undefined)[]): ConfigLine[] {
+  return outputs
+    .flatMap((output) => parseNetfilterChains(output))
+    .filter((chain) => chain.kind === kind && (chain.rules.length > 0 || chain.hasDropPolicy))
+    .flatMap((chain) =>
+      toSection(`chain ${formatChainName(chain)}`, [
+        ...(chain.isDormant ? ['flags dormant'] : []),
+        ...(chain.declaration === undefined ? [] : [chain.declaration]),
+        ...chain.rules.map(({ text }) => text),
+      ]),
+    )
+}
+
+function parseTcConfig(qdiscs: string | undefined, filters: string | undefined): ConfigLine[] {
+  return [
+    ...parseQdiscs(qdiscs)
+      .filter(({ isConfigured }) => isConfigured)
+      .map((qdisc) => ({ context: [], text: `qdisc ${qdisc.kind} dev ${qdisc.interface} ${qdisc.options}` })),
+    ...parseTcFilters(filters).flatMap((list) =>
+      toSection(`dev ${list.interface} ${list.position}`, list.filters),
+    ),
+  ]
+}
+
+const toSection = (header: string, rules: readonly string[]): ConfigLine[] => [
+  { context: [], text: header },
+  ...rules.map((rule) => ({ context: [header], text: maskFilterRule(rule) })),
+]

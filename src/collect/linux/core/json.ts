@@ -3,13 +3,19 @@ import {
   type JsonObject,
   type TableSource,
 } from '../../../tables/core/source-definitions.ts'
-import { repairIproute4Routes } from './iproute4-routes.ts'
 import { getString, isJsonObject } from './json-getters.ts'
 import { parseLenientJson } from './lenient-json.ts'
 import { parseEachEntry } from './skipped-entries.ts'
 
 /** The source that printed an output, or a label for it in error messages. */
 export type OutputOrigin = TableSource | string
+
+/** A next hop of iproute2 4.x: JSON members, then the device and weight as plain text, then the flags. */
+const HOP =
+  /((?:,"encap":[^[\]{}]*?)?(?:,"gateway":"[^"]*"|,"via":\{[^}]*\})?)dev (\S+) weight (\d+) ,("flags":\[[^\]]*\])/g
+const HOP_LIST = new RegExp(`(?:${HOP.source})+`, 'g')
+/** Metrics without names, such as `[1400 ]`. They are dropped, because an MTU looks like any other. */
+const UNNAMED_METRICS = /,"metrics":\[(?!\{)[^\]]*\]/g
 
 /**
  * Parses a JSON array of objects. An object that is invalid JSON or lacks a string in one of `required` is
@@ -94,3 +100,12 @@ export function unexpectedOutputError(origin: OutputOrigin, problem: string): Er
 
 /** Shortens output for an error message. */
 export const truncateOutputForError = (text: string): string => text.trim().slice(0, 60)
+
+/** Rewrites the multipath routes of iproute2 4.x (Debian 10), which are not JSON, into the later format. */
+function repairIproute4Routes(output: string): string {
+  const formatHop = ([, members = '', dev, weight, flags]: RegExpExecArray) =>
+    `{"dev":${JSON.stringify(dev)},"weight":${weight},${flags}${members}}`
+  return output
+    .replace(UNNAMED_METRICS, '')
+    .replace(HOP_LIST, (hops) => `,"nexthops":[${[...hops.matchAll(HOP)].map(formatHop).join()}]`)
+}

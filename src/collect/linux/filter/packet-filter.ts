@@ -1,11 +1,10 @@
-import { defineExecSource } from '../../../tables/core/source-definitions.ts'
+import { defineExecSource, defineScriptSource } from '../../../tables/core/source-definitions.ts'
 import { formatRowKey, type Row } from '../../../tables/core/table.ts'
 import { packetFilterTable } from '../../../tables/l3/packet-filter.ts'
 import { parseJsonObjects } from '../core/json.ts'
 import { getObject, getString } from '../core/json-getters.ts'
 import { defineLinuxTable, type LinuxTableDefinition } from '../core/linux-table.ts'
 import { type DropCounters, DropTracker } from './drop-tracker.ts'
-import { legacyEbtablesSource, parseEbtablesChains } from './ebtables.ts'
 import {
   formatChainName,
   legacyIptablesSource,
@@ -197,4 +196,34 @@ function listXdpPrograms(output: string | undefined): PacketFilter[] {
         row: { kind: 'xdp', name, interface: getString(link, 'ifname')!, hook: 'ingress', family: 'any' },
       }
     })
+}
+
+/**
+ * Lists the `filter` table of legacy ebtables, which holds the MAC ACLs of Cumulus Linux. Elsewhere it runs
+ * only if the module is loaded, because a listing would load it. The rules of ebtables-nft are in nftables.
+ */
+const legacyEbtablesSource = {
+  ...defineScriptSource(
+    'ebtables',
+    `program=$(command -v ebtables-legacy || command -v ebtables) || exit 0
+case $("$program" --version) in *nf_tables*) exit 0 ;; esac
+{ error=$("$program" -L 2>&1 >&3); } 3>&1 && exit
+case $error in *"doesn't support"*) exit 0 ;; esac
+echo "$error" >&2
+exit 1`,
+  ),
+  requiresAnyOf: ['/sys/module/ebtable_filter/initstate', '/etc/cumulus/switchd.conf'],
+}
+
+/** Parses the output of `legacyEbtablesSource`. */
+function parseEbtablesChains(output = ''): NetfilterChain[] {
+  return output.split(/^(?=Bridge chain: )/m).flatMap((section) => {
+    const [head = '', ...lines] = section.trim().split('\n')
+    const [, name, policy] = /^Bridge chain: (\S+), .*policy: (\w+)/.exec(head) ?? []
+    if (name === undefined) return []
+    // Unlike in iptables, a user's chain has a policy too, so it is written as a last rule.
+    const rules = [...lines, `-j ${policy}`].map((text) => ({ text: text.trim(), packets: undefined }))
+    const base = /^(INPUT|FORWARD|OUTPUT)$/.test(name) && { hook: name.toLowerCase() }
+    return { kind: 'ebtables', family: 'bridge', table: 'filter', name, rules, ...base }
+  })
 }
