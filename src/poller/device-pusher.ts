@@ -3,9 +3,10 @@ import { BatchWriter } from '../agent/diff/batch-writer.ts'
 import { withJitter } from '../agent/push/master-search.ts'
 import { PendingSamples } from '../agent/sample/pending-samples.ts'
 import { ThrottledLog } from '../agent/throttled-log.ts'
-import type { DeviceSession, PollResult } from '../collect/driver.ts'
+import type { DeviceSession, PollResult, PortCounters } from '../collect/driver.ts'
 import { POLL_INTERVALS_MS } from '../contracts/devices/poll-status.ts'
 import { batchLineEncoders } from '../contracts/protocol/batch.ts'
+import { isSampleInterfaceName } from '../contracts/protocol/samples.ts'
 import { PROTOCOL_VERSION } from '../contracts/protocol/version.ts'
 import type { AgentReportedInfo } from '../contracts/queries/store-reader.ts'
 import { describeUnexpectedError, errorMessage, isProgrammingError, type Logger } from '../platform/log.ts'
@@ -18,7 +19,6 @@ import {
 import type { Row } from '../tables/core/table.ts'
 import { VERSION } from '../version.ts'
 import { findLoginStanding, type LoginStanding } from './commands/login-budget.ts'
-import { toCounterLines } from './counter-lines.ts'
 import type { AssignedDevice } from './device-directory.ts'
 import { DeviceSource } from './device-source.ts'
 import type { MasterHandle } from './master-link.ts'
@@ -230,4 +230,21 @@ export class DevicePusher {
       }
     })
   }
+}
+
+/** The store would reject the whole batch for one value that is not a whole number. */
+const isCount = (value: bigint | number | undefined): boolean =>
+  typeof value === 'bigint' ? value > 0n : Number.isSafeInteger(value) && value! > 0
+
+/** Converts counters to batch lines. They are written as text, because JSON.stringify rejects a bigint. */
+function toCounterLines(counters: ReadonlyMap<string, PortCounters>): string[] {
+  return [...counters]
+    .filter(([name]) => isSampleInterfaceName(name))
+    .map(([name, values]) => {
+      const fields = Object.entries(values).filter(([, value]) => isCount(value))
+      return batchLineEncoders.sample(
+        name,
+        `{${fields.map(([field, value]) => `"${field}":${value}`).join()}}`,
+      )
+    })
 }
