@@ -8,22 +8,28 @@ import {
 import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
 import { EVALUATE_CHANGE_QUERY } from '../../contracts/queries/specs.ts'
 import { parseJsonWithSchema } from '../../contracts/schemas.ts'
+import { forEachTransition } from '../../history/read/change-scan.ts'
+import { parseTransition } from '../../history/read/parsed-change.ts'
 import { formatDuration } from '../../text/format/duration.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import type { QueryDataSources, QueryHandler } from '../core/handler.ts'
-import type { GateContext } from './context.ts'
+import { type GateContext, scanHosts } from './context.ts'
 import { addMissingData } from './coverage.ts'
-import { addDifferences } from './differences.ts'
+import { addDifferences, COMPARED_TABLE_NAMES, isRoutine, toRowSubject } from './differences.ts'
 import { addFailures } from './failures.ts'
 import { addInterruptions } from './interruptions.ts'
 import { addOutages } from './outages.ts'
 import { type FindingSubject, ReportBuilder } from './report-builder.ts'
 import { ChangeScope } from './scope.ts'
-import { findLastActivity } from './settling.ts'
 
 /** A network is also quiet while a BGP or LLDP timer runs, so a bad result needs a longer quiet time. */
 const CONFIRMATION_FACTOR = 3
+
+interface Activity {
+  readonly time: number
+  readonly subject: FindingSubject
+}
 
 /** Serves `EVALUATE_CHANGE_QUERY`. */
 export const changeEvaluationHandler: QueryHandler = {
@@ -100,4 +106,22 @@ async function openContext(
     .map((other) => new ChangeScope(other, nodes))
   const scope = new ChangeScope({ ...change, expect, ignore }, nodes)
   return { sources, range, before, now, scope, concurrent, report: new ReportBuilder() }
+}
+
+/** Returns the latest change after `from` that is neither routine nor ignored. */
+async function findLastActivity(
+  { range, scope, now }: GateContext,
+  from: number,
+): Promise<Activity | undefined> {
+  let last: Activity | undefined
+  await scanHosts(range, (hostname) =>
+    forEachTransition(range.file, hostname, COMPARED_TABLE_NAMES, { from, to: now }, (transition) => {
+      const change = transition.at > (last?.time ?? 0) && parseTransition(transition)
+      // A daemon that keeps restarting has not settled.
+      if (!change || (isRoutine(change) && change.table.name !== 'services')) return
+      const subject = toRowSubject(change)
+      if (!scope.isIgnored(subject)) last = { time: transition.at, subject }
+    }),
+  )
+  return last
 }

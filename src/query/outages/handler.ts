@@ -1,10 +1,14 @@
+import { ApiError } from '../../contracts/messages/errors.ts'
 import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
+import type { Outage } from '../../contracts/outages/outage.ts'
 import type { GapJson, OutageJson } from '../../contracts/outages/outage-json.ts'
+import { listOutageFacts, listPathCells } from '../../contracts/outages/outage-text.ts'
 import { builtinQueries } from '../../contracts/queries/specs.ts'
 import type { HistoryRange } from '../../history/read/change-scan.ts'
 import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
 import { getStringArgument } from '../../tables/core/filters.ts'
-import { formatMarkdownHeading, formatMarkdownList } from '../../text/format/markdown.ts'
+import { getTableTitle } from '../../tables/index.ts'
+import { formatMarkdownCode, formatMarkdownHeading, formatMarkdownList } from '../../text/format/markdown.ts'
 import { toPrintable } from '../../text/format/table.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import {
@@ -16,14 +20,27 @@ import {
   type QueryParams,
 } from '../core/handler.ts'
 import { parseTimeRange } from '../core/time-range.ts'
-import { formatIncident, listIncidentChanges } from './incident-report.ts'
+import { rankOutageCauses } from './cause-query.ts'
 import { OUTAGES_SCHEMA, toGapJson, toOutageJson } from './json.ts'
-import { formatTables, toGapTable, toOutageTable } from './outage-tables.ts'
+import { formatTables, formatTime, toGapTable, toOutageTable } from './outage-tables.ts'
 import { involvesNode, type OutageReport, readOutages, selectGaps } from './read-outages.ts'
 
 const DEFAULT_RANGE_MS = 86_400_000
 /** For the outages, and again for the gaps. */
 const MAX_RECORDS = 2000
+
+const MAX_CHANGES = 10
+const LABEL_CHARS = 15
+/** The suggested commands also cover this much before and after the outage. */
+const MARGIN_SECONDS = 30
+
+interface IncidentChange {
+  readonly lastChanged: number
+  readonly hostname: string
+  readonly table: string
+  readonly what: string
+  readonly change: string
+}
 
 /** Handles `show outages`: those of a time range, or one as an incident report. */
 export const outagesHandler = defineQuery(
@@ -123,5 +140,87 @@ function formatList(
     return [`${text}This time is not recorded yet. Try again in a few seconds.\n`]
   return [
     `${text}The record is complete from ${formatIsoSeconds(recorded.from)} to ${formatIsoSeconds(recorded.to)}.\n`,
+  ]
+}
+
+/** Returns none if the history does not reach back that far. The result then has a gap that says so. */
+async function listIncidentChanges(
+  outage: Outage,
+  sources: QueryDataSources,
+  now: number,
+): Promise<IncidentChange[]> {
+  const causes = await rankOutageCauses(outage, sources, now).catch((error: unknown) => {
+    if (error instanceof ApiError) return []
+    throw error
+  })
+  return causes.slice(0, MAX_CHANGES).map(({ members: [first], hosts, subject, summary }) => ({
+    lastChanged: first!.change.changed / 1000,
+    hostname: hosts,
+    table: getTableTitle(first!.change.table.name),
+    what: subject,
+    change: summary,
+  }))
+}
+
+/** Returns the blocks that describe one outage. */
+function formatIncident(
+  outage: OutageJson,
+  changes: readonly IncidentChange[],
+  gaps: readonly GapJson[],
+  isMarkdown: boolean,
+): string[] {
+  const title = `Outage ${outage.id}: ${outage.summary}`
+  const facts = listOutageFacts(outage, formatTime)
+  const tables = formatTables(
+    [
+      { title: 'Lost paths', headers: ['From', 'To'], rows: listPathCells(outage) },
+      {
+        title: 'Changes around the start, causes first',
+        headers: ['Time', 'Hostname', 'Table', 'What', 'Change'],
+        rows: changes.map((one) => [
+          formatTime(one.lastChanged),
+          one.hostname,
+          one.table,
+          one.what,
+          one.change,
+        ]),
+      },
+      toGapTable(gaps),
+    ],
+    isMarkdown,
+  )
+  const commands = listCommands(outage)
+  if (isMarkdown)
+    return [
+      formatMarkdownHeading(1, title),
+      formatMarkdownList(facts.map(([label, text]) => `${label}: ${text}`)),
+      ...tables,
+      formatMarkdownHeading(2, 'Commands for more detail'),
+      formatMarkdownCode(commands.join('\n')),
+    ]
+  const toLines = (lines: readonly string[]) => lines.map((line) => `${toPrintable(line)}\n`).join('')
+  return [
+    toLines([title, ...facts.map(([label, text]) => `${`${label}:`.padEnd(LABEL_CHARS)} ${text}`)]),
+    ...tables,
+    toLines([
+      'Next steps:',
+      ...[...commands, `netq show outages ${outage.id} markdown`].map((line) => `  ${line}`),
+    ]),
+  ]
+}
+
+function listCommands({ start, end, examplePath: path, alertId }: OutageJson): string[] {
+  const until = end === null ? 'now' : formatIsoSeconds(1000 * (end + MARGIN_SECONDS))
+  const range = `between ${formatIsoSeconds(1000 * (start - MARGIN_SECONDS))} and ${until}`
+  // A device chooses the name of a VRF, which may be unsafe in a shell.
+  const isSafe = path && Object.values(path).every((word) => /^[\w:][\w.:-]*$/.test(word))
+  return [
+    ...(isSafe
+      ? [
+          `netq trace ${path.to} from ${path.from}${path.vrf === 'default' ? '' : ` vrf ${path.vrf}`} ${range}`,
+        ]
+      : []),
+    `netq show changes ${range}`,
+    ...(alertId === null ? [] : [`netq show alerts ${alertId} ${range}`]),
   ]
 }

@@ -1,9 +1,12 @@
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import { EXIT_STATUS } from '../../contracts/messages/exit-status.ts'
 import type { StoreReader } from '../../contracts/queries/store-reader.ts'
 import { listUnreadableTables } from '../../network/state/unreadable-tables.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
+import { toSafeJson } from '../../text/format/json.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
+import { TableLayout } from '../../text/format/table.ts'
 import {
   buildCollectionWarnings,
   buildNotProvidedWarnings,
@@ -19,15 +22,19 @@ import {
 } from '../core/handler.ts'
 import { buildNotFoundWarnings } from '../core/not-found-warnings.ts'
 import { decodeCursor, encodeCursor } from '../core/page-cursor.ts'
-import { createRowRenderer } from '../core/result-table.ts'
+import { createRowRenderer, type RowRenderer } from '../core/result-table.ts'
 import { estimateSelectedChars } from './lowest-keys-buffer.ts'
-import { measureTable, streamJson, streamTable } from './result-stream.ts'
 import { type RowPosition, type RowSelection, RowSelector, type SelectedBatch } from './row-selector.ts'
 
 /** A larger result is streamed, and a page ends here even before its limit. About 20,000 routes. */
 const MAX_BUFFERED_CHARS = 8 * 2 ** 20
 /** Streaming text would decode the history twice, and its queries run one at a time in their own thread. */
 const MAX_BUFFERED_HISTORY_CHARS = 48 * 2 ** 20
+
+/** Rendering a chunk delays other queries by a few milliseconds. */
+const CHUNK_CHARS = 128 * 1024
+
+type Batches = AsyncIterable<SelectedBatch>
 
 /** Answers a `show` query with a count, a page, a whole result or, if that is large, a stream. */
 export async function queryTableRows(
@@ -125,4 +132,55 @@ async function* resumeBatches(
 ): AsyncGenerator<SelectedBatch> {
   while (read.length > 0) yield read.shift()!
   yield* rest
+}
+
+/**
+ * Yields the same JSON object that a small result has, but with the list first.
+ * @param buildRest returns the other keys. It is called last, when all warnings are known.
+ */
+async function* streamJson(
+  { name, toRecord }: RowRenderer,
+  batches: Batches,
+  buildRest: () => object,
+  indent: number | undefined,
+): AsyncGenerator<string> {
+  let listEnd: string | undefined
+  for await (const rows of splitIntoChunks(batches)) {
+    const text = toSafeJson({ [name]: rows.map(toRecord) }, indent)
+    const itemsEnd = text.lastIndexOf('}', text.lastIndexOf(']')) + 1
+    yield listEnd === undefined ? text.slice(0, itemsEnd) : `,${text.slice(text.indexOf('[') + 1, itemsEnd)}`
+    listEnd ??= text.slice(itemsEnd, text.lastIndexOf(']') + 1)
+  }
+  if (listEnd === undefined) yield `${toSafeJson({ [name]: [], ...buildRest() }, indent)}\n`
+  else yield `${listEnd},${toSafeJson(buildRest(), indent).slice(1)}\n`
+}
+
+/** Reads all rows to find the column widths, which the first line of a table already needs. */
+async function measureTable({ headers, toCells }: RowRenderer, batches: Batches): Promise<TableLayout> {
+  const layout = new TableLayout(headers)
+  for await (const rows of splitIntoChunks(batches)) layout.measure(rows.map(toCells))
+  return layout
+}
+
+async function* streamTable(
+  { name, toCells }: RowRenderer,
+  batches: Batches,
+  layout: TableLayout,
+): AsyncGenerator<string> {
+  yield `Matching ${name} records:\n${layout.formatHead()}`
+  for await (const rows of splitIntoChunks(batches)) yield layout.formatRows(rows.map(toCells))
+}
+
+async function* splitIntoChunks(batches: Batches): AsyncGenerator<StoredRow[]> {
+  let [rows, chars]: [StoredRow[], number] = [[], 0]
+  for await (const { selected } of batches)
+    for (const item of selected) {
+      for (const stored of item.rows) rows.push(stored)
+      chars += estimateSelectedChars(item)
+      if (chars < CHUNK_CHARS) continue
+      yield rows
+      ;[rows, chars] = [[], 0]
+      await yieldToEventLoop()
+    }
+  if (rows.length > 0) yield rows
 }

@@ -4,6 +4,7 @@ import { EXIT_STATUS } from '../../contracts/messages/exit-status.ts'
 import { NOTE_CODES_HEADER, type QueryRequest } from '../../contracts/protocol/local-api.ts'
 import { findDocumentFormat } from '../../contracts/queries/document-formats.ts'
 import { classifyQuery } from '../../contracts/queries/specs.ts'
+import type { SiteStatus } from '../../contracts/sites/failure.ts'
 import { type Site, type SiteAccess, withLocalSite } from '../../contracts/sites/site.ts'
 import { ALL_SITES, isSiteQuery, isSiteSelection, LOCAL_SITE } from '../../contracts/sites/site-query.ts'
 import { type HttpReply, toErrorReply, toProblemReply } from '../../http/reply.ts'
@@ -13,10 +14,9 @@ import { toSafeJson } from '../../text/format/json.ts'
 import { getJsonIndent } from '../core/handler.ts'
 import { queryHandlers } from '../service/registry.ts'
 import { MAX_CONCURRENT_SITE_QUERIES, type QueryQueues, type QueryScheduler } from '../service/scheduler.ts'
-import { type ByteBudget, MAX_TOTAL_BYTES, readAnswer, SiteError } from './answer.ts'
-import { mergeJson } from './merge-json.ts'
+import { type ByteBudget, isRecord, MAX_TOTAL_BYTES, readAnswer, SiteError } from './answer.ts'
 import { mergeText } from './merge-text.ts'
-import { evaluateResults, type SiteResult } from './outcome.ts'
+import { evaluateResults, type MergedOutcome, type SiteResult } from './outcome.ts'
 import { SiteClient, type SiteTimeouts } from './site-client.ts'
 
 export interface SiteFanOutDeps {
@@ -27,6 +27,17 @@ export interface SiteFanOutDeps {
   readonly log: Logger
   readonly timeouts?: SiteTimeouts
 }
+
+type Json = Readonly<Record<string, unknown>>
+
+interface JsonShape {
+  /** The list that the result has even if no site answered. Undefined for a count. */
+  readonly list: string | undefined
+  readonly hasVerdict: boolean
+}
+
+/** The keys of the merged result, which a site's list must not replace. */
+const RESERVED_KEYS = ['notes', 'verdict', 'count', 'truncatedResult', 'complete', 'sites']
 
 /** Runs the queries that name sites. The caller has authorized the query as it would for this cluster. */
 export class SiteFanOut {
@@ -150,4 +161,42 @@ function selectSites<T extends Pick<Site, 'name'>>(sites: readonly T[], selectio
   const unknown = names.find((name) => name !== ALL_SITES && !known.includes(name))
   if (unknown !== undefined) throw new ApiError(apiErrors.create('unknown-site', { name: unknown, known }))
   return names.includes(ALL_SITES) ? sites : sites.filter(({ name }) => names.includes(name))
+}
+
+/** Joins the lists of the sites, with `site` in each row. The other keys of each site go to `sites`. */
+function mergeJson({ sites, notes, isComplete }: MergedOutcome, { list, hasVerdict }: JsonShape): object {
+  const lists = new Map<string, Json[]>(list === undefined ? [] : [[list, []]])
+  const statuses = sites.map(({ site, state, server, problem, answer }): SiteStatus => {
+    const others: [string, unknown][] = []
+    for (const [key, value] of Object.entries((answer?.content ?? {}) as Json)) {
+      if (!Array.isArray(value) || !value.every(isRecord) || RESERVED_KEYS.includes(key)) {
+        others.push([key, value])
+        continue
+      }
+      const rows = lists.get(key) ?? []
+      // The name comes first, and a row cannot claim to be from another site.
+      for (const row of value) rows.push(Object.assign({ site, ...row }, { site }))
+      lists.set(key, rows)
+    }
+    return {
+      site,
+      local: server === null,
+      state,
+      server,
+      ...(problem !== undefined && { problem }),
+      ...(answer && { result: Object.fromEntries(others) }),
+    }
+  })
+  const results = statuses.flatMap(({ result }) => (result ? [result] : []))
+  const verdicts = [...results.map(({ verdict }) => verdict), ...(isComplete ? [] : ['unknown'])]
+  const verdict = ['failed', 'unknown', 'passed'].find((one) => verdicts.includes(one)) ?? 'unknown'
+  return {
+    ...(notes.length > 0 && { notes }),
+    ...(hasVerdict && { verdict }),
+    ...(list === undefined && { count: results.reduce((sum, { count }) => sum + Number(count), 0) }),
+    ...Object.fromEntries(lists),
+    truncatedResult: !isComplete || results.some(({ truncatedResult }) => truncatedResult),
+    complete: isComplete,
+    sites: statuses,
+  }
 }

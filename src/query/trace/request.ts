@@ -1,13 +1,14 @@
 import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
 import { EXIT_STATUS } from '../../contracts/messages/exit-status.ts'
 import type { ForwardingView } from '../../network/forwarding/forwarding-view.ts'
+import type { Transport } from '../../network/forwarding/packet.ts'
 import { startPath, type TracePath } from '../../network/forwarding/path.ts'
 import { markUntraceable } from '../../network/forwarding/path-outcomes.ts'
 import { selectTargetAddress } from '../../network/forwarding/target-host.ts'
 import { getStringArgument, parseMacArgument, parseVlanArgument } from '../../tables/core/filters.ts'
+import type { QueryArguments } from '../../tables/core/table.ts'
 import { isRoutable, normalizeIp, parsePrefix } from '../../text/net/ip.ts'
 import { createHostFilter, type QueryParams } from '../core/handler.ts'
-import { parseTransport } from './packet-arguments.ts'
 import { addProbeEvidence } from './probe-evidence.ts'
 import { type TraceRequest, type TraceResult, traceForward, traceReturn } from './trace.ts'
 
@@ -18,6 +19,8 @@ export const EXIT_BY_VERDICT: Readonly<Record<Verdict, number>> = {
   dropped: EXIT_STATUS.negative,
   unknown: EXIT_STATUS.indeterminate,
 }
+
+const PROTOCOLS = ['icmp', 'tcp', 'udp'] as const
 
 /**
  * Returns the function that traces a query's packet, and then its reply if that is wanted. Throws an API
@@ -78,4 +81,32 @@ export function toVerdict(results: readonly TraceResult[]): Verdict {
   const isIncomplete =
     ends.has('unknown') || results.some(({ paths, isTruncated }) => paths.length === 0 || isTruncated)
   return isIncomplete ? 'unknown' : 'delivered'
+}
+
+/** Returns undefined for the default, a ping. A port without a protocol means TCP. */
+function parseTransport(args: QueryArguments, isMacTrace: boolean): Transport | undefined {
+  const refuse = (problem: string) => new ApiError(apiErrors.create('bad-packet', { problem }))
+  const readNumber = (name: string, label: string, min: number) => {
+    const text = getStringArgument(args, name)
+    if (text === undefined) return undefined
+    if (/^\d{1,5}$/.test(text) && Number(text) >= min && Number(text) <= 65_535) return Number(text)
+    throw refuse(`the ${label} must be a number from ${min} to 65535`)
+  }
+  const [destinationPort, sourcePort] = [
+    readNumber('dst-port', 'port', 1),
+    readNumber('src-port', 'source port', 1),
+  ]
+  const [size, name] = [readNumber('packet-size', 'size', 28), getStringArgument(args, 'ip-protocol')]
+  const hasPort = destinationPort !== undefined || sourcePort !== undefined
+  if (!hasPort && size === undefined && name === undefined) return undefined
+  if (isMacTrace) throw refuse('a trace to a MAC address takes no protocol, port or size')
+  const protocol = PROTOCOLS.find((one) => one === (name?.toLowerCase() ?? (hasPort ? 'tcp' : 'icmp')))
+  if (!protocol) throw refuse('the protocol must be icmp, tcp or udp')
+  if (protocol === 'icmp' && hasPort) throw refuse('ICMP has no ports; use protocol tcp or udp')
+  return {
+    protocol,
+    destinationPort,
+    sourcePort: protocol === 'icmp' ? undefined : (sourcePort ?? 'ephemeral'),
+    size,
+  }
 }

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import type { AgentRecord } from '../../../../src/contracts/queries/store-reader.ts'
 import { NetworkState } from '../../../../src/network/state/network-state.ts'
-import { findPathProbe, type ProbedPath } from '../../../../src/query/trace/path-probe.ts'
+import { findPathProbe, type ProbedPath } from '../../../../src/query/trace/probe-evidence.ts'
 import type { Row, StoredRow } from '../../../../src/tables/core/table.ts'
 import { PROBE_TEST_TABLES, probeTest } from '../../../../src/validation/reachability/probe-results.ts'
 import { agent, FakeReader, HOUR, healthy, NOW, show, stored } from '../../../support/query/fake-reader.ts'
