@@ -1,25 +1,36 @@
 import { randomBytes } from 'node:crypto'
+import { mkdirSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import type { Redis } from 'ioredis'
 import { readRedisAccount } from '../../platform/accounts.ts'
+import { ENCRYPTED_SUFFIX } from '../../platform/age.ts'
 import { SYSTEM_CLOCK } from '../../platform/clock.ts'
 import type { ServiceSupervisor } from '../../platform/daemon/supervisor.ts'
-import { quarantineIfDirectory, readIfRegularFile, replaceFile } from '../../platform/files.ts'
+import {
+  commitTempFile,
+  quarantineIfDirectory,
+  readIfRegularFile,
+  replaceFile,
+} from '../../platform/files.ts'
 import type { Logger } from '../../platform/log.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import { isRedisTlsOnly } from '../../store/client/admin-connection.ts'
 import { connectRedis } from '../../store/client/connection.ts'
 import { REDIS_PORT, toTlsPort } from '../../store/client/constants.ts'
+import { formatBackupName } from '../backup/files.ts'
+import { freeBackupSpace } from '../backup/retention.ts'
+import { writeVerifiedCopy } from '../backup/verified-copy.ts'
 import type { PeerClient } from '../peers/client.ts'
 import type { ClusterState } from '../peers/cluster-state.ts'
 import { ReplicationRelay } from '../peers/replication-relay.ts'
 import type { AdminConnections } from '../redis/admin-connections.ts'
 import { formatRedisConfig, formatSentinelConfig, parseSentinelEpoch } from '../redis/config.ts'
-import { hardLinkDataToArchive, moveDataToArchive } from '../redis/data-directory.ts'
+import { allocateArchivePath, hardLinkDataToArchive, moveDataToArchive } from '../redis/data-directory.ts'
 import type { RedisDataGuard } from '../redis/data-guard.ts'
 import type { RedisFileHandover } from '../redis/file-handover.ts'
 import { requireAddressDependency } from './act/deps.ts'
 import { LimitsAndRetentionUpdater } from './act/limits-and-retention.ts'
 import { getPeerTlsOptions, PeerCaBundle } from './act/redis-tls.ts'
-import { writeSafetyCopy } from './act/safety-copy.ts'
 import type { ControlEnvironment, RedisFiles } from './environment.ts'
 import { probeLocalServices } from './observe/local-probe.ts'
 import { MasterLossDetector } from './observe/master-loss-detector.ts'
@@ -103,5 +114,30 @@ function createRedisFiles(deps: HostDeps): RedisFiles {
     giveUpData: (source) => dataGuard.giveUp(source),
     hardLinkDataToArchive: () => hardLinkDataToArchive(paths),
     writeSafetyCopy: async (prefix) => writeSafetyCopy(paths, await local.redisWithLongTimeout(), prefix),
+  }
+}
+
+/** Writes a verified backup to the archive before a restore replaces the data. @returns its path */
+async function writeSafetyCopy(paths: InstallPaths, store: Redis, prefix: string): Promise<string> {
+  const role = ((await store.call('ROLE')) as string[])[0] === 'master' ? 'master' : 'replica'
+  const directory = allocateArchivePath(paths)
+  mkdirSync(directory, { mode: 0o750 })
+  const plainPath = join(directory, formatBackupName(role, Date.now()))
+  const target = `${plainPath}.unchecked.new`
+  try {
+    const { isEncrypted } = await writeVerifiedCopy({
+      paths,
+      store,
+      prefix,
+      target,
+      reserveSpace: async (needs) => void (await freeBackupSpace(needs, [])),
+    })
+    const path = isEncrypted ? plainPath + ENCRYPTED_SUFFIX : plainPath
+    commitTempFile(target, path)
+    return path
+  } catch (error) {
+    // An empty directory would count against the number of safety copies that are retained.
+    rmSync(directory, { recursive: true, force: true })
+    throw error
   }
 }

@@ -1,11 +1,17 @@
-import type { Credential } from '../../../contracts/devices/credential.ts'
+import type { Credential, Login } from '../../../contracts/devices/credential.ts'
 import {
   type Device,
   type DeviceEndpoint,
   formatDeviceAddress,
   MAX_DEVICES,
 } from '../../../contracts/devices/device.ts'
-import { getTransport } from '../../../contracts/devices/drivers.ts'
+import {
+  DRIVER_NAMES,
+  type DriverName,
+  describeLoginMismatch,
+  getTransport,
+  listDriversForLogin,
+} from '../../../contracts/devices/drivers.ts'
 import { parseDeviceFingerprint } from '../../../contracts/devices/fingerprint.ts'
 import { POLLED_OWNER } from '../../../contracts/devices/poll-status.ts'
 import {
@@ -21,10 +27,10 @@ import { callDaemon } from '../../../platform/net/rpc-client.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
 import { readCredentials, readDevices } from '../../../store/settings/devices.ts'
 import { formatShortList } from '../../../text/format/short-list.ts'
+import { truncatePrintable } from '../../../text/format/table.ts'
 import { openLocalStore, writeSetting } from '../core/forward-to-master.ts'
 import { requireProtocol } from '../core/require-protocol.ts'
 import type { SettingsDeps } from '../settings/named-settings.ts'
-import { chooseDriver } from './choose-driver.ts'
 import { type DeviceEntry, parseDeviceEntry, toDeviceName } from './device-entry.ts'
 
 export interface DeviceDeps extends SettingsDeps {
@@ -200,4 +206,38 @@ export class DeviceAdder {
       problem: `a device named ${name} exists at another address. Give this one another name, or give the name ${name} to change that device's address`,
     }
   }
+}
+
+/** Accepts Ansible's spellings too: `arista.eos.eos` is `eos`. */
+const findDriver = (text: string) =>
+  DRIVER_NAMES.find((name) => name === text.toLowerCase().split('.').at(-1))
+const quote = (text: string) => `\`${truncatePrintable(text, 50)}\``
+
+/**
+ * Returns the driver of an entry, or its mistake as a lowercase clause.
+ * @param previous the driver of the record that the entry replaces
+ */
+function chooseDriver(
+  { driver: typed, networkOs }: DeviceEntry,
+  { type }: Login,
+  previous: DriverName | undefined,
+): DriverName | { readonly problem: string } {
+  const fitting = listDriversForLogin(type)
+  // An SNMP credential reads any operating system.
+  if (typed === undefined && fitting.length === 1) return fitting[0]!
+  const named = typed ?? networkOs
+  if (named === undefined)
+    return previous && fitting.includes(previous)
+      ? previous
+      : {
+          problem: `a credential of type ${type} needs a driver. Give \`driver\` and one of ${fitting.join(', ')}`,
+        }
+  const driver = findDriver(named)
+  if (!driver && typed === undefined)
+    return {
+      problem: `no driver reads the ansible_network_os ${quote(named)}. Use an SNMP credential for it`,
+    }
+  if (!driver) return { problem: `the driver ${quote(named)} is not one of ${DRIVER_NAMES.join(', ')}` }
+  const problem = describeLoginMismatch(driver, type)
+  return problem ? { problem } : driver
 }

@@ -10,12 +10,21 @@ import { emitFinalSteps } from '../core/progress.ts'
 import { describeTrust } from './add-device.ts'
 import type { DeviceAdder, PlannedDevice, TestOutcome } from './device-adder.ts'
 import { deviceEntrySchema } from './device-entry.ts'
-import { MAX_REFUSALS, scheduleTests } from './test-scheduler.ts'
 
 const MAX_SHOWN_MISTAKES = 100
 
 const mistakeSchema = z.object({ line: z.exactOptional(z.int()), problem: safeTextSchema })
 type Mistake = z.infer<typeof mistakeSchema>
+
+const MAX_PARALLEL_TESTS = 16
+/** Central authentication commonly locks an account after five failures. */
+const MAX_REFUSALS = 3
+
+interface CredentialUse {
+  running: number
+  accepted: number
+  refused: number
+}
 
 /** The CLI parses the file, and sends its mistakes along so that all are reported together. */
 export const importRequestSchema = z.object({
@@ -142,3 +151,39 @@ function summarizeTest(test: TestOutcome): string {
   const unreadable = Object.keys(test.unreadable).join(', ')
   return `${rows} in ${pluralize(counts.length, 'table')}${unreadable && `; unreadable: ${unreadable}`}`
 }
+
+/**
+ * Runs `handle` for each device, several at a time. A credential starts with as many tests as it may fail,
+ * and earns another with each success, so a wrong one is tried MAX_REFUSALS times at most.
+ * @param handle must not test the device if `mayTest` is false, and must not reject
+ */
+async function scheduleTests<T extends { readonly credential: { readonly name: string } }>(
+  devices: readonly T[],
+  handle: (device: T, mayTest: boolean) => Promise<TestOutcome['state']>,
+  shouldContinue: () => boolean,
+): Promise<void> {
+  const queues = [...Map.groupBy(devices, ({ credential }) => credential.name).values()].map((waiting) => ({
+    waiting,
+    use: { running: 0, accepted: 0, refused: 0 },
+  }))
+  const running = new Set<Promise<void>>()
+  const start = (device: T, use: CredentialUse) => {
+    use.running++
+    const task = handle(device, use.refused < MAX_REFUSALS).then((state) => {
+      use.running--
+      if (state === 'ok') use.accepted++
+      if (state === 'login-refused') use.refused++
+      running.delete(task)
+    })
+    running.add(task)
+  }
+  for (;;) {
+    const next = queues.find(({ waiting, use }) => waiting.length > 0 && use.running < computeWindow(use))
+    if (next && running.size < MAX_PARALLEL_TESTS && shouldContinue()) start(next.waiting.shift()!, next.use)
+    else if (running.size > 0) await Promise.race(running)
+    else return
+  }
+}
+
+const computeWindow = ({ accepted, refused }: CredentialUse): number =>
+  refused === 0 ? MAX_REFUSALS + accepted : Math.max(1, MAX_REFUSALS - refused)

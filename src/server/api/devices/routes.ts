@@ -1,28 +1,45 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { z } from 'zod'
-import { commandResults } from '../../../contracts/messages/command-results.ts'
+import type { Credential } from '../../../contracts/devices/credential.ts'
+import type { Device } from '../../../contracts/devices/device.ts'
+import { getTransport } from '../../../contracts/devices/drivers.ts'
+import { parseDeviceFingerprint } from '../../../contracts/devices/fingerprint.ts'
+import {
+  deviceRecordingSchema,
+  RECORD_DEVICE_PATH,
+  RECORD_DEVICE_TIMEOUT_MS,
+} from '../../../contracts/devices/poller-api.ts'
+import { type CommandResult, commandResults } from '../../../contracts/messages/command-results.ts'
 import { validateRequest } from '../../../contracts/messages/error-http.ts'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
-import type { Logger } from '../../../platform/log.ts'
+import { errorMessage, type Logger } from '../../../platform/log.ts'
+import { callDaemon } from '../../../platform/net/rpc-client.ts'
+import { readCredentials, readDevices } from '../../../store/settings/devices.ts'
+import { toSafeJson } from '../../../text/format/json.ts'
 import { normalizeHostname } from '../../../text/net/hostname.ts'
-import { replyWithCommandResults, writeSetting } from '../core/forward-to-master.ts'
+import {
+  type LocalStoreDeps,
+  openLocalStore,
+  replyWithCommandResults,
+  writeSetting,
+} from '../core/forward-to-master.ts'
 import { requireProtocol } from '../core/require-protocol.ts'
 import { type StreamingCommand, streamSteps } from '../core/stream-steps.ts'
 import { type NamedSettingRoute, requireSettingName } from '../settings/named-settings.ts'
-import { acceptDevice } from './accept-device.ts'
 import { prepareAddDevice } from './add-device.ts'
 import { registerCredentialRoutes } from './credentials.ts'
-import { DeviceAdder, type DeviceDeps } from './device-adder.ts'
+import { CHANGED_MEANWHILE, DeviceAdder, type DeviceDeps } from './device-adder.ts'
 import { deviceEntrySchema } from './device-entry.ts'
 import { importDevices, importRequestSchema } from './import-devices.ts'
-import { fetchRecording } from './record-device.ts'
 
 /** Enough for the largest number of devices, with long names. */
 const MAX_IMPORT_BYTES = 4_000_000
 
 const addRequestSchema = deviceEntrySchema.extend({ force: z.boolean().optional() })
 const acceptRequestSchema = z.object({ fingerprint: z.string().max(1000) })
+
+const MAX_RECORDING_BYTES = 100_000_000
 
 const requireDeviceName = (body: NamedSettingRoute['Body']) =>
   normalizeHostname(requireSettingName(body)).slice(0, 253)
@@ -70,4 +87,54 @@ export function registerDeviceRoutes(
     if (outcome === 'UNKNOWN') throw new ApiError(apiErrors.create('no-device', { name }))
     return replyWithCommandResults(reply, body, commandResults.create('device-deleted', { name }))
   })
+}
+
+/** Runs `netq accept device`: pins a fingerprint. The device is then polled at once. */
+async function acceptDevice(
+  deps: DeviceDeps,
+  name: string,
+  typed: string,
+  by: string,
+): Promise<CommandResult> {
+  const refuse = (problem: string) => new ApiError(apiErrors.create('bad-device-fingerprint', { problem }))
+  const { device: previous, credential } = await requireDevice(deps, name)
+  const parsed = parseDeviceFingerprint(previous.driver, typed)
+  if ('problem' in parsed) throw refuse(parsed.problem)
+  await requireProtocol(deps, PROTOCOL_VERSIONS.commandDrivers)
+  // Pollers notice a change by a later time, and the servers' clocks may differ.
+  const created = Math.max(Date.now(), previous.created + 1, (credential?.created ?? 0) + 1)
+  const device = { ...previous, ...parsed, created, by }
+  const edit = { do: 'put-device', device, mayMove: false, replaces: previous.created } as const
+  const { outcome } = await writeSetting(deps, 'devices', edit)
+  if (outcome === 'NOCREDENTIAL')
+    throw new ApiError(apiErrors.create('no-credential', { name: device.credential }))
+  if (outcome !== 'UPDATED') throw refuse(CHANGED_MEANWHILE)
+  return commandResults.create('device-accepted', { name, identity: getTransport(device.driver).identity! })
+}
+
+/** Runs `netq record device` on this server's poller, and returns the recording's JSON. */
+async function fetchRecording(deps: DeviceDeps, name: string): Promise<string> {
+  const refuse = (problem: string) => new ApiError(apiErrors.create('device-not-recorded', { name, problem }))
+  const { device, credential } = await requireDevice(deps, name)
+  if (device.driver === 'snmp') throw refuse('it is read by SNMP, which has no commands. Use snmpwalk')
+  if (!credential) throw refuse('its credential is missing')
+  const recording = await callDaemon(
+    deps.paths.pollerSocket,
+    RECORD_DEVICE_PATH,
+    { endpoint: device, login: credential.login, name },
+    RECORD_DEVICE_TIMEOUT_MS,
+    { schema: deviceRecordingSchema, maxBytes: MAX_RECORDING_BYTES },
+  ).catch((error: unknown) => Promise.reject(refuse(errorMessage(error).replace(/\.$/, ''))))
+  return `${toSafeJson({ [name]: recording })}\n`
+}
+
+/** Reads a device and its credential from the local replica. Throws ApiError if the device is unknown. */
+async function requireDevice(
+  deps: LocalStoreDeps,
+  name: string,
+): Promise<{ device: Device; credential: Credential | undefined }> {
+  const store = await openLocalStore(deps)
+  const device = (await readDevices(store)).find((one) => one.name === name)
+  if (!device) throw new ApiError(apiErrors.create('no-device', { name }))
+  return { device, credential: (await readCredentials(store)).find((one) => one.name === device.credential) }
 }

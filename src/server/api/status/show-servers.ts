@@ -7,16 +7,13 @@ import { healthReasons } from '../../../contracts/messages/health-reasons.ts'
 import type { ShowServersRequest } from '../../../contracts/protocol/local-api.ts'
 import { parseStoredRole } from '../../../store/client/keys.ts'
 import { LocalStoreReader } from '../../../store/read/reader.ts'
+import { formatAge } from '../../../text/format/duration.ts'
+import { stripPeriod } from '../../../text/format/plurals-and-periods.ts'
 import { toPrintable } from '../../../text/format/table.ts'
 import { formatBytes } from '../../../text/format/units.ts'
 import { normalizeServerAddress } from '../../../text/net/ip.ts'
 import { collectReports } from '../../control/decide/cluster-facts.ts'
-import { evaluateClusterKey } from '../../control/decide/key-rotation.ts'
-import {
-  formatClusterKey,
-  formatRotationFooter,
-  toClusterKeyJson,
-} from '../../control/observe/cluster-key-status.ts'
+import { type ClusterKeyStatus, evaluateClusterKey } from '../../control/decide/key-rotation.ts'
 import { buildServerDetail, toServerDetailJson } from '../../control/observe/server-detail.ts'
 import {
   buildServerStatusRows,
@@ -189,5 +186,42 @@ async function readRoles(deps: LocalStoreDeps): Promise<StoredRoles> {
     )
   } catch {
     return new Map()
+  }
+}
+
+/** Formats the line `Cluster key` of `show server <ip>`: that server's key, and any pending rotation. */
+function formatClusterKey(
+  { clusterKey }: ServerReport,
+  status: ClusterKeyStatus | undefined,
+  now: number,
+): string {
+  if (!clusterKey) return "the cluster's first; this server's release cannot rotate it"
+  const { id, at } = clusterKey
+  const age = at === undefined ? 'never rotated' : `rotated ${formatAge(Math.max(0, now - at))} ago`
+  return `${id}, ${age}${status && status.state !== 'current' ? `; ${formatPendingRotation(status)}` : ''}`
+}
+
+/** Formats the footer of `show server`. Returns '' unless a rotation is held up. */
+const formatRotationFooter = (status: ClusterKeyStatus | undefined): string =>
+  status?.waitsFor ? `\nCluster key: ${stripPeriod(formatPendingRotation(status))}.\n` : ''
+
+function formatPendingRotation({ state, exposedTo, waitsFor }: ClusterKeyStatus): string {
+  const exposure = exposedTo.length > 0 ? ` (still known to the former ${exposedTo.join(' and ')})` : ''
+  const wait = waitsFor ? `; ${controllerReasons.format(waitsFor)}` : ''
+  return `rotation ${state === 'due' ? 'due' : 'in progress'}${exposure}${wait}`
+}
+
+/** Returns the JSON key `clusterKey` of `show server`. Times are in seconds. */
+function toClusterKeyJson(status: ClusterKeyStatus | undefined, now: number): object | null {
+  if (!status) return null
+  const { state, key, exposedTo, waitsFor } = status
+  return {
+    id: key.id,
+    state,
+    rotations: key.serial,
+    rotatedAt: key.at === undefined ? null : key.at / 1000,
+    ageSeconds: key.at === undefined ? null : Math.max(0, now - key.at) / 1000,
+    exposedTo,
+    waitsFor: waitsFor ? controllerReasons.toMessage(waitsFor) : null,
   }
 }

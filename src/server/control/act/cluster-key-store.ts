@@ -1,10 +1,29 @@
-import { createKeyring, type Keyring } from '../../../config/keyring.ts'
-import { type ClusterSecrets, deriveSecrets } from '../../../config/secrets.ts'
+import { createKeyring, type Keyring, readKeyring, writeKeyring } from '../../../config/keyring.ts'
+import {
+  type ClusterSecrets,
+  deriveSecrets,
+  ensureSecrets,
+  writeSecrets,
+  writeServiceSecrets,
+} from '../../../config/secrets.ts'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import type { SharedKeys } from '../../../contracts/protocol/peer.ts'
 import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
-import type { KeyFiles } from './key-files.ts'
+import { quarantineFile } from '../../../platform/files.ts'
+import type { InstallPaths } from '../../../platform/paths.ts'
 import { markRequested, toLocalKeyring, toSharedKeyring } from './keyring-changes.ts'
+
+/** The files behind ClusterKeyStore. */
+export interface KeyFiles {
+  /** Reads the secrets, and generates them on the first start. */
+  ensureSecrets(): ClusterSecrets
+  readKeyring(prefix: string): Keyring | 'corrupt' | undefined
+  quarantineKeyring(): void
+  /** Also removes the keyring, and writes the service secrets. */
+  writeFirstKey(key: string): void
+  writeKeyring(prefix: string, keyring: Keyring): void
+  writeServiceSecrets(secrets: ClusterSecrets): void
+}
 
 /** This server's keyring and the secrets that derive from it. Every change is on disk before it is used. */
 export class ClusterKeyStore {
@@ -52,5 +71,19 @@ export class ClusterKeyStore {
     if (protocol < PROTOCOL_VERSIONS.accessControl && (next ?? active).serial > 0)
       throw new ApiError(apiErrors.create('key-needs-upgrade', { server }))
     return { key: this.secrets.firstKey, keyring: toSharedKeyring(this.keyring) }
+  }
+}
+
+export function openKeyFiles(paths: InstallPaths, warn: (message: string) => void): KeyFiles {
+  return {
+    ensureSecrets: () => ensureSecrets(paths, warn),
+    readKeyring: (prefix) => readKeyring(paths, prefix),
+    quarantineKeyring: () =>
+      warn(
+        `${paths.keyring} was corrupt and was moved to ${quarantineFile(paths.keyring)}; the cluster key will be fetched from another server, or else rotated`,
+      ),
+    writeFirstKey: (key) => writeSecrets(paths, key),
+    writeKeyring: (prefix, keyring) => writeKeyring(paths, prefix, keyring),
+    writeServiceSecrets: (secrets) => writeServiceSecrets(paths, secrets),
   }
 }

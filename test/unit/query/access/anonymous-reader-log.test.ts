@@ -5,7 +5,7 @@ import {
   MAX_ANONYMOUS_READERS,
 } from '../../../../src/contracts/protocol/read-access.ts'
 import { AnonymousReaderLog } from '../../../../src/query/access/anonymous-reader-log.ts'
-import { findClearTextLockouts, findReaderLockouts } from '../../../../src/server/api/security/lockouts.ts'
+import { findClearTextLockouts, findReaderLockouts } from '../../../../src/server/api/security/harden.ts'
 
 let enrolled: Set<string>
 let log: AnonymousReaderLog

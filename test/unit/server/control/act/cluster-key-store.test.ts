@@ -5,8 +5,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { readSecrets, readServiceSecrets } from '../../../../../src/config/secrets.ts'
 import { PROTOCOL_VERSION, PROTOCOL_VERSIONS } from '../../../../../src/contracts/protocol/version.ts'
 import { type InstallPaths, resolvePaths } from '../../../../../src/platform/paths.ts'
-import { ClusterKeyStore } from '../../../../../src/server/control/act/cluster-key-store.ts'
-import { openKeyFiles } from '../../../../../src/server/control/act/key-files.ts'
+import { ClusterKeyStore, openKeyFiles } from '../../../../../src/server/control/act/cluster-key-store.ts'
 import {
   activateNextKey,
   addNextKey,

@@ -1,6 +1,6 @@
 import { deriveSecrets } from '../../../../../src/config/secrets.ts'
 import type { InstallPaths } from '../../../../../src/platform/paths.ts'
-import type { KeyFiles } from '../../../../../src/server/control/act/key-files.ts'
+import type { KeyFiles } from '../../../../../src/server/control/act/cluster-key-store.ts'
 import type { RedisFiles } from '../../../../../src/server/control/environment.ts'
 import type { FakeProcess } from './fake-process.ts'
 import { EMPTY } from './redis.ts'
