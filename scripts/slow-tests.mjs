@@ -16,6 +16,9 @@ const CONTROL = [
 const QUERIES = ['cluster/server/api-token']
 const CHECKS = ['cluster/server/check-', 'cluster/server/baseline', 'system/lab/outages']
 const CONSOLE = ['system/console/']
+const NOTIFIER = ['cluster/notifier/', 'system/notifier/', 'system/lab/alerts', 'system/lab/random']
+const POLLER = ['system/poller/', 'cluster/server/devices', 'system/lab/faults/devices']
+const TABLES = ['system/lab/fabric', 'system/lab/ospf', 'system/agent/routing-daemons']
 
 /**
  * Path prefixes of sources, each with prefixes of test files below test/. Only the longest matching source
@@ -24,9 +27,13 @@ const CONSOLE = ['system/console/']
  */
 export const SLOW_TESTS_BY_SOURCE = {
   'src/agent/': ['system/agent/', 'system/cli/agent-config', 'cluster/server/power-loss'],
+  'src/alerting/': NOTIFIER,
   'src/app/': [...FORMATION, 'cluster/server/demo', 'system/agent/relay/'],
+  'src/app/notifier.ts': NOTIFIER,
   'src/cli/': ['system/cli/', 'cluster/server/administration'],
   'src/cmd/': [...FORMATION, 'cluster/server/demo'],
+  'src/collect/': POLLER,
+  'src/collect/linux/': TABLES,
   'src/config/': ['system/cli/agent-config', 'cluster/server/corrupt-files', 'cluster/notifier/cluster'],
   'src/console/': [
     'system/console/sso',
@@ -53,9 +60,9 @@ export const SLOW_TESTS_BY_SOURCE = {
   'src/contracts/settings/': ['cluster/server/administration', 'cluster/server/read-access'],
   'src/contracts/thresholds/': ['cluster/notifier/thresholds'],
   'src/network/': [...CHECKS, 'system/network/', 'system/lab/fabric', 'system/lab/random'],
-  'src/notifier/': ['cluster/notifier/', 'system/notifier/', 'system/lab/alerts', 'system/lab/random'],
+  'src/notifier/': NOTIFIER,
   'src/platform/': ['system/platform/', 'system/server/redis-user', 'system/server/ipv6'],
-  'src/poller/': ['system/poller/', 'cluster/server/devices', 'system/lab/faults/devices'],
+  'src/poller/': POLLER,
   'src/query/': QUERIES,
   'src/query/access/': ['cluster/server/read-access', 'cluster/server/anonymous-access'],
   'src/query/change-gate/': ['system/console/changes', 'system/lab/alerts'],
@@ -95,7 +102,7 @@ export const SLOW_TESTS_BY_SOURCE = {
     'system/lab/faults/run',
   ],
   'src/support/': ['cluster/server/backup/support'],
-  'src/tables/': ['system/lab/fabric', 'system/lab/ospf', 'system/agent/routing-daemons'],
+  'src/tables/': TABLES,
   'src/text/': [],
   'src/validation/': [...CHECKS, 'system/network/', 'cluster/notifier/check-source', 'system/lab/fabric'],
   'web/': CONSOLE,

@@ -7,7 +7,7 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node'
 export const SLOWEST = [
   'server/failover',
   'service/hostile-rows',
-  'alerts/invariants',
+  'engine/invariants',
   'trace/history-oracle',
   'control/interruptions',
   'control/simulation',

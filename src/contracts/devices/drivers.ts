@@ -12,7 +12,7 @@ interface Driver {
 }
 
 /**
- * The ways of reading a device. All but `snmp` are in poller/vendors. A name is also the last part of the
+ * The ways of reading a device. All but `snmp` are in collect/vendors. A name is also the last part of the
  * device's `ansible_network_os`.
  */
 export const DRIVERS = {

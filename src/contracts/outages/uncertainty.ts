@@ -1,4 +1,4 @@
-/** How far the recorded time of a change can be from the true one. The schedules are in tables/linux. */
+/** How far the recorded time of a change can be from the true one. The schedules are in collect/linux. */
 
 import type { Row, TableChange } from '../../tables/core/table.ts'
 

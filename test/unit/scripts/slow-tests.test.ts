@@ -1,4 +1,4 @@
-import { existsSync, globSync } from 'node:fs'
+import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { SLOW_TESTS_BY_SOURCE, selectSlowTests } from '../../../scripts/slow-tests.mjs'
@@ -9,7 +9,9 @@ const testFiles = listTestFiles(root)
 const select = (...changed: string[]) => selectSlowTests(changed, testFiles)
 
 test('the table has a row for each directory of src, and none for a directory that is gone', () => {
-  const directories = globSync('src/*/README.md', { cwd: root }).map((file) => file.replace('README.md', ''))
+  const directories = readdirSync(join(root, 'src'), { withFileTypes: true })
+    .filter((entry) => entry.isDirectory())
+    .map(({ name }) => `src/${name}/`)
   const sources = Object.keys(SLOW_TESTS_BY_SOURCE)
   expect(sources).toEqual(expect.arrayContaining(directories))
   expect(sources.filter((source) => !existsSync(join(root, source)))).toEqual([])
