@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest'
-import { RowDiffer } from '../../../../src/agent/diff/differ.ts'
+import { RowDiffer } from '../../../../../src/agent/diff/differ.ts'
 import {
   linuxBgpDetailsTable,
   linuxBgpPrefixesTable,
   linuxBgpTable,
-} from '../../../../src/collect/linux/routing/bgp.ts'
-import type { Row } from '../../../../src/tables/core/table.ts'
-import { bgpDetailsTable, bgpTable } from '../../../../src/tables/routing/bgp.ts'
-import { captured, renderRows } from '../../../support/tables/fixtures.ts'
+} from '../../../../../src/collect/linux/routing/bgp.ts'
+import type { Row } from '../../../../../src/tables/core/table.ts'
+import { bgpDetailsTable, bgpTable } from '../../../../../src/tables/routing/bgp.ts'
+import { captured, renderRows } from '../../../../support/tables/fixtures.ts'
 
 /**
  * Captured from FRR 8.4.4: two sessions to one spine (IPv4, IPv6 and EVPN), an unreachable neighbor, a

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
-import { linuxPortTable } from '../../../../src/collect/linux/link/port.ts'
-import { physicalPortTable } from '../../../../src/tables/link/port.ts'
-import { handwritten, renderRows } from '../../../support/tables/fixtures.ts'
+import { linuxPortTable } from '../../../../../src/collect/linux/link/port.ts'
+import { physicalPortTable } from '../../../../../src/tables/link/port.ts'
+import { handwritten, renderRows } from '../../../../support/tables/fixtures.ts'
 
 /** In ethtool 6.1's format. The eth0 entry was captured from a virtual machine. */
 const outputs = [handwritten('ports.txt'), handwritten('ethtool.txt')]

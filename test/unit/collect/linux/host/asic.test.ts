@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { summarizePorts } from '../../../../src/collect/linux/host/asic.ts'
+import { summarizePorts } from '../../../../../src/collect/linux/host/asic.ts'
 
 /** The lines are written from Cumulus Linux's documentation. */
 it.each([

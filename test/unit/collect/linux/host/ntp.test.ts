@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
-import { linuxNtpTable } from '../../../../src/collect/linux/host/ntp.ts'
-import { ntpTable } from '../../../../src/tables/host/ntp.ts'
-import { captured, handwritten, renderRows } from '../../../support/tables/fixtures.ts'
+import { linuxNtpTable } from '../../../../../src/collect/linux/host/ntp.ts'
+import { ntpTable } from '../../../../../src/tables/host/ntp.ts'
+import { captured, handwritten, renderRows } from '../../../../support/tables/fixtures.ts'
 
 const render = (output: string, args = {}) =>
   renderRows(ntpTable.shows[0]!, linuxNtpTable.parse([output]), args)

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
-import { linuxServicesTable } from '../../../../src/collect/linux/host/services.ts'
-import type { StoredRow } from '../../../../src/tables/core/table.ts'
-import { servicesTable } from '../../../../src/tables/host/services.ts'
-import { captured, renderRows } from '../../../support/tables/fixtures.ts'
+import { linuxServicesTable } from '../../../../../src/collect/linux/host/services.ts'
+import type { StoredRow } from '../../../../../src/tables/core/table.ts'
+import { servicesTable } from '../../../../../src/tables/host/services.ts'
+import { captured, renderRows } from '../../../../support/tables/fixtures.ts'
 
 /**
  * Captured from Debian 12 under systemd-nspawn. chrony is enabled but cannot run in a container, lldpd was

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
-import { linuxSensorsTable } from '../../../../src/collect/linux/host/sensors.ts'
-import { sensorsTable } from '../../../../src/tables/host/sensors.ts'
-import { handwritten, renderRows } from '../../../support/tables/fixtures.ts'
+import { linuxSensorsTable } from '../../../../../src/collect/linux/host/sensors.ts'
+import { sensorsTable } from '../../../../../src/tables/host/sensors.ts'
+import { handwritten, renderRows } from '../../../../support/tables/fixtures.ts'
 
 /** Modeled on the kernel's hwmon and power_supply classes, which the capture machine lacks. */
 const output = handwritten('hwmon.txt')
