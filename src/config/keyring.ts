@@ -2,7 +2,8 @@ import { rmSync } from 'node:fs'
 import { z } from 'zod'
 import { quarantineIfDirectory, replaceFile } from '../platform/files.ts'
 import type { InstallPaths } from '../platform/paths.ts'
-import { parseJsonObject, readVersionedFile } from '../platform/versioned-files.ts'
+import { readVersionedFile } from '../platform/versioned-files.ts'
+import { parseJsonObject } from '../text/parse/json.ts'
 
 /*
  * keyring.json holds the cluster key in use and the progress of its rotation. It is separate from

@@ -11,7 +11,8 @@ import {
   writeRecoveryCopy,
 } from '../platform/files.ts'
 import type { InstallPaths } from '../platform/paths.ts'
-import { parseJsonObject, readVersionedFile } from '../platform/versioned-files.ts'
+import { readVersionedFile } from '../platform/versioned-files.ts'
+import { parseJsonObject } from '../text/parse/json.ts'
 import { type Keyring, readKeyring, removeKeyring } from './keyring.ts'
 
 /** The Redis and Sentinel passwords and the Redis key prefix of a cluster. */

@@ -1,3 +1,4 @@
+import { parseJsonObject } from '../text/parse/json.ts'
 import { readIfRegularFile } from './files.ts'
 import type { InstallPaths } from './paths.ts'
 import type { ServiceName } from './service-catalog.ts'
@@ -65,16 +66,6 @@ export function readVersionedFile(
   const text = read(path)
   requireSupportedText(format, path, text)
   return text
-}
-
-/** Returns undefined unless the text is a JSON object. */
-export function parseJsonObject(text: string | undefined): Record<string, unknown> | undefined {
-  try {
-    const value: unknown = JSON.parse(text ?? '')
-    return value instanceof Object && !Array.isArray(value) ? (value as Record<string, unknown>) : undefined
-  } catch {
-    return undefined
-  }
 }
 
 /**

@@ -5,7 +5,7 @@ import { readFileIfExists } from '../../platform/files.ts'
 import { callDaemon } from '../../platform/net/rpc-client.ts'
 import { isAddressMissing, readServerAddresses } from '../../platform/net/server-addresses.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
-import { parseJsonObject } from '../../platform/versioned-files.ts'
+import { parseJsonObject } from '../../text/parse/json.ts'
 
 const memberStateSchema = z.object({
   desired: z.object({ formed: z.boolean(), order: z.array(z.string()) }),

@@ -9,7 +9,6 @@ import { QUERY_HTTPS_PORT } from '../../contracts/protocol/local-api.ts'
 import { PinnedHttpsClient, readResponseBody } from '../../http/pinned-client.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { getPeerIssuerFingerprint } from '../../platform/net/tls-connect.ts'
-import { parseJsonObject } from '../../platform/versioned-files.ts'
 import type { ClusterInfo } from '../../store/ingest/cluster-info.ts'
 import type { DialOptions, ServerPinStore } from '../../store/ingest/dial.ts'
 import {
@@ -22,6 +21,7 @@ import {
 import { stripPeriod } from '../../text/format/plurals-and-periods.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import { parseErrorResponse } from '../../text/parse/error-response.ts'
+import { parseJsonObject } from '../../text/parse/json.ts'
 import type { PersistentAgentState } from '../identity/agent-state.ts'
 import type { StallWatch } from './stall-watch.ts'
 

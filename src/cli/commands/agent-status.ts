@@ -2,10 +2,11 @@ import type { AgentStatusFile } from '../../contracts/protocol/local-api.ts'
 import { readFileIfExists } from '../../platform/files.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import { NewerFormatError } from '../../platform/storage-format.ts'
-import { parseJsonObject, readVersionedFile } from '../../platform/versioned-files.ts'
+import { readVersionedFile } from '../../platform/versioned-files.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { convertTimesToSeconds } from '../../text/format/json.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
+import { parseJsonObject } from '../../text/parse/json.ts'
 
 /** The state of the local agent, as seen from its process and its status file. */
 export interface LocalAgentState {

@@ -3,15 +3,13 @@
 import { isIP } from 'node:net'
 import { normalizeIp } from '../../text/net/ip.ts'
 import { parseTypedMac } from '../../text/net/typed-address.ts'
+import { isJsonObject } from '../../text/parse/json.ts'
 
 export type Fields = Readonly<Record<string, unknown>>
 
 const MAX_TEXT_CHARS = 255
 
-const isObject = (value: unknown): value is Fields =>
-  typeof value === 'object' && value !== null && !Array.isArray(value)
-
-export const toObject = (value: unknown): Fields => (isObject(value) ? value : {})
+export const toObject = (value: unknown): Fields => (isJsonObject(value) ? value : {})
 
 /** Follows a path of keys. */
 export const getAt = (value: unknown, ...path: string[]): unknown =>
@@ -73,7 +71,7 @@ export function requireValue<T>(value: T | null | undefined, name: string): T {
 /** For the container of a table's entries, so that an unknown form is not taken for an empty table. */
 export function requireObject(parent: unknown, key: string): Fields {
   const value = getAt(parent, key)
-  return requireValue(isObject(value) ? value : undefined, `"${key}"`)
+  return requireValue(isJsonObject(value) ? value : undefined, `"${key}"`)
 }
 
 /** Remembers the last result, because several tables of one poll parse the same output. */

@@ -3,6 +3,7 @@ import { isIP } from 'node:net'
 import { dirname, join } from 'node:path'
 import { formatShortList } from '../../text/format/short-list.ts'
 import { compileGlob } from '../../text/parse/glob.ts'
+import { isJsonObject } from '../../text/parse/json.ts'
 import { readUserTextIfExists } from '../text-decoding.ts'
 import { loadYaml } from '../yaml/library.ts'
 import {
@@ -14,7 +15,7 @@ import {
 } from './device-list.ts'
 import type { Inventory, Variables } from './inventory.ts'
 import { parseIniInventory } from './inventory-ini.ts'
-import { isMapping, parseAnsibleYaml, parseYamlInventory } from './inventory-yaml.ts'
+import { parseAnsibleYaml, parseYamlInventory } from './inventory-yaml.ts'
 
 /** The first variable that is set counts. `ansible_port` is that of SSH, so it is not among them. */
 const VARIABLES_BY_FIELD: Readonly<Record<DeviceField, readonly string[]>> = {
@@ -144,7 +145,7 @@ function toEntry(
     if (variable === undefined) continue
     const written = variables[variable]
     // Ansible wraps the strings of inventory plugins, to keep them from being templated.
-    const value = isMapping(written) ? written.__ansible_unsafe : written
+    const value = isJsonObject(written) ? written.__ansible_unsafe : written
     const text =
       typeof value === 'string' ? value.replace(/\{\{\s*inventory_hostname\s*\}\}/g, name) : undefined
     if (text === undefined || /\{[{%]|^\$ANSIBLE_VAULT/.test(text)) {
@@ -158,7 +159,7 @@ function toEntry(
   }
   // It counts only for some credentials, so a template is no mistake here.
   const os = variables.ansible_network_os
-  const networkOs = isMapping(os) ? os.__ansible_unsafe : os
+  const networkOs = isJsonObject(os) ? os.__ansible_unsafe : os
   if (typeof networkOs === 'string' && /^[\w.-]{1,100}$/.test(networkOs)) entry.networkOs = networkOs
   return entry
 }

@@ -1,16 +1,14 @@
+import { isJsonObject } from '../../text/parse/json.ts'
 import { normalizeSpaces } from '../text-decoding.ts'
 import { yaml } from '../yaml/library.ts'
 import type { FileMistake } from './device-list.ts'
 import { Inventory, type Variables } from './inventory.ts'
 
-export const isMapping = (value: unknown): value is Variables =>
-  typeof value === 'object' && value !== null && !Array.isArray(value)
-
-const toMapping = (value: unknown): Variables => (isMapping(value) ? value : {})
+const toMapping = (value: unknown): Variables => (isJsonObject(value) ? value : {})
 
 /** `ansible-inventory --list` writes lists where a YAML inventory has mappings. */
 function listMembers(value: unknown): [string, unknown][] {
-  if (isMapping(value)) return Object.entries(value)
+  if (isJsonObject(value)) return Object.entries(value)
   const names = [value].flat().filter((name) => typeof name === 'string' && !/^(|~|null)$/i.test(name))
   return names.map((name) => [String(name), undefined])
 }
@@ -79,7 +77,7 @@ export function parseYamlInventory(text: string): Inventory {
         problem: 'a group can only have hosts, vars and children',
       })
     for (const [host, variables] of listMembers(hosts)) {
-      if (/\s|=/.test(host) || (!isMapping(variables) && listMembers(variables).length > 0))
+      if (/\s|=/.test(host) || (!isJsonObject(variables) && listMembers(variables).length > 0))
         inventory.mistakes.push({
           line: findLine(host),
           problem: 'expected `host:`, and below it `variable: value`',

@@ -1,5 +1,6 @@
 import type { EventDraft, Row } from '../../tables/core/table.ts'
 import { findTable } from '../../tables/index.ts'
+import { parseJsonObject } from '../../text/parse/json.ts'
 import { ALERT_KEY_PREFIX, type StoredAlert } from '../alerts/alert.ts'
 import { toAlertEvent } from '../alerts/alert-event.ts'
 import type { Event } from './notifications.ts'
@@ -50,10 +51,5 @@ export function draftToEvent(hostname: string, time: number, draft: EventDraft):
 }
 
 export function parseLoggedRow(json: string | undefined): Row | undefined {
-  try {
-    const value: unknown = JSON.parse(json || 'null')
-    return typeof value === 'object' && value !== null && !Array.isArray(value) ? (value as Row) : undefined
-  } catch {
-    return undefined
-  }
+  return json ? (parseJsonObject(json) as Row | undefined) : undefined
 }

@@ -2,6 +2,7 @@ import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import { isValidHostname, normalizeHostname } from '../../text/net/hostname.ts'
 import { LABEL_KEY_PATTERN, LABEL_VALUE_PATTERN, type Labels, MAX_LABELS } from '../../text/net/labels.ts'
+import { isJsonObject, parseJsonObject } from '../../text/parse/json.ts'
 import { UserError } from '../messages/exit-status.ts'
 
 const MAX_LISTED_HOSTS = 5
@@ -26,12 +27,9 @@ export interface InventoryLabels {
   readonly warnings: readonly string[]
 }
 
-const isMapping = (value: unknown): value is Readonly<Record<string, unknown>> =>
-  typeof value === 'object' && value !== null && !Array.isArray(value)
-
 /** Ansible wraps the strings of inventory plugins, to keep them from being templated. */
 const unwrap = (value: unknown) =>
-  isMapping(value) && '__ansible_unsafe' in value ? value.__ansible_unsafe : value
+  isJsonObject(value) && '__ansible_unsafe' in value ? value.__ansible_unsafe : value
 
 const listItems = (value: unknown): unknown[] => (Array.isArray(value) ? value : [value]).map(unwrap)
 
@@ -44,7 +42,7 @@ const fromVariable =
       .reduce(
         (values, name) =>
           values.flatMap((value) =>
-            isMapping(value) && Object.hasOwn(value, name) ? listItems(value[name]) : [],
+            isJsonObject(value) && Object.hasOwn(value, name) ? listItems(value[name]) : [],
           ),
         [variables],
       )
@@ -172,17 +170,17 @@ function toLabelValue(key: string, values: readonly unknown[]): { value?: string
 
 function parseInventory(file: string, text: string): Map<string, InventoryHost> {
   const { _meta: meta, ...groups } = parseJson(text) ?? {}
-  if (!isMapping(meta))
+  if (!isJsonObject(meta))
     refuse(
       `${file} is not the complete JSON output of ansible-inventory. Create it with: ansible-inventory -i <inventory> --list > inventory.json`,
     )
-  const hostvars = isMapping(meta.hostvars) ? meta.hostvars : {}
+  const hostvars = isJsonObject(meta.hostvars) ? meta.hostvars : {}
   const parents = new Map<string, string[]>()
   const groupsByHost = new Map(Object.keys(hostvars).map((name) => [name, new Set<string>()]))
   const listNames = (value: unknown) => listItems(value).filter((name) => typeof name === 'string')
   for (const [group, members] of Object.entries(groups)) {
-    if (!isMapping(members)) continue
-    if (isMapping(members.vars) && Object.keys(members.vars).length > 0)
+    if (!isJsonObject(members)) continue
+    if (isJsonObject(members.vars) && Object.keys(members.vars).length > 0)
       refuse(`${file} keeps variables in its groups. Run ansible-inventory --list without --export`)
     for (const child of listNames(members.children))
       parents.set(child, [...(parents.get(child) ?? []), group])
@@ -202,11 +200,6 @@ function parseInventory(file: string, text: string): Map<string, InventoryHost> 
 
 /** Drops the parser's message, which quotes the text and so could reveal a secret. */
 function parseJson(text: string): Readonly<Record<string, unknown>> | undefined {
-  try {
-    // Python writes these numbers, which JSON lacks. No string ends a line without its quote.
-    const value: unknown = JSON.parse(text.replace(/(NaN|-?Infinity)(?=,?$)/gm, 'null'))
-    return isMapping(value) ? value : undefined
-  } catch {
-    return undefined
-  }
+  // Python writes these numbers, which JSON lacks. No string ends a line without its quote.
+  return parseJsonObject(text.replace(/(NaN|-?Infinity)(?=,?$)/gm, 'null'))
 }

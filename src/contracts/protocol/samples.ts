@@ -9,6 +9,7 @@
  * A value that a host cannot measure is undefined, never 0.
  */
 
+import { isJsonObject, parseJsonObject } from '../../text/parse/json.ts'
 import type { RawStreamEntry } from './batch.ts'
 import type { CounterValues } from './counter-increases.ts'
 
@@ -227,7 +228,7 @@ export function parseInterfaceSamples(lines: string): SampleData['interfaces'] {
   const samples = new Map<string, InterfaceSample>()
   for (const line of lines.split('\n')) {
     const tab = line.indexOf('\t')
-    const fields = tab > 0 ? parseObject(line.slice(tab + 1)) : undefined
+    const fields = tab > 0 ? parseJsonObject(line.slice(tab + 1)) : undefined
     if (!fields) continue
     // A literal is faster and smaller than an object that is built in a loop.
     samples.set(line.slice(0, tab), {
@@ -270,7 +271,7 @@ export function parseSampleDocument<Kind extends DocumentKind>(
   kind: Kind,
   text: string,
 ): SampleData[Kind] | undefined {
-  const document = parseObject(text)
+  const document = parseJsonObject(text)
   return document && DOCUMENT_PARSERS[kind](document)
 }
 
@@ -333,7 +334,7 @@ const DOCUMENT_PARSERS: { readonly [Kind in DocumentKind]: (document: Fields) =>
 const MAX_LANES = 32
 
 function parseOpticsReading(reading: unknown): OpticsReading | undefined {
-  if (!isObject(reading)) return undefined
+  if (!isJsonObject(reading)) return undefined
   const values = toNumbers(reading.values)
   if (!values?.length || values.length > MAX_LANES) return undefined
   const limits = ['highAlarm', 'lowAlarm', 'highWarning', 'lowWarning'] as const
@@ -342,8 +343,8 @@ function parseOpticsReading(reading: unknown): OpticsReading | undefined {
 
 function parsePorts<T>(ports: unknown, parse: (port: Fields) => T | undefined): Map<string, T> {
   const parsed = new Map<string, T>()
-  for (const [name, port] of Object.entries(isObject(ports) ? ports : {})) {
-    const sample = isName(name) && isObject(port) ? parse(port) : undefined
+  for (const [name, port] of Object.entries(isJsonObject(ports) ? ports : {})) {
+    const sample = isName(name) && isJsonObject(port) ? parse(port) : undefined
     if (sample) parsed.set(name, sample)
   }
   return parsed
@@ -351,7 +352,7 @@ function parsePorts<T>(ports: unknown, parse: (port: Fields) => T | undefined): 
 
 function parseNamedItems<T>(items: unknown, parse: (name: string, item: Fields) => T | undefined): T[] {
   return toList(items).flatMap(
-    (item) => (isObject(item) && isName(item.name) && parse(item.name, item)) || [],
+    (item) => (isJsonObject(item) && isName(item.name) && parse(item.name, item)) || [],
   )
 }
 
@@ -368,17 +369,6 @@ function pickFields<Name extends string, T>(
   return picked
 }
 
-function parseObject(text: string): Fields | undefined {
-  try {
-    const value: unknown = JSON.parse(text)
-    return isObject(value) ? value : undefined
-  } catch {
-    return undefined
-  }
-}
-
-const isObject = (value: unknown): value is Fields =>
-  typeof value === 'object' && value !== null && !Array.isArray(value)
 const isName = (value: unknown): value is string => typeof value === 'string' && /^\P{C}{1,255}$/u.test(value)
 const isNumber = (value: unknown): value is number => Number.isFinite(value)
 const toAmount = (value: unknown): number | undefined => (isNumber(value) && value >= 0 ? value : undefined)

@@ -1,3 +1,5 @@
+import { isJsonObject, parseJsonObject } from '../../text/parse/json.ts'
+
 /**
  * `retry` is a temporary failure. `bad-credentials` means that an operator must fix the key or URL.
  * `bad-message` means that the receiver will never accept this message.
@@ -33,7 +35,7 @@ const BAD_MESSAGE_PATTERN =
  * Slack's API, "returned HTTP error 429" from Teams), and some return 400 for a wrong key.
  */
 export function classifyResponse(status: number, body: string): ReceiverResponseClass {
-  const parsed = parseBody(body)
+  const parsed = parseJsonObject(body)
   if (status >= 200 && status < 300) {
     if (!isFailureBody(body, parsed)) return 'accepted'
     // Teams reports its backend's status in the body.
@@ -66,7 +68,7 @@ function isFailureBody(body: string, parsed: ResponseBody | undefined): boolean 
   if (parsed.ok === true || parsed.success === true) return false
   if (parsed.ok === false || parsed.success === false) return true
   if (STATUS_FIELDS.some((field) => FAILURE_WORD.test(asString(parsed[field])))) return true
-  if (asString(parsed.error) !== '' || asObject(parsed.error)) return true
+  if (asString(parsed.error) !== '' || isJsonObject(parsed.error)) return true
   if (Array.isArray(parsed.errors) && parsed.errors.length > 0) return true
   return ERROR_CODE_FIELDS.some((field) => isErrorCode(parsed[field]))
 }
@@ -99,24 +101,9 @@ function extractReason(body: string, parsed: ResponseBody | undefined): string {
 
 function extractStrings(value: unknown): string[] {
   if (typeof value === 'string') return [value]
-  return Object.values(asObject(value) ?? {}).filter((entry) => typeof entry === 'string')
+  return Object.values(isJsonObject(value) ? value : {}).filter((entry) => typeof entry === 'string')
 }
 
 function asString(value: unknown): string {
   return typeof value === 'string' ? value : ''
-}
-
-function asObject(value: unknown): ResponseBody | undefined {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
-    ? (value as ResponseBody)
-    : undefined
-}
-
-function parseBody(body: string): ResponseBody | undefined {
-  if (!/^\s*\{/.test(body)) return undefined
-  try {
-    return asObject(JSON.parse(body))
-  } catch {
-    return undefined
-  }
 }

@@ -6,6 +6,7 @@ import { readServiceAccount } from '../../platform/accounts.ts'
 import { readBytesIfExists, readFileIfExists, replaceFile } from '../../platform/files.ts'
 import { describeUnexpectedError, errorMessage, isProgrammingError, type Logger } from '../../platform/log.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
+import { isJsonObject } from '../../text/parse/json.ts'
 import { listReceivers } from '../channels/index.ts'
 import {
   type NotifierSections,
@@ -221,7 +222,7 @@ export async function readNotifierSettings(store: NotifierStore): Promise<Notifi
 /** Serializes sections for the store as canonical JSON, or '' if there are none. */
 export function serializeSections(sections: NotifierSections): string {
   const sortKeys = (_key: string, value: unknown) =>
-    typeof value === 'object' && value !== null && !Array.isArray(value)
+    isJsonObject(value)
       ? Object.fromEntries(
           Object.entries(value).sort(([a], [b]) => getKeyRank(a) - getKeyRank(b) || (a < b ? -1 : 1)),
         )

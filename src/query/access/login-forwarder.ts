@@ -10,8 +10,8 @@ import { TokenBucket } from '../../http/token-bucket.ts'
 import type { Logger } from '../../platform/log.ts'
 import { readBodyText } from '../../platform/net/body.ts'
 import { callDaemon } from '../../platform/net/rpc-client.ts'
-import { parseJsonObject } from '../../platform/versioned-files.ts'
 import { readStoreAccess } from '../../store/settings/logins.ts'
+import { parseJsonObject } from '../../text/parse/json.ts'
 import type { StoreRead } from './node-recognizer.ts'
 
 /** The requests need no credentials and reach cts-auth, which must stay free to run the cluster. */

@@ -3,7 +3,7 @@ import { getRemoteAddress } from '../../http/connection-limiter.ts'
 import { HttpError, type HttpReply } from '../../http/reply.ts'
 import { readBodyText } from '../../platform/net/body.ts'
 import { requestUnixSocket } from '../../platform/net/unix-http-client.ts'
-import { parseJsonObject } from '../../platform/versioned-files.ts'
+import { parseJsonObject } from '../../text/parse/json.ts'
 import { readBearerToken } from '../service/token-authenticator.ts'
 
 const MAX_BODY_BYTES = 8192

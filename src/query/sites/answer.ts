@@ -10,6 +10,7 @@ import { truncatePrintable } from '../../text/format/table.ts'
 import { formatSiUnits } from '../../text/format/units.ts'
 import { isLabelSelector } from '../../text/net/node-selector.ts'
 import { parseErrorResponse } from '../../text/parse/error-response.ts'
+import { isJsonObject } from '../../text/parse/json.ts'
 import { EXIT_STATUS_BY_VERDICT } from '../checks/handler.ts'
 import { queryHandlers } from '../service/registry.ts'
 
@@ -152,9 +153,6 @@ const resultSchema = z.object({
   truncatedResult: z.boolean(),
 })
 
-export const isRecord = (value: unknown): value is Record<string, unknown> =>
-  typeof value === 'object' && value !== null && !Array.isArray(value)
-
 /** Rows are not checked field by field, because the site may run another release. */
 function parseJsonAnswer({ question, args }: QueryRequest, text: string, exit: number): SiteAnswer {
   let json: unknown
@@ -164,12 +162,12 @@ function parseJsonAnswer({ question, args }: QueryRequest, text: string, exit: n
     throw new SiteError('invalid', 'it is not JSON')
   }
   const parsed = resultSchema.safeParse(json)
-  if (!parsed.success || !isRecord(json) || isTooDeep(json))
+  if (!parsed.success || !isJsonObject(json) || isTooDeep(json))
     throw new SiteError('invalid', 'it is not the result of a query')
   const { command, hasVerdict } = queryHandlers.get(question)!
   const { notes, count, verdict } = parsed.data
   const rows = json[command!.records.name]
-  const hasRows = args.count === true ? count !== undefined : Array.isArray(rows) && rows.every(isRecord)
+  const hasRows = args.count === true ? count !== undefined : Array.isArray(rows) && rows.every(isJsonObject)
   if (!hasRows || (hasVerdict && verdict === undefined))
     throw new SiteError('invalid', `it has no ${hasRows ? 'verdict' : 'rows'}`)
   // With `against`, the exit status is that of the comparison.

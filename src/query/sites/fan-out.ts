@@ -11,10 +11,11 @@ import { type HttpReply, toErrorReply, toProblemReply } from '../../http/reply.t
 import type { Logger } from '../../platform/log.ts'
 import type { QueryQueueClass } from '../../tables/core/table.ts'
 import { toSafeJson } from '../../text/format/json.ts'
+import { isJsonObject } from '../../text/parse/json.ts'
 import { getJsonIndent } from '../core/handler.ts'
 import { queryHandlers } from '../service/registry.ts'
 import { MAX_CONCURRENT_SITE_QUERIES, type QueryQueues, type QueryScheduler } from '../service/scheduler.ts'
-import { type ByteBudget, isRecord, MAX_TOTAL_BYTES, readAnswer, SiteError } from './answer.ts'
+import { type ByteBudget, MAX_TOTAL_BYTES, readAnswer, SiteError } from './answer.ts'
 import { mergeText } from './merge-text.ts'
 import { evaluateResults, type MergedOutcome, type SiteResult } from './outcome.ts'
 import { SiteClient, type SiteTimeouts } from './site-client.ts'
@@ -169,7 +170,7 @@ function mergeJson({ sites, notes, isComplete }: MergedOutcome, { list, hasVerdi
   const statuses = sites.map(({ site, state, server, problem, answer }): SiteStatus => {
     const others: [string, unknown][] = []
     for (const [key, value] of Object.entries((answer?.content ?? {}) as Json)) {
-      if (!Array.isArray(value) || !value.every(isRecord) || RESERVED_KEYS.includes(key)) {
+      if (!Array.isArray(value) || !value.every(isJsonObject) || RESERVED_KEYS.includes(key)) {
         others.push([key, value])
         continue
       }

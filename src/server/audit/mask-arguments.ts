@@ -1,4 +1,5 @@
 import type { AuditArguments } from '../../contracts/events/audit.ts'
+import { isJsonObject } from '../../text/parse/json.ts'
 
 const HIDDEN = '(hidden)'
 const MAX_DEPTH = 3
@@ -31,11 +32,11 @@ export function maskArguments(body: unknown): AuditArguments {
 type Argument = [name: string, value: AuditArguments[string]]
 
 function listArguments(container: unknown, prefix: string, depth: number): Argument[] {
-  if (!isMapping(container)) return []
+  if (!isJsonObject(container)) return []
   return Object.entries(container).flatMap(([key, value]): Argument[] => {
     if (value === null || value === undefined) return []
     const name = prefix + (/^[\w-]{1,32}$/.test(key) && !SECRET_PATTERN.test(key) ? key : HIDDEN)
-    if (isMapping(value) && depth < MAX_DEPTH) return listArguments(value, `${name}.`, depth + 1)
+    if (isJsonObject(value) && depth < MAX_DEPTH) return listArguments(value, `${name}.`, depth + 1)
     return [[name, maskValue(key, value)]]
   })
 }
@@ -49,6 +50,3 @@ function maskValue(key: string, value: unknown): Argument[1] {
   const isPublic = (item: unknown) => typeof item !== 'object' && !SECRET_PATTERN.test(String(item))
   return items.map((item) => (isPublic(item) ? item : HIDDEN)).join(',')
 }
-
-const isMapping = (value: unknown): value is object =>
-  typeof value === 'object' && value !== null && !Array.isArray(value)

@@ -8,7 +8,7 @@ import {
   EXIT_NEEDS_CONFIRMATION,
   EXIT_STATUS_HEADER,
 } from '../../contracts/protocol/local-api.ts'
-import { parseJsonObject } from '../../platform/versioned-files.ts'
+import { parseJsonObject } from '../../text/parse/json.ts'
 import type { CommandOutcome } from './recorder.ts'
 
 /** These steps follow the one that says what went wrong. */

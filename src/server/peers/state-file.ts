@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { ipSchema, serverOrderSchema } from '../../contracts/schemas.ts'
-import { parseJsonObject } from '../../platform/versioned-files.ts'
+import { parseJsonObject } from '../../text/parse/json.ts'
 
 const schema = z.object({
   desired: z

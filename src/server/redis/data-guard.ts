@@ -11,11 +11,11 @@ import type { ServerReport } from '../../contracts/cluster/server-report.ts'
 import { listDirectory, readIfRegularFile, replaceFile, syncDirectory } from '../../platform/files.ts'
 import type { Logger } from '../../platform/log.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
-import { parseJsonObject } from '../../platform/versioned-files.ts'
 import { AOF_DIRECTORY, readAofManifest } from '../../store/aof/format.ts'
 import { type AofInspection, inspectAof } from '../../store/aof/inspect.ts'
 import type { AofCut } from '../../store/aof/repair.ts'
 import { NO_DATA_VERSION, readSyncedPosition, syncAndRecord } from '../../store/aof/synced-position.ts'
+import { parseJsonObject } from '../../text/parse/json.ts'
 import {
   type AofProblem,
   checkAsRedisUser,

@@ -9,7 +9,7 @@ import { crc32 } from 'node:zlib'
 import { z } from 'zod'
 import { type DataVersion, dataVersionSchema, isOlderData } from '../../contracts/cluster/data-version.ts'
 import { openUntrustedFile, replaceFile, useAndClose } from '../../platform/files.ts'
-import { parseJsonObject } from '../../platform/versioned-files.ts'
+import { parseJsonObject } from '../../text/parse/json.ts'
 import { isIncrement, parseAofManifest, parseSequence, readAofManifest, readChunks } from './format.ts'
 
 export const SYNCED_POSITION_FILE = 'synced-position'

@@ -1,4 +1,5 @@
 import type { JsonObject } from '../../../tables/core/source-definitions.ts'
+import { isJsonObject } from '../../../text/parse/json.ts'
 
 /** These getters treat a field of the wrong type as missing, and skip array elements of the wrong type. */
 export function getString(item: JsonObject, field: string): string | undefined {
@@ -29,10 +30,6 @@ export function getObjectList(item: JsonObject, field: string): JsonObject[] {
 export function getStringList(item: JsonObject, field: string): string[] {
   const value = item[field]
   return Array.isArray(value) ? value.filter((entry) => typeof entry === 'string') : []
-}
-
-export function isJsonObject(value: unknown): value is JsonObject {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
 /** Returns the entries whose value is an object. */

@@ -3,7 +3,8 @@ import {
   type JsonObject,
   type TableSource,
 } from '../../../tables/core/source-definitions.ts'
-import { getString, isJsonObject } from './json-getters.ts'
+import { isJsonObject } from '../../../text/parse/json.ts'
+import { getString } from './json-getters.ts'
 import { parseLenientJson } from './lenient-json.ts'
 import { parseEachEntry } from './skipped-entries.ts'
 

@@ -10,15 +10,9 @@ import {
   dockerServiceTable,
   dockerSummaryTable,
 } from '../../../tables/host/docker.ts'
+import { isJsonObject } from '../../../text/parse/json.ts'
 import { parseJsonObjects, parseJsonOutput, unexpectedOutputError } from '../core/json.ts'
-import {
-  getNumber,
-  getObject,
-  getObjectList,
-  getString,
-  getStringList,
-  isJsonObject,
-} from '../core/json-getters.ts'
+import { getNumber, getObject, getObjectList, getString, getStringList } from '../core/json-getters.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 
 /** Excludes exec events, which health checks cause every few seconds. */

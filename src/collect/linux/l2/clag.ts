@@ -3,8 +3,9 @@ import { defineScriptSource, type JsonObject } from '../../../tables/core/source
 import type { Row } from '../../../tables/core/table.ts'
 import { clagTable } from '../../../tables/l2/clag.ts'
 import { naturalCompare } from '../../../text/format/natural-sort.ts'
+import { isJsonObject } from '../../../text/parse/json.ts'
 import { parseJsonOutput, unexpectedOutputError } from '../core/json.ts'
-import { getObject, getString, isJsonObject } from '../core/json-getters.ts'
+import { getObject, getString } from '../core/json-getters.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 
 /**

@@ -1,6 +1,7 @@
 import { defineExecSource, type JsonObject } from '../../../tables/core/source-definitions.ts'
+import { isJsonObject } from '../../../text/parse/json.ts'
 import { parseJsonObjects, parseJsonOutput, unexpectedOutputError } from '../core/json.ts'
-import { getNumber, getObjectList, getString, getStringList, isJsonObject } from '../core/json-getters.ts'
+import { getNumber, getObjectList, getString, getStringList } from '../core/json-getters.ts'
 
 /** `-compressvlans` prints ranges, so a trunk with 4,094 VLANs is one object instead of 4,094. */
 export const bridgeVlanSource = defineExecSource(['bridge', '-compressvlans', '-j', 'vlan', 'show'], {

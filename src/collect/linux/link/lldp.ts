@@ -5,8 +5,9 @@ import {
 } from '../../../tables/core/source-definitions.ts'
 import type { Row } from '../../../tables/core/table.ts'
 import { lldpTable } from '../../../tables/link/lldp.ts'
+import { isJsonObject } from '../../../text/parse/json.ts'
 import { parseJsonOutput, truncateOutputForError, unexpectedOutputError } from '../core/json.ts'
-import { getString, isJsonObject } from '../core/json-getters.ts'
+import { getString } from '../core/json-getters.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 import { parseEachEntry } from '../core/skipped-entries.ts'
 

@@ -5,7 +5,8 @@ import {
 } from '../../../tables/core/source-definitions.ts'
 import type { Row } from '../../../tables/core/table.ts'
 import { isLacpInSync } from '../../../tables/link/lacp.ts'
-import { getNumber, getObject, getString, isJsonObject } from '../core/json-getters.ts'
+import { parseJsonObject } from '../../../text/parse/json.ts'
+import { getNumber, getObject, getString } from '../core/json-getters.ts'
 import type { LinuxLink } from './interface-source.ts'
 
 /** A port whose link has just come up is `expired` until its partner responds, for at most this long. */
@@ -49,21 +50,12 @@ export function parseTeams(output = ''): Map<string, TeamState> {
   const teams = new Map<string, TeamState>()
   const [, ...sections] = output.split(/^team (\S+)$/m)
   for (let i = 0; i < sections.length; i += 2) {
-    const state = parseStateDump(sections[i + 1]!)
+    const state = parseJsonObject(sections[i + 1]) ?? {}
     const runner = getString(getObject(state, 'setup'), 'runner_name')
     const activePort = getString(getObject(state, 'runner'), 'active_port')
     if (runner) teams.set(sections[i]!, { runner, activePort, ports: getObject(state, 'ports') })
   }
   return teams
-}
-
-function parseStateDump(text: string): JsonObject {
-  try {
-    const state: unknown = JSON.parse(text)
-    return isJsonObject(state) ? state : {}
-  } catch {
-    return {}
-  }
 }
 
 /** Returns the fields of a team's link row that come from teamd. */

@@ -14,15 +14,10 @@ import {
   bgpPrefixesTable,
   bgpTable,
 } from '../../../tables/routing/bgp.ts'
+import { isJsonObject } from '../../../text/parse/json.ts'
 import { type FrrResponse, parseFrrResponses, parseOptionalFrrResponses } from '../core/frr.ts'
 import { unexpectedOutputError } from '../core/json.ts'
-import {
-  getNumber,
-  getObject,
-  getObjectValuedEntries,
-  getString,
-  isJsonObject,
-} from '../core/json-getters.ts'
+import { getNumber, getObject, getObjectValuedEntries, getString } from '../core/json-getters.ts'
 import { type ChangeAges, defineLinuxTable } from '../core/linux-table.ts'
 import {
   birdDetailsSource,

@@ -10,6 +10,7 @@ import {
 import type { Row } from '../../../tables/core/table.ts'
 import { evpnTable } from '../../../tables/routing/evpn.ts'
 import { naturalCompare } from '../../../text/format/natural-sort.ts'
+import { isJsonObject } from '../../../text/parse/json.ts'
 import { type FrrResponse, parseFrrResponses, parseOptionalFrrResponses } from '../core/frr.ts'
 import { unexpectedOutputError } from '../core/json.ts'
 import {
@@ -18,7 +19,6 @@ import {
   getObjectValuedEntries,
   getString,
   getStringList,
-  isJsonObject,
 } from '../core/json-getters.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 import { reportSkippedEntry } from '../core/skipped-entries.ts'

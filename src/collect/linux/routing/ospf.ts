@@ -10,6 +10,7 @@ import type { Row } from '../../../tables/core/table.ts'
 import { ospfTable } from '../../../tables/routing/ospf.ts'
 import { type OspfInterface, type OspfNeighbor, toOspfRow } from '../../../tables/routing/ospf-row.ts'
 import { containsSubnet, parsePrefix } from '../../../text/net/ip.ts'
+import { isJsonObject } from '../../../text/parse/json.ts'
 import { type FrrResponse, parseFrrResponses, parseOptionalFrrResponses } from '../core/frr.ts'
 import { unexpectedOutputError } from '../core/json.ts'
 import {
@@ -18,7 +19,6 @@ import {
   getObjectList,
   getObjectValuedEntries,
   getString,
-  isJsonObject,
 } from '../core/json-getters.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 import { birdOspfSource, parseBirdOspf } from './bird-ospf.ts'
