@@ -1,4 +1,5 @@
 import { hostname } from 'node:os'
+import { attempt } from '../attempt.ts'
 import { readSecrets } from '../config/secrets.ts'
 import { EXIT_STATUS } from '../contracts/messages/exit-status.ts'
 import { errorMessage } from '../platform/log.ts'
@@ -31,9 +32,5 @@ export async function runSupportCommand(argv: readonly string[], paths: InstallP
 
 /** An invalid address stops the daemons, which is when an archive is needed. */
 function readAddress(paths: InstallPaths): string | undefined {
-  try {
-    return readServerAddresses(paths).address
-  } catch {
-    return undefined
-  }
+  return attempt(() => readServerAddresses(paths).address, undefined)
 }

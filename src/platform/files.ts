@@ -16,6 +16,7 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
+import { attempt } from '../attempt.ts'
 
 const { O_CREAT, O_DIRECTORY, O_EXCL, O_NOFOLLOW, O_NONBLOCK, O_RDONLY, O_WRONLY } = constants
 
@@ -92,11 +93,7 @@ function removeStaleTempFiles(path: string): void {
 
 /** Returns an empty list if the directory cannot be read. */
 export function listDirectory(directory: string): string[] {
-  try {
-    return readdirSync(directory)
-  } catch {
-    return []
-  }
+  return attempt(() => readdirSync(directory), [])
 }
 
 /** Durably renames a complete temp file. If it cannot be synced or renamed, both paths are unchanged. */

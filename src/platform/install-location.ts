@@ -1,6 +1,7 @@
 /** Detects how this copy of netq was installed, and derives the demo's directory and command from that. */
 import { accessSync, constants, existsSync, lstatSync, realpathSync } from 'node:fs'
 import { basename, delimiter, dirname, isAbsolute, join } from 'node:path'
+import { succeeds } from '../attempt.ts'
 
 const moduleDir = import.meta.dirname
 /** Directory of the bundled programs: this one once bundled, the checkout's `dist` when run from source. */
@@ -49,12 +50,7 @@ export function belongsToAnotherUser(path: string): boolean {
 /** Returns true if this user can write to the directory or create it. */
 function isWritable(directory: string): boolean {
   if (!existsSync(directory)) return isWritable(dirname(directory))
-  try {
-    accessSync(`${directory}/.`, constants.W_OK)
-    return true
-  } catch {
-    return false
-  }
+  return succeeds(() => accessSync(`${directory}/.`, constants.W_OK))
 }
 
 /** Returns the command that runs this `netq` from another terminal. */

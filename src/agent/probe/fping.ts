@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs'
+import { attempt } from '../../attempt.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { type SpawnedProcess, spawnProcess } from '../../platform/native/spawn.ts'
 import { toVrfDevice } from '../../platform/native/vrf.ts'
@@ -98,11 +99,7 @@ export function describeJob(job: FpingJob): string {
 }
 
 function readInterfaceIndex(device: string): string {
-  try {
-    return readFileSync(`/sys/class/net/${device}/ifindex`, 'latin1')
-  } catch {
-    return ''
-  }
+  return attempt(() => readFileSync(`/sys/class/net/${device}/ifindex`, 'latin1'), '')
 }
 
 /** One fping in loop mode. If the agent dies, fping dies of SIGPIPE at its next summary. */

@@ -1,11 +1,12 @@
 import { statfsSync, writeFileSync } from 'node:fs'
+import { attempt } from '../../attempt.ts'
 import {
   type DiskSample,
   MAX_UNWATCHED_MOUNTS,
   type ResourceSample,
 } from '../../contracts/protocol/samples.ts'
 import { type Filesystem, listFilesystems, listUnwatchedMounts, parseFstabModes } from './mounts.ts'
-import { attempt, readOrEmpty, toPercent } from './readings.ts'
+import { readOrEmpty, toPercent } from './readings.ts'
 
 /** Keeps a sample within the store's size limit. */
 const MAX_DISKS = 32

@@ -1,7 +1,8 @@
 import { readdirSync } from 'node:fs'
+import { attempt } from '../../attempt.ts'
 import type { ResourceSample, ServiceSample } from '../../contracts/protocol/samples.ts'
 import { DiskMeter } from './disks.ts'
-import { attempt, readOrEmpty, toPercent } from './readings.ts'
+import { readOrEmpty, toPercent } from './readings.ts'
 
 /** Keeps a sample within the store's size limit. */
 const MAX_SERVICES = 100

@@ -1,4 +1,5 @@
-import { closeSync, openSync, readdirSync, readSync } from 'node:fs'
+import { closeSync, openSync, readSync } from 'node:fs'
+import { listDirectory } from '../../platform/files.ts'
 
 const SYSCTL_DIR = '/proc/sys'
 const buffer = Buffer.alloc(256)
@@ -21,14 +22,6 @@ export function readSysctls(patterns: readonly string[]): string {
     if (value !== undefined) text += `${path} = ${value}\n`
   }
   return text
-}
-
-function listDirectory(path: string): string[] {
-  try {
-    return readdirSync(path)
-  } catch {
-    return []
-  }
 }
 
 /** Returns the start of a file in /proc, or undefined if the kernel lacks it or its interface has gone. */

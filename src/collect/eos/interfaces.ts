@@ -1,5 +1,6 @@
 /** Joins what the state, the VRFs and the configuration report about each interface. */
 
+import { attempt } from '../../attempt.ts'
 import { DEFAULT_VRF } from '../readings.ts'
 import { type ConfigSection, findSections, findSetting } from '../vendors/config.ts'
 import { type ParsedEntries, parseEach } from '../vendors/rows.ts'
@@ -91,9 +92,5 @@ export const parseInterfaces = memoizeLast((outputs: EosOutputs): ParsedEntries<
 
 /** For the tables that can do without the interfaces. */
 export function listKnownInterfaces(outputs: EosOutputs): readonly EosInterface[] {
-  try {
-    return parseInterfaces(outputs).items
-  } catch {
-    return []
-  }
+  return attempt(() => parseInterfaces(outputs).items, [])
 }

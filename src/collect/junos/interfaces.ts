@@ -1,5 +1,6 @@
 /** Joins what the state, the routing instances and the configuration report about each port and unit. */
 
+import { attempt } from '../../attempt.ts'
 import { type ConfigSection, findSections } from '../vendors/config.ts'
 import { type ParsedEntries, parseEach } from '../vendors/rows.ts'
 import { memoizeLast, requireValue } from '../vendors/values.ts'
@@ -118,10 +119,7 @@ export const parseInterfaces = memoizeLast((outputs: JunosOutputs): ParsedEntrie
 })
 
 /** For the tables that can do without the interfaces. */
-export const indexInterfaces = memoizeLast((outputs: JunosOutputs): ReadonlyMap<string, JunosInterface> => {
-  try {
-    return new Map(parseInterfaces(outputs).items.map((item) => [item.name, item]))
-  } catch {
-    return new Map()
-  }
-})
+export const indexInterfaces = memoizeLast(
+  (outputs: JunosOutputs): ReadonlyMap<string, JunosInterface> =>
+    attempt(() => new Map(parseInterfaces(outputs).items.map((item) => [item.name, item])), new Map()),
+)

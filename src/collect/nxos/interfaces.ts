@@ -1,5 +1,6 @@
 /** Joins what the state, the IP settings and the configuration report about each interface. */
 
+import { attempt } from '../../attempt.ts'
 import { DEFAULT_VRF } from '../readings.ts'
 import { type ConfigSection, findSetting } from '../vendors/config.ts'
 import { type ParsedEntries, parseEach } from '../vendors/rows.ts'
@@ -115,9 +116,5 @@ export const parseInterfaces = memoizeLast((outputs: NxosOutputs): ParsedEntries
 
 /** For the tables that can do without the interfaces. */
 export function listKnownInterfaces(outputs: NxosOutputs): readonly NxosInterface[] {
-  try {
-    return parseInterfaces(outputs).items
-  } catch {
-    return []
-  }
+  return attempt(() => parseInterfaces(outputs).items, [])
 }

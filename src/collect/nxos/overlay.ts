@@ -1,5 +1,6 @@
 /** VXLAN and EVPN, from `show nve`. Route targets are only in the configuration. */
 
+import { attempt } from '../../attempt.ts'
 import { vxlanTable } from '../../tables/l2/vxlan.ts'
 import { evpnTable } from '../../tables/routing/evpn.ts'
 import {
@@ -61,11 +62,7 @@ const parseVnis = ({ vnis }: NxosOutputs): ParsedEntries<Vni> =>
 
 /** For the tables that can do without the VNIs. */
 export function listKnownVnis(outputs: NxosOutputs): readonly Vni[] {
-  try {
-    return parseVnis(outputs).items
-  } catch {
-    return []
-  }
+  return attempt(() => parseVnis(outputs).items, [])
 }
 
 /** Returns undefined if the device has a VTEP, and does not report its VNIs. */

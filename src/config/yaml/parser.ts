@@ -1,4 +1,5 @@
 import type { Document, LineCounter, YAMLError } from 'yaml'
+import { succeeds } from '../../attempt.ts'
 import { normalizeLineEnds, normalizeSpaces } from '../text-decoding.ts'
 import { type YamlProblem, yaml } from './library.ts'
 import { quoteAmbiguousText } from './quoting.ts'
@@ -46,12 +47,7 @@ function prepareSource(text: string): ReturnType<typeof quoteAmbiguousText> {
 }
 
 function isJson(text: string): boolean {
-  try {
-    JSON.parse(text)
-    return true
-  } catch {
-    return false
-  }
+  return succeeds(() => JSON.parse(text))
 }
 
 export function hasContent({ contents }: Document.Parsed): boolean {

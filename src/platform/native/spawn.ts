@@ -4,6 +4,7 @@ import { Socket } from 'node:net'
 import { constants as system } from 'node:os'
 import { join } from 'node:path'
 import { getSystemErrorMessage } from 'node:util'
+import { succeeds } from '../../attempt.ts'
 import { loadKoffi, loadLibc } from './ffi.ts'
 
 /** From the libc headers; identical on x86-64 and arm64. */
@@ -54,12 +55,7 @@ export function findExecutable(program: string, env: NodeJS.ProcessEnv): string 
 }
 
 function isExecutable(path: string): boolean {
-  try {
-    accessSync(path, constants.X_OK)
-    return true
-  } catch {
-    return false
-  }
+  return succeeds(() => accessSync(path, constants.X_OK))
 }
 
 type Spawner = (path: string, argv: readonly string[], env: NodeJS.ProcessEnv) => SpawnedProcess | undefined

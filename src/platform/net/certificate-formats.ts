@@ -1,5 +1,6 @@
 /** Recognizes the files that operators give in place of PEM. No message quotes the content of a file. */
 
+import { succeeds } from '../../attempt.ts'
 import { quoteForShell } from '../install-location.ts'
 
 export type PemContent = 'certificate' | 'key'
@@ -75,13 +76,4 @@ function identifyText(text: string, wanted: PemContent): FileFormat | undefined 
   if (labels.includes('OPENSSH PRIVATE KEY')) return { name: 'an SSH key', extract: {} }
   if (labels.includes('CERTIFICATE')) return { name: 'a certificate', extract: {} }
   return hasKey ? { name: 'a private key', extract: {} } : undefined
-}
-
-function succeeds(parse: () => unknown): boolean {
-  try {
-    parse()
-    return true
-  } catch {
-    return false
-  }
 }

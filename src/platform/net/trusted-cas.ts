@@ -1,6 +1,7 @@
 import { X509Certificate } from 'node:crypto'
 import { readFileSync, statSync } from 'node:fs'
 import { getCACertificates, setDefaultCACertificates } from 'node:tls'
+import { attempt } from '../../attempt.ts'
 
 /** The file that `update-ca-certificates` writes. */
 const SYSTEM_BUNDLE = '/etc/ssl/certs/ca-certificates.crt'
@@ -14,10 +15,10 @@ let loadedVersion: string | undefined
  */
 export function trustSystemCas(): void {
   const path = process.env.SSL_CERT_FILE || SYSTEM_BUNDLE
-  const version = orUndefined(() => `${path} ${statSync(path).ctimeMs}`) ?? ''
+  const version = attempt(() => `${path} ${statSync(path).ctimeMs}`, '')
   if (version === loadedVersion) return
   // Node's own `system` list is read only once per process.
-  const pems = orUndefined(() => readFileSync(path, 'latin1').match(CERTIFICATE_PATTERN)) ?? []
+  const pems = attempt(() => readFileSync(path, 'latin1').match(CERTIFICATE_PATTERN) ?? [], [])
   const nodePems = new Set([...getCACertificates('bundled'), ...getCACertificates('extra')])
   const systemPems = pems.filter((pem) => nodePems.has(pem) || parseCertificates(pem))
   setDefaultCACertificates([...nodePems, ...systemPems])
@@ -26,13 +27,5 @@ export function trustSystemCas(): void {
 
 /** Returns the certificates in a PEM text, or undefined if it has none or an invalid one. */
 export function parseCertificates(text: string): X509Certificate[] | undefined {
-  return orUndefined(() => text.match(CERTIFICATE_PATTERN)?.map((pem) => new X509Certificate(pem)))
-}
-
-function orUndefined<Value>(read: () => Value): Value | undefined {
-  try {
-    return read()
-  } catch {
-    return undefined
-  }
+  return attempt(() => text.match(CERTIFICATE_PATTERN)?.map((pem) => new X509Certificate(pem)), undefined)
 }

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { attempt } from '../../attempt.ts'
 import type { ShowCommand } from '../../collect/vendors/vendor.ts'
 import type { PasswordLogin } from '../../contracts/devices/credential.ts'
 import { AnswerLimitError, buildRunCmds, EapiClient } from './eapi-client.ts'
@@ -90,11 +91,7 @@ export class EapiRunner implements CommandRunner {
 }
 
 function parseResponse(text: string): z.infer<typeof responseSchema> {
-  try {
-    return responseSchema.parse(JSON.parse(text))
-  } catch {
-    return {}
-  }
+  return attempt(() => responseSchema.parse(JSON.parse(text)), {})
 }
 
 function toAnswer(command: ShowCommand, value: unknown): CommandAnswer {

@@ -1,3 +1,4 @@
+import { attempt } from '../../attempt.ts'
 import { MASK } from '../../tables/host/config-secrets.ts'
 
 const SECRET_KEY_PATTERN =
@@ -33,9 +34,5 @@ export function maskJsonText(json: string, maskText: (text: string) => string): 
 }
 
 function decodeString(content: string): string {
-  try {
-    return content.includes('\\') ? JSON.parse(`"${content}"`) : content
-  } catch {
-    return content
-  }
+  return attempt(() => (content.includes('\\') ? JSON.parse(`"${content}"`) : content), content)
 }

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto'
 import { z } from 'zod'
+import { attempt } from '../../attempt.ts'
 import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
 import type { QueryRequest } from '../../contracts/protocol/local-api.ts'
 
@@ -31,11 +32,7 @@ export function decodeCursor(request: QueryRequest): PageCursor | undefined {
 }
 
 function parseCursor(text: string): z.infer<typeof cursorSchema> | undefined {
-  try {
-    return cursorSchema.parse(JSON.parse(Buffer.from(text, 'base64url').toString()))
-  } catch {
-    return undefined
-  }
+  return attempt(() => cursorSchema.parse(JSON.parse(Buffer.from(text, 'base64url').toString())), undefined)
 }
 
 function digestQuery({ question, hostname, args }: QueryRequest): string {

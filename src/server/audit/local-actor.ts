@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { attempt } from '../../attempt.ts'
 import type { AuditActor } from '../../contracts/events/audit.ts'
 import { readUserName } from '../../platform/accounts.ts'
 import type { PeerCredentials } from '../../platform/native/ffi.ts'
@@ -42,9 +43,5 @@ export function identifyLocalActor(
 
 /** The process may have exited, or be in another PID namespace. */
 function readTextOrEmpty(path: string): string {
-  try {
-    return readFileSync(path, 'utf8').trim()
-  } catch {
-    return ''
-  }
+  return attempt(() => readFileSync(path, 'utf8').trim(), '')
 }

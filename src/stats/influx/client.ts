@@ -1,3 +1,4 @@
+import { attempt } from '../../attempt.ts'
 import { readBodyText } from '../../platform/net/body.ts'
 import { requestUnixSocket } from '../../platform/net/unix-http-client.ts'
 import { type InfluxEndpoint, readInfluxPassword } from './credentials.ts'
@@ -111,11 +112,7 @@ async function postToInflux(
 }
 
 function parseErrorBody(text: string): string | undefined {
-  try {
-    return (JSON.parse(text) as { error?: string }).error
-  } catch {
-    return undefined
-  }
+  return attempt(() => (JSON.parse(text) as { error?: string }).error, undefined)
 }
 
 function describeConnectionError(error: unknown): string {

@@ -3,6 +3,7 @@ import { execFile } from 'node:child_process'
 import { closeSync, read, readSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import { attempt } from '../../attempt.ts'
 import { openUntrustedFile } from '../../platform/files.ts'
 import { findEngineProgram } from '../../platform/store-engine.ts'
 
@@ -89,11 +90,7 @@ export async function* readChunks(
 
 /** Returns false for a file that cannot be opened: reporting that is the checker's job. */
 export function isValkeyRdb(path: string): boolean {
-  try {
-    return readAofEncoding(path) === 'valkey-rdb'
-  } catch {
-    return false
-  }
+  return attempt(() => readAofEncoding(path) === 'valkey-rdb', false)
 }
 
 /**

@@ -11,6 +11,7 @@ import { rm, truncate } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
+import { attempt } from '../../attempt.ts'
 import { commitTempFile, openUntrustedFile, replaceFile } from '../../platform/files.ts'
 import { AOF_DIRECTORY, AOF_MANIFEST, formatAofManifest } from './format.ts'
 
@@ -106,11 +107,7 @@ export async function* findAofHoles(
  * it must not follow links or block on a pipe.
  */
 function openIncrementFile(path: string): number | undefined {
-  try {
-    return openUntrustedFile(path, true)
-  } catch {
-    return undefined
-  }
+  return attempt(() => openUntrustedFile(path, true), undefined)
 }
 
 /** Strips the zeros between the commands of an incremental AOF. Unparsable data passes through unchanged. */

@@ -1,5 +1,6 @@
 import type { TLSSocket } from 'node:tls'
 import type { Redis } from 'ioredis'
+import { succeeds } from '../../attempt.ts'
 import { REDIS_CERT_SUBJECT } from '../../contracts/cluster/connection-stats.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { getPeerIssuerFingerprint } from '../../platform/net/tls-connect.ts'
@@ -87,14 +88,7 @@ export function createAgentDialer(
       fingerprint = getSignerFingerprint(socket)
       pins.verifyOrPin(host, fingerprint)
     }
-    const isTrusted = () => {
-      try {
-        pins.verifyOrPin(host, fingerprint)
-        return true
-      } catch {
-        return false
-      }
-    }
+    const isTrusted = () => succeeds(() => pins.verifyOrPin(host, fingerprint))
     const options = { ...buildOptions(host, port), verifyCertificate }
     return { redis: await connectRedis(options), secure: true, isTrusted }
   }

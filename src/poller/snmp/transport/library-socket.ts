@@ -1,5 +1,6 @@
 import type { RemoteInfo } from 'node:dgram'
 import type { MessageListener } from 'net-snmp'
+import { succeeds } from '../../../attempt.ts'
 import { isWellFramed } from './framing.ts'
 
 /**
@@ -19,12 +20,7 @@ export class LibrarySocket {
   /** Returns false if the message cannot be decoded. */
   deliver(message: Buffer, from: RemoteInfo): boolean {
     if (!isWellFramed(message)) return false
-    try {
-      this.listener?.(message, from)
-      return true
-    } catch {
-      return false
-    }
+    return succeeds(() => this.listener?.(message, from))
   }
 
   // The library calls the methods below.

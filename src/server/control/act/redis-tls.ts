@@ -1,6 +1,7 @@
 import { X509Certificate } from 'node:crypto'
 import type { TLSSocket } from 'node:tls'
 import type { Redis } from 'ioredis'
+import { attempt } from '../../../attempt.ts'
 import { readRedisAccount } from '../../../platform/accounts.ts'
 import { quarantineIfDirectory, readIfRegularFile, replaceFile } from '../../../platform/files.ts'
 import { errorMessage } from '../../../platform/log.ts'
@@ -139,11 +140,7 @@ export class PeerCaBundle {
 }
 
 function parseFingerprint(pem: string): string | undefined {
-  try {
-    return new X509Certificate(pem).fingerprint256
-  } catch {
-    return undefined
-  }
+  return attempt(() => new X509Certificate(pem).fingerprint256, undefined)
 }
 
 const splitPems = (text: string) =>
