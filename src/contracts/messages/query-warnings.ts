@@ -226,6 +226,16 @@ export const queryWarnings = defineCatalog({
     () =>
       'INCOMPLETE: the baseline is full, so the loss of a newer path or route is not noticed. To see what it holds, run: netq show baseline',
   ),
+  'prefixes-counted': defineMessage(
+    { nodes: safeTextSchema },
+    (f) =>
+      `NOTE: the baseline has only the number of the outside prefixes on ${f.nodes}, so their loss is noticed once more than half are gone. To require one of them, declare it as intent.`,
+  ),
+  'discard-feed': defineMessage(
+    { nodes: safeTextSchema },
+    (f) =>
+      `NOTE: the discard routes on ${f.nodes} are so many that they count as a feed. A new one is a loss only if it is static and within a monitored subnet.`,
+  ),
   losses: defineMessage(
     { losses: numberFactSchema },
     (f) =>

@@ -139,7 +139,9 @@ export interface RowGroup {
 
 export interface ScanOptions {
   /** Selects rows by key. Other rows are not parsed, and usually not even fetched. */
-  readonly isWanted?: ((key: string, table: string) => boolean) | undefined
+  readonly isWanted?: ((key: string, table: string, hostname: string) => boolean) | undefined
+  /** Set if `isWanted` must see only the keys of existing rows. In history, it then saves no memory. */
+  readonly countsKeys?: true
   /** Selects rows by their JSON text. Other rows are not parsed. */
   readonly isWantedText?: ((json: string, table: string) => boolean) | undefined
   /**

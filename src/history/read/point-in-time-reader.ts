@@ -91,11 +91,15 @@ export class PointInTimeReader implements StoreReader {
     hostnames: readonly string[],
     options: ScanOptions = {},
   ): AsyncGenerator<RowPage> {
-    const { isWanted, lookup, ...others } = options
+    const { lookup, countsKeys } = options
+    const [isWanted, others] = countsKeys
+      ? [undefined, options]
+      : [options.isWanted, { ...options, isWanted: undefined }]
     const mayHaveValue = lookup && tables.length === 1 ? createLookupFilter(tables[0]!, lookup) : undefined
     for (const host of hostnames) {
       for (const table of tables) {
-        const isKeyWanted = (key: string) => mayHaveValue?.(key) !== false && isWanted?.(key, table) !== false
+        const isKeyWanted = (key: string) =>
+          mayHaveValue?.(key) !== false && isWanted?.(key, table, host) !== false
         const state = readStateAt(this.db, host, table, this.at, (mayHaveValue ?? isWanted) && isKeyWanted)
         yield* toRowPages(host, table, state, others)
       }

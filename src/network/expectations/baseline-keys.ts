@@ -20,6 +20,8 @@ type DestinationFields =
       readonly interface: string
       readonly id: string
     }
+  /** The size of a node's Internet table. The source is the node itself. */
+  | { readonly kind: 'table'; readonly hostname: string; readonly vrf: string; readonly version: 4 | 6 }
   /** A source is a node whose paths to it share nothing. */
   | { readonly kind: 'redundancy'; readonly target: string }
 
@@ -60,6 +62,8 @@ function formatName(fields: DestinationFields | RoleFields): string {
       return `${fields.vrf} ${fields.prefix}`
     case 'adjacency':
       return `${fields.protocol} ${fields.hostname} ${fields.interface} ${fields.id}`
+    case 'table':
+      return `${fields.hostname} ${fields.vrf} ${fields.version}`
     case 'redundancy':
       return fields.target
     default:
@@ -84,6 +88,9 @@ export const toAdjacencyKey = (
   port: string,
   id: string,
 ): DestinationKey<'adjacency'> => intern({ kind: 'adjacency', protocol, hostname, interface: port, id })
+
+export const toTableKey = (hostname: string, vrf: string, version: 4 | 6): DestinationKey<'table'> =>
+  intern({ kind: 'table', hostname, vrf, version })
 
 export const toRedundancyKey = (target: string): DestinationKey<'redundancy'> =>
   intern({ kind: 'redundancy', target })
@@ -117,6 +124,8 @@ export function parseStoredKey(text: string): DestinationKey | undefined {
   if (kind === 'route' && words.length > 1) return toRouteKey(joinFrom(0), last)
   if (kind === 'discard' && words.length > 1) return toDiscardKey(joinFrom(0), last)
   if (kind === 'adjacency' && words.length > 3) return toAdjacencyKey(first, second, joinFrom(2), last)
+  if (kind === 'table' && (last === '4' || last === '6'))
+    return toTableKey(first, joinFrom(1), last === '4' ? 4 : 6)
   return kind === 'redundancy' ? toRedundancyKey(words.join(' ')) : undefined
 }
 

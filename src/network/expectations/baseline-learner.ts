@@ -7,11 +7,9 @@ import { SetAlgebra } from './set-algebra.ts'
 const LEARNING_TIME_MS = 120_000
 
 /** What works now for one destination. */
-export interface Observation {
+export interface Observation extends Pick<Expectation, 'address' | 'size'> {
   readonly working: ReadonlySet<BaselineSource>
   findOrigins(): readonly string[]
-  /** The address of a `host`. */
-  readonly address?: string
 }
 
 export type Observations = Map<DestinationKey, Observation>
@@ -37,8 +35,18 @@ interface Candidate {
   readonly since: number
 }
 
-/** More would not show which node took a destination with it. */
-const MAX_ORIGINS = 16
+/** A subnet can be on every leaf. Of more origins, one more than this is stored, to show that some are not. */
+export const MAX_ORIGINS = 16
+
+function locate({ findOrigins, address, size }: Observation): Omit<Expectation, 'sources'> {
+  return {
+    origins: findOrigins()
+      .toSorted()
+      .slice(0, MAX_ORIGINS + 1),
+    address,
+    size,
+  }
+}
 
 /**
  * Decides what joins the baseline and what leaves it. Nothing leaves because it fails: only with its node,
@@ -79,13 +87,13 @@ export class BaselineLearner {
       if (dueAt > now) this.dueAt = Math.min(this.dueAt, dueAt)
       return dueAt <= now
     }
-    const hasWaited = (change: string) => {
+    const hasWaited = (change: string, durationMs = LEARNING_TIME_MS) => {
       this.waiting.set(change, waiting.get(change) ?? now)
-      return hasLasted(this.waiting.get(change)!, LEARNING_TIME_MS)
+      return hasLasted(this.waiting.get(change)!, durationMs)
     }
     const next = forgetRemoved(baseline.accept(network.mislearned), network, hasWaited)
-    for (const [key, { working, findOrigins, address }] of network.destinations) {
-      const expected = next.get(key)
+    for (const [key, observed] of network.destinations) {
+      const [{ working }, expected] = [observed, next.get(key)]
       let sources: Expectation['sources'] = expected?.sources ?? NO_SOURCES
       let unclaimed = sets.apply('difference', working, sources)
       const candidates: Candidate[] = []
@@ -105,13 +113,13 @@ export class BaselineLearner {
       if (sources.size === 0) continue
       // While a destination is lost, what seems to be its origin is only where the remaining routes end.
       const isIntact = sets.apply('difference', sources, working).size === 0
-      const found =
-        isIntact || !expected
-          ? { origins: findOrigins().toSorted().slice(0, MAX_ORIGINS), address }
-          : expected
+      const found = isIntact || !expected ? locate(observed) : expected
       const isSame = `${found.origins}` === `${expected?.origins}` && found.address === expected?.address
       const isMoved = !expected || (!isSame && hasWaited(`${key.text}\t${found.origins}\t${found.address}`))
-      next.set(key, { ...(isMoved ? found : expected), sources })
+      // The size of a table keeps changing, so the wait is for any other one.
+      const isResized =
+        !expected || (found.size !== expected.size && hasWaited(`size\t${key.text}`, this.learningTimeMs))
+      next.set(key, { ...(isMoved ? found : expected), size: (isResized ? found : expected).size, sources })
     }
     // An upgraded agent's first heartbeat can arrive before its rules.
     const isSettled = (hostname: string) =>
@@ -132,7 +140,7 @@ export function isAbandoned(
   { origins }: Expectation,
   hasAgent: (hostname: string) => boolean,
 ): boolean {
-  if (origins.every(hasAgent)) return false
+  if (origins.length > MAX_ORIGINS || origins.every(hasAgent)) return false
   return !origins.some(hasAgent) || (key.kind === 'route' && origins.length === 2 && isLinkSubnet(key.prefix))
 }
 
@@ -150,8 +158,7 @@ function forgetRemoved(
     const observed = destinations.get(key)
     if (isAbandoned(key, expected, hasAgent)) {
       const sources = expected.sources.intersection(observed?.working ?? NO_SOURCES)
-      const origins = observed?.findOrigins().toSorted().slice(0, MAX_ORIGINS) ?? []
-      next.set(key, { sources, origins, address: observed?.address })
+      next.set(key, { ...(observed ? locate(observed) : { origins: [] }), sources })
     } else if (kind === 'discard') {
       const isGone = (hostname: string) =>
         isKnown(hostname) && !observed?.working.has(hostname) && hasWaited(`${key.text}\t${hostname}`)

@@ -25,6 +25,16 @@ export interface Expectation {
   readonly origins: readonly string[]
   /** The last address of a `host`, which tells a move from a loss. */
   readonly address?: string | undefined
+  /** The size of a `table`. */
+  readonly size?: TableSize | undefined
+}
+
+/** Numbers of routes, without the default and host routes. */
+export interface TableSize {
+  /** The learned ones for prefixes that no monitored node has. */
+  readonly outside: number
+  /** Those, and the ones for monitored subnets. */
+  readonly total: number
 }
 
 export type Expectations = ReadonlyMap<DestinationKey, Expectation>
@@ -41,13 +51,16 @@ const OLD_AGENTS_KEY = 'old-agents'
 /** Precedes `Expectation.address`, which is stored among the origins. */
 const ADDRESS_MARK = '@'
 
+const tableSizeSchema = z.object({ outside: z.number(), total: z.number() })
 /** A row holds destinations that have the same sources, each as its key followed by its origins. */
 const rowSchema = z.object({
   sources: z.array(z.string()),
   destinations: z.array(z.tuple([z.string()], z.string())),
-  /** The destinations of that kind are kept apart, where releases without it do not look. */
+  /** The destinations of these kinds are kept apart, where releases without them do not look. */
   redundancy: z.array(z.tuple([z.string()], z.string())).default([]),
+  tables: z.array(z.tuple([z.string(), tableSizeSchema], z.string())).default([]),
 })
+const SEPARATE_LISTS: Partial<Record<DestinationKind, string>> = { redundancy: 'redundancy', table: 'tables' }
 const revisionSchema = z.object({ version: z.number(), isFull: z.boolean().optional() })
 
 const parsedBaselines = new WeakMap<BaselineRows, Baseline>()
@@ -112,12 +125,12 @@ export class Baseline {
     const next = new Map<DestinationKey, Expectation>()
     for (const [shared, entries] of Map.groupBy(this.expectations, ([, { sources }]) => sources)) {
       const sources = renameAll(shared)
-      for (const [key, { origins, address }] of entries) {
+      for (const [key, expected] of entries) {
         const renamed = renameHost(key, from, to)
         next.set(renamed, {
-          address,
+          ...expected,
           sources: next.get(renamed)?.sources.union(sources) ?? sources,
-          origins: [...renameAll(origins)].sort(),
+          origins: [...renameAll(expected.origins)].sort(),
         })
       }
     }
@@ -177,10 +190,10 @@ export class Baseline {
   }
 }
 
-/** Discard routes come first, because one that is left out would seem new. Default routes are next. */
+/** Discard routes come first, because one that is left out would seem new. Default routes and tables are next. */
 function rankDestination(key: DestinationKey): number {
   if (key.kind === 'route' && parsePrefix(key.prefix)?.length === 0) return 1
-  return { discard: 0, router: 2, host: 3, route: 4, adjacency: 5, redundancy: 6 }[key.kind]
+  return { discard: 0, table: 1, router: 2, host: 3, route: 4, adjacency: 5, redundancy: 6 }[key.kind]
 }
 
 export const NO_SOURCES: ReadonlySet<never> = new Set()
@@ -219,12 +232,19 @@ function parseRow(text: string): (readonly [DestinationKey, Expectation])[] | un
     const address = stored.find((origin) => origin.startsWith(ADDRESS_MARK))?.slice(1)
     return [parseStoredKey(key), { sources, origins, ...(address && { address }) }] as const
   })
-  const isMalformed = sources.has(undefined) || entries.some(([key]) => !key)
-  return isMalformed ? undefined : (entries as (readonly [DestinationKey, Expectation])[])
+  const tables = row.tables.map(
+    ([key, size, ...origins]) => [parseStoredKey(key), { sources, origins, size }] as const,
+  )
+  const all = [...entries, ...tables]
+  const isMalformed =
+    sources.has(undefined) ||
+    all.some(([key, expected]) => !key || (key.kind === 'table') !== 'size' in expected)
+  return isMalformed ? undefined : (all as (readonly [DestinationKey, Expectation])[])
 }
 
-const formatEntry = ([key, { origins, address }]: readonly [DestinationKey, Expectation]) => [
+const formatEntry = ([key, { origins, address, size }]: readonly [DestinationKey, Expectation]) => [
   key.text,
+  ...(size ? [size] : []),
   ...(address ? [ADDRESS_MARK + address, ...origins].sort() : origins),
 ]
 
@@ -240,9 +260,9 @@ function formatRows(expectations: Expectations): Map<string, string> {
   for (const [sources, destinations] of groups) {
     destinations.sort(([a], [b]) => (a.text < b.text ? -1 : 1))
     for (let i = 0; i < destinations.length; i += MAX_DESTINATIONS_PER_ROW) {
-      const part: Record<string, string[][]> = { destinations: [] }
+      const part: Record<string, unknown[]> = { destinations: [] }
       for (const entry of destinations.slice(i, i + MAX_DESTINATIONS_PER_ROW)) {
-        const field = entry[0].kind === 'redundancy' ? 'redundancy' : 'destinations'
+        const field = SEPARATE_LISTS[entry[0].kind] ?? 'destinations'
         part[field] ??= []
         part[field].push(formatEntry(entry))
       }

@@ -1,6 +1,6 @@
 import { macTable } from '../../tables/l2/mac.ts'
 import { neighborTable } from '../../tables/l3/neighbor.ts'
-import { parseRouteKeyPrefix, routeTable } from '../../tables/l3/route.ts'
+import { parseRouteKey, parseRouteKeyPrefix, routeTable } from '../../tables/l3/route.ts'
 import { tunnelTable } from '../../tables/l3/tunnel.ts'
 import { wireguardTable } from '../../tables/l3/wireguard.ts'
 import { linkTable } from '../../tables/link/link.ts'
@@ -12,6 +12,7 @@ import { BridgedMacLister, NextHopLister } from '../graph/next-hop-terms.ts'
 import type { RowSelector } from '../state/network-model.ts'
 import type { NetworkState } from '../state/network-state.ts'
 import { createRouteFilter } from '../state/route-filter.ts'
+import { RouteOverflow } from '../state/route-overflow.ts'
 import { Baseline } from './baseline.ts'
 import { followsAllPrefixes } from './route-paths.ts'
 
@@ -19,7 +20,6 @@ import { followsAllPrefixes } from './route-paths.ts'
 const WHOLE_ROUTES = { maxPerNode: 20_000, minPerNode: 2500, total: 2_500_000 }
 
 const isDiscardKey = (key: string) => / (?:blackhole|unreachable|prohibit) /.test(key)
-const isHostRouteKey = (key: string) => /^[\d.]+\/32$|\/128$/.test(parseRouteKeyPrefix(key))
 
 interface FurtherDestinations {
   /** Addresses that will be solved. */
@@ -45,8 +45,8 @@ function createRangeFilter(terms: Iterable<string>): (key: string) => boolean {
 
 /**
  * Loads the baseline, the routes, the neighbors on the path to an endpoint, and the FDB entries of those that
- * may be behind a bridge. Of a very large routing table, it keeps the routes that cover a known address, and
- * the discard routes.
+ * may be behind a bridge. Of a very large routing table, it keeps the routes that cover a known address,
+ * the discard routes, and those that `RouteOverflow` adds.
  */
 export async function selectReachabilityRows(
   snapshot: NetworkState,
@@ -93,7 +93,8 @@ async function loadSelection(
     },
     whole: {
       maxRows: Math.max(minPerNode, Math.min(maxPerNode, total / hostnames.length)),
-      isRelevant: (key) => !isHostRouteKey(key),
+      isRelevant: (key) => !parseRouteKey(key).isHost,
+      overflow: small.keep(RouteOverflow),
     },
   })
   const network = viewLoadedNetwork(routed)

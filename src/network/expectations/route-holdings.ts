@@ -3,6 +3,7 @@ import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import { DISCARD_TYPES } from '../forwarding/policy-rules.ts'
 import { LOCAL_TABLE, MAIN_TABLE, type RouteFinder, type RoutingTables } from '../forwarding/route-lookup.ts'
 import type { RouteAction, RoutePrefix, RouteRegistry } from '../forwarding/route-registry.ts'
+import { findSubnetOwners } from '../graph/endpoints.ts'
 import { SourceNames, SourceSet } from '../graph/source-set.ts'
 import type { NetworkState } from '../state/network-state.ts'
 
@@ -21,9 +22,7 @@ export interface VrfPrefix {
 }
 
 /** A node with more gets them from a list of bogons or of attack targets, which changes all the time. */
-const MAX_DISCARDS_PER_NODE = 1000
-/** The routes of these few holders lead to all the usual exits. */
-const SAMPLED_HOLDERS = 8
+export const MAX_DISCARDS_PER_NODE = 1000
 /** Sets of holders that no prefix has any more are dropped at this many. */
 const MAX_HOLDER_SETS = 5000
 
@@ -57,6 +56,13 @@ export class RouteHoldings {
   /** By hostname, then `<table> <prefix>`. */
   private readonly discards = new Map<string, Map<string, VrfPrefix>>()
 
+  /** These two hold for one view of the network. */
+  private nextNodes = new Map<string, Map<RouteAction, readonly string[]>>()
+  private podBlocks: ReadonlySet<string> | undefined
+  /** The monitored subnets, and which discard routes of a feed are static and within one. */
+  private owners: ReadonlyMap<string, unknown> = new Map()
+  private isMonitored = new WeakMap<VrfPrefix, boolean>()
+
   /** The nodes that have had a learned route. */
   readonly learners = new Set<string>()
 
@@ -65,11 +71,16 @@ export class RouteHoldings {
     const index = snapshot.keep(RouteHoldings)
     if (index.network !== network) index.update(snapshot.hostnames.toSorted(), network)
     index.network = network
+    const owners = findSubnetOwners(snapshot)
+    if (owners !== index.owners) index.isMonitored = new WeakMap()
+    index.owners = owners
     return index
   }
 
   private update(hostnames: readonly string[], network: ForwardingView): void {
     const { registry } = network.routes
+    this.nextNodes = new Map()
+    this.podBlocks = undefined
     if (registry !== this.registry || `${hostnames}` !== `${this.hostnames}`) {
       this.registry = registry
       this.hostnames = hostnames
@@ -136,32 +147,78 @@ export class RouteHoldings {
     return this.discards.get(hostname)?.values() ?? []
   }
 
-  /** Like `listDiscards`, but none if they come from a feed. */
-  listLastingDiscards(hostname: string): VrfPrefix[] {
-    const count = this.discards.get(hostname)?.size ?? 0
-    return count <= MAX_DISCARDS_PER_NODE ? [...this.listDiscards(hostname)] : []
+  /** Lists the nodes whose discard routes come from a feed. */
+  listFeedNodes(): string[] {
+    return [...this.discards].flatMap(([hostname, { size }]) =>
+      size > MAX_DISCARDS_PER_NODE ? hostname : [],
+    )
   }
 
-  /** Returns the nodes where a prefix's learned routes end: those that announce it, or the last ones. */
-  findExits(network: ForwardingView, { vrf, prefix }: VrfPrefix): readonly string[] {
-    const holding = this.get(vrf, prefix)
-    if (holding.exits) return holding.exits
-    const findRoute = (hostname: string) => {
-      const tables = network.getRoutes(hostname)
-      return tables && findExactRoute(tables, vrf, prefix)
-    }
-    const learners = [...holding.holders].filter((hostname) => findRoute(hostname)!.isLearned)
-    const step = Math.ceil(learners.length / SAMPLED_HOLDERS)
-    const reached = new Set(learners.filter((_, i) => i % step === 0))
-    const exits: string[] = []
-    for (const hostname of reached) {
-      const action = findRoute(hostname)
-      const peers = (action?.isLearned ? action.nextHops : []).flatMap((hop) => {
+  /** Like `listDiscards`. Of a node with a feed, only the static ones within a monitored subnet. */
+  listLastingDiscards(hostname: string): VrfPrefix[] {
+    const all = [...this.listDiscards(hostname)]
+    if (all.length <= MAX_DISCARDS_PER_NODE) return all
+    const tables = this.network!.getRoutes(hostname)!
+    return all.filter((discard) => {
+      const { vrf, prefix } = discard
+      if (!this.isMonitored.has(discard)) {
+        const isOuter = (other: RoutePrefix) => other.length <= prefix.length && this.owners.has(other.text)
+        const isStatic = !tables.find(vrf, prefix)?.isLearned
+        this.isMonitored.set(
+          discard,
+          isStatic && this.registry!.listCovering(getFirstAddress(prefix)).some(isOuter),
+        )
+      }
+      return this.isMonitored.get(discard)
+    })
+  }
+
+  /** Calico claims and releases such blocks as pods come and go. BIRD installs the discard route of each. */
+  isPodBlock(vrf: string, prefix: RoutePrefix): boolean {
+    const hasBlockSize = ({ length, version, isHost }: RoutePrefix) =>
+      !isHost && length >= (version === 4 ? 26 : 122)
+    if (!hasBlockSize(prefix)) return false
+    this.podBlocks ??= new Set(
+      this.hostnames.flatMap((hostname, i) =>
+        [...this.listDiscards(hostname)]
+          .filter((one) => hasBlockSize(one.prefix) && this.tables[i]!.find(one.vrf, one.prefix)?.isLearned)
+          .map((one) => `${one.vrf} ${one.prefix.text}`),
+      ),
+    )
+    return this.podBlocks.has(`${vrf} ${prefix.text}`)
+  }
+
+  /** Lists the monitored nodes to which a node forwards by a learned route. */
+  listNextNodes(hostname: string, action: RouteAction): readonly string[] {
+    const network = this.network!
+    const known = this.nextNodes.get(hostname) ?? this.nextNodes.set(hostname, new Map()).get(hostname)!
+    if (!known.has(action)) {
+      const peers = (action.isLearned ? action.nextHops : []).flatMap((hop) => {
         if (!hop?.gateway) return []
         if (!isLinkLocal(hop.gateway)) return network.findPortsByIp(hop.gateway)
         return network.cabling.listPeersBelow({ hostname, interface: hop.interface })
       })
-      const next = peers.flatMap((peer) => network.resolveHost(peer.hostname) ?? [])
+      known.set(
+        action,
+        peers.flatMap((peer) => network.resolveHost(peer.hostname) ?? []),
+      )
+    }
+    return known.get(action)!
+  }
+
+  /** Returns the nodes where a prefix's learned routes end: those that announce it, or the last ones. */
+  findExits({ vrf, prefix }: VrfPrefix): readonly string[] {
+    const holding = this.get(vrf, prefix)
+    if (holding.exits) return holding.exits
+    const findRoute = (hostname: string) => {
+      const tables = this.network!.getRoutes(hostname)
+      return tables && findExactRoute(tables, vrf, prefix)
+    }
+    const reached = new Set([...holding.holders].filter((hostname) => findRoute(hostname)!.isLearned))
+    const exits: string[] = []
+    for (const hostname of reached) {
+      const action = findRoute(hostname)
+      const next = action ? this.listNextNodes(hostname, action) : []
       if (next.length === 0) exits.push(hostname)
       for (const peer of next) reached.add(peer)
     }

@@ -1,22 +1,18 @@
-import type { RoutingTables } from '../forwarding/route-lookup.ts'
-import type { RoutePrefix } from '../forwarding/route-registry.ts'
 import { findSubnetOwners } from '../graph/endpoints.ts'
 import type { NetworkPaths } from '../graph/path-model.ts'
 import type { NetworkState } from '../state/network-state.ts'
 import type { Baseline } from './baseline.ts'
 import { type BaselineSource, toDiscardKey, toPathSource, toRouteKey } from './baseline-keys.ts'
 import type { Observations } from './baseline-learner.ts'
-import { RouteHoldings, type VrfPrefix } from './route-holdings.ts'
+import { RouteHoldings } from './route-holdings.ts'
 import { listNewDiscards } from './route-losses.ts'
 import { RoutePathFollower } from './route-paths.ts'
 import { SetAlgebra } from './set-algebra.ts'
-
-/** A VRF with more prefixes from outside has an Internet table, or a part of one. Those come and go. */
-export const MAX_OUTSIDE_PREFIXES = 1000
+import { observeTables } from './table-sizes.ts'
 
 /**
  * Adds the routes that are worth remembering: the default routes, the subnets and loopbacks that routers
- * learn from each other, and a limited number of prefixes from outside. Other host routes are workloads.
+ * learn from each other, and the prefixes from outside, or of many their number. Other host routes are workloads.
  */
 export function observeRoutes(
   snapshot: NetworkState,
@@ -33,9 +29,7 @@ export function observeRoutes(
       .listLastingDiscards(hostname)
       .map((discard) => ({ ...discard, hostname, key: toDiscardKey(discard.vrf, discard.prefix.text) })),
   )
-  const blocks = new Set(
-    discards.filter((one) => isPodBlock(one, network.getRoutes(one.hostname)!)).map(({ key }) => key.name),
-  )
+  const counted = [...observeTables(snapshot, network, baseline, observations)]
   // The routes of a host follow its leases.
   const routers = endpoints.routerNames.union(holdings.learners)
   const pathSources = new Map<ReadonlySet<string>, ReadonlySet<BaselineSource>>()
@@ -43,19 +37,16 @@ export function observeRoutes(
     pathSources.get(hostnames) ??
     pathSources.set(hostnames, new Set(hostnames.values().map(toPathSource))).get(hostnames)!
   for (const [vrf, candidates] of holdings.listCandidates()) {
-    const isOutside = (prefix: RoutePrefix) => prefix.length > 0 && !prefix.isHost && !owners.has(prefix.text)
-    const isLearned = (prefix: RoutePrefix) => holdings.get(vrf, prefix).isLearned
-    const isTooMany = [4, 6].map((version) => {
-      const outside = candidates.values().filter((prefix) => prefix.version === version && isOutside(prefix))
-      return !outside.filter(isLearned).drop(MAX_OUTSIDE_PREFIXES).next().done
-    })
+    const listCounted = (version: 4 | 6) =>
+      new Set(counted.flatMap((key) => (key.vrf === vrf && key.version === version ? key.hostname : [])))
+    const listing = { 4: routers.difference(listCounted(4)), 6: routers.difference(listCounted(6)) }
     for (const prefix of candidates) {
-      const isExcluded = isOutside(prefix)
-        ? isTooMany[Number(prefix.version === 6)]
-        : prefix.isHost && !owners.has(prefix.text)
-      if (isExcluded || blocks.has(`${vrf} ${prefix.text}`) || (prefix.length > 0 && !isLearned(prefix)))
-        continue
-      const all = sets.apply('intersection', holdings.get(vrf, prefix).holders, routers)
+      const isOutside = prefix.length > 0 && !owners.has(prefix.text)
+      if ((isOutside && prefix.isHost) || holdings.isPodBlock(vrf, prefix)) continue
+      const holding = holdings.get(vrf, prefix)
+      if (prefix.length > 0 && !holding.isLearned) continue
+      const all = sets.apply('intersection', holding.holders, isOutside ? listing[prefix.version] : routers)
+      if (isOutside && all.size === 0) continue
       // A server that gives up an anycast address need not reach it.
       const isAnycast = prefix.isHost && owners.get(prefix.text)!.length > 1
       const holders = isAnycast ? all.difference(new Set(owners.get(prefix.text))) : all
@@ -65,7 +56,7 @@ export function observeRoutes(
         : holders
       const findOrigins = () => {
         const attached = (owners.get(prefix.text) ?? []).filter((hostname) => all.has(hostname))
-        return attached.length > 0 ? attached : holdings.findExits(network, { vrf, prefix })
+        return attached.length > 0 ? attached : holdings.findExits({ vrf, prefix })
       }
       observations.set(toRouteKey(vrf, prefix.text), { working, findOrigins })
     }
@@ -78,13 +69,4 @@ export function observeRoutes(
   )
   for (const [key, nodes] of Map.groupBy(normal, (discard) => discard.key))
     observations.set(key, { working: new Set(nodes.map(({ hostname }) => hostname)), findOrigins: () => [] })
-}
-
-/** Calico claims and releases such blocks as pods come and go. BIRD installs the discard route of each. */
-function isPodBlock({ vrf, prefix }: VrfPrefix, tables: RoutingTables): boolean {
-  return (
-    prefix.length >= (prefix.version === 4 ? 26 : 122) &&
-    !prefix.isHost &&
-    tables.find(vrf, prefix)?.isLearned === true
-  )
 }

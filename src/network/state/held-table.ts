@@ -7,6 +7,14 @@ import { PatchedRows } from './patched-rows.ts'
 
 type KeyFilter = (key: string) => boolean
 
+/** Decides on the rows that the filter leaves out, of the hosts that are not held whole. */
+export interface RowOverflow {
+  /** Forgets a host, whose rows are about to be read again. */
+  reset(hostname: string): void
+  /** Notes that a row exists or is gone. Returns `counted` if that changes a result without it being held. */
+  place(hostname: string, key: string, exists: () => boolean): 'held' | 'counted' | undefined
+}
+
 /** Selects a part of a large table. */
 export interface RowSelection {
   /** What the rows are needed for, such as addresses. Those of earlier selections stay selected. */
@@ -14,7 +22,11 @@ export interface RowSelection {
   /** More terms must never select fewer keys. */
   createFilter(terms: ReadonlySet<string>): KeyFilter
   /** A host with at most `maxRows` keeps all, and a change of one that `isRelevant` can affect a result. */
-  readonly whole?: { readonly maxRows: number; readonly isRelevant: KeyFilter }
+  readonly whole?: {
+    readonly maxRows: number
+    readonly isRelevant: KeyFilter
+    readonly overflow: RowOverflow
+  }
 }
 
 /** A host with more changes is read again, which packs its rows and applies the limits on their size. */
@@ -55,7 +67,10 @@ export class HeldTable {
   /** See `NetworkModel.apply`. */
   apply(hostname: string, key: string, parse: () => StoredRow | undefined | null): boolean {
     const host = this.hosts.get(hostname)
-    const isWanted = this.filter?.(key) ?? true
+    const isSelected = this.filter?.(key) ?? true
+    const isOverflow = !isSelected && host?.isWhole === false
+    const place = isOverflow && this.whole?.overflow.place(hostname, key, () => Boolean(parse()))
+    const isWanted = isSelected || place === 'held'
     if (host && (isWanted || host.isWhole)) {
       this.settledHosts = undefined
       const parsed = parse()
@@ -68,7 +83,9 @@ export class HeldTable {
       const isFull = host.pending.size > MAX_PATCH_ROWS || host.patchChars > MAX_PATCH_CHARS
       if (stored === null || isFull || host.malformedRows > 0) this.forget(hostname)
     }
-    return isWanted || (host?.isWhole !== false && this.whole?.isRelevant(key) === true)
+    return (
+      isWanted || place === 'counted' || (host?.isWhole !== false && this.whole?.isRelevant(key) === true)
+    )
   }
 
   private holds(hostname: string, { pending }: HeldHost, key: string): boolean {
@@ -111,8 +128,13 @@ export class HeldTable {
     for (const hostname of this.rows.keys()) if (!this.hosts.has(hostname)) this.rows.delete(hostname)
     const { filter, whole } = this
     const listOutdated = () => hostnames.filter((hostname) => !this.hosts.has(hostname))
-    if (whole) await this.load(store, listOutdated(), { maxRows: whole.maxRows })
-    await this.load(store, listOutdated(), { isWanted: filter })
+    if (whole) {
+      for (const hostname of listOutdated()) whole.overflow.reset(hostname)
+      await this.load(store, listOutdated(), { maxRows: whole.maxRows })
+      const isWanted = (key: string, _: string, hostname: string) =>
+        filter!(key) || whole.overflow.place(hostname, key, () => true) === 'held'
+      await this.load(store, listOutdated(), { isWanted, countsKeys: true })
+    } else await this.load(store, listOutdated(), { isWanted: filter })
     this.settledHosts = hostnames
     return this.rows
   }

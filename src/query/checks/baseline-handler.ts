@@ -44,6 +44,7 @@ const KIND_TITLES = {
   route: 'prefix',
   discard: 'discard route',
   adjacency: 'adjacency',
+  table: 'table',
 } as const
 
 const SCHEMA = {
@@ -116,10 +117,15 @@ function listExpected({ expectations }: Baseline, selected: ReadonlySet<string>)
     const hostnames = [...new Set(sources.values().map(getSourceHost))].sort(naturalCompare)
     const isSelected = (names: readonly string[]) => names.some((name) => selected.has(name))
     const [hasSelected, detail] = [isSelected(hostnames), formatShortList(hostnames)]
-    return entries.flatMap(([key, { origins }]) => {
+    return entries.flatMap(([key, { origins, size }]) => {
       const { kind } = key
       if (kind === 'redundancy') return []
-      const { vrf, prefix } = 'prefix' in key ? key : { vrf: null, prefix: key.name }
+      const { vrf, prefix } =
+        key.kind === 'table'
+          ? { vrf: key.vrf, prefix: `${size!.outside} outside IPv${key.version} prefixes` }
+          : 'prefix' in key
+            ? key
+            : { vrf: null, prefix: key.name }
       const record = {
         kind: KIND_TITLES[kind],
         destination: prefix,

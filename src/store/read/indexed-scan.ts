@@ -15,7 +15,7 @@ export async function* scanWithIndex(
 ): AsyncGenerator<StoredPage> {
   const values = new Map(lookup?.map((value) => [value, hashValue(value)]))
   const found = await keyIndex.read(handle, table, hostnames, (index) => ({
-    rowKeys: index.listKeys(values).filter((key) => isWanted?.(key, table.name) !== false),
+    rowKeys: index.listKeys(values),
     groups: lookup ? [] : index.listGroups(),
   }))
   for (const [hostname, { groups }] of found) for (const group of groups) onGroup?.(hostname, group)
@@ -23,9 +23,13 @@ export async function* scanWithIndex(
   for (let start = 0, end = 1; start < hostnames.length; end++) {
     const isIndexed = found.has(hostnames[start]!)
     if (end < hostnames.length && found.has(hostnames[end]!) === isIndexed) continue
-    const run = hostnames
-      .slice(start, end)
-      .map((hostname) => ({ hostname, table: table.name, rowKeys: found.get(hostname)?.rowKeys ?? [] }))
+    const run = hostnames.slice(start, end).map((hostname) => ({
+      hostname,
+      table: table.name,
+      rowKeys: (found.get(hostname)?.rowKeys ?? []).filter(
+        (key) => isWanted?.(key, table.name, hostname) !== false,
+      ),
+    }))
     yield* isIndexed ? fetchRows(handle, run) : scanTables(handle, run, isWanted)
     start = end
   }

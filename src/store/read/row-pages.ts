@@ -17,7 +17,7 @@ export function* toRowPages(
   let rows: StoredRow[] = []
   let keys: string[] = []
   for (const [key, stored] of entries) {
-    if (isWanted?.(key, table) === false || isWantedText?.(stored.row, table) === false) continue
+    if (isWanted?.(key, table, hostname) === false || isWantedText?.(stored.row, table) === false) continue
     const row = parseStoredRow(hostname, stored, parse)
     if (!row) {
       onMissing?.(hostname, 'no-row')

@@ -119,7 +119,7 @@ export async function* readTables(
     if (pages) yield* await pages
     else
       for await (const page of scanHashPages(handle.redis, toKey(handle, first!))) {
-        const wanted = isWanted ? page.filter(([key]) => isWanted(key, first!.table)) : page
+        const wanted = isWanted ? page.filter(([key]) => isWanted(key, first!.table, first!.hostname)) : page
         yield { ...first!, entries: wanted.map(([key, text]) => [key, parseStoredRowText(text)]) }
       }
   }
@@ -139,7 +139,7 @@ async function readWholeTables(
   if (isWanted) {
     const selections = batch.map((location, i) => ({
       ...location,
-      rowKeys: replies[i]!.filter((key) => isWanted(key, location.table)),
+      rowKeys: replies[i]!.filter((key) => isWanted(key, location.table, location.hostname)),
     }))
     const pages: StoredPage[] = []
     for await (const page of fetchRows(handle, selections)) pages.push(page)

@@ -58,6 +58,13 @@ export function parseRouteKeyPrefix(key: string): string {
   return key.slice(begin, end < 0 ? undefined : end)
 }
 
+/** Extracts what a route's row key shows. */
+export function parseRouteKey(key: string): { vrf: string; type: string; version: 4 | 6; isHost: boolean } {
+  const [vrf = '', prefix = '', type = ''] = key.split(' ', 3)
+  const version = prefix.includes(':') ? 6 : 4
+  return { vrf, type, version, isHost: prefix.endsWith(version === 4 ? '/32' : '/128') }
+}
+
 export function isLoopbackOrLinkLocal(dst: string): boolean {
   return dst.startsWith('127.') || dst === '::1' || /^fe[89ab][\da-f]:/i.test(dst)
 }

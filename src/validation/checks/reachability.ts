@@ -1,11 +1,14 @@
 import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
 import { checkSpecs } from '../../contracts/queries/check-specs.ts'
 import { Baseline } from '../../network/expectations/baseline.ts'
+import { RouteHoldings } from '../../network/expectations/route-holdings.ts'
 import { PER_NODE_TABLES } from '../../network/forwarding/network-tables.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { bgpDetailsTable } from '../../tables/routing/bgp.ts'
 import { ROUTING_PROTOCOL_TABLES } from '../../tables/routing/protocols.ts'
 import { vrrpTable } from '../../tables/routing/vrrp.ts'
+import { naturalCompare } from '../../text/format/natural-sort.ts'
+import { formatShortList } from '../../text/format/short-list.ts'
 import { type CheckDefinition, NODE_SUMMARY_COUNTERS } from '../engine/types.ts'
 import { announcedBridgesTest } from '../reachability/announced-bridges.ts'
 import { expectedRoutesTest } from '../reachability/expected-routes.ts'
@@ -39,7 +42,7 @@ export const reachabilityCheck: CheckDefinition = {
   },
   listLimits: listBaselineLimits,
   listWarnings(_, snapshot, failed) {
-    return [...listBaselineWarnings(Baseline.of(snapshot.baseline)), ...listLossWarnings(failed)]
+    return [...listBaselineWarnings(Baseline.of(snapshot.baseline), snapshot), ...listLossWarnings(failed)]
   },
 }
 
@@ -49,7 +52,19 @@ export function listBaselineLimits({ baseline }: NetworkState): string[] {
     : []
 }
 
-export function listBaselineWarnings({ expectations, isFull }: Baseline): QueryWarning[] {
-  if (isFull) return [queryWarnings.create('baseline-full')]
-  return expectations.size === 0 ? [queryWarnings.create('baseline-empty')] : []
+/** @param snapshot if its routes have been evaluated */
+export function listBaselineWarnings(baseline: Baseline, snapshot?: NetworkState): QueryWarning[] {
+  const describe = (code: 'prefixes-counted' | 'discard-feed', hostnames: readonly string[] = []) => {
+    const nodes = formatShortList([...new Set(hostnames)].sort(naturalCompare))
+    return hostnames.length > 0 ? [queryWarnings.create(code, { nodes })] : []
+  }
+  return [
+    ...(baseline.isFull ? [queryWarnings.create('baseline-full')] : []),
+    ...(baseline.expectations.size === 0 ? [queryWarnings.create('baseline-empty')] : []),
+    ...describe(
+      'prefixes-counted',
+      baseline.list('table').map(([key]) => key.hostname),
+    ),
+    ...describe('discard-feed', snapshot?.keep(RouteHoldings).listFeedNodes()),
+  ]
 }

@@ -21,10 +21,11 @@ import { formatShortList } from '../../text/format/short-list.ts'
 import { toFinding, toUnknownOutcome } from '../engine/row-tests.ts'
 import type { CheckTest, TestFinding } from '../engine/types.ts'
 import { TOO_MANY_PAIRS } from './forwarding-paths.ts'
+import { listTableFindings } from './lost-tables.ts'
 import { type RouteProblem, toRouteParts } from './route-parts.ts'
 
 /** A node's first few prefixes are separate findings, so that an old one does not hide a new one. */
-const MAX_LISTED_PREFIXES = 5
+export const MAX_LISTED_PREFIXES = 5
 
 /** Checks that the routers still forward the prefixes in the baseline. */
 export const expectedRoutesTest: CheckTest = {
@@ -36,8 +37,9 @@ export const expectedRoutesTest: CheckTest = {
     const baseline = Baseline.of(snapshot.baseline)
     if (baseline.isUnreadable)
       return () => toUnknownOutcome('the baseline is damaged, or from a later release')
-    if (baseline.prefixes.length === 0) return () => ({ checked: 0, findings: [] })
-    if (hasTooManyRoutes(findEndpoints(snapshot))) return () => toUnknownOutcome(TOO_MANY_PAIRS)
+    const tables = baseline.list('table')
+    if (baseline.prefixes.length + tables.length === 0) return () => ({ checked: 0, findings: [] })
+    if (hasTooManyRoutes(findEndpoints(snapshot))) return () => toUnknownOutcome(TOO_MANY_PAIRS, 'limit')
     const paths = findPaths(snapshot)
     const routes = compareExpectedRoutes(snapshot, paths, baseline)
     const loopbacks = new Set(paths.endpoints.routers.map(({ ip, vrf }) => `${vrf} ${ip}`))
@@ -53,7 +55,16 @@ export const expectedRoutesTest: CheckTest = {
       new Set(hostnames),
       snapshot,
     )
-    const groups = [...Map.groupBy(routes, ({ sources }) => sources)]
+    for (const [hostname, finding] of listTableFindings(
+      snapshot,
+      paths.network,
+      baseline,
+      new Set(hostnames),
+    ))
+      findings.set(hostname, [finding, ...(findings.get(hostname) ?? [])])
+    const groups = [
+      ...Map.groupBy([...routes, ...tables.map(([, expected]) => expected)], ({ sources }) => sources),
+    ]
     return (hostname) => {
       const checked = groups.reduce(
         (sum, [sources, { length }]) => sum + (sources.has(hostname) ? length : 0),
@@ -148,7 +159,7 @@ function groupProblems(
   problems: readonly RouteProblem[],
   selected: ReadonlySet<string>,
   snapshot: NetworkState,
-): ReadonlyMap<string | undefined, TestFinding[]> {
+): Map<string | undefined, TestFinding[]> {
   const findHost = ({ culprit, nodes }: RouteProblem) =>
     [culprit, ...nodes].find((name) => selected.has(name))
   // Default routes first.

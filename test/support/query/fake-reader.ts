@@ -172,7 +172,7 @@ export class FakeReader implements StoreReader {
         const table = findTable(name)
         const rows = (byHost[i]!.get(hostname) ?? []).filter(
           ({ row }) =>
-            (!table || isWanted?.(formatRowKey(table, row), name) !== false) &&
+            (!table || isWanted?.(formatRowKey(table, row), name, hostname) !== false) &&
             isWantedText?.(JSON.stringify(row), name) !== false,
         )
         const keys = rows.map(({ row }) => (table ? formatRowKey(table, row) : ''))

@@ -1,19 +1,22 @@
 import { describe, expect, it } from 'vitest'
 import { PROTOCOL_VERSIONS } from '../../../../src/contracts/protocol/version.ts'
-import { BASELINE_LIMITS, Baseline } from '../../../../src/network/expectations/baseline.ts'
+import { BASELINE_LIMITS, Baseline, type Expectation } from '../../../../src/network/expectations/baseline.ts'
 import {
+  type DestinationKey,
   parseStoredKey,
   toHostKey,
   toRedundancyKey,
   toRouteKey,
   toRouterKey,
 } from '../../../../src/network/expectations/baseline-keys.ts'
-import { isAbandoned } from '../../../../src/network/expectations/baseline-learner.ts'
-import { MAX_OUTSIDE_PREFIXES } from '../../../../src/network/expectations/route-observer.ts'
+import { isAbandoned, MAX_ORIGINS } from '../../../../src/network/expectations/baseline-learner.ts'
+import { MAX_DISCARDS_PER_NODE } from '../../../../src/network/expectations/route-holdings.ts'
+import { MAX_OUTSIDE_PREFIXES } from '../../../../src/network/state/route-overflow.ts'
 import type { StoredRow } from '../../../../src/tables/core/table.ts'
 import { reachabilityCheck } from '../../../../src/validation/checks/reachability.ts'
 import { LiveModel } from '../../../../src/validation/monitor/live-model.ts'
 import { CheckMonitor } from '../../../../src/validation/monitor/monitor.ts'
+import { MAX_LISTED_PREFIXES } from '../../../../src/validation/reachability/expected-routes.ts'
 import { FakeNetwork, linkLocal } from '../../../support/query/fake-network.ts'
 import { agent, NOW, SECOND, show } from '../../../support/query/fake-reader.ts'
 import { putChain } from '../../../support/query/fake-rulesets.ts'
@@ -34,6 +37,13 @@ async function listFailures(network: FakeNetwork, hostname?: string): Promise<st
 }
 
 const getVerdict = async (network: FakeNetwork) => (await query(network, 'check-reachability')).verdict
+
+async function listWarnings(network: FakeNetwork): Promise<string[]> {
+  const { warnings } = await show({ question: 'check-reachability', args: {} }, network.reader(), NOW)
+  return warnings.map(({ code }) => code)
+}
+
+const toOutsidePrefix = (n: number) => `${64 + (n >> 16)}.${(n >> 8) & 255}.${n & 255}.0/24`
 
 const isRoute =
   (prefix: string, ...hosts: string[]) =>
@@ -343,11 +353,27 @@ describe('churn is not remembered', () => {
     expect(await getVerdict(drain('leaf02').drop('route', isRoute('10.53.0.1/32')))).toBe('failed')
   })
 
-  it('a feed of discard routes', async () => {
+  async function addDiscards(count: number) {
     const network = await importPrefix(createNetwork(), '0.0.0.0/0').learn()
+    for (let n = 0; n < count; n++) network.route('leaf02', toOutsidePrefix(n), [], BLACKHOLE)
+    return network
+  }
+
+  it('a feed of discard routes, and the check says so', async () => {
+    expect(await getVerdict(await addDiscards(MAX_DISCARDS_PER_NODE))).toBe('failed')
+    const network = await addDiscards(MAX_DISCARDS_PER_NODE + 1)
     const { baseline } = network
-    for (let n = 0; n < 1001; n++) network.route('leaf02', `64.${n >> 8}.${n & 255}.0/24`, [], BLACKHOLE)
     expect([await getVerdict(network), (await network.learn()).baseline]).toEqual(['passed', baseline])
+    expect(await listWarnings(network)).toEqual(['discard-feed'])
+  })
+
+  it('a feed hides no static discard route in a monitored subnet', async () => {
+    const network = await addDiscards(MAX_DISCARDS_PER_NODE + 1)
+    expect(await listFailures(network.route('leaf02', '10.1.1.201/32', [], BLACKHOLE))).toEqual([])
+    network.route('leaf02', '10.1.1.202/32', [], { ...BLACKHOLE, protocol: 'static' })
+    expect(await listFailures(network)).toEqual([
+      'leaf02: a new blackhole route for 10.1.1.202/32 on leaf02 discards a part of 10.1.1.0/24',
+    ])
   })
 
   it('the discard route of a new aggregate under the default route', async () => {
@@ -357,6 +383,140 @@ describe('churn is not remembered', () => {
       .route('leaf01', '10.244.1.5/32', ['swp1'])
     expect(await getVerdict(network)).toBe('passed')
   })
+})
+
+describe('many outside prefixes', () => {
+  /** Leaves leaf02, and the other given routers, with exactly the prefixes from `first` to before `end`. */
+  function carry(network: FakeNetwork, first: number, end: number, spines: readonly string[] = []) {
+    network.drop('route', ({ row }) => String(row.prefix).startsWith('64.'))
+    for (let n = first; n < end; n++) {
+      network.route('leaf02', toOutsidePrefix(n), ['192.0.2.1: swp9'])
+      for (const spine of spines)
+        network.route(spine, toOutsidePrefix(n), [`${linkLocal('leaf02', `swp5${spine.at(-1)}`)}: swp2`])
+    }
+    return network
+  }
+  const learnTable = (count: number, spines?: readonly string[]) =>
+    carry(createNetwork(), 0, count, spines).learn()
+
+  it('are remembered one by one up to the limit', async () => {
+    const network = await learnTable(MAX_OUTSIDE_PREFIXES)
+    expect(await listWarnings(network)).toEqual([])
+    expect(await listFailures(carry(network, 1, MAX_OUTSIDE_PREFIXES))).toEqual([
+      'leaf02: 64.0.0.0/24 is no longer reachable from leaf02',
+    ])
+    expect(await getVerdict(carry(network, 0, 0))).toBe('failed')
+  })
+
+  it.for([
+    [MAX_OUTSIDE_PREFIXES + 1, 1000],
+    [20_001, 20_000],
+  ] as const)('%i fail once more than half are gone, until that is accepted', async ([count, about]) => {
+    const network = await learnTable(count)
+    expect(await listWarnings(network)).toEqual(['prefixes-counted'])
+    // A third is withdrawn, and another third replaced.
+    const third = Math.floor(count / 3)
+    expect(await getVerdict(carry(network, 2 * third, 4 * third))).toBe('passed')
+    await network.learn()
+    for (const end of [Math.floor(0.45 * count), 0]) {
+      const [failure, ...others] = await listFailures(await carry(network, 0, end).learn())
+      const [, size] =
+        /^leaf02: more than half of about (\d+) outside IPv4 prefixes are gone from leaf02$/.exec(failure!)!
+      expect([Math.abs(Number(size) / about - 1) <= 0.1, others]).toEqual([true, []])
+    }
+    await network.editBaseline({ accept: (await query(network, 'check-reachability')).failedNodes[0].lossId })
+    expect([await getVerdict(network), await listWarnings(network)]).toEqual(['passed', []])
+  })
+
+  it('are one failure on their origin, and are stored where 0.3.0 does not look', async () => {
+    const network = await learnTable(1200, ['spine01', 'spine02'])
+    const rows = [...network.baseline.values()].map((text) => JSON.parse(text))
+    expect(rows.find(({ sources }) => `${sources}` === 'spine01').tables).toEqual([
+      ['table spine01 default 4', { outside: 1200, total: 1202 }, 'leaf02'],
+    ])
+    expect(JSON.stringify(rows.map(({ destinations }) => destinations))).not.toContain('table')
+    expect((await query(network, 'baseline')).baseline).toContainEqual(
+      expect.objectContaining({
+        kind: 'table',
+        destination: '1200 outside IPv4 prefixes',
+        detail: 'spine01',
+      }),
+    )
+    expect(await listFailures(carry(network, 0, 0))).toEqual([
+      'leaf02: more than half of about 1200 outside IPv4 prefixes are gone from leaf02, spine01, spine02',
+    ])
+    expect(await listFailures(network.silent('spine02'), 'spine01')).toEqual([
+      expect.stringMatching(/^spine01: .* gone from leaf02, spine01$/),
+    ])
+    expect((await listFailures(decommission(network, 'leaf02'))).join()).not.toContain('more than half')
+  })
+
+  it('are expected in the size that they have grown to for two minutes', async () => {
+    const network = await learnTable(1100)
+    const wait = startMonitor(carry(network, 0, 3000))
+    await wait(100)
+    expect(await getVerdict(carry(network, 0, 1100))).toBe('passed')
+    carry(network, 0, 3000)
+    await wait(60)
+    expect(await getVerdict(carry(network, 0, 1100))).toBe('failed')
+  })
+
+  it('are no loss when they turn out to be the subnets of a monitored node', async () => {
+    const network = await learnTable(1100)
+    for (let n = 0; n < 700; n++) network.address('leaf01', 'swp1', toOutsidePrefix(n).replace('.0/', '.1/'))
+    expect((await listFailures(network)).join()).not.toContain('more than half')
+    await startMonitor(network)(160)
+    expect(Baseline.of(network.baseline).list('table')).toEqual([])
+  })
+
+  it('hide no small table of a node whose routes are not all held', async () => {
+    const network = carry(createNetwork(), 0, 20_001).route('leaf02', '2001:db8:7::/48', ['fe80::1: swp9'])
+    await network.learn()
+    expect(await listFailures(network.drop('route', isRoute('2001:db8:7::/48')))).toEqual([
+      'leaf02: 2001:db8:7::/48 is no longer reachable from leaf02',
+    ])
+  })
+
+  it.for([
+    [MAX_LISTED_PREFIXES + 1, /^leaf02: 64.0.5.0\/24 is no longer reachable from leaf02$/],
+    [MAX_LISTED_PREFIXES + 2, /^leaf02: 64.0.5.0\/24 .* \(and 1 more prefix\)$/],
+  ] as const)('%i lost ones are all reported and accepted', async ([count, last]) => {
+    const network = carry(await learnTable(count), 0, 0)
+    const failures = await listFailures(network)
+    expect([failures.length, failures.at(-1)]).toEqual([MAX_LISTED_PREFIXES + 1, expect.stringMatching(last)])
+    await network.editBaseline({ accept: 'all' })
+    expect(await getVerdict(network)).toBe('passed')
+  })
+})
+
+describe('the origins of a prefix', () => {
+  /** Each border has the prefix from its own provider. */
+  function createBorders(count: number): Promise<FakeNetwork> {
+    const network = createNetwork()
+    for (let n = 10; n < 10 + count; n++) {
+      network.node(`border${n}`, `10.0.1.${n}`).link(`border${n}`, 'swp9')
+      network.route(`border${n}`, '198.51.100.0/24', ['192.0.2.1: swp9'])
+    }
+    return importPrefix(network, '198.51.100.0/24').learn()
+  }
+
+  it.for([
+    [MAX_ORIGINS - 1, true],
+    [MAX_ORIGINS, false],
+    [MAX_ORIGINS + 4, false],
+  ] as const)(
+    'with %i further ones, take a loss with them only if all are known',
+    async ([count, isForgotten]) => {
+      const network = await createBorders(count)
+      const { origins } = Baseline.of(network.baseline).expectations.get(
+        toRouteKey('default', '198.51.100.0/24'),
+      )!
+      expect(origins).toHaveLength(Math.min(count, MAX_ORIGINS) + 1)
+      for (const origin of origins) decommission(network, origin)
+      const failures = await listFailures(network.drop('route', isRoute('198.51.100.0/24')))
+      expect(failures.some((failure) => failure.includes('198.51.100.0/24'))).toBe(!isForgotten)
+    },
+  )
 })
 
 /** Hosts on one router, each on its own subnet. Host `a` has the second address of the first subnet. */
@@ -569,6 +729,23 @@ describe('the monitor', () => {
 })
 
 describe('the stored baseline', () => {
+  const isFullWith = (entries: Iterable<readonly [DestinationKey, Expectation]>) =>
+    Baseline.of(new Map(Baseline.of(new Map()).planEdit(new Map(entries), true)!.rows)).isFull
+
+  it('is full only beyond its limits', () => {
+    const expectation = { sources: new Set(['leaf01']), origins: [] }
+    const many = Array.from(
+      { length: BASELINE_LIMITS.destinations + 1 },
+      (_, n) => [toRouterKey(`${n}`), expectation] as const,
+    )
+    expect([isFullWith(many.slice(1)), isFullWith(many)]).toEqual([false, true])
+    const room = BASELINE_LIMITS.chars - '{"sources":[""],"destinations":[["router 0"]]}'.length
+    const hasName = (length: number) => [
+      [toRouterKey('0'), { sources: new Set(['a'.repeat(length)]), origins: [] }] as const,
+    ]
+    expect([isFullWith(hasName(room)), isFullWith(hasName(room + 1))]).toEqual([false, true])
+  })
+
   it('keeps what it has, adds default routes first, and says so, when more would not fit', async () => {
     const network = await createNetwork().learn()
     const baseline = Baseline.of(network.baseline)
