@@ -1,5 +1,6 @@
 import type { AlertCondition } from '../../contracts/alerts/condition.ts'
 import type { TrafficLoss, Wiring } from '../../contracts/alerts/diagnosis.ts'
+import { isPointToPointSubnet } from '../../text/net/ip.ts'
 import { getDiagnosis } from './tracked-condition.ts'
 
 export interface LinkEnd {
@@ -92,10 +93,7 @@ export class NetworkGraph {
       nodes.length > 0 && nodes.every((node) => this.transitRouters.has(node))
     if (areTransit(from)) return true
     if (prefix === undefined) return areTransit(to)
-    return (
-      to.length === 2 &&
-      (/\.\d+\/3[01]$|\/12[67]$/.test(prefix) || (prefix.endsWith('/64') && areTransit(to)))
-    )
+    return to.length === 2 && (isPointToPointSubnet(prefix) || (prefix.endsWith('/64') && areTransit(to)))
   }
 }
 

@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util'
 import { toListItems } from '../../tables/core/table.ts'
 import { isBondType, linkTable } from '../../tables/link/link.ts'
-import { lldpTable } from '../../tables/link/lldp.ts'
-import type { PortRef } from '../cabling/ports.ts'
-import { describeNode } from '../cabling/wiring.ts'
+import { CableGraph } from '../cabling/cable-graph.ts'
+import { describeNode } from '../cabling/data-ports.ts'
+import { formatPort, type PortRef } from '../cabling/ports.ts'
 import type { NetworkState } from '../state/network-state.ts'
 import { trackByHost } from '../state/result-cache.ts'
 
@@ -16,9 +16,6 @@ interface PortFacts extends PortRef {
   readonly isManagement: boolean
   /** False if nothing is configured on it. */
   readonly isUsed: boolean
-  readonly subnet: string | undefined
-  /** Its LLDP neighbors; undefined for one without a live agent. */
-  readonly heard: readonly (PortRef | undefined)[]
 }
 
 /** A physical port that is up. */
@@ -29,7 +26,7 @@ export interface Port extends PortFacts {
 
 export const isPhysicalType = (type: unknown): boolean => type === 'eth' || type === 'swp'
 
-export const formatPort = (port: PortRef): string => `${port.hostname} ${port.interface}`
+export { formatPort }
 
 const trackPorts = trackByHost((snapshot, hostname): readonly PortFacts[] => {
   const { ports } = describeNode(snapshot, hostname)
@@ -51,40 +48,41 @@ const trackPorts = trackByHost((snapshot, hostname): readonly PortFacts[] => {
       ),
       isManagement: !ports.has(name),
       isUsed: ports.get(name)?.isUsed ?? true,
-      subnet: ports.get(String(top.interface))?.subnet,
-      heard: snapshot.findRows(lldpTable, hostname, 'interface', name).map((neighbor) => {
-        const peer = snapshot.resolvePeerPort(neighbor.row, hostname)
-        return peer && { hostname: peer.hostname, interface: peer.interface }
-      }),
     }
   })
 })
 
 class LastPortMap {
-  facts: readonly (readonly PortFacts[])[] = []
+  inputs: readonly unknown[] = []
   map: PortMap | undefined
 }
 
-/** The ports of the nodes with current data, and the cables between them. */
+/** The cable graph's physical ports that are up, on the nodes with current data, with their bonds. */
 export class PortMap {
   readonly all: readonly Port[]
   private readonly byHost: ReadonlyMap<string, readonly Port[]>
   private readonly byName: ReadonlyMap<string, Port>
   private readonly byBundle: ReadonlyMap<string, readonly Port[]>
 
-  private constructor(facts: readonly PortFacts[]) {
+  private constructor(facts: readonly PortFacts[], cables: CableGraph) {
     this.all = facts.map((port) => ({ ...port, peer: undefined }))
     this.byHost = Map.groupBy(this.all, ({ hostname }) => hostname)
     this.byName = new Map(this.all.map((port) => [formatPort(port), port]))
     this.byBundle = Map.groupBy(this.all, ({ hostname, bundle }) => `${hostname} ${bundle}`)
-    this.connect()
+    for (const port of this.all) {
+      const end = port.peer ? undefined : cables.findPeer(port)
+      const peer = end && this.byName.get(formatPort(end))
+      if (peer) [port.peer, peer.peer] = [peer, port]
+    }
   }
 
   /** Returns the same object for as long as the ports are the same. */
   static of(snapshot: NetworkState): PortMap {
     const [last, facts] = [snapshot.keep(LastPortMap), snapshot.hostnames.map(trackPorts(snapshot))]
-    if (!last.map || !isDeepStrictEqual(facts, last.facts)) last.map = new PortMap(facts.flat())
-    last.facts = facts
+    const cables = new CableGraph(snapshot)
+    const inputs = [facts, cables.identify()]
+    if (!last.map || !isDeepStrictEqual(inputs, last.inputs)) last.map = new PortMap(facts.flat(), cables)
+    last.inputs = inputs
     return last.map
   }
 
@@ -101,26 +99,6 @@ export class PortMap {
   /** Returns the ports that share the traffic of this one, including itself if it is active. */
   listBundle({ hostname, bundle }: Port): readonly Port[] {
     return this.byBundle.get(`${hostname} ${bundle}`)!.filter(({ isActive }) => isActive)
-  }
-
-  private connect(): void {
-    const ends = new Map(this.all.map((port) => [port, new Set<Port | undefined>()]))
-    for (const port of this.all)
-      for (const name of port.heard) {
-        const peer = name && this.byName.get(formatPort(name))
-        ends.get(port)!.add(peer)
-        if (peer) ends.get(peer)!.add(port)
-      }
-    // Two routed ports that share a subnet with a third are on a switch, even if they see only each other.
-    const members = new Map<string | undefined, Set<string>>()
-    for (const { subnet, hostname } of this.all)
-      members.set(subnet, (members.get(subnet) ?? new Set<string>()).add(hostname))
-    const isOnLan = ({ subnet }: Port, peer: Port) =>
-      subnet !== undefined && subnet === peer.subnet && members.get(subnet)!.size > 2
-    for (const [port, peers] of ends) {
-      const [peer] = peers
-      if (peer && peers.size === 1 && ends.get(peer)!.size === 1 && !isOnLan(port, peer)) port.peer = peer
-    }
   }
 }
 

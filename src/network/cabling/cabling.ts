@@ -4,15 +4,15 @@ import { lldpTable } from '../../tables/link/lldp.ts'
 import type { SnapshotLoadState } from '../state/load-state.ts'
 import type { NetworkState } from '../state/network-state.ts'
 import { IMPLICIT_BRIDGE } from '../state/polled-links.ts'
+import { CableGraph } from './cable-graph.ts'
 import type { PortDirectory, PortRef, TraceInterface } from './ports.ts'
 
-/** Finds the other end of a cable: from LLDP, or else from learned MAC addresses. */
+/** Finds where a frame arrives: at the LLDP neighbors of its port, or else by learned MAC addresses. */
 export class Cabling {
   private readonly network: PortDirectory
   private readonly snapshot: NetworkState
   private readonly loadState: SnapshotLoadState
-  /** The ports that see each `<hostname> <interface>`. */
-  private listeners: ReadonlyMap<string, readonly PortRef[]> | undefined
+  private cables: CableGraph | undefined
 
   constructor(network: PortDirectory, snapshot: NetworkState, loadState: SnapshotLoadState) {
     this.network = network
@@ -24,22 +24,20 @@ export class Cabling {
    * Returns the peer ports according to LLDP on either end: several on a shared segment. A peer that cannot
    * be resolved keeps the names that it advertises.
    */
-  listLldpPeers({ hostname, interface: name }: PortRef): readonly PortRef[] {
+  listLldpPeers(port: PortRef): readonly PortRef[] {
+    const { hostname, interface: name } = port
     const heard = this.snapshot.findRows(lldpTable, hostname, 'interface', name)
+    // The graph needs the tables of all nodes, and so is used only for a port that hears nothing itself.
     if (heard.length > 0)
       return heard.map(({ row }) => {
-        const peer = this.snapshot.peers.resolveHost(row)
-        const advertised = {
-          hostname: peer ?? String(row.peerHostname),
-          interface: String(row.peerInterface),
-        }
-        // Resolving the port needs the peer's interfaces, which `findBlocker` has loaded.
-        const isKnown = peer !== undefined && !this.network.findBlocker(peer, linkTable)
-        return (isKnown && this.snapshot.resolvePeerPort(row, hostname)) || advertised
+        const peer = this.snapshot.peers.identifyPeer(row, hostname)
+        // Resolving the port needs the peer's interfaces, which this loads for the next pass.
+        this.network.findBlocker(peer.hostname, linkTable)
+        return peer
       })
     if (!this.loadState.hasTables(lldpTable, linkTable)) return []
-    this.listeners ??= this.indexListeners()
-    return this.listeners.get(`${hostname} ${name}`) ?? []
+    this.cables ??= new CableGraph(this.snapshot)
+    return this.cables.listReported(port).filter(({ evidence }) => evidence === 'current')
   }
 
   /**
@@ -128,17 +126,5 @@ export class Cabling {
     const active =
       this.snapshot.rows(linkTable, hostname) && this.network.links(hostname).get(port.interface)?.active
     return active?.length ? active.map((name) => ({ hostname, interface: name })) : [port]
-  }
-
-  private indexListeners(): ReadonlyMap<string, readonly PortRef[]> {
-    // A change in which neighbors see a port counts as a change of the port's own host: see `ChangeTracker`.
-    const snapshot = this.snapshot.unobserved
-    const pairs = snapshot.allRows(lldpTable).flatMap(({ hostname, row }) => {
-      const heard = snapshot.resolvePeerPort(row, hostname)
-      return heard
-        ? { key: `${heard.hostname} ${heard.interface}`, hostname, interface: String(row.interface) }
-        : []
-    })
-    return Map.groupBy(pairs, ({ key }) => key)
   }
 }

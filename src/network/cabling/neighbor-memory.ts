@@ -1,5 +1,6 @@
 import { lldpTable } from '../../tables/link/lldp.ts'
 import type { NetworkState } from '../state/network-state.ts'
+import type { PortRef } from './ports.ts'
 
 /** Bounds the memory for a host whose ports come and go, such as one that runs containers. */
 const MAX_PORTS_PER_HOST = 1024
@@ -32,6 +33,22 @@ export class NeighborMemory {
     return this.byHost.get(hostname) ?? new Map()
   }
 
+  /** Returns the far end of a port's last cable. That end knows its own name best, if it has lost the port. */
+  findCable(port: PortRef, snapshot: NetworkState): PortRef | undefined {
+    const known = this.getNeighbors(port.hostname).get(port.interface)
+    if (!known) return undefined
+    const hostname = snapshot.resolveHost(known.peerHostname) ?? known.peerHostname
+    const far = this.getNeighbors(hostname)
+    const hasLostPort = (name: string) => {
+      const { lostAt, peerHostname = '', peerInterface } = far.get(name) ?? {}
+      return (
+        lostAt && peerInterface === port.interface && snapshot.resolveHost(peerHostname) === port.hostname
+      )
+    }
+    const name = hasLostPort(known.peerInterface) ? undefined : far.keys().find(hasLostPort)
+    return { hostname, interface: name ?? known.peerInterface }
+  }
+
   remember(hostname: string, port: string, neighbor: KnownNeighbor): void {
     const ports = this.byHost.get(hostname) ?? new Map<string, KnownNeighbor>()
     this.byHost.set(hostname, ports)
@@ -58,12 +75,12 @@ export class NeighborMemory {
     if (before?.rows === rows) return
     const ports = new Set<string>()
     for (const { row } of snapshot.getLastKnownRows(lldpTable, hostname)) {
-      const [port, peer] = [String(row.interface), snapshot.peers.resolveHost(row)]
-      const peerInterface = snapshot.peers.namePeerPort(row, hostname)
+      const port = String(row.interface)
+      const { hostname: peer, interface: peerInterface } = snapshot.peers.identifyPeer(row, hostname)
       ports.add(port)
-      this.remember(hostname, port, { peerHostname: peer ?? String(row.peerHostname), peerInterface })
+      this.remember(hostname, port, { peerHostname: peer, peerInterface })
       // After a failover, the last rows of a dead switch are the only record of its cables.
-      if (peer !== undefined && !this.getNeighbors(peer).has(peerInterface))
+      if (snapshot.peers.resolveHost(row) !== undefined && !this.getNeighbors(peer).has(peerInterface))
         this.remember(peer, peerInterface, { peerHostname: hostname, peerInterface: port })
     }
     for (const port of before?.ports.difference(ports) ?? []) {

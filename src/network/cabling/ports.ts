@@ -24,6 +24,8 @@ export interface PortRef {
   readonly interface: string
 }
 
+export const formatPort = (port: PortRef): string => `${port.hostname} ${port.interface}`
+
 /** The interfaces of the nodes. */
 export interface PortDirectory {
   /** Returns why these tables of a node cannot be used, if so. */

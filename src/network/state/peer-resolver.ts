@@ -84,12 +84,14 @@ export class PeerResolver {
     return port && { hostname, interface: String(port.interface) }
   }
 
-  /** Returns the port that a neighbor advertises or, if the link has a polled end, that port's own name. */
-  namePeerPort(neighbor: Row, localHost: string): string {
-    const isPolled = [localHost, this.resolveHost(neighbor) ?? ''].some((host) =>
-      this.snapshot.isPolled(host),
-    )
-    return (isPolled && this.resolvePort(neighbor, localHost)?.interface) || String(neighbor.peerInterface)
+  /** Like `resolvePort`, and what cannot be resolved keeps the name that the neighbor advertises. */
+  identifyPeer(neighbor: Row, localHost: string): AgentPort & { readonly isResolved: boolean } {
+    const port = this.resolvePort(neighbor, localHost)
+    return {
+      hostname: port?.hostname ?? this.resolveHost(neighbor) ?? String(neighbor.peerHostname),
+      interface: port?.interface ?? String(neighbor.peerInterface),
+      isResolved: port !== undefined,
+    }
   }
 
   /** Finds the link row of a port given by its name, an abbreviation of it or its MAC address. */

@@ -7,7 +7,6 @@ import type { QueryDataSources } from '../core/handler.ts'
 import { buildTopologyGraph } from './graph.ts'
 import { type AssessedTopology, assessTopology } from './health.ts'
 import {
-  listLostNeighbors,
   readTopologyState,
   readTraffic,
   recallLostNeighbors,
@@ -153,7 +152,7 @@ export class TopologyCache {
       const problem = truncatePrintable(errorMessage(error), MAX_PROBLEM_CHARS)
       return queryWarnings.create('topology-unavailable', { part, problem })
     }
-    const graph = buildTopologyGraph({ ...state, lost: listLostNeighbors(state, at) })
+    const graph = buildTopologyGraph({ ...state, cables: state.listCables() })
     const snapshot = {
       ...assessTopology(graph, state, parts.traffic?.value ?? new Map()),
       state,

@@ -1,7 +1,6 @@
 import { findWorstState, type LinkState, type TopologyNode } from '../../contracts/protocol/topology.ts'
+import type { Neighbor } from '../../network/cabling/cable-graph.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
-import { normalizeHostname } from '../../text/net/hostname.ts'
-import { HostResolver } from '../../text/net/neighbor-identity.ts'
 
 /** A row with its `hostname`, its `lastChanged` in epoch seconds, and `current: false` if it is stale. */
 export type FlatRow = Readonly<Record<string, unknown>>
@@ -9,6 +8,11 @@ export type FlatRow = Readonly<Record<string, unknown>>
 interface CableEnd {
   readonly hostname: string
   readonly port: string
+}
+
+export interface ReportedCable {
+  readonly ends: readonly [local: CableEnd, remote: CableEnd]
+  readonly evidence: Neighbor['evidence']
 }
 
 export interface TopologyCable {
@@ -45,14 +49,15 @@ export interface TopologyGraph {
 /** The rows are untrusted, because any host on the network can push malformed rows. */
 export interface TopologyRows {
   readonly agents: readonly FlatRow[]
-  readonly lldp: readonly FlatRow[]
-  /** The neighbors that ports have lost, because LLDP drops the entry when a cable fails. */
-  readonly lost: readonly FlatRow[]
+  /** A cable appears once for each end that reports it. */
+  readonly cables: readonly ReportedCable[]
   /** Interfaces that are down. */
   readonly down: readonly FlatRow[]
   readonly bgp: readonly FlatRow[]
   /** Failures of the topology check against the blueprint. */
   readonly misplaced: readonly FlatRow[]
+  /** Returns the node that a session or the blueprint means by a name. */
+  resolveHost(name: string): string
 }
 
 /** Per-host limit, so that one misbehaving host cannot flood the diagram. */
@@ -60,51 +65,28 @@ const MAX_NEIGHBORS = 512
 
 const MAX_LISTED_SESSIONS = 4
 
-/** An LLDP neighbor, as reported by one end of a cable. */
-interface Adjacency {
-  readonly local: CableEnd
-  readonly remote: CableEnd
-  readonly isCurrent: boolean
-  readonly isGone: boolean
-}
-
 export const joinKey = (...words: readonly string[]) => words.join('\t')
 const endKey = ({ hostname, port }: CableEnd) => joinKey(hostname, port)
 export const toHostPairKey = (first: string, second: string) =>
   first < second ? joinKey(first, second) : joinKey(second, first)
 const asText = (value: unknown) => (typeof value === 'string' ? value : '')
 
-/** Derives the nodes, the cables and their states from the rows that agents report. */
-export function buildTopologyGraph({
-  agents,
-  lldp,
-  lost,
-  down,
-  bgp,
-  misplaced,
-}: TopologyRows): TopologyGraph {
+const toCableKey = (ends: TopologyCable['ends']) => joinKey(...ends.map(endKey).sort())
+
+/** Gives each node and each cable its state. */
+export function buildTopologyGraph(rows: TopologyRows): TopologyGraph {
+  const { agents, down, bgp, misplaced } = rows
   const status = new Map(agents.map((row) => [asText(row.hostname), row.status as CabledNode['agentStatus']]))
-  const renamed = new Map(
-    agents.filter((row) => row.formerName).map((row) => [asText(row.formerName), asText(row.hostname)]),
-  )
-  const resolver = new HostResolver(status.keys(), () => lldp.map((row) => asText(row.peerHostname)), renamed)
-  const resolveHost = (name: unknown) => resolver.resolve(asText(name)) ?? normalizeHostname(asText(name))
-  const toAdjacency = (row: FlatRow, isGone: boolean): Adjacency => ({
-    local: { hostname: asText(row.hostname), port: asText(row.interface) },
-    remote: { hostname: resolveHost(row.peerHostname), port: asText(row.peerInterface) },
-    isCurrent: row.current !== false,
-    isGone,
-  })
-  const heardPorts = new Set(lldp.map(toPortKey))
-  const { adjacencies, truncatedHosts } = dropImplausible([
-    ...lldp.map((row) => toAdjacency(row, false)),
-    ...lost.filter((row) => !heardPorts.has(toPortKey(row))).map((row) => toAdjacency(row, true)),
-  ])
+  const resolveHost = (name: unknown) => rows.resolveHost(asText(name))
+  const { plausible, truncatedHosts } = dropImplausible(rows.cables)
   const downByPort = new Map(
     down.filter(({ current }) => current !== false).map((row) => [toPortKey(row), row] as const),
   )
   const { cables, unattachedFailures } = applyFailedSessions(
-    toCables(adjacencies, downByPort),
+    [...Map.groupBy(plausible, ({ ends }) => toCableKey(ends)).values()].map(([cable]) => ({
+      ends: cable!.ends,
+      ...deriveState(cable!, downByPort),
+    })),
     bgp,
     resolveHost,
   )
@@ -124,11 +106,11 @@ const cablePairKey = ({ ends: [first, second] }: TopologyCable) =>
   toHostPairKey(first.hostname, second.hostname)
 export const toPortKey = (row: FlatRow) => joinKey(asText(row.hostname), asText(row.interface))
 
-/** Drops adjacencies with an empty hostname, self-loops, and neighbors beyond MAX_NEIGHBORS. */
-function dropImplausible(items: readonly Adjacency[]) {
+/** Drops cables with an empty hostname, self-loops, and neighbors beyond MAX_NEIGHBORS. */
+function dropImplausible(items: readonly ReportedCable[]) {
   const peers = new Map<string, Set<string>>()
   const truncatedHosts = new Set<string>()
-  const adjacencies = items.filter(({ local, remote }) => {
+  const plausible = items.filter(({ ends: [local, remote] }) => {
     if (local.hostname === '' || remote.hostname === '' || local.hostname === remote.hostname) return false
     const neighbors = peers.get(local.hostname) ?? new Set()
     peers.set(local.hostname, neighbors)
@@ -139,37 +121,11 @@ function dropImplausible(items: readonly Adjacency[]) {
     neighbors.add(remote.hostname)
     return true
   })
-  return { adjacencies, truncatedHosts: [...truncatedHosts] }
-}
-
-/** Pairs the adjacencies from both ends, so that each cable appears once. */
-function toCables(
-  adjacencies: readonly Adjacency[],
-  downByPort: ReadonlyMap<string, FlatRow>,
-): TopologyCable[] {
-  const byLocal = new Map(
-    adjacencies.map((adjacency) => [joinKey(endKey(adjacency.local), adjacency.remote.hostname), adjacency]),
-  )
-  const byRemote = new Map(
-    adjacencies.map((adjacency) => [joinKey(endKey(adjacency.remote), adjacency.local.hostname), adjacency]),
-  )
-  const paired = new Set<Adjacency>()
-  return adjacencies.flatMap((adjacency) => {
-    if (paired.has(adjacency)) return []
-    const { local, remote } = adjacency
-    // One end may identify the remote port by MAC address while the other uses its name.
-    const reverse =
-      byLocal.get(joinKey(endKey(remote), local.hostname)) ??
-      byRemote.get(joinKey(endKey(local), remote.hostname))
-    if (reverse) paired.add(reverse)
-    const ends = [local, reverse?.local ?? remote] as const
-    return [{ ends, ...deriveState(ends, reverse ? [adjacency, reverse] : [adjacency], downByPort) }]
-  })
+  return { plausible, truncatedHosts: [...truncatedHosts] }
 }
 
 function deriveState(
-  ends: TopologyCable['ends'],
-  adjacencies: readonly Adjacency[],
+  { ends, evidence }: ReportedCable,
   downByPort: ReadonlyMap<string, FlatRow>,
 ): Pick<TopologyCable, 'state' | 'reason' | 'since'> {
   const downEnds = ends.map((end) => downByPort.get(endKey(end))).filter((row) => row !== undefined)
@@ -183,9 +139,8 @@ function deriveState(
       ...pickSince(row),
     }
   }
-  if (adjacencies.every(({ isGone }) => isGone)) return { state: 'unknown', reason: 'LLDP neighbor lost' }
-  const isKnown = adjacencies.some(({ isCurrent, isGone }) => isCurrent && !isGone)
-  return isKnown ? { state: 'up', reason: '' } : { state: 'unknown', reason: 'data is stale' }
+  if (evidence === 'current') return { state: 'up', reason: '' }
+  return { state: 'unknown', reason: evidence === 'lost' ? 'LLDP neighbor lost' : 'data is stale' }
 }
 
 /** Marks cables that carry a failed BGP session, and groups the remaining failed sessions by host. */
@@ -239,14 +194,13 @@ function findMissingCables(
   cables: readonly TopologyCable[],
   resolveHost: (name: unknown) => string,
 ) {
-  const cableKey = (ends: TopologyCable['ends']) => joinKey(...ends.map(endKey).sort())
-  const known = new Set(cables.map(({ ends }) => cableKey(ends)))
+  const known = new Set(cables.map(({ ends }) => toCableKey(ends)))
   return misplaced.flatMap((row): TopologyCable[] => {
     const ends = [
       { hostname: asText(row.hostname), port: asText(row.interface) },
       { hostname: resolveHost(row.peerHostname), port: asText(row.peerInterface) },
     ] as const
-    const key = cableKey(ends)
+    const key = toCableKey(ends)
     if (known.has(key) || ends.some(({ hostname }) => hostname === '')) return []
     known.add(key)
     return [

@@ -5,7 +5,9 @@ import { computeUtilizationPercent, isSampleStale } from '../../contracts/protoc
 import type { AlertOverview, StoreHealth } from '../../contracts/queries/store-reader.ts'
 import { forEachHost, forEachTransition, type RowTransition } from '../../history/read/change-scan.ts'
 import { parseTransition } from '../../history/read/parsed-change.ts'
+import { CableGraph } from '../../network/cabling/cable-graph.ts'
 import { NeighborMemory } from '../../network/cabling/neighbor-memory.ts'
+import type { PortRef } from '../../network/cabling/ports.ts'
 import { NetworkModel } from '../../network/state/network-model.ts'
 import { listUnreadableTables } from '../../network/state/unreadable-tables.ts'
 import type { LatestSample } from '../../store/read/latest-samples.ts'
@@ -17,6 +19,7 @@ import { lldpTable } from '../../tables/link/lldp.ts'
 import { bgpTable } from '../../tables/routing/bgp.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
+import { normalizeHostname } from '../../text/net/hostname.ts'
 import type { Labels } from '../../text/net/labels.ts'
 import { cablingTopologyCheck } from '../../validation/checks/topology.ts'
 import { isAnsweredProbe } from '../../validation/reachability/probe-results.ts'
@@ -25,7 +28,7 @@ import { buildRetentionWarnings, CHANGE_SCAN_TIMEOUT_MS } from '../changes/histo
 import { runChecks } from '../checks/run.ts'
 import { buildCollectionWarnings, MissingRowTracker } from '../core/collection-warnings.ts'
 import { type QueryDataSources, readSelectedHosts } from '../core/handler.ts'
-import type { FlatRow, TopologyRows } from './graph.ts'
+import type { FlatRow, ReportedCable, TopologyRows } from './graph.ts'
 
 /** Per host and table, so that one misbehaving host cannot exhaust the memory. */
 const MAX_ROWS_PER_HOST = 2048
@@ -38,13 +41,15 @@ const LLDP_FIELDS = ['interface', 'peerHostname', 'peerInterface']
 const TABLES = [lldpTable, linkTable, bgpTable, probeTable]
 
 /** The network's state at one time. */
-export interface TopologyState extends Omit<TopologyRows, 'lost'> {
+export interface TopologyState extends Omit<TopologyRows, 'cables'> {
   /** By hostname. */
   readonly labels: ReadonlyMap<string, Labels | undefined>
   readonly bonds: readonly FlatRow[]
   /** The current probes that have had a reply. */
   readonly probes: readonly StoredRow[]
   readonly neighbors: NeighborMemory
+  /** Includes the cables that were lost within the last day, as far as `neighbors` knows them by now. */
+  listCables(): ReportedCable[]
   /** True if the ports, sessions, probes and blueprint were not read. */
   readonly isPartial: boolean
   readonly alerts: AlertOverview
@@ -82,26 +87,34 @@ export async function readTopologyState(
   const isCurrent = (table: Table, { hostname }: StoredRow) => !!snapshot.identifyRows(table, hostname)
   const flatten = (table: Table, fields: readonly string[], isWanted: (row: Row) => boolean) =>
     select(table, isWanted).map((stored) => toFlatRow(stored, fields, isCurrent(table, stored)))
-  const lldp = select(lldpTable, () => true).map((stored) => {
-    const row = {
-      ...stored.row,
-      peerHostname: snapshot.peers.resolveHost(stored.row) ?? stored.row.peerHostname!,
-      peerInterface: snapshot.peers.namePeerPort(stored.row, stored.hostname),
-    }
-    return toFlatRow({ ...stored, row }, LLDP_FIELDS, isCurrent(lldpTable, stored))
-  })
+  const [cables, neighbors] = [new CableGraph(snapshot), NeighborMemory.of(snapshot)]
+  const heard = Map.groupBy(
+    select(lldpTable, () => true),
+    ({ hostname }) => hostname,
+  )
+  const listOwnCables = (hostname: string) => {
+    const lost = [...neighbors.getNeighbors(hostname)].flatMap(([port, { lostAt }]) =>
+      lostAt !== undefined && at - lostAt <= LOST_NEIGHBOR_MS ? port : [],
+    )
+    const names = new Set([...(heard.get(hostname) ?? []).map(({ row }) => String(row.interface)), ...lost])
+    return [...names].flatMap((name) => {
+      const port = { hostname, interface: name }
+      const peers = cables.listNeighbors(port, neighbors).filter(({ isOneWay }) => !isOneWay)
+      return peers.map((peer) => ({ ends: [toEnd(port), toEnd(peer)] as const, evidence: peer.evidence }))
+    })
+  }
   const titles = new Set(TABLES.map(({ name }) => getTableTitle(name)))
   const unreadable = listUnreadableTables(agents).filter(({ table }) => titles.has(table))
   const alertingWarnings = buildEvaluationWarnings(alerts, at)
   return {
     labels: new Map(agents.map(({ hostname, labels }) => [hostname, labels])),
-    agents: agents.map(({ hostname, formerName }) => ({
+    agents: agents.map(({ hostname }) => ({
       hostname,
-      formerName,
       status: snapshot.getLiveness(hostname)!.status,
       deviceState: snapshot.getLiveness(hostname)!.deviceState,
     })),
-    lldp,
+    listCables: () => hostnames.flatMap((hostname) => listOwnCables(hostname).slice(0, MAX_ROWS_PER_HOST)),
+    resolveHost: (name) => snapshot.resolveHost(name) ?? normalizeHostname(name),
     down: flatten(linkTable, ['interface', 'adminState'], ({ state }) => state === 'down'),
     bonds: flatten(linkTable, ['interface', 'members'], ({ type }) => isBondType(type)),
     bgp: flatten(
@@ -110,7 +123,7 @@ export async function readTopologyState(
       ({ state }) => state === 'failed',
     ),
     probes: select(probeTable, isAnsweredProbe).filter((stored) => isCurrent(probeTable, stored)),
-    neighbors: NeighborMemory.of(snapshot),
+    neighbors,
     misplaced: isPartial ? [] : await readBlueprintFailures({ ...sources, model: async () => model }, at),
     isPartial,
     alerts,
@@ -134,6 +147,11 @@ function buildEvaluationWarnings(alerts: AlertOverview, at: number): QueryWarnin
   return [queryWarnings.create('alerts-incomplete', { problem: 'not all checks have run yet' })]
 }
 
+const toEnd = (port: PortRef) => ({
+  hostname: truncatePrintable(normalizeHostname(port.hostname), MAX_FIELD_CHARS),
+  port: truncatePrintable(port.interface, MAX_FIELD_CHARS),
+})
+
 function toFlatRow(
   { hostname, row, agentTime }: StoredRow,
   fields: readonly string[],
@@ -145,21 +163,6 @@ function toFlatRow(
     flat[field] = typeof value === 'string' ? truncatePrintable(value, MAX_FIELD_CHARS) : value
   }
   return flat
-}
-
-/** Lists the neighbors that the ports have lost within the last day. */
-export function listLostNeighbors({ agents, neighbors }: TopologyState, at: number): FlatRow[] {
-  const hostnames = agents.map(({ hostname }) => String(hostname)).sort(naturalCompare)
-  return hostnames.flatMap((hostname) =>
-    [...neighbors.getNeighbors(hostname)]
-      .filter(([, { lostAt }]) => lostAt !== undefined && at - lostAt <= LOST_NEIGHBOR_MS)
-      .map(([port, { peerHostname, peerInterface }]) => ({
-        hostname,
-        interface: truncatePrintable(port, MAX_FIELD_CHARS),
-        peerHostname: truncatePrintable(peerHostname, MAX_FIELD_CHARS),
-        peerInterface: truncatePrintable(peerInterface, MAX_FIELD_CHARS),
-      })),
-  )
 }
 
 /** Tells the memory of the losses that its model has not seen. @returns the warnings about the history */

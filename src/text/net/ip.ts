@@ -103,6 +103,8 @@ function splitIpv6Groups(side: string): string[] {
 /** True for an address, or a prefix that starts, in 169.254.0.0/16 or fe80::/10. */
 export const isLinkLocal = (ip: string): boolean => /^(fe[89ab][\da-f]:|169\.254\.)/i.test(ip)
 
+export const isPointToPointSubnet = (prefix: string): boolean => /\.\d+\/3[01]$|\/12[67]$/.test(prefix)
+
 /**
  * Returns the canonical form of an address that a user entered, with or without brackets. Server addresses
  * are compared as text, also with those that Redis reports. Anything but a plain address is returned as is.

@@ -8,7 +8,7 @@ import {
 import { toCheckName } from '../../contracts/queries/check-specs.ts'
 import type { AgentRecord, StoreHealth, StoreReader } from '../../contracts/queries/store-reader.ts'
 import type { CheckSuppression } from '../../contracts/settings/check-suppression.ts'
-import { WIRING_TABLES } from '../../network/cabling/wiring.ts'
+import { WIRING_TABLES } from '../../network/cabling/data-ports.ts'
 import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
 import { evaluateLiveness } from '../../network/state/agent-liveness.ts'
 import type { NetworkModel } from '../../network/state/network-model.ts'

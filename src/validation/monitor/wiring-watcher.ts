@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Wiring } from '../../contracts/alerts/diagnosis.ts'
-import { describeWiring, WIRING_TABLES } from '../../network/cabling/wiring.ts'
+import { WIRING_TABLES } from '../../network/cabling/data-ports.ts'
+import { describeWiring } from '../../network/cabling/wiring.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 
 /**

@@ -1,27 +1,47 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { buildLeafSpine, type FabricSizes } from '../../../lab/fabric/topology.ts'
-import { buildTopologyGraph, type TopologyRows } from '../../../src/query/topology/graph.ts'
+import {
+  buildTopologyGraph,
+  type ReportedCable,
+  type TopologyRows,
+} from '../../../src/query/topology/graph.ts'
 import { inferTiers } from '../../../src/query/topology/tiers.ts'
 import { layOutTopology, NODE_HEIGHT_PX } from '../../../web/pages/topology/layout.ts'
 
-const NO_ROWS: TopologyRows = { agents: [], lldp: [], lost: [], down: [], bgp: [], misplaced: [] }
+const NO_ROWS: TopologyRows = {
+  agents: [],
+  cables: [],
+  down: [],
+  bgp: [],
+  misplaced: [],
+  resolveHost: (name) => name,
+}
 const agents = (...names: string[]) => names.map((hostname) => ({ hostname, status: 'Fresh' }))
-const lldpRow = (hostname: string, port: string, peerHostname: string, peerInterface: string) => ({
+const planRow = (hostname: string, port: string, peerHostname: string, peerInterface: string) => ({
   hostname,
   interface: port,
   peerHostname,
   peerInterface,
 })
 
+const cable = (hostname: string, port: string, peer: string, peerPort: string, evidence = 'current') =>
+  ({
+    ends: [
+      { hostname, port },
+      { hostname: peer, port: peerPort },
+    ],
+    evidence,
+  }) as ReportedCable
+
 /** Builds the rows that the agents of a leaf-spine fabric report. */
 function fabric(sizes: FabricSizes) {
-  const { nodes, cables } = buildLeafSpine(sizes)
-  const lldp = cables.flatMap(([result, other]) => [
-    lldpRow(result.node, result.port, other.node, other.port),
-    lldpRow(other.node, other.port, result.node, result.port),
+  const { nodes, cables: pairs } = buildLeafSpine(sizes)
+  const cables = pairs.flatMap(([result, other]) => [
+    cable(result.node, result.port, other.node, other.port),
+    cable(other.node, other.port, result.node, result.port),
   ])
-  return { ...NO_ROWS, agents: agents(...nodes.map(({ name }) => name)), lldp }
+  return { ...NO_ROWS, agents: agents(...nodes.map(({ name }) => name)), cables }
 }
 
 describe('buildTopologyGraph', () => {
@@ -33,58 +53,45 @@ describe('buildTopologyGraph', () => {
       ),
     ])
 
-  it('merges both ends into one cable, whatever names they use for each other', () => {
-    const lldp = [
-      lldpRow('leaf01', 'swp1', 'WEB01.example.net.', '02:00:00:00:00:01'),
-      lldpRow('web01', 'eth0', 'leaf01.example.net', 'swp1'),
-    ]
-    expect(states({ agents: agents('leaf01', 'web01'), lldp })).toEqual([
-      'leaf01-web01 up',
-      'leaf01:swp1 web01:eth0 up',
-    ])
-  })
-
   it('keeps a failed cable after LLDP has dropped the neighbor', () => {
-    const before = lldpRow('leaf01', 'swp51', 'spine01', 'swp1')
-    const rows = { agents: agents('leaf01', 'spine01'), lost: [before] }
+    const before = cable('leaf01', 'swp51', 'spine01', 'swp1', 'lost')
+    const rows = { agents: agents('leaf01', 'spine01'), cables: [before] }
     const down = [{ hostname: 'spine01', interface: 'swp1', adminState: 'down', lastChanged: 7 }]
     const line = 'leaf01:swp51 spine01:swp1'
     expect(states({ ...rows, down })).toContain(`${line} down spine01 swp1 is administratively down`)
     expect(states(rows)).toContain(`${line} unknown LLDP neighbor lost`)
-    const lldp = [lldpRow('leaf01', 'swp51', 'spine02', 'swp1')]
-    expect(states({ ...rows, lldp })).toEqual(['leaf01-spine02 up', 'leaf01:swp51 spine02:swp1 up'])
   })
 
   it('adds each missing blueprint cable once', () => {
-    const lldp = [lldpRow('leaf01', 'swp51', 'spine02', 'swp1')]
-    const plan = lldpRow('leaf01', 'swp51', 'spine01', 'swp1')
+    const cables = [cable('leaf01', 'swp51', 'spine02', 'swp1')]
+    const plan = planRow('leaf01', 'swp51', 'spine01', 'swp1')
     const misplaced = [
       { ...plan, reason: 'connected to spine02 swp1', lastChanged: 7 },
-      { ...lldpRow('spine01', 'swp1', 'leaf01', 'swp51'), reason: 'no LLDP neighbor' },
+      { ...planRow('spine01', 'swp1', 'leaf01', 'swp51'), reason: 'no LLDP neighbor' },
     ]
-    const rows = { agents: agents('leaf01', 'spine01'), lldp, misplaced }
+    const rows = { agents: agents('leaf01', 'spine01'), cables, misplaced }
     expect(states(rows)).toEqual([
       ...['leaf01-spine02 up', 'leaf01:swp51 spine02:swp1 up', 'leaf01-spine01 missing'],
       'leaf01:swp51 spine01:swp1 missing expected by the blueprint; connected to spine02 swp1',
     ])
-    expect(states({ ...rows, lldp: [plan] })).toEqual(['leaf01-spine01 up', 'leaf01:swp51 spine01:swp1 up'])
+    expect(states({ ...rows, cables: [cable('leaf01', 'swp51', 'spine01', 'swp1')] })).toEqual([
+      'leaf01-spine01 up',
+      'leaf01:swp51 spine01:swp1 up',
+    ])
   })
 
   it('gives a bundle the state of its worst cable, and marks stale cables as unknown', () => {
-    const lldp = [
-      lldpRow('leaf01', 'swp51', 'spine01', 'swp1'),
-      lldpRow('leaf01', 'swp52', 'spine01', 'swp2'),
-    ]
+    const cables = [cable('leaf01', 'swp51', 'spine01', 'swp1'), cable('leaf01', 'swp52', 'spine01', 'swp2')]
     const session = { hostname: 'leaf01', peerName: 'swp51', state: 'failed', reason: 'Hold Timer Expired' }
-    const rows = { agents: agents('leaf01'), lldp, bgp: [session] }
+    const rows = { agents: agents('leaf01'), cables, bgp: [session] }
     expect(states(rows)).toEqual([
       'leaf01-spine01 failed',
       'leaf01:swp51 spine01:swp1 failed BGP session from leaf01 to swp51 failed: Hold Timer Expired',
       'leaf01:swp52 spine01:swp2 up',
     ])
-    const old = lldp.map((row) => ({ ...row, current: false }))
-    expect(states({ ...rows, bgp: [], lldp: old })[0]).toBe('leaf01-spine01 unknown')
-    const { nodes } = buildTopologyGraph({ ...NO_ROWS, ...rows, lldp: [] })
+    const old = cables.map((row) => ({ ...row, evidence: 'stale' as const }))
+    expect(states({ ...rows, bgp: [], cables: old })[0]).toBe('leaf01-spine01 unknown')
+    const { nodes } = buildTopologyGraph({ ...NO_ROWS, ...rows, cables: [] })
     expect(nodes.get('leaf01')!.failedSessions).toEqual([
       'BGP session from leaf01 to swp51 failed: Hold Timer Expired',
     ])
@@ -92,22 +99,22 @@ describe('buildTopologyGraph', () => {
 
   it('limits the neighbors of one host, and ignores malformed rows', () => {
     const inventedNeighbors = Array.from({ length: 100_000 }, (_, i) =>
-      lldpRow('evil', `swp${i}`, `host${i}`, 'eth0'),
+      cable('evil', `swp${i}`, `host${i}`, 'eth0'),
     )
     const repeatedNeighbors = Array.from({ length: 100_000 }, (_, i) =>
-      lldpRow('evil', `swp${i}`, 'leaf01', `swp${i}`),
+      cable('evil', `swp${i}`, 'leaf01', `swp${i}`),
     )
-    const malformed = [{}, { hostname: 'leaf01', interface: 7, peerHostname: null }] as never[]
-    const lldp = [
+    const malformed = [cable('leaf01', '7', '', ''), cable('leaf01', 'swp2', 'leaf01', 'swp3')]
+    const cables = [
       ...inventedNeighbors,
       ...repeatedNeighbors,
       ...malformed,
-      lldpRow('leaf01', 'swp1', 'leaf02', 'swp1'),
+      cable('leaf01', 'swp1', 'leaf02', 'swp1'),
     ]
     const { nodes, truncatedHosts } = buildTopologyGraph({
       ...NO_ROWS,
       agents: agents('evil', 'leaf01', 'leaf02'),
-      lldp,
+      cables,
     })
     expect(truncatedHosts).toEqual(['evil'])
     expect(nodes.size).toBeLessThan(600)
@@ -156,13 +163,13 @@ describe('the topology layout', () => {
       [1, 2],
       [1, 2, 3, 4],
     ]
-    const lldp = pods.flatMap((pod) =>
+    const cables = pods.flatMap((pod) =>
       planes.flatMap((plane) => [
-        lldpRow(`spine${pod}${plane}`, 'swp51', `super${plane}`, `swp${pod}`),
-        ...leaves.map((i) => lldpRow(`spine${pod}${plane}`, `swp${i}`, `rack${pod}${i}`, `swp5${plane}`)),
+        cable(`spine${pod}${plane}`, 'swp51', `super${plane}`, `swp${pod}`),
+        ...leaves.map((i) => cable(`spine${pod}${plane}`, `swp${i}`, `rack${pod}${i}`, `swp5${plane}`)),
       ]),
     )
-    const { levels: tiers } = layOut({ ...NO_ROWS, lldp: lldp.slice(0, -1) }, 1232)
+    const { levels: tiers } = layOut({ ...NO_ROWS, cables: cables.slice(0, -1) }, 1232)
     const roles = new Set([...tiers].map(([name, tier]) => `${name.replace(/\d+/, '')} ${tier}`))
     expect([...roles].sort()).toEqual(['rack 1', 'spine 2', 'super 3'])
   })
@@ -175,14 +182,14 @@ describe('the topology layout', () => {
 
   it('positions every node, for any cabling and before the width is known', () => {
     const [node, port] = [fc.nat(12).map((n) => `node${n}`), fc.constantFrom('swp1', 'swp2', 'eth0', 'eth1')]
-    const cables = fc.array(fc.tuple(node, port, node, port), { maxLength: 30 })
+    const cabling = fc.array(fc.tuple(node, port, node, port), { maxLength: 30 })
     fc.assert(
-      fc.property(cables, fc.constantFrom(0, 20, 358, 1232), (ends, width) => {
+      fc.property(cabling, fc.constantFrom(0, 20, 358, 1232), (ends, width) => {
         const {
           levels: tiers,
           positions,
           height,
-        } = layOut({ ...NO_ROWS, lldp: ends.map((end) => lldpRow(...end)) }, width)
+        } = layOut({ ...NO_ROWS, cables: ends.map((end) => cable(...end)) }, width)
         expect([...positions.keys()].sort()).toEqual([...tiers.keys()].sort())
         for (const { x, y } of positions.values())
           expect(Math.min(x, y, height - y)).toBeGreaterThanOrEqual(0)
@@ -203,8 +210,8 @@ describe('the topology layout', () => {
 
   it('excludes the management network from the tiers', () => {
     const rows = fabric({ spines: 2, leaves: 4, servers: 4, exits: 0 })
-    const managed = rows.agents.map(({ hostname }, i) => lldpRow(String(hostname), 'eth0', 'oob', `swp${i}`))
-    const { levels: tiers } = layOut({ ...rows, lldp: [...rows.lldp, ...managed] }, 1232)
+    const managed = rows.agents.map(({ hostname }, i) => cable(String(hostname), 'eth0', 'oob', `swp${i}`))
+    const { levels: tiers } = layOut({ ...rows, cables: [...rows.cables, ...managed] }, 1232)
     expect(['oob', 'spine01', 'leaf01', 'server01'].map((name) => tiers.get(name))).toEqual([
       undefined,
       2,

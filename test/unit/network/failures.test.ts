@@ -122,10 +122,16 @@ describe.each([
     expect((await showImpact(network, 'spine01')).result).toBe('reconvergence')
   })
 
-  it('claims neither a cut nor safety without LLDP', async () => {
-    const network = create().drop('lldp', () => true)
+  it('claims neither a cut nor safety if neither LLDP nor a session shows the cables', async () => {
+    const network = design().drop('lldp', () => true)
     for (const node of ['spine01', 'leaf01'])
       expect((await showImpact(network, node)).result).toMatch(/reconvergence|unknown/)
+  })
+
+  it('knows the cables of unnumbered sessions without LLDP', async () => {
+    const network = create().drop('lldp', () => true)
+    expect((await showImpact(network, 'spine01')).result).toBe('survives')
+    expect((await showImpact(network, 'leaf01')).result).toMatch(/reconvergence|unknown/)
   })
 })
 

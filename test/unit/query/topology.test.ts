@@ -236,6 +236,15 @@ it('selects a host with its neighbors, and reports an unknown one', async () => 
   ])
 })
 
+it('merges both ends into one cable, whatever names they use for each other', async () => {
+  const fabric = new FakeFabric({ spines: 1, leaves: 1, servers: 0, exits: 0 })
+  const name = { peerHostname: 'SPINE01.example.net.', peerInterface: '02:00:00:00:00:01' }
+  fabric.tables.lldp![0] = stored('leaf01', { interface: 'swp51', ...name })
+  expect((await fabric.query()).links).toMatchObject([
+    { hostname: 'leaf01', interface: 'swp51', peerHostname: 'spine01', peerInterface: 'swp1', state: 'up' },
+  ])
+})
+
 it('still shows the links if the history cannot be read, and says so', async () => {
   const fabric = new FakeFabric()
   fabric.history = new LocalHistory('/nowhere', 'ts01')
@@ -277,6 +286,19 @@ describe('the shared cache', () => {
     await fabric.query()
     fabric.cutUplink()
     expect(listTroubledLinks(await fabric.query({}, NOW + 2 * SECOND))).toEqual(['leaf01 swp51 down'])
+  })
+
+  it('shows only the new neighbor of a port that was cabled again', async () => {
+    const fabric = share(new FakeFabric({ spines: 1, leaves: 1, servers: 0, exits: 0 }))
+    await fabric.query()
+    fabric.tables.lldp = [
+      stored('leaf01', { interface: 'swp51', peerHostname: 'spine02', peerInterface: 'swp1' }),
+    ]
+    const { links } = await fabric.query({}, NOW + 2 * SECOND)
+    expect(links.map(({ hostname, peerHostname, state }) => `${hostname} ${peerHostname} ${state}`)).toEqual([
+      'leaf01 spine02 up',
+      'spine01 leaf01 unknown',
+    ])
   })
 
   it('does not wait for the slow inputs of a large network, and names them', async () => {
