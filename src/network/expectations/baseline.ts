@@ -61,7 +61,11 @@ const rowSchema = z.object({
   tables: z.array(z.tuple([z.string(), tableSizeSchema], z.string())).default([]),
 })
 const SEPARATE_LISTS: Partial<Record<DestinationKind, string>> = { redundancy: 'redundancy', table: 'tables' }
-const revisionSchema = z.object({ version: z.number(), isFull: z.boolean().optional() })
+const revisionSchema = z.object({
+  version: z.number(),
+  isFull: z.boolean().optional(),
+  includesReplies: z.boolean().optional(),
+})
 
 const parsedBaselines = new WeakMap<BaselineRows, Baseline>()
 
@@ -75,6 +79,8 @@ export class Baseline {
   readonly oldAgents: ReadonlySet<string>
   /** True if something that works was left out for lack of capacity. */
   readonly isFull: boolean
+  /** False if 0.3.0 has edited it since it was last learned. Some pairs may then never have had a reply. */
+  readonly includesReplies: boolean
   /** True if a row is corrupt, or from a later release. Such a baseline is never edited. */
   readonly isUnreadable: boolean
   private byKind: Map<DestinationKind, [DestinationKey, Expectation][]> | undefined
@@ -89,6 +95,7 @@ export class Baseline {
     this.prefixes = this.list('route').map(([{ prefix }]) => prefix)
     this.oldAgents = new Set(parseJson(rowSchema, rows.get(OLD_AGENTS_KEY) ?? '{}')?.sources)
     this.isFull = revision?.isFull === true
+    this.includesReplies = revision?.includesReplies === true || this.expectations.size === 0
     this.isUnreadable = revision?.version !== FORMAT_VERSION || groups.includes(undefined)
   }
 
@@ -158,10 +165,17 @@ export class Baseline {
     const changes = [...new Set([...stored, ...rows.keys()])]
       .map((key) => [key, rows.get(key) ?? ''] as const)
       .filter(([key, text]) => text !== (this.rows.get(key) ?? ''))
-    if (changes.length === 0 && isFull === this.isFull) return undefined
+    const includesReplies = isLearning || this.includesReplies
+    if (changes.length === 0 && isFull === this.isFull && includesReplies === this.includesReplies)
+      return undefined
     const basedOn = this.rows.get(BASELINE_REVISION_KEY) ?? ''
     const id = digest(JSON.stringify([basedOn, changes]))
-    const revision = JSON.stringify({ version: FORMAT_VERSION, id, ...(isFull && { isFull }) })
+    const revision = JSON.stringify({
+      version: FORMAT_VERSION,
+      id,
+      ...(isFull && { isFull }),
+      ...(includesReplies && { includesReplies }),
+    })
     return { basedOn, rows: [...changes, [BASELINE_REVISION_KEY, revision]] }
   }
 

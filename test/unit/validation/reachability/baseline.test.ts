@@ -789,6 +789,19 @@ describe('the stored baseline', () => {
     expect([edit, problem]).toEqual([undefined, expect.stringContaining('corrupt')])
   })
 
+  it('includes replies once it has been learned, also after an edit by 0.3.0', async () => {
+    const network = await createNetwork().learn()
+    const includesReplies = () => Baseline.of(network.baseline).includesReplies
+    const rename = (from: string, to: string) =>
+      network.save(Baseline.of(network.baseline).planRename(from, to))
+    const renameAndBack = () => [rename('leaf01', 'x'), rename('x', 'leaf01')].map(includesReplies)
+    expect([Baseline.of(new Map()).includesReplies, ...renameAndBack()]).toEqual([true, true, true])
+    network.baseline = new Map([...network.baseline, ['revision', '{"version":1,"id":"a"}']])
+    expect(renameAndBack()).toEqual([false, false])
+    const { edit } = await network.editBaseline({ learn: true })
+    expect([edit!.rows.length, includesReplies()]).toEqual([1, true])
+  })
+
   it('is listed with its origins', async () => {
     const { baseline } = await query(await importPrefix(createNetwork(), '0.0.0.0/0').learn(), 'baseline')
     expect(baseline).toContainEqual({
