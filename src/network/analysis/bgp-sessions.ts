@@ -7,8 +7,6 @@ import type { NetworkState } from '../state/network-state.ts'
 import type { PortMap } from './port-map.ts'
 
 export const EVPN_FAMILY = 'l2VpnEvpn'
-/** More than BGP has. An agent can report lists of any length. */
-const MAX_FAMILIES = 64
 
 /** One end of an established session. */
 export interface BgpSession {
@@ -31,10 +29,8 @@ export const listSessions = memoizeByHost(
   (snapshot, hostname): readonly BgpSession[] =>
     snapshot.findRows(bgpTable, hostname, 'state', 'established').map(({ row }) => {
       const details = findSessionRow(snapshot, bgpDetailsTable, hostname, row)
-      const received = toListItems(details?.receivedFamilies).slice(0, MAX_FAMILIES)
-      const families = toListItems(details?.sentFamilies)
-        .slice(0, MAX_FAMILIES)
-        .filter((family) => received.includes(family))
+      const received = new Set(toListItems(details?.receivedFamilies))
+      const families = toListItems(details?.sentFamilies).filter((family) => received.has(family))
       return {
         hostname,
         vrf: String(row.vrf),
@@ -68,8 +64,8 @@ export function findSessionPeer(network: ForwardingView, ports: PortMap, session
 /** Leaves out the families of which the peer is known to send nothing, as when it is drained. */
 export function listSuppliedFamilies(snapshot: NetworkState, session: BgpSession): readonly string[] {
   const { hostname, vrf, peerName, families } = session
-  const counts = toListItems(
-    findSessionRow(snapshot, bgpPrefixesTable, hostname, { vrf, peerName })?.prefixes,
+  const counts = new Set(
+    toListItems(findSessionRow(snapshot, bgpPrefixesTable, hostname, { vrf, peerName })?.prefixes),
   )
-  return families.filter((family) => !counts.includes(`${family}: 0`))
+  return families.filter((family) => !counts.has(`${family}: 0`))
 }

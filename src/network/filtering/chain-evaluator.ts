@@ -20,8 +20,8 @@ interface Ending {
   readonly doubt: RuleRef | undefined
 }
 
-/** The kernel's limit. */
-const MAX_JUMP_DEPTH = 16
+/** Protects the stack. nftables allows 16 levels, but legacy iptables has no limit. */
+const MAX_JUMP_DEPTH = 256
 const OPAQUE: RuleAction = { type: 'opaque' }
 
 const toKind = ({ action }: Ending) => (action.type === 'nat' ? JSON.stringify(action) : action.type)

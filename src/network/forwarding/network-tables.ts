@@ -15,7 +15,7 @@ import { routeTable } from '../../tables/l3/route.ts'
 import { rulesetTable } from '../../tables/l3/ruleset.ts'
 import { tunnelTable } from '../../tables/l3/tunnel.ts'
 import { wireguardTable } from '../../tables/l3/wireguard.ts'
-import { isBondType, isUnknownTeam, linkTable } from '../../tables/link/link.ts'
+import { isBondType, isUnknownTeam, linkTable, MAX_STACK_DEPTH } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { isStandbyVrrpLink } from '../../tables/routing/vrrp.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
@@ -401,9 +401,6 @@ function readLinks(rows: readonly StoredRow[]): ReadonlyMap<string, TraceInterfa
   linksByRows.set(rows, links)
   return links
 }
-
-/** The kernel's limit on nested interfaces. */
-const MAX_STACK_DEPTH = 8
 
 /** An agent can report a cycle of parents or bonds, which a frame would follow without end. */
 function isStackedTooDeep(links: ReadonlyMap<string, TraceInterface>, link: TraceInterface): boolean {

@@ -2,7 +2,7 @@ import type { Row } from '../../tables/core/table.ts'
 import { forwardingTable } from '../../tables/l3/forwarding.ts'
 import { packetFilterTable } from '../../tables/l3/packet-filter.ts'
 import { rulesetTable } from '../../tables/l3/ruleset.ts'
-import { linkTable } from '../../tables/link/link.ts'
+import { linkTable, MAX_STACK_DEPTH } from '../../tables/link/link.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 import type { NetworkState } from '../state/network-state.ts'
 import { findAccessListWarning } from './access-lists.ts'
@@ -11,8 +11,6 @@ import { type PathWarning, pathWarnings } from './path-outcomes.ts'
 
 const NOT_REPORTED: Row = {}
 const BRIDGED_HOOKS: readonly unknown[] = ['prerouting', 'forward', 'postrouting']
-/** A macvlan on an SVI on a bridge with a subinterface of a bond of ports. */
-const MAX_STACKED_LINKS = 5
 
 /**
  * The forwarding settings and packet filters of the nodes. Older agents report neither, so a packet is
@@ -35,13 +33,19 @@ export class NodeSettings {
     const find = (field: string, value: Row[string] | undefined) =>
       value ? this.snapshot.findRows(linkTable, hostname, field, value).map(({ row }) => row) : []
     if (find('type', 'swp').length === 0) return []
+    const known = new Map<Row, string[]>()
     const listBelow = (link: Row, depth: number): string[] => {
-      if (link.type === 'swp' || link.type === 'vrf' || depth === MAX_STACKED_LINKS) return []
-      return [...find('interface', link.parent), ...find('master', link.interface)].flatMap((lower) => {
-        const ports = listBelow(lower, depth + 1)
-        const isPort = lower.type === 'swp' || (ports.length > 0 && lower.type !== 'bridge')
-        return isPort ? [String(lower.interface), ...ports] : ports
-      })
+      if (link.type === 'swp' || link.type === 'vrf' || depth === MAX_STACK_DEPTH) return []
+      if (known.has(link)) return known.get(link)!
+      known.set(link, [])
+      const names = [...find('interface', link.parent), ...find('master', link.interface)].flatMap(
+        (lower) => {
+          const ports = listBelow(lower, depth + 1)
+          const isPort = lower.type === 'swp' || (ports.length > 0 && lower.type !== 'bridge')
+          return isPort ? [String(lower.interface), ...ports] : ports
+        },
+      )
+      return known.set(link, [...new Set(names)]).get(link)!
     }
     return find('interface', name).flatMap((link) => listBelow(link, 0))
   }

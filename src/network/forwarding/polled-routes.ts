@@ -95,7 +95,9 @@ function createResolver(routes: readonly StoredRow[], own: readonly { readonly i
     const key = `${vrf} ${gateway} ${depth}`
     if (cache.has(key)) return cache.get(key)!
     tables ??= RoutingTables.parse(new RouteRegistry(), routes)
-    const route = depth < MAX_RECURSION_DEPTH ? tables.lookUp(vrf, gateway) : undefined
+    // A gateway that is left unresolved ends its paths as unknown.
+    if (depth === MAX_RECURSION_DEPTH) return [gateway]
+    const route = tables.lookUp(vrf, gateway)
     // Routers do not resolve a gateway by the default route, unless configured to.
     const hops = route && route.prefix.length > 0 ? route.action.nextHops : []
     const found = hops.flatMap((hop) => {
@@ -106,7 +108,11 @@ function createResolver(routes: readonly StoredRow[], own: readonly { readonly i
       // Some devices give their own address as the gateway of a connected route.
       return ownIps.has(gateway) ? hop.interface : `${gateway}: ${hop.interface}`
     })
-    cache.set(key, [...new Set(found)].slice(0, MAX_NEXT_HOPS))
+    const distinct = [...new Set(found)]
+    cache.set(
+      key,
+      distinct.length > MAX_NEXT_HOPS ? [...distinct.slice(0, MAX_NEXT_HOPS), gateway] : distinct,
+    )
     return cache.get(key)!
   }
   return (vrf: string, gateway: string): readonly string[] => {

@@ -20,6 +20,9 @@ export const LINK_STATES: readonly string[] = ['up', 'down', 'testing', 'dormant
 /** True for the link types that aggregate ports. SONiC's port channels are teams. */
 export const isBondType = (type: unknown): boolean => type === 'bond' || type === 'team'
 
+/** The kernel's limit on nested interfaces. It ends a cycle of parents or masters that an agent reports. */
+export const MAX_STACK_DEPTH = 8
+
 /** True for a team whose mode and active members are unknown, because teamd did not report them. */
 export const isUnknownTeam = (row: Row | undefined): boolean => row?.type === 'team' && row.mode == null
 

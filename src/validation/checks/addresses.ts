@@ -6,7 +6,7 @@ import { trackByHost } from '../../network/state/result-cache.ts'
 import { type Row, type StoredRow, toListItems } from '../../tables/core/table.ts'
 import { clagTable } from '../../tables/l2/clag.ts'
 import { addressTable as table } from '../../tables/l3/address.ts'
-import { isBondType, linkTable } from '../../tables/link/link.ts'
+import { isBondType, linkTable, MAX_STACK_DEPTH } from '../../tables/link/link.ts'
 import { linkDetailsTable } from '../../tables/link/link-details.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { type IpPrefix, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
@@ -27,12 +27,17 @@ const TUNNEL = 'tunnel'
  * Returns a key that intentional duplicates share. An anycast gateway has the same MAC address on every node,
  * and an MLAG pair's anycast VTEP address is the local end of its tunnels.
  */
-function findAnycastKey(snapshot: NetworkState, hostname: string, row: Row): string | undefined {
+function findAnycastKey(
+  snapshot: NetworkState,
+  hostname: string,
+  row: Row,
+  listFarEnds: FarEndLookup,
+): string | undefined {
   if (snapshot.findRows(linkTable, hostname, 'vtep', toBareAddress(row)).length > 0) return TUNNEL
   const gateway = findGatewayDetails(snapshot, hostname, row)
   if (typeof gateway?.anycastMac === 'string') return gateway.anycastMac
   const link = snapshot.findLink(hostname, row.interface)
-  if (typeof link?.macAddress !== 'string' || isHostAttachment(snapshot, hostname, link, row))
+  if (typeof link?.macAddress !== 'string' || isHostAttachment(snapshot, hostname, link, row, listFarEnds))
     return undefined
   return link.macAddress
 }
@@ -62,16 +67,18 @@ function isKnownGateway(snapshot: NetworkState, { hostname, row }: StoredRow): b
   )
 }
 
-/** Bounds the search below an interface: a VLAN on a bridge on a bond, with this many ports each. */
-const MAX_MEMBERS = 8
-const MAX_DEPTH = 3
-
 /**
  * True if the interface attaches a host to a network, so that an equal MAC address means a cloned machine.
  * A gateway is a macvlan, or a bridge with a tunnel, a peerlink or switch ports. An LLDP neighbor shows that
  * the port is not behind a hypervisor's NAT, where all guests look alike.
  */
-function isHostAttachment(snapshot: NetworkState, hostname: string, link: Row, { address }: Row): boolean {
+function isHostAttachment(
+  snapshot: NetworkState,
+  hostname: string,
+  link: Row,
+  { address }: Row,
+  listFarEnds: FarEndLookup,
+): boolean {
   const isSwitch =
     snapshot.findRows(linkTable, hostname, 'type', 'vxlan').length > 0 &&
     link.type !== 'eth' &&
@@ -83,21 +90,35 @@ function isHostAttachment(snapshot: NetworkState, hostname: string, link: Row, {
     snapshot.rows(clagTable, hostname)?.length
   )
     return false
-  const isAttached = (port: Row | undefined, depth: number): boolean => {
-    if (!port || depth > MAX_DEPTH) return false
+  return listFarEnds(link, 0)
+    .values()
+    .some((peer) => peer === HOST_PORT || snapshot.findRows(table, peer, 'address', address).length > 0)
+}
+
+const HOST_PORT = Symbol('a cabled port that is not a switch port')
+type FarEnds = ReadonlySet<string | typeof HOST_PORT>
+type FarEndLookup = (port: Row | undefined, depth: number) => FarEnds
+
+/** Returns a lookup of the nodes that are cabled to the ports below an interface. */
+function createFarEndLookup(snapshot: NetworkState, hostname: string): FarEndLookup {
+  const known = new Map<Row, FarEnds>()
+  const findEnds = (port: Row, depth: number): FarEnds => {
     const [neighbor] = snapshot.findRows(lldpTable, hostname, 'interface', port.interface)
     if (neighbor) {
-      const peer = snapshot.peers.resolveHost(neighbor.row)
-      return (
-        port.type !== 'swp' ||
-        (peer !== undefined && snapshot.findRows(table, peer, 'address', address).length > 0)
-      )
+      const peer = port.type === 'swp' ? snapshot.peers.resolveHost(neighbor.row) : HOST_PORT
+      return new Set(peer === undefined ? [] : [peer])
     }
-    if (port.type === 'vlan') return isAttached(snapshot.findLink(hostname, port.parent), depth + 1)
-    const members = snapshot.findRows(linkTable, hostname, 'master', port.interface).slice(0, MAX_MEMBERS)
-    return members.some((member) => isCabledPort(member.row) && isAttached(member.row, depth + 1))
+    if (port.type === 'vlan') return listEnds(snapshot.findLink(hostname, port.parent), depth + 1)
+    const members = snapshot.findRows(linkTable, hostname, 'master', port.interface)
+    return new Set(members.flatMap(({ row }) => (isCabledPort(row) ? [...listEnds(row, depth + 1)] : [])))
   }
-  return isAttached(link, 0)
+  const listEnds: FarEndLookup = (port, depth) => {
+    if (!port || depth > MAX_STACK_DEPTH) return new Set()
+    // The empty set ends a cycle.
+    if (!known.has(port)) known.set(port, new Set()).set(port, findEnds(port, depth))
+    return known.get(port)!
+  }
+  return listEnds
 }
 
 /** True only if clagd reports different pairs. Without clagd, another mechanism may pair the nodes. */
@@ -226,11 +247,12 @@ function createDuplicateTest(
 }
 
 const trackAddresses = trackByHost((snapshot, hostname) => {
+  const listFarEnds = createFarEndLookup(snapshot, hostname)
   const owners = listClaimedAddresses(snapshot, hostname).map(
     (stored): Owner => ({
       ...stored,
       key: toKey(stored.row),
-      anycastKey: findAnycastKey(snapshot, hostname, stored.row),
+      anycastKey: findAnycastKey(snapshot, hostname, stored.row, listFarEnds),
     }),
   )
   const isIpv6 = ({ row }: Owner) => String(row.address).includes(':')

@@ -13,8 +13,6 @@ import type { CheckTest } from '../engine/types.ts'
 
 /** Newer entries are ignored: VTEPs briefly disagree after a host moves. */
 const CONVERGENCE_MS = 60_000
-/** MACs looked up per VTEP. A node that has none of them is assumed to have none at all. */
-const MAX_SAMPLED_MACS = 16
 
 /** One VTEP's view of the hosts in an L2 VNI. */
 interface VtepView {
@@ -92,7 +90,7 @@ function buildViews(snapshot: NetworkState, hostname: string, isConverged: (stor
 class VniConsensus {
   /** The VTEPs that have learned a MAC address locally. */
   private readonly locations = new Map<string, string[]>()
-  private readonly samples: { readonly vtep: string; readonly macs: readonly string[] }[] = []
+  private readonly vtepsWithHosts = new Set<string>()
   /** Per IP address, the number of neighbor entries for each MAC address. */
   private readonly votes = new Map<FieldValue | undefined, Map<FieldValue, number>>()
   private readonly majorityMacs = new Map<FieldValue | undefined, FieldValue | undefined>()
@@ -100,10 +98,10 @@ class VniConsensus {
   add({ vtep, localMacs, neighbors }: VtepView): void {
     for (const address of localMacs) {
       const vteps = this.locations.get(address)
-      if (vteps) vteps.push(vtep)
-      else this.locations.set(address, [vtep])
+      if (!vteps) this.locations.set(address, [vtep])
+      else if (vteps.at(-1) !== vtep) vteps.push(vtep)
     }
-    if (localMacs.length > 0) this.samples.push({ vtep, macs: localMacs.slice(0, MAX_SAMPLED_MACS) })
+    if (localMacs.length > 0) this.vtepsWithHosts.add(vtep)
     for (const { row } of neighbors) {
       const { ipAddress, macAddress = null } = row
       if (macAddress === null) continue
@@ -115,16 +113,17 @@ class VniConsensus {
   /** Lists where one VTEP's view disagrees with the others. All views must have been added. */
   listDisagreements(view: VtepView, isConverged: (stored: StoredRow) => boolean): string[] {
     const problems: string[] = []
+    const heard = new Set([view.vtep])
     for (const [address, stored] of view.macs) {
       const expected = this.locations.get(address)
+      for (const vtep of expected ?? []) heard.add(vtep)
       if (!expected || stored.row.vtep === expected[0] || !isConverged(stored)) continue
       const actual = listVteps(stored.row)
       if (actual.length > 0 && !actual.some((vtep) => expected.includes(vtep)))
         problems.push(`${address} points to VTEP ${actual[0]} instead of ${expected[0]}`)
     }
-    for (const { vtep, macs } of this.samples)
-      if (vtep !== view.vtep && !macs.some((mac) => view.macs.has(mac)))
-        problems.push(`no MACs learned from VTEP ${vtep}`)
+    for (const vtep of this.vtepsWithHosts)
+      if (!heard.has(vtep)) problems.push(`no MACs learned from VTEP ${vtep}`)
     for (const { row } of view.neighbors) {
       const expected = this.findMajorityMac(row.ipAddress)
       if (row.macAddress !== expected)

@@ -8,8 +8,6 @@ import { subtractList } from '../../text/parse/subtract-list.ts'
 
 /** RFC 8365 marks an auto-derived route target for VXLAN with this bit. */
 const RFC8365_VXLAN_BIT = 0x1000_0000
-/** Bounds the work on one VNI. */
-const MAX_ROUTE_TARGETS = 1024
 
 /** One node's VNI. An export matches an import if they have a key in common. */
 interface VniMember {
@@ -82,8 +80,7 @@ function listMembers(snapshot: NetworkState, hostname: string): VniMember[] {
  */
 function toMember({ hostname, row }: StoredRow, asns?: ReadonlySet<number>): VniMember | undefined {
   const [imports, exports] = [toListItems(row.importRt), toListItems(row.exportRt)]
-  const isUsable = ({ length }: readonly string[]) => length > 0 && length <= MAX_ROUTE_TARGETS
-  if (row.inKernel === false || !isUsable(imports) || !isUsable(exports)) return undefined
+  if (row.inKernel === false || imports.length === 0 || exports.length === 0) return undefined
   const isDerived = (target: string) => {
     const [asn, value] = target.split(':').map(Number)
     return (value === row.vni || value === Number(row.vni) + RFC8365_VXLAN_BIT) && (asns?.has(asn!) ?? true)

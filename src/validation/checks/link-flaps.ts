@@ -15,6 +15,7 @@ import type { CheckTest, TestFinding } from '../engine/types.ts'
 /** A link that goes down this often within the window is flapping. Recabling stays below that. */
 const FLAP_THRESHOLD = 5
 const SCAN_TIMEOUT_MS = 4000
+const TIMED_OUT = 'the history search timed out'
 /** History starts shortly after the network does, and lags behind it by up to this much. */
 const HISTORY_LAG_MS = 60_000
 const USUAL_HISTORY_LAG_MS = 5000
@@ -53,7 +54,12 @@ function createLinkFlapTest(windowMs: number, windowText: string): CheckTest {
         return [{ ...toFinding(reason, toInterfaceSubject(row)), since: times.at(-1)! }]
       })
       if (unknownReason !== undefined)
-        findings.push(toFinding({ unknown: `flap count unknown: ${unknownReason}` }))
+        findings.push(
+          toFinding({
+            unknown: `flap count unknown: ${unknownReason}`,
+            ...(unknownReason === TIMED_OUT && { cutShortBy: 'deadline' }),
+          }),
+        )
       return { checked: ports.length, findings }
     },
   }
@@ -66,7 +72,7 @@ async function loadLinkFlaps(snapshot: NetworkState, { history }: CheckSources, 
     listCabledPorts(snapshot, hostname).some(({ agentTime }) => agentTime > from),
   )
   const flapsByHost = new Map<string, LinkFlaps>()
-  let unknownReason = 'the history search timed out'
+  let unknownReason = TIMED_OUT
   try {
     if (changed.length === 0) return flapsByHost
     const range = history.openRange({ from, to }, to)

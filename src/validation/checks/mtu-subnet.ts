@@ -12,14 +12,15 @@ import { ospfTable } from '../../tables/routing/ospf.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatIp, isLinkLocal, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
 import { toInterfaceSubject } from '../engine/link-pairs.ts'
+import { toFinding, toLimitProblem } from '../engine/row-tests.ts'
 import type { CheckTest, TestFinding } from '../engine/types.ts'
 
 /** What the model needs to tell whether two interfaces share a segment. */
 export const SUBNET_TABLES = [...PER_NODE_TABLES, bgpTable, bgpDetailsTable, ospfTable]
 
 const ETHERNET_MTU = 1500
-/** Bounds the paths that are followed for one interface. */
-const MAX_COMPARED_HOSTS = 16
+/** Bounds the paths that are followed in vain for one node, since each host may be in another segment. */
+const MAX_COMPARED_HOSTS = 256
 
 /** An Ethernet interface with an address in a subnet. */
 interface SubnetMember {
@@ -54,10 +55,20 @@ export const subnetMtuTest: CheckTest = {
     return (hostname) => {
       // An interface with several subnets is reported once.
       const findings = new Map<string, TestFinding>()
+      let misses = 0
       for (const { member, hosts } of outliers.get(hostname) ?? []) {
         if (findings.has(member.interface)) continue
-        const other = hosts.find((host) => shareSegment(snapshot, host, member))
-        if (other) findings.set(member.interface, toFailure(member, other))
+        for (const host of hosts) {
+          if (misses === MAX_COMPARED_HOSTS || hasTooManyRoutes(findEndpoints(snapshot))) {
+            const problem = toLimitProblem(
+              `too many hosts in ${member.subnet} to compare MTU ${member.mtu} with`,
+            )
+            findings.set(member.interface, toFinding(problem, { interface: member.interface }))
+          } else if (shareSegment(snapshot, host, member))
+            findings.set(member.interface, toFailure(member, host))
+          else misses++
+          if (findings.has(member.interface)) break
+        }
       }
       return { checked: findings.size, findings: [...findings.values()] }
     }
@@ -76,7 +87,7 @@ function toFailure(member: SubnetMember, other: SubnetMember): TestFinding {
 
 /** Separate networks may use the same subnet. */
 function shareSegment(snapshot: NetworkState, from: SubnetMember, to: SubnetMember): boolean {
-  if (from.hostname === to.hostname || hasTooManyRoutes(findEndpoints(snapshot))) return false
+  if (from.hostname === to.hostname) return false
   const { network, hops } = findPaths(snapshot)
   if (network.findRoutingBlocker(to.ip, from.hostname)) return false
   return hops
@@ -92,7 +103,7 @@ function listOutliers(snapshot: NetworkState): Outlier[] {
     if (group.every(({ mtu }) => mtu === group[0]!.mtu)) return []
     const usual = findUsualHosts(group)
     const mtu = usual[0]?.mtu ?? 0
-    const hosts = usual.sort((a, b) => naturalCompare(a.hostname, b.hostname)).slice(0, MAX_COMPARED_HOSTS)
+    const hosts = usual.sort((a, b) => naturalCompare(a.hostname, b.hostname))
     return group
       .filter((member) => (member.isHost ? member.mtu !== mtu : member.mtu < mtu))
       .map((member) => ({ member, hosts }))

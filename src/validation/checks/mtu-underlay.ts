@@ -9,7 +9,6 @@ import { isBondType, linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { bgpDetailsTable } from '../../tables/routing/bgp.ts'
 import { ospfTable } from '../../tables/routing/ospf.ts'
-import { isInRanges } from '../../text/parse/number-ranges.ts'
 import { toInterfaceSubject } from '../engine/link-pairs.ts'
 import { evaluateRows } from '../engine/row-tests.ts'
 import type { CheckTest } from '../engine/types.ts'
@@ -20,8 +19,7 @@ import { hasEvpnFamily, speaksEvpn } from './evpn-vtep-faults.ts'
 const OVERHEAD_BYTES = { ipv4: 50, ipv6: 70 }
 /** Assumed for a host whose MTU is unknown. Switches often have jumbo frames on every port by default. */
 const DEFAULT_HOST_MTU = 1500
-/** Bounds the comparison of every tunnel with every port. */
-const MAX_JUMBO_PORTS = 128
+const VLAN_COUNT = 4096
 
 /** Read besides the links, their LLDP neighbors and their addresses. */
 export const UNDERLAY_TABLES = [bgpDetailsTable, ospfTable, forwardingTable]
@@ -30,6 +28,11 @@ export const UNDERLAY_TABLES = [bgpDetailsTable, ospfTable, forwardingTable]
 interface TunnelLoad {
   readonly overlayMtu: number
   readonly underlayMtu: number
+}
+
+interface JumboPort {
+  readonly port: Row
+  readonly mtu: number
 }
 
 /** Checks that the links of the underlay have room for the VXLAN headers on a full-size packet. */
@@ -65,22 +68,32 @@ const trackUnderlayPorts = trackByHost((snapshot, hostname) =>
 function findLargestLoad(snapshot: NetworkState, hostname: string): TunnelLoad | undefined {
   const tunnels = snapshot.findRows(linkTable, hostname, 'type', 'vxlan')
   if (tunnels.length === 0) return undefined
-  const jumboPorts = listJumboPorts(snapshot, hostname)
+  const jumboPorts = Map.groupBy(listJumboPorts(snapshot, hostname), ({ port }) => port.master)
   let largest: TunnelLoad | undefined
-  for (const { row } of tunnels) {
-    // A vendor's VTEP has no MTU of its own.
-    const tunnelMtu = row.mtu ?? (row.master === IMPLICIT_BRIDGE ? Infinity : null)
-    if (typeof tunnelMtu !== 'number' || row.adminState === 'down') continue
-    const feeding = jumboPorts.filter(
-      ({ port }) =>
-        port.master === row.master &&
-        (typeof row.pvid !== 'number' || isInRanges(toListItems(port.vlans), row.pvid)),
-    )
-    const overlayMtu = Math.min(tunnelMtu, Math.max(DEFAULT_HOST_MTU, ...feeding.map(({ mtu }) => mtu)))
-    const underlayMtu = overlayMtu + OVERHEAD_BYTES[String(row.vtep).includes(':') ? 'ipv6' : 'ipv4']
-    if (underlayMtu > (largest?.underlayMtu ?? 0)) largest = { overlayMtu, underlayMtu }
+  for (const [bridge, bridged] of Map.groupBy(tunnels, ({ row }) => row.master)) {
+    const getHostMtu = indexHostMtus(jumboPorts.get(bridge) ?? [])
+    for (const { row } of bridged) {
+      // A vendor's VTEP has no MTU of its own.
+      const tunnelMtu = row.mtu ?? (row.master === IMPLICIT_BRIDGE ? Infinity : null)
+      if (typeof tunnelMtu !== 'number' || row.adminState === 'down') continue
+      const overlayMtu = Math.min(tunnelMtu, getHostMtu(row.pvid) || DEFAULT_HOST_MTU)
+      const underlayMtu = overlayMtu + OVERHEAD_BYTES[String(row.vtep).includes(':') ? 'ipv6' : 'ipv4']
+      if (underlayMtu > (largest?.underlayMtu ?? 0)) largest = { overlayMtu, underlayMtu }
+    }
   }
   return largest
+}
+
+/** Returns a lookup of the largest MTU behind the ports of one bridge, in a VLAN or else in any. */
+function indexHostMtus(ports: readonly JumboPort[]): (vlan: unknown) => number | undefined {
+  const sorted = ports.toSorted((a, b) => a.mtu - b.mtu)
+  const byVlan = new Uint32Array(ports.length > 0 ? VLAN_COUNT : 0)
+  for (const { port, mtu } of sorted)
+    for (const range of toListItems(port.vlans)) {
+      const [first = 0, last = first] = range.split('-').map(Number)
+      byVlan.fill(mtu, first, last + 1)
+    }
+  return (vlan) => (typeof vlan === 'number' ? byVlan[vlan] : sorted.at(-1)?.mtu)
 }
 
 /** Returns the bond that a port belongs to, or else the port. */
@@ -91,18 +104,19 @@ function findLogicalPort(snapshot: NetworkState, hostname: string, name: string)
 }
 
 /** Lists the bridge ports behind which a host is known to send jumbo frames. */
-function listJumboPorts(snapshot: NetworkState, hostname: string) {
+function listJumboPorts(snapshot: NetworkState, hostname: string): JumboPort[] {
   const isBridged = (host: string, port: Row) => snapshot.findLink(host, port.master)?.type === 'bridge'
-  const ports = (snapshot.rows(lldpTable, hostname) ?? []).flatMap(({ row }) => {
+  const mtus = new Map<Row, number>()
+  for (const { row } of snapshot.rows(lldpTable, hostname) ?? []) {
     const port = findLogicalPort(snapshot, hostname, String(row.interface))
     const peer = port && isBridged(hostname, port) && snapshot.resolvePeerPort(row, hostname)
     const peerPort = peer && findLogicalPort(snapshot, peer.hostname, peer.interface)
     // The MTU of another bridge's port says nothing about the hosts behind it.
-    if (!peer || !peerPort || isBridged(peer.hostname, peerPort)) return []
+    if (!peer || !peerPort || isBridged(peer.hostname, peerPort)) continue
     const mtu = Math.min(Number(port.mtu), Number(peerPort.mtu))
-    return mtu > DEFAULT_HOST_MTU ? { port, mtu } : []
-  })
-  return ports.slice(0, MAX_JUMBO_PORTS)
+    if (mtu > (mtus.get(port) ?? DEFAULT_HOST_MTU)) mtus.set(port, mtu)
+  }
+  return [...mtus].map(([port, mtu]) => ({ port, mtu }))
 }
 
 /** A VXLAN device alone proves nothing: a Kubernetes node that peers with a leaf has its own overlay. */

@@ -15,7 +15,7 @@ import {
 } from '../engine/link-pairs.ts'
 import { createRowTest, lacksFields, NOT_PROVIDED } from '../engine/row-tests.ts'
 import type { CheckDefinition } from '../engine/types.ts'
-import { areSubnetsDisjoint, listUntaggedSubnets } from '../engine/untagged-subnets.ts'
+import { compareSubnets, listUntaggedSubnets } from '../engine/untagged-subnets.ts'
 import { unidentifiedLinkTest } from './lldp-gaps.ts'
 import { learnedHostMtuTest } from './mtu-learned-host.ts'
 import { SUBNET_TABLES, subnetMtuTest } from './mtu-subnet.ts'
@@ -38,7 +38,7 @@ function shareSubnet(
   return ([4, 6] as const).some((version) => {
     const local = listUntaggedSubnets(snapshot, hosts[0], localRow, version)
     const remote = listUntaggedSubnets(snapshot, hosts[1], remoteRow, version)
-    return local.length > 0 && remote.length > 0 && !areSubnetsDisjoint(local, remote)
+    return (compareSubnets(local, remote) ?? 'disjoint') !== 'disjoint'
   })
 }
 

@@ -1,6 +1,7 @@
 import { checkSpecs } from '../../contracts/queries/check-specs.ts'
 import { ADJACENCY_TABLES } from '../../network/expectations/adjacencies.ts'
 import { listNeighborStates, ospfAdjacencies } from '../../network/expectations/routing-ports.ts'
+import { createRowIndex } from '../../network/state/row-index.ts'
 import type { Row } from '../../tables/core/table.ts'
 import { toListItems } from '../../tables/core/table.ts'
 import { ospfTable as table } from '../../tables/routing/ospf.ts'
@@ -18,6 +19,8 @@ import {
   listLossWarnings,
 } from '../reachability/lost-adjacencies.ts'
 
+const findByIsIpv6 = createRowIndex(({ daemon }) => String(daemon).endsWith('ospf6d'))
+
 const INTERFACES = { table, toSubject: toInterfaceSubject }
 const isActive = ({ type, passive }: Row) => type !== 'Loopback' && passive !== true
 /** On a multi-access network, routers that are neither DR nor BDR stay at 2-Way. */
@@ -31,7 +34,7 @@ function createMatchTest(name: string, field: string, isExempt?: (local: Row, re
     table,
     fields: [field],
     spansSegment: () => true,
-    matches: ({ daemon }) => !String(daemon).endsWith('ospf6d'),
+    findRow: (rows) => findByIsIpv6(rows, false)[0],
     // A passive port sends no hello, so nothing has to match it.
     findMismatch: (local, remote) =>
       local.passive === true || remote.passive === true || isExempt?.(local, remote)

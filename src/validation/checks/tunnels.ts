@@ -21,7 +21,13 @@ import { linkTable } from '../../tables/link/link.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 import { containsSubnet, isLinkLocal, parsePrefix } from '../../text/net/ip.ts'
-import { createIndexedRowTest, evaluateRows, type RowProblem, toFinding } from '../engine/row-tests.ts'
+import {
+  createIndexedRowTest,
+  evaluateRows,
+  type RowProblem,
+  toFinding,
+  toLimitProblem,
+} from '../engine/row-tests.ts'
 import { type CheckDefinition, type CheckTest, NODE_SUMMARY_COUNTERS } from '../engine/types.ts'
 import { reachabilityCheck } from './reachability.ts'
 
@@ -68,8 +74,7 @@ const endpointTest: CheckTest = {
     const isExpected = createPeerFilter(snapshot)
     let tunnels: IpTunnels | undefined
     const findProblem = (hostname: string, row: Row): RowProblem => {
-      if (hasTooManyRoutes(findEndpoints(snapshot)))
-        return { unknown: 'the network has too many routes', isAdvisory: true }
+      if (hasTooManyRoutes(findEndpoints(snapshot))) return toLimitProblem('the network has too many routes')
       const { network } = findPaths(snapshot)
       const forwarder = new L3Forwarder(network)
       tunnels ??= new IpTunnels(network, (vrf, packet, path) => forwarder.route(vrf, packet, path))
@@ -90,13 +95,15 @@ const endpointTest: CheckTest = {
 }
 
 function findDrop(results: L2Stream): RowProblem {
-  const stops = [...results.take(MAX_STEPS_PER_TUNNEL)].flatMap((result) =>
+  const steps = [...results.take(MAX_STEPS_PER_TUNNEL + 1)]
+  const stops = steps.flatMap((result) =>
     result && 'end' in result && result.end.verdict !== 'delivered' ? result.end : [],
   )
   const [drop] = stops
     .filter(({ verdict, reason }) => verdict === 'dropped' && !IGNORED_CODES.includes(reason.code))
     .map(({ reason }) => reason.sentence)
     .sort(naturalCompare)
+  if (!drop && steps.length > MAX_STEPS_PER_TUNNEL) return toLimitProblem('the underlay has too many paths')
   const stale = stops.find(({ reason }) => reason.code === 'not-current')
   return drop ?? (stale && { unknown: stale.reason.sentence })
 }

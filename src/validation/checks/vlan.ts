@@ -11,7 +11,7 @@ import {
   pairSubinterfaces,
 } from '../engine/link-pairs.ts'
 import type { CheckDefinition } from '../engine/types.ts'
-import { areSubnetsDisjoint, haveEqualSubnet, listUntaggedSubnets } from '../engine/untagged-subnets.ts'
+import { compareSubnets, formatSubnets, listUntaggedSubnets } from '../engine/untagged-subnets.ts'
 
 const BONDED = { table: linkTable, useBond: true } as const
 
@@ -48,8 +48,8 @@ export const vlanCheck: CheckDefinition = {
         for (const version of [4, 6] as const) {
           const local = listUntaggedSubnets(snapshot, hostname, localRow, version)
           const remote = listUntaggedSubnets(snapshot, peer, remoteRow, version)
-          if (!areSubnetsDisjoint(local, remote)) continue
-          return `IP subnet mismatch (${local.join(' ')}, ${remote.join(' ')})`
+          if (compareSubnets(local, remote) !== 'disjoint') continue
+          return `IP subnet mismatch (${formatSubnets(local)}, ${formatSubnets(remote)})`
         }
         return undefined
       },
@@ -69,10 +69,11 @@ export const vlanCheck: CheckDefinition = {
             const local = listUntaggedSubnets(snapshot, hosts[0], localRow, version)
             const remote =
               local.length === 0 ? [] : listUntaggedSubnets(snapshot, hosts[1], remoteRow, version)
-            if (remote.length === 0 || haveEqualSubnet(local, remote)) continue
-            const subnets = `(${local.join(' ')}, ${remote.join(' ')})`
+            const relation = compareSubnets(local, remote)
+            if (relation === undefined || relation === 'equal') continue
+            const subnets = `(${formatSubnets(local)}, ${formatSubnets(remote)})`
             const prefix = localRow === localPort ? '' : `${localRow.interface}: `
-            if (!areSubnetsDisjoint(local, remote)) return `${prefix}prefix length mismatch ${subnets}`
+            if (relation === 'overlapping') return `${prefix}prefix length mismatch ${subnets}`
             // `Link Network` reports the ports themselves.
             if (localRow !== localPort) return `${prefix}IP subnet mismatch ${subnets}`
           }

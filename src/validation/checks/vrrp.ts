@@ -8,7 +8,7 @@ import { vrrpTable as table, VRRP_FAULTS } from '../../tables/routing/vrrp.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import { isLinkLocal, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
-import { createIndexedRowTest, createRowTest, type RowProblem } from '../engine/row-tests.ts'
+import { createIndexedRowTest, createRowTest, type RowProblem, toLimitProblem } from '../engine/row-tests.ts'
 import { type CheckDefinition, NODE_SUMMARY_COUNTERS } from '../engine/types.ts'
 
 /** A backup takes over within 4 s at the default interval, and the agents report it one after the other. */
@@ -95,8 +95,13 @@ const masterTest = createIndexedRowTest('Master', ROUTERS, (snapshot) => {
     for (const { row } of routers)
       if (typeof problems.get(row) !== 'string') problems.set(row, problem ?? problems.get(row))
   }
-  return (row) =>
-    problems.has(row) ? problems.get(row) : { unknown: 'no subnet identifies its peers', isAdvisory: true }
+  return (row) => {
+    if (typeof problems.get(row) !== 'string' && toListItems(row.addresses).length > MAX_ADDRESSES)
+      return toLimitProblem(`only its first ${MAX_ADDRESSES} addresses were checked`)
+    return problems.has(row)
+      ? problems.get(row)
+      : { unknown: 'no subnet identifies its peers', isAdvisory: true }
+  }
 })
 
 export const vrrpCheck: CheckDefinition = {

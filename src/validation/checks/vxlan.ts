@@ -16,7 +16,7 @@ import {
   requireMajorityValue,
 } from '../engine/row-tests.ts'
 import type { CheckDefinition } from '../engine/types.ts'
-import { areSubnetsDisjoint, listUntaggedSubnets } from '../engine/untagged-subnets.ts'
+import { compareSubnets, listUntaggedSubnets } from '../engine/untagged-subnets.ts'
 import { requireFullReplication } from './vxlan-replication.ts'
 
 export const VXLAN_STATE_TEST = 'Interface State'
@@ -79,7 +79,7 @@ function requireSameSubnet(snapshot: NetworkState) {
   })
   return (row: Row, hostname: string) => {
     const local = listSubnets(row, hostname)
-    const remote = majority.get(toVni(row))?.find((subnets) => areSubnetsDisjoint(local, subnets))
+    const remote = majority.get(toVni(row))?.find((subnets) => compareSubnets(local, subnets) === 'disjoint')
     return remote && `bridge subnet ${formatShortList(local)} (other nodes: ${formatShortList(remote)})`
   }
 }

@@ -1,5 +1,6 @@
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { ResultCache } from '../../network/state/result-cache.ts'
+import { tables } from '../../tables/index.ts'
 import { toFinding, toLimitProblem, toUnknownOutcome } from './row-tests.ts'
 import type {
   CheckDefinition,
@@ -10,6 +11,7 @@ import type {
   TestFinding,
 } from './types.ts'
 
+const LARGE_TABLES = tables.filter(({ isLarge }) => isLarge)
 const NO_AGENT = 'no agent with this hostname'
 /** Keeps a finding about the whole network from standing for the node that it is listed under. */
 export const WHOLE_NETWORK = { scope: 'network' }
@@ -113,6 +115,12 @@ export function evaluateCheck(
     const counts = { judged: 0, failed: 0, unknown: 0 }
     if (!isSelected(number)) return { number, name: test.name, verdict: 'skipped', ...counts }
     const evaluateHost = createCachingEvaluator(test, snapshot, hostnames)
+    // A test of paths needs the routes of every node that they cross.
+    const inputs = [
+      ...test.needs,
+      ...(test.reads ?? []),
+      ...(test.selectRows && check.listLimits ? LARGE_TABLES : []),
+    ]
     for (const hostname of hostnames) {
       if (!snapshot.provides(test.needs, hostname)) {
         lacksInput = true
@@ -120,14 +128,21 @@ export function evaluateCheck(
       }
       const reason = snapshot.hasHost(hostname) ? snapshot.explainUnknown(test.needs, hostname) : NO_AGENT
       if (reason !== undefined) skippedHosts.add(hostname)
-      const outcome = reason === undefined ? evaluateHost(hostname) : toUnknownOutcome(reason)
+      const oversized = inputs.find((table) => snapshot.identifyHeldRows(table, hostname) === 'oversized')
+      const limit =
+        oversized && snapshot.isFresh(hostname) ? snapshot.explainUnknown([oversized], hostname) : undefined
+      const outcome =
+        reason === undefined
+          ? evaluateHost(hostname)
+          : toUnknownOutcome(limit ?? reason, limit ? 'limit' : undefined)
       lacksInput ||= outcome.notApplicable !== undefined
       for (const about of outcome.undecided ?? [])
         undecided.push(toCheckFinding(check, test, hostname, { verdict: 'unknown', about, reason: '' }))
       counts.judged += outcome.checked - outcome.findings.filter(isAdvisory).length
       const gap = reason === undefined ? snapshot.explainIncomplete(test.needs, hostname) : undefined
       const remainder = gap && ({ ...toFinding({ unknown: gap }), isRemainder: true } as const)
-      for (const testFinding of remainder ? [...outcome.findings, remainder] : outcome.findings) {
+      const extra = limit && reason === undefined ? toFinding(toLimitProblem(limit)) : remainder
+      for (const testFinding of extra ? [...outcome.findings, extra] : outcome.findings) {
         const finding = toCheckFinding(check, test, hostname, testFinding)
         const isFailure = finding.verdict === 'failed'
         const suppressedBy = isFailure ? findSuppression(finding, number) : undefined

@@ -50,8 +50,8 @@ interface LinkComparison {
    * only the two ends of a cable are compared.
    */
   spansSegment?(local: Row, remote: Row, snapshot: NetworkState, hosts: [string, string]): boolean
-  /** Selects the row to compare if an interface has several. */
-  matches?(row: Row): boolean
+  /** Selects the row to compare if an interface has several. It runs once per neighbor. */
+  findRow?(rows: readonly StoredRow[]): StoredRow | undefined
   /**
    * Returns the reason for a failure, if any. An interface without a row in the table, such as a virtual one
    * in `port`, is passed as an empty row.
@@ -66,9 +66,6 @@ export function compareLinkEndField(field: string, label: string, type?: 'string
   return ({ [field]: local }: Row, { [field]: remote }: Row) =>
     isSet(local) && isSet(remote) && local !== remote ? `${label} (${local}, ${remote})` : undefined
 }
-
-/** An interface has one row, or one per routing daemon. This bounds the search if a host reports more. */
-const MAX_ROWS_PER_INTERFACE = 100
 
 type LinkEnd = Pick<StoredRow, 'row' | 'agentTime'>
 const NO_ROW: LinkEnd = { row: {}, agentTime: 0 }
@@ -88,7 +85,10 @@ export function createLinkPairTest(comparison: LinkComparison): CheckTest {
           findLinkEnd(snapshot, comparison, hostname, String(neighbor.row.interface)) !== NO_ROW &&
           !isOutdatedNeighbor(snapshot, neighbor),
       )
-      return evaluateItems(neighbors, (neighbor) => evaluateLink(snapshot, comparison, neighbor))
+      const isSharedPort = createSharedPortTest(snapshot)
+      return evaluateItems(neighbors, (neighbor) =>
+        evaluateLink(snapshot, comparison, neighbor, isSharedPort),
+      )
     },
   }
 }
@@ -101,7 +101,12 @@ export const isOutdatedNeighbor = (snapshot: NetworkState, { hostname, row }: St
 
 const isBlank = (value: unknown) => (value ?? null) === null || (Array.isArray(value) && value.length === 0)
 
-function evaluateLink(snapshot: NetworkState, comparison: LinkComparison, neighbor: StoredRow): ItemResult {
+function evaluateLink(
+  snapshot: NetworkState,
+  comparison: LinkComparison,
+  neighbor: StoredRow,
+  isSharedPort: SharedPortTest,
+): ItemResult {
   const { hostname, row } = neighbor
   const about = toLinkSubject(row)
   const unknown = (reason: string) => toFinding({ unknown: reason }, about)
@@ -125,9 +130,7 @@ function evaluateLink(snapshot: NetworkState, comparison: LinkComparison, neighb
     (mayBeHiddenMember(snapshot, port, peerPort) || mayBeHiddenMember(snapshot, peerPort, port))
   )
     return NOT_PROVIDED
-  const isShared =
-    hasSeveralNeighbors(snapshot, hostname, about.interface) ||
-    hasSeveralNeighbors(snapshot, peer, peerPort.interface)
+  const isShared = isSharedPort(hostname, about.interface) || isSharedPort(peer, peerPort.interface)
   if (isShared && !comparison.spansSegment?.(local.row, remote.row, snapshot, [hostname, peer]))
     return undefined
   const isReported = ({ row }: LinkEnd) =>
@@ -142,27 +145,42 @@ function evaluateLink(snapshot: NetworkState, comparison: LinkComparison, neighb
   return { ...toFinding(problem, about), since: Math.max(local.agentTime, remote.agentTime) }
 }
 
+type SharedPortTest = (hostname: string, name: string) => boolean
+
 /** A NIC's firmware may advertise the same port as its host does, so neighbors are counted by agent. */
-function hasSeveralNeighbors(snapshot: NetworkState, hostname: string, name: string): boolean {
-  const neighbors = snapshot.findRows(lldpTable, hostname, 'interface', name)
-  if (neighbors.length < 2) return false
-  const hosts = neighbors
-    .slice(0, MAX_ROWS_PER_INTERFACE)
-    .map(({ row }) => snapshot.peers.resolveHost(row) ?? row.peerHostname)
-  return new Set(hosts).size > 1
+function createSharedPortTest(snapshot: NetworkState): SharedPortTest {
+  const known = new Map<readonly StoredRow[], boolean>()
+  const toHost = ({ row }: StoredRow) => snapshot.peers.resolveHost(row) ?? row.peerHostname
+  return (hostname, name) => {
+    const neighbors = snapshot.findRows(lldpTable, hostname, 'interface', name)
+    if (neighbors.length < 2) return false
+    if (!known.has(neighbors))
+      known.set(
+        neighbors,
+        neighbors.some((one) => toHost(one) !== toHost(neighbors[0]!)),
+      )
+    return known.get(neighbors)!
+  }
 }
 
-/** Bounds the comparison if a host reports more subinterfaces on a port than there are VLANs. */
-const MAX_SUBINTERFACES = 4096
+const subinterfacesByChildren = new WeakMap<readonly StoredRow[], ReadonlyMap<string, Row>>()
 
 /** Pairs the VLAN subinterfaces of two connected ports by their VLAN ID. */
 export function pairSubinterfaces(local: Row, remote: Row, snapshot: NetworkState, hosts: [string, string]) {
-  const list = (port: Row, hostname: string) =>
-    (port.interface === undefined ? [] : snapshot.findRows(linkTable, hostname, 'parent', port.interface))
-      .slice(0, MAX_SUBINTERFACES)
-      .flatMap(({ row }) => (row.type === 'vlan' ? [[String(row.vlans), row] as const] : []))
-  const remoteByVlan = new Map(list(remote, hosts[1]))
-  return list(local, hosts[0]).flatMap(([vlan, row]) =>
+  const indexByVlan = ({ interface: name }: Row, hostname: string): ReadonlyMap<string, Row> => {
+    const children = name === undefined ? [] : snapshot.findRows(linkTable, hostname, 'parent', name)
+    if (children.length === 0) return new Map()
+    if (!subinterfacesByChildren.has(children)) {
+      // Only valid IDs count, which bounds the work for each of the port's neighbors.
+      const tagged = children.filter(
+        ({ row }) => row.type === 'vlan' && /^[0-4]?\d{0,3}$/.test(String(row.vlans)),
+      )
+      subinterfacesByChildren.set(children, new Map(tagged.map(({ row }) => [String(row.vlans), row])))
+    }
+    return subinterfacesByChildren.get(children)!
+  }
+  const remoteByVlan = indexByVlan(remote, hosts[1])
+  return [...indexByVlan(local, hosts[0])].flatMap(([vlan, row]) =>
     remoteByVlan.has(vlan) ? [[row, remoteByVlan.get(vlan)!] as const] : [],
   )
 }
@@ -170,7 +188,7 @@ export function pairSubinterfaces(local: Row, remote: Row, snapshot: NetworkStat
 /** Returns the row for one end of a link; undefined if the host has no such interface. */
 function findLinkEnd(
   snapshot: NetworkState,
-  { table, useBond, matches = () => true }: LinkComparison,
+  { table, useBond, findRow = ([first]) => first }: LinkComparison,
   hostname: string,
   name: string,
 ): LinkEnd | undefined {
@@ -181,5 +199,5 @@ function findLinkEnd(
   const own = snapshot.findRows(table, hostname, 'interface', end.interface)
   const unit = own.length === 0 && findUntaggedUnit(snapshot, hostname, end.interface)
   const rows = unit ? snapshot.findRows(table, hostname, 'interface', unit) : own
-  return rows.slice(0, MAX_ROWS_PER_INTERFACE).find(({ row }) => matches(row)) ?? NO_ROW
+  return findRow(rows) ?? NO_ROW
 }

@@ -29,8 +29,8 @@ export interface TestFinding {
   /** Set on the unknown item that stands for a device's skipped entries. Its other items were evaluated. */
   readonly isRemainder?: true
   /**
-   * Set on an unknown item that netq could have evaluated but for a bound of its own. The check then warns and
-   * does not pass, and the monitor raises an alert. A `deadline` may not recur, so the test runs again at
+   * Set on an unknown item that netq could have evaluated but for a bound of its own. The check then warns
+   * and does not pass, and the monitor raises an alert. A `deadline` may not recur, so the test runs again at
    * once. Until it finishes, it clears no alert. A path that ends in `not-read` counts as one.
    */
   readonly cutShortBy?: 'limit' | 'deadline'

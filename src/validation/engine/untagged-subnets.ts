@@ -1,59 +1,103 @@
+import { isHostPrefix, SortedPrefixes } from '../../network/expectations/intent/prefix-samples.ts'
+import { memoizeByHost } from '../../network/state/host-memo.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { findUntaggedUnit } from '../../network/state/polled-nodes.ts'
 import { createRowIndex } from '../../network/state/row-index.ts'
 import type { FieldValue, Row } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { linkTable } from '../../tables/link/link.ts'
-import { containsSubnet, isLinkLocal, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
+import { type IpPrefix, isLinkLocal, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
 
 const getFirstVlan = ({ vlans }: Row) => (Array.isArray(vlans) ? vlans[0] : undefined)
 
 const findByVlan = createRowIndex((row) => row.type === 'vlan' && getFirstVlan(row))
 
-/** Interfaces with more addresses are skipped, because the comparison is quadratic. */
-const MAX_ADDRESSES = 16
+/** A longer list is cached, since all ports of a VLAN share it, and is abridged in a reason. */
+const SHORT_LIST_LENGTH = 16
+const getLongLists = memoizeByHost([linkTable, addressTable], () => new Map<string, readonly string[]>())
 
 /**
  * Returns the subnets of a port's untagged traffic: its own or, for a bridge port, those of the SVI of its
  * PVID. Link-local and host addresses are ignored.
  */
-export function listUntaggedSubnets(snapshot: NetworkState, hostname: string, port: Row, version: 4 | 6) {
+export function listUntaggedSubnets(
+  snapshot: NetworkState,
+  hostname: string,
+  port: Row,
+  version: 4 | 6,
+): readonly string[] {
   const master = snapshot.findLink(hostname, port.master)
+  const isBridged = master?.type === 'bridge'
+  const key = `${version} ${isBridged ? `${master.interface} ${port.pvid}` : port.interface}`
+  const longLists = getLongLists(snapshot, hostname)
+  if (longLists.has(key)) return longLists.get(key)!
   const l3Interfaces = new Set<FieldValue | undefined>()
-  if (master?.type !== 'bridge')
+  if (!isBridged)
     l3Interfaces
       .add(port.interface)
       .add(findUntaggedUnit(snapshot, hostname, port.interface) ?? port.interface)
   else {
     if ((master.pvid ?? null) === (port.pvid ?? null)) l3Interfaces.add(master.interface)
     const children = snapshot.findRows(linkTable, hostname, 'parent', master.interface)
-    const svis = findByVlan(children, String(port.pvid))
-    for (const { row } of svis.slice(0, MAX_ADDRESSES)) l3Interfaces.add(row.interface)
+    for (const { row } of findByVlan(children, String(port.pvid))) l3Interfaces.add(row.interface)
   }
   const addresses = [...l3Interfaces].flatMap((name) =>
     snapshot.findRows(addressTable, hostname, 'interface', name),
   )
-  if (addresses.length > MAX_ADDRESSES) return []
-  return addresses
+  const subnets = addresses
     .map(({ row }) => String(row.address))
     .filter((text) => {
       const prefix = parsePrefix(text)
-      const isHostPrefix = prefix?.length === (version === 4 ? 32 : 128)
-      return prefix?.version === version && !isHostPrefix && !isLinkLocal(text)
+      return prefix?.version === version && !isHostPrefix(prefix) && !isLinkLocal(text)
     })
+  if (l3Interfaces.size + addresses.length > SHORT_LIST_LENGTH) longLists.set(key, subnets)
+  return subnets
 }
 
-/** True if both lists are non-empty and no subnets overlap. */
-export function areSubnetsDisjoint(local: readonly string[], remote: readonly string[]): boolean {
-  if (local.length === 0 || remote.length === 0) return false
-  const parse = (subnets: readonly string[]) => subnets.map((text) => parsePrefix(text)!)
-  const others = parse(remote)
-  return !parse(local).some((a) => others.some((b) => containsSubnet(a, b) || containsSubnet(b, a)))
+export const formatSubnets = (subnets: readonly string[]): string =>
+  `${subnets.slice(0, SHORT_LIST_LENGTH).join(' ')}${subnets.length > SHORT_LIST_LENGTH ? ' ...' : ''}`
+
+/** How the two most similar subnets of two lists relate. */
+type SubnetRelation = 'equal' | 'overlapping' | 'disjoint'
+
+const toNetworkKey = (prefix: IpPrefix) => `${toNetworkAddress(prefix)}/${prefix.length}`
+
+/** Compares one list with many others, at a cost that depends only on the length of those. */
+class SubnetIndex {
+  private readonly keys: ReadonlySet<string>
+  private readonly lengths: readonly number[]
+  private readonly sorted: SortedPrefixes
+  private readonly results = new WeakMap<readonly string[], SubnetRelation>()
+
+  constructor(subnets: readonly string[]) {
+    const networks = toNetworks(subnets)
+    this.keys = new Set(networks.map(toNetworkKey))
+    this.lengths = [...new Set(networks.map(({ length }) => length))]
+    this.sorted = new SortedPrefixes(networks)
+  }
+
+  compare(subnets: readonly string[]): SubnetRelation {
+    if (!this.results.has(subnets)) {
+      const networks = toNetworks(subnets)
+      const overlaps = (one: IpPrefix) =>
+        !this.sorted.listWithin(one).next().done ||
+        this.lengths.some((length) => length < one.length && this.keys.has(toNetworkKey({ ...one, length })))
+      const isEqual = networks.some((one) => this.keys.has(toNetworkKey(one)))
+      this.results.set(subnets, isEqual ? 'equal' : networks.some(overlaps) ? 'overlapping' : 'disjoint')
+    }
+    return this.results.get(subnets)!
+  }
 }
 
-/** True if two subnets of the lists have the same network and prefix length. */
-export function haveEqualSubnet(local: readonly string[], remote: readonly string[]): boolean {
-  const toNetwork = (text: string) => `${toNetworkAddress(parsePrefix(text)!)}/${text.split('/')[1]}`
-  const networks = new Set(remote.map(toNetwork))
-  return local.some((text) => networks.has(toNetwork(text)))
+const toNetworks = (subnets: readonly string[]): IpPrefix[] =>
+  subnets.map((text) => parsePrefix(text)!).map((prefix) => ({ ...prefix, bits: toNetworkAddress(prefix) }))
+
+const indexes = new WeakMap<readonly string[], SubnetIndex>()
+
+/** Returns undefined if either list is empty. */
+export function compareSubnets(a: readonly string[], b: readonly string[]): SubnetRelation | undefined {
+  const [shorter, longer] = a.length < b.length ? [a, b] : [b, a]
+  if (shorter.length === 0) return undefined
+  if (!indexes.has(longer)) indexes.set(longer, new SubnetIndex(longer))
+  return indexes.get(longer)!.compare(shorter)
 }

@@ -4,12 +4,12 @@ import { isSparePort } from '../../network/cabling/wiring.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { type Row, toListItems } from '../../tables/core/table.ts'
 import { vxlanTable } from '../../tables/l2/vxlan.ts'
+import { MAX_STACK_DEPTH } from '../../tables/link/link.ts'
 import { BGP_STATE_SHUT_DOWN, bgpTable } from '../../tables/routing/bgp.ts'
 import type { CheckFinding } from '../engine/evaluate.ts'
 import { classifyKind, LABEL_BY_CHECK, toSubject } from './classification.ts'
 
-/** A macvlan on a VLAN on a bridge on a bond is four interfaces above its port. */
-const MAX_STACK_DEPTH = 4
+/** Bounds the size of a condition. The nodes only help to group it. */
 const MAX_REMOTE_NODES = 20
 
 /** Diagnoses a finding that does not describe its own parts. */
@@ -81,6 +81,7 @@ function listLinksBelow(top: Row | undefined, hostname: string, snapshot: Networ
   for (let depth = 0, level = top ? [top] : []; depth < MAX_STACK_DEPTH; depth++) {
     const names = new Set(level.flatMap(({ parent, members }) => [parent ?? [], toListItems(members)].flat()))
     level = [...names].map((name) => snapshot.findLink(hostname, name)).filter((link) => link !== undefined)
+    level = level.filter((link) => !found.has(link))
     for (const link of level) found.add(link)
   }
   return [...found]

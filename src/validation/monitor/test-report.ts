@@ -1,5 +1,6 @@
 import type { AlertCondition, ExamplePath } from '../../contracts/alerts/condition.ts'
 import {
+  digestConditionKey,
   formatConditionKey,
   formatTestId,
   type TestReport,
@@ -147,9 +148,12 @@ function describeLostCoverage(
 /** Returns what the key of a condition has besides its test. */
 export function identifyItem(check: string, finding: CheckFinding, part?: FindingPart): Item {
   const hasNoHost = part?.diagnosis.gap || part?.diagnosis.kind === 'probe'
+  const subject = part?.subject ?? toSubject(check, finding)
+  // Long subjects that start alike must not share a condition.
+  const digest = subject.length > MAX_SUBJECT_CHARS ? digestConditionKey(subject) : ''
   return {
     hostname: hasNoHost ? '' : (part?.hostname ?? finding.hostname),
-    subject: truncatePrintable(part?.subject ?? toSubject(check, finding), MAX_SUBJECT_CHARS),
+    subject: truncatePrintable(subject, MAX_SUBJECT_CHARS) + digest,
   }
 }
 

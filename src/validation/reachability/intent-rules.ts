@@ -139,19 +139,21 @@ function listFindings(
     })
   })
   const isEmpty = pairs === 0 && problems.length === 0
-  const [first, ...others] = new Set(gaps.map(({ reason }) => reason))
+  const limits = gaps.filter(({ isLimit }) => isLimit)
+  const [first, ...others] = new Set([...limits, ...gaps].map(({ reason }) => reason))
   const gap = first && `${first}${others.length > 0 ? ` (and ${others.length} more)` : ''}`
   const reason =
     skipped.length > 0
       ? 'not all targets were checked in time'
       : (gap ?? (isEmpty ? 'it has no pair of a source and another target' : undefined))
   if (reason === undefined || anchor === undefined) return findings
+  const cutShortBy = skipped.length > 0 ? 'deadline' : limits.length > 0 && 'limit'
   const unknown = {
     verdict: 'unknown',
     about: { rule: rule.name },
     reason: `rule ${rule.name}: ${reason}`,
   } as const
-  return [...findings, [anchor, { ...unknown, ...(skipped.length > 0 && { cutShortBy: 'deadline' }) }]]
+  return [...findings, [anchor, { ...unknown, ...(cutShortBy && { cutShortBy }) }]]
 }
 
 function toRuleFinding(
@@ -179,6 +181,7 @@ function toRuleFinding(
     reason: `rule ${name}: ${claim}: ${reason}${more}`,
     examplePath: { from: source.hostname, to: destination.ip, vrf: source.vrf },
     ...(problems.some((one) => one.stop?.reason.code === 'not-sampled') && { isPending: true }),
+    ...(problems.some((one) => one.isLimit) && { cutShortBy: 'limit' }),
     ...(problems.some((one) => one.stop?.reason.code === 'not-read') && { cutShortBy: 'deadline' }),
     // Without it, an unknown finding keeps the rule's condition open.
     ...(stop && verdict === 'failed' && { pathStop: { code: stop.reason.code } }),

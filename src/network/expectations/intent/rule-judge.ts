@@ -20,6 +20,8 @@ export interface RuleProblem {
   readonly culprit?: string
   readonly reason: string
   readonly stop?: PathStop
+  /** Set if the verdict is unknown because the search reached its limit. */
+  readonly isLimit?: true
   readonly pairs: number
   readonly example: { readonly source: RuleSource; readonly destination: RuleDestination }
   listSources(): readonly RuleSource[]
@@ -264,7 +266,13 @@ export class RuleJudge {
       const found = this.findFilter(source, destination.ip, isPingDropped ? 'any' : 'icmp')
       if (found === undefined) return { ...problem, example: { source, destination } }
       filtered ??= found || undefined
-      if (this.remainingSteps <= 0) break
+      if (this.remainingSteps < 0)
+        return {
+          ...problem,
+          verdict: 'unknown',
+          reason: 'too many paths to search for one that passes the packet filters',
+          isLimit: true,
+        }
     }
     if (isPingDropped && filtered === undefined) return undefined
     const reason = isPingDropped

@@ -33,6 +33,7 @@ export interface RuleGap {
   readonly reason: string
   /** The item of the rule, or the hostname that it matched. */
   readonly item: string
+  readonly isLimit?: true
 }
 
 export interface RulePlan {
@@ -81,6 +82,7 @@ export class RulePlanner {
           gaps.push({
             item: destination.target,
             reason: `the rules have more than ${MAX_DESTINATIONS} destinations`,
+            isLimit: true,
           })
           break
         }

@@ -1,3 +1,4 @@
+import { ApiError } from '../../../contracts/messages/errors.ts'
 import { type QueryWarning, queryWarnings } from '../../../contracts/messages/query-warnings.ts'
 import type { CustomSqlCheck } from '../../../contracts/settings/custom-check.ts'
 import type { NetworkState } from '../../../network/state/network-state.ts'
@@ -23,6 +24,7 @@ interface TestQueryResult {
   readonly rows?: ReadonlyMap<string, readonly string[]>
   /** Set if the result may be incomplete. */
   readonly unknownReason: string | undefined
+  readonly cutShortBy?: 'limit' | 'deadline'
 }
 
 /** Creates a test that reports each row of a query as a failure of the host named in the row. */
@@ -33,14 +35,17 @@ export function createSqlTest({ name, query, message }: CustomSqlCheck): CheckTe
     needs: [],
     load: runTestQueries,
     createEvaluator: (snapshot) => (hostname) => {
-      const { tables = [], rows, unknownReason } = snapshot.getLoaded(runTestQueries).get(query)!
+      const { tables = [], rows, unknownReason, cutShortBy } = snapshot.getLoaded(runTestQueries).get(query)!
       if (!snapshot.provides(tables, hostname)) return NOT_APPLICABLE_OUTCOME
       const tableProblem = snapshot.explainUnknown(tables, hostname)
       if (tableProblem) return toUnknownOutcome(tableProblem)
       const subjects = rows?.get(hostname) ?? []
       const failed = subjects.map((what) => toFinding(message, what === '' ? {} : { what }))
       if (unknownReason === undefined) return { checked: Math.max(1, failed.length), findings: failed }
-      return { checked: failed.length, findings: [...failed, toFinding({ unknown: unknownReason })] }
+      return {
+        checked: failed.length,
+        findings: [...failed, toFinding({ unknown: unknownReason, ...(cutShortBy && { cutShortBy }) })],
+      }
     },
   }
 }
@@ -52,12 +57,22 @@ async function runTestQueries(snapshot: NetworkState, sources: QueryDataSources,
   for (const sql of new Set(tests.flatMap(({ query }) => query ?? []))) {
     // Give each query half the remaining time, so that a slow one cannot starve the rest.
     const seconds = Math.round((deadline - performance.now()) / 2000)
-    const onError = (error: unknown) => ({ unknownReason: `query failed: ${errorMessage(error)}` })
     if (seconds < 1)
-      results.set(sql, { unknownReason: 'query skipped: other SQL checks used up the time limit' })
-    else results.set(sql, await runTestQuery(sql, seconds, snapshot, sources).catch(onError))
+      results.set(sql, {
+        unknownReason: 'query skipped: other SQL checks used up the time limit',
+        cutShortBy: 'deadline',
+      })
+    else results.set(sql, await runTestQuery(sql, seconds, snapshot, sources).catch(toFailedQuery))
   }
   return results
+}
+
+function toFailedQuery(error: unknown): TestQueryResult {
+  const isTooLong = error instanceof ApiError && error.reason.code === 'takes-long'
+  return {
+    unknownReason: `query failed: ${errorMessage(error)}`,
+    ...(isTooLong && { cutShortBy: 'deadline' }),
+  }
 }
 
 const HISTORY_GAP_CODES: QueryWarning['code'][] = [
@@ -81,7 +96,7 @@ async function runTestQuery(
     summary = await new SqlViewLoader({ args: {} }, sources, snapshot.at).load(sql, reads, put)
   }
   const result = await runSqlInSandbox({ sql, views: customCheckFieldsByView }, load, { ...LIMITS, seconds })
-  if (result.isTruncated) return { unknownReason: 'query exceeded the row limit' }
+  if (result.isTruncated) return { unknownReason: 'query exceeded the row limit', cutShortBy: 'limit' }
   const historyWarning = summary.warnings.find(({ code }) => HISTORY_GAP_CODES.includes(code))
   const historyProblem = historyWarning && queryWarnings.format(historyWarning)
   const unknownHost = snapshot.hostnames.find((hostname) => snapshot.explainStale(tables, hostname))
