@@ -39,6 +39,11 @@ it('passes with three healthy servers', async () => {
   expect(body).toContain('0       Writes, Copy, Quorum  passed     3         0         0\n')
 })
 
+it('a clock fails beyond MAX_CLOCK_SKEW_MS', async () => {
+  expect(await check({ clock: NOW + 5000 }, 'cluster', {}, { clock: NOW })).toMatchObject({ exit: 0 })
+  expect(await check({ clock: NOW + 5001 }, 'cluster', {}, { clock: NOW })).toMatchObject({ exit: 1 })
+})
+
 it('a short-lived installed certificate passes while it can still be renewed on schedule', async () => {
   const installedCertificate = { validFrom: NOW - 4 * DAY, validUntil: NOW + 2 * DAY }
   expect(await check({ installedCertificate })).toMatchObject({ exit: 0 })

@@ -1,5 +1,5 @@
 import fc from 'fast-check'
-import { expect, it } from 'vitest'
+import { expect, it, vi } from 'vitest'
 import { encodeChunk } from '../../../../src/history/storage/chunk.ts'
 import { agent, FakeReader, NOW, SECOND, show, stored } from '../../../support/query/fake-reader.ts'
 import { HistoryFixture } from '../../../support/query/history-fixture.ts'
@@ -40,6 +40,19 @@ it('fails for a link that is up but has been flapping, and shows the time of the
   history.close()
   expect(exit).toBe(1)
   expect(body).toMatch(/^leaf01 +swp1 +link flapped 5 times in the last hour +10m:0s$/m)
+})
+
+it('is cut short if the search of the history misses its deadline', async () => {
+  const history = createHistory(NOW - 120 * MINUTE, times([50]))
+  history.add(NOW - MINUTE, 'leaf02', { link: swp1('up') })
+  let now = 0
+  const slowClock = vi.spyOn(performance, 'now').mockImplementation(() => (now += 5 * SECOND))
+  const { exit, warnings } = await checkFlaps(history).finally(() => slowClock.mockRestore())
+  history.close()
+  expect([exit, warnings]).toEqual([
+    2,
+    expect.arrayContaining([expect.objectContaining({ code: 'cut-short' })]),
+  ])
 })
 
 it.each([

@@ -15,6 +15,7 @@ import { LiveModel } from '../../../../src/validation/monitor/live-model.ts'
 import { CheckMonitor } from '../../../../src/validation/monitor/monitor.ts'
 import { DEADLINE_GRACE_MS, MAX_CONDITIONS_PER_TEST } from '../../../../src/validation/monitor/test-report.ts'
 import { forwardingTest } from '../../../../src/validation/reachability/forwarding-paths.ts'
+import { listSides, readLimit } from '../../../support/limits.ts'
 import { FakeNetwork, linkLocal } from '../../../support/query/fake-network.ts'
 import {
   agent,
@@ -62,6 +63,8 @@ class Rig {
   sequence = 0
   /** The CPU time of the thread. */
   costMs = 0
+  /** The time that passes whenever the monitor reads its clock. */
+  msPerReading = 0
   private readonly entries: ChangeLogEntry[] = []
   private now = 0
   private readonly monitor = new CheckMonitor(
@@ -72,7 +75,7 @@ class Rig {
       this.isLogContinuous = true
       return isLogContinuous
     }),
-    { now: () => this.now, cost: () => this.costMs },
+    { now: () => (this.now += this.msPerReading), cost: () => this.costMs },
   )
 
   constructor(network = createFabric(), storedConditions: readonly AlertCondition[] = []) {
@@ -280,6 +283,27 @@ test('check all warns of an empty baseline', async () => {
   const { warnings } = await show({ question: 'check-all', args: {} }, createFabric().reader(), NOW)
   expect(warnings).toContainEqual(expect.objectContaining({ code: 'baseline-empty' }))
 })
+
+test('a poll that exceeds MAX_POLL_MS leaves its other tests to the next', async () => {
+  const { ran } = await new Rig().run()
+  const slow = new Rig()
+  slow.msPerReading = readLimit('MAX_POLL_MS') + 1
+  expect(new Set((await slow.run()).ran)).toEqual(new Set(ran))
+  expect(slow.sequence).toBeGreaterThanOrEqual(ran.length)
+})
+
+test.for(listSides('MAX_UNDEFERRED_AGENTS'))(
+  'with %i agents, a deferred test still runs after a change',
+  async (count) => {
+    const network = new FakeNetwork()
+    for (let n = 0; n < count; n++) network.node(`node${n}`)
+    const rig = new Rig(network)
+    await rig.run()
+    rig.log('node0', 'link')
+    const ran = [...(await rig.run(SECOND)).ran, ...(await rig.run(10 * SECOND)).ran]
+    expect(ran).toContain('redundancy\tLost Redundancy')
+  },
+)
 
 test('a port that cannot be verified is counted, and its check passes as in netq check', async () => {
   const network = createFabric().node('server')

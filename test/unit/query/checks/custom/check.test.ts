@@ -200,6 +200,12 @@ it.each([
   expect([exit, unknownNodes[0].reason]).toEqual([2, expect.stringContaining(message)])
 })
 
+it('a query with too large a result is cut short', async () => {
+  writeQuery('select hostname, hex(zeroblob(300000)) from link')
+  const rows = Array.from({ length: 60 }, (_, i) => link('leaf01', `swp${i}`))
+  expect(await check(rows)).toMatchObject({ exit: 2, codes: ['cut-short'] })
+})
+
 it('a query over the changes of the last hour passes only if that history is complete', async () => {
   writeQuery("select hostname, interface from link_changes where stateAfter = 'down'")
   const history = new HistoryFixture(NOW - 3 * HOUR)
