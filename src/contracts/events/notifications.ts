@@ -34,7 +34,13 @@ export interface Event {
   readonly recovers: boolean
   /** Set in events of the type `Alert`. */
   readonly alert?: AlertDetails
+  /** Set for a problem that has no recovery, such as a flood or a gap in the notifications. */
+  readonly isOneTime?: true
 }
+
+/** Returns true for an event that no recovery follows. */
+export const isNotice = ({ alert, severity, isOneTime }: Event): boolean =>
+  !alert && (severity === 'INFO' || isOneTime === true)
 
 /** The alert that an event reports as firing or resolved. */
 export interface AlertDetails {

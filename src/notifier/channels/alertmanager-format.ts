@@ -1,3 +1,4 @@
+import { isNotice } from '../../contracts/events/notifications.ts'
 import {
   defuseMentions,
   formatAlertDetails,
@@ -5,7 +6,6 @@ import {
   toSingleLine,
   truncateMessage,
 } from './format.ts'
-import { isNotice } from './notice.ts'
 import type { Event, Severity } from './types.ts'
 
 /** An alert of the Alertmanager API v2. Its labels are its identity. */

@@ -1,6 +1,6 @@
+import { isNotice } from '../../contracts/events/notifications.ts'
 import { evictOldest } from '../evict-oldest.ts'
 import { type DeliveryResult, toFailedResult } from './adaptive-batcher.ts'
-import { isNotice } from './notice.ts'
 import type { PagerDutyBudget } from './pagerduty-budget.ts'
 import {
   getIncidentName,

@@ -60,5 +60,6 @@ function toRateLimitEvent({ id, time, hostname }: Event): Event {
     message: `AGENT: ${hostname}: more than ${MAX_HOST_EVENTS_PER_MINUTE} events within a minute: further notifications are dropped until the minute ends; run: ${command}`,
     subject: `Agent ${hostname} flood`,
     recovers: false,
+    isOneTime: true,
   }
 }

@@ -298,6 +298,7 @@ export class ReceiverQueue {
       message: `CLUSTER: ${this.integration} may have missed notifications since ${new Date(Math.min(from, Date.now())).toISOString()}: the change log was trimmed before they were sent`,
       subject: `Cluster cluster gap ${this.integration}`,
       recovers: false,
+      isOneTime: true,
     })
   }
 
@@ -389,7 +390,7 @@ export class ReceiverQueue {
   }
 
   private toRecord(
-    { event: { alert: _, ...event }, filter }: Notification,
+    { event: { alert: _, isOneTime: __, ...event }, filter }: Notification,
     outcome: DeliveryRecord['outcome'],
     tries: number,
     problem?: string,

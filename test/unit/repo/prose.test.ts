@@ -67,7 +67,6 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
   'src/platform/net/trusted-cas.ts': { why: 'PEM', literals: ['*'] },
   'src/notifier/channels/ca.ts': { why: 'PEM', literals: ['PRIVATE KEY-----'] },
   'src/notifier/channels/smtp-errors.ts': { why: 'SMTP commands and replies', literals: ['*'] },
-  'src/notifier/channels/notice.ts': { why: 'event subjects, which are keys', literals: ['*'] },
   'src/server/backup/files.ts': {
     why: 'file names',
     literals: [

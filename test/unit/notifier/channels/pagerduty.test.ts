@@ -198,7 +198,7 @@ describe('PagerDuty (fake)', () => {
 
   it('resolves a burst, from any server, when its last failure has recovered', async () => {
     const first = pagerdutyTo()
-    const flood = notification(70, { subject: 'Agent leaf01 flood' })
+    const flood = notification(70, { subject: 'Agent leaf01 flood', isOneTime: true })
     // swp0 recovers within the burst, and swp1 recovers and fails again.
     await first.send(
       [...notifications(60), flood, recovery(0, 80), recovery(1, 81), notification(1)],
