@@ -138,7 +138,7 @@ export async function applyChanges(
   return performance.now()
 }
 
-/** Resolves to the seconds since `startedAt`, or rejects at the timeout. `until` polls too coarsely for this. */
+/** Resolves to the seconds since `startedAt`, or rejects at the timeout. `until` is too coarse for this. */
 export async function timeUntil(
   name: string,
   isDone: () => boolean,
