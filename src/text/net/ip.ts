@@ -13,13 +13,14 @@ export interface IpPrefix {
  * including an address with a zone (`%swp1`).
  */
 export function parsePrefix(text: string): IpPrefix | undefined {
-  const [address = '', length, ...rest] = text.split('/')
+  const slash = text.indexOf('/')
+  const [address, length] = slash < 0 ? [text] : [text.slice(0, slash), text.slice(slash + 1)]
   const version = isIPv4(address) ? 4 : isIPv6(address) && !address.includes('%') ? 6 : undefined
-  if (!version || rest.length > 0 || (length !== undefined && !/^\d{1,3}$/.test(length))) return undefined
+  if (!version || (length !== undefined && !/^\d{1,3}$/.test(length))) return undefined
   const maxLength = version === 4 ? 32 : 128
   const prefixLength = length === undefined ? maxLength : Number(length)
   if (prefixLength > maxLength) return undefined
-  const bits = version === 4 ? parseIpv4Bits(address) : parseIpv6Bits(address)
+  const bits = version === 4 ? BigInt(parseIpv4Bits(address)) : parseIpv6Bits(address)
   return { version, bits, length: prefixLength }
 }
 
@@ -78,26 +79,26 @@ function toNetworkBits(prefix: IpPrefix): bigint {
   return prefix.bits >> countHostBits(prefix)
 }
 
-function parseIpv4Bits(address: string): bigint {
-  return BigInt(address.split('.').reduce((bits, byte) => bits * 256 + Number(byte), 0))
+/** The checks parse an address per link and test, so these take valid text and allocate little. */
+function parseIpv4Bits(address: string): number {
+  let [bits, byte] = [0, 0]
+  for (let i = 0; i < address.length; i++)
+    if (address[i] === '.') [bits, byte] = [256 * (bits + byte), 0]
+    else byte = 10 * byte + address.charCodeAt(i) - 48
+  return bits + byte
 }
 
 function parseIpv6Bits(address: string): bigint {
-  const [head = '', tail] = address.split('::')
-  const before = splitIpv6Groups(head)
-  const after = tail === undefined ? [] : splitIpv6Groups(tail)
-  const zeros = Array<string>(8 - before.length - after.length).fill('0')
-  return BigInt(`0x${[...before, ...zeros, ...after].map((group) => group.padStart(4, '0')).join('')}`)
-}
-
-/** Returns the 16-bit hex groups on one side of `::`. An embedded IPv4 address counts as two groups. */
-function splitIpv6Groups(side: string): string[] {
-  if (side === '') return []
-  return side.split(':').flatMap((group) => {
-    if (!group.includes('.')) return [group]
-    const bits = parseIpv4Bits(group)
-    return [(bits >> 16n).toString(16), (bits & 0xffffn).toString(16)]
-  })
+  let [hex, gap] = ['', 0]
+  for (let start = 0, end = 0; start < address.length; start = end + 1) {
+    end = address.indexOf(':', start)
+    if (end < 0) end = address.length
+    const group = address.slice(start, end)
+    if (group === '') gap = hex.length
+    else
+      hex += group.includes('.') ? parseIpv4Bits(group).toString(16).padStart(8, '0') : group.padStart(4, '0')
+  }
+  return BigInt(`0x${hex.slice(0, gap)}${'0'.repeat(32 - hex.length)}${hex.slice(gap)}`)
 }
 
 /** True for an address, or a prefix that starts, in 169.254.0.0/16 or fe80::/10. */
