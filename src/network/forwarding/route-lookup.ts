@@ -13,11 +13,11 @@ export interface ResolvedRoute {
 
 /** Maps a prefix ID to the number of its action. An entry of `sparse` overrides `dense`. */
 interface ActionIndex {
-  readonly dense: Uint32Array
+  readonly dense: Uint16Array | Uint32Array
   readonly sparse: ReadonlyMap<number, number> | undefined
 }
 
-const EMPTY_INDEX: ActionIndex = { dense: new Uint32Array(), sparse: undefined }
+const EMPTY_INDEX: ActionIndex = { dense: new Uint16Array(), sparse: undefined }
 
 const findNumber = ({ dense, sparse }: ActionIndex, id: number): number =>
   sparse?.get(id) ?? (id < dense.length ? dense[id]! : 0)
@@ -27,7 +27,7 @@ export type RouteConverter<T> = (action: RouteAction, isHostRoute: boolean, ip: 
 
 export type RouteFinder = (prefix: RoutePrefix) => RouteAction | undefined
 
-/** A table with at least this share of all prefixes is stored as an array, at 4 bytes per prefix. */
+/** A table with at least this share of all prefixes is stored as an array, at 2 or 4 bytes per prefix. */
 const MIN_ARRAY_DENSITY = 1 / 8
 
 /** The routing tables of one node, compact enough to hold those of a thousand. */
@@ -42,20 +42,17 @@ export class RoutingTables {
   }
 
   static parse(registry: RouteRegistry, rows: readonly StoredRow[]): RoutingTables {
-    const tables = [...selectBestRoutes(registry, rows)].map(
-      ([name, best]) => [name, buildIndex(best)] as const,
-    )
-    return new RoutingTables(registry, new Map(tables))
+    return new RoutingTables(registry, indexRoutes(registry, rows))
   }
 
   /** Returns a copy in which these prefixes have no other routes than `rows`. */
   replace(prefixes: readonly RoutePrefix[], rows: readonly StoredRow[]): RoutingTables {
-    const best = selectBestRoutes(this.registry, rows)
+    const best = indexRoutes(this.registry, rows)
     const tables = new Map(this.tables)
     for (const name of new Set([...tables.keys(), ...best.keys()])) {
       const index = tables.get(name) ?? EMPTY_INDEX
       const changed = prefixes
-        .map(({ id }) => [id, best.get(name)?.get(id) ?? 0] as const)
+        .map(({ id }) => [id, findNumber(best.get(name) ?? EMPTY_INDEX, id)] as const)
         .filter(([id, action]) => action !== findNumber(index, id))
       if (changed.length > 0)
         tables.set(name, { dense: index.dense, sparse: new Map([...(index.sparse ?? []), ...changed]) })
@@ -198,24 +195,26 @@ export class RoutingTables {
   }
 }
 
-/** Returns, by table and prefix ID, the number of the action that the kernel uses. */
-function selectBestRoutes(
-  registry: RouteRegistry,
-  rows: readonly StoredRow[],
-): Map<string, ReadonlyMap<number, number>> {
-  const best = new Map<string, { actions: Map<number, number>; rows: Map<number, Row> }>()
+/** The usable routes of one table, as parallel lists. */
+interface RouteList {
+  readonly rows: Row[]
+  readonly ids: number[]
+  readonly actions: number[]
+}
+
+function indexRoutes(registry: RouteRegistry, rows: readonly StoredRow[]): Map<string, ActionIndex> {
+  const lists = new Map<string, RouteList>()
   for (const { row } of rows) {
     const prefix = registry.register(String(row.prefix))
     const action = prefix ? registry.registerAction(row) : 0
     if (!prefix || action === 0) continue
     const name = row.vrf === MAIN_TABLE && row.type === 'local' ? LOCAL_TABLE : String(row.vrf)
-    const table = best.get(name) ?? best.set(name, { actions: new Map(), rows: new Map() }).get(name)!
-    const rival = table.rows.get(prefix.id)
-    if (rival && !isPreferred(row, rival)) continue
-    table.rows.set(prefix.id, row)
-    table.actions.set(prefix.id, action)
+    const list = lists.get(name) ?? lists.set(name, { rows: [], ids: [], actions: [] }).get(name)!
+    list.rows.push(row)
+    list.ids.push(prefix.id)
+    list.actions.push(action)
   }
-  return new Map([...best].map(([name, { actions }]) => [name, actions]))
+  return new Map([...lists].map(([name, list]) => [name, buildIndex(list)]))
 }
 
 /** Among routes for one prefix, a local address wins, and then the lowest metric. */
@@ -227,13 +226,21 @@ const isPreferred = (row: Row, rival: Row) =>
     ? String(row.type) > String(rival.type)
     : rankRoute(row) < rankRoute(rival)
 
-function buildIndex(actions: ReadonlyMap<number, number>): ActionIndex {
-  let size = 0
-  for (const id of actions.keys()) size = Math.max(size, id + 1)
-  if (actions.size < size * MIN_ARRAY_DENSITY) return { ...EMPTY_INDEX, sparse: actions }
-  const dense = new Uint32Array(size)
-  actions.forEach((action, id) => {
-    dense[id] = action
-  })
-  return { dense, sparse: undefined }
+/** Keeps, for each prefix, the action that the kernel uses. */
+function buildIndex({ rows, ids, actions }: RouteList): ActionIndex {
+  const findMax = (numbers: readonly number[]) => numbers.reduce((max, one) => Math.max(max, one), 0)
+  const size = findMax(ids) + 1
+  const isDense = ids.length >= size * MIN_ARRAY_DENSITY
+  // At first, both hold the position of the best route in the lists, plus one.
+  const dense = isDense ? new Uint32Array(size) : EMPTY_INDEX.dense
+  const index = { dense, sparse: isDense ? undefined : new Map<number, number>() }
+  for (let i = 0; i < ids.length; i++) {
+    const rival = findNumber(index, ids[i]!)
+    if (rival > 0 && !isPreferred(rows[i]!, rows[rival - 1]!)) continue
+    if (index.sparse) index.sparse.set(ids[i]!, i + 1)
+    else dense[ids[i]!] = i + 1
+  }
+  for (const [id, position] of index.sparse ?? []) index.sparse!.set(id, actions[position - 1]!)
+  for (let id = 0; id < dense.length; id++) if (dense[id]! > 0) dense[id] = actions[dense[id]! - 1]!
+  return isDense && findMax(actions) < 2 ** 16 ? { ...index, dense: new Uint16Array(dense) } : index
 }

@@ -1,7 +1,7 @@
 import type { Row } from '../../tables/core/table.ts'
 import { toListItems } from '../../tables/core/table.ts'
 import { type Nexthop, parseNexthop } from '../../tables/l3/route.ts'
-import { type IpPrefix, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
+import { formatIp, type IpPrefix, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
 
 /** What a route does with a packet. Routes that do the same share one object. */
 export interface RouteAction {
@@ -35,6 +35,7 @@ export class RouteRegistry {
   private readonly byText = new Map<string, RoutePrefix | undefined>()
   /** One prefix of each IP version and length, with all such prefixes by network address. */
   private readonly byLength = new Map<string, { sample: IpPrefix; networks: Map<bigint, RoutePrefix> }>()
+  /** By canonical address. */
   private readonly covering = new Map<string, readonly RoutePrefix[]>()
   /** All nodes are queried for the same address in a row. */
   private last: { readonly ip: string; readonly prefixes: readonly RoutePrefix[] } | undefined
@@ -83,7 +84,9 @@ export class RouteRegistry {
       this.prefixes.push(prefix)
     }
     this.byLength.set(key, group)
-    this.covering.clear()
+    // The host routes of workloads come and go all the time, and each covers one address.
+    if (prefix.isHost) this.covering.delete(formatIp(prefix))
+    else this.covering.clear()
     this.last = undefined
     return group.networks.get(network)!
   }
@@ -100,7 +103,7 @@ export class RouteRegistry {
       address?.version === version ? (networks.get(toNetworkAddress({ ...address, length })) ?? []) : [],
     )
     found.sort((a, b) => b.length - a.length)
-    this.covering.set(ip, found)
+    if (!address || formatIp(address) === ip) this.covering.set(ip, found)
     return found
   }
 }

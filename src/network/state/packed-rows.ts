@@ -7,6 +7,7 @@ const [POINTER_BYTES, HEADER_BYTES, ROW_BYTES] = [8, 32, 120]
 /** These limits bound the pool to about 30 MB. */
 const MAX_POOLED_VALUES = 100_000
 const MAX_POOLED_CHARS = 100
+const [MAX_DICTIONARY_VALUES, DICTIONARY_ENTRY_BYTES] = [2 ** 16, 48]
 /** Short lists gain little from pooling. Huge ones are not lists of VTEPs, and would flush the pool. */
 const isWorthPooling = ({ length }: readonly string[]) => length >= 8 && length <= 5000
 
@@ -29,6 +30,7 @@ export class RowPacker {
   private readonly lists = new Map<string, readonly string[]>()
   /** The parser of routes returns one list for equal texts. */
   private readonly listsByIdentity = new Map<readonly string[], readonly string[]>()
+  private dictionary: Dictionary = { values: [], numbers: new Map() }
   /** The size of the values that were not shared, since the start of the current page. */
   private bytes = 0
 
@@ -57,14 +59,38 @@ export class RowPacker {
   }
 
   /** Stores the table's fields as dictionary-encoded columns: about 15 bytes per row instead of 300. */
-  pack({ fields }: Table, hostname: string, rows: readonly StoredRow[]): HeldRows {
+  pack({ fields, index }: Table, hostname: string, rows: readonly StoredRow[]): HeldRows {
     this.bytes = 0
     const columns = [
       this.packColumn(rows, ({ agentTime }) => agentTime),
       this.packColumn(rows, ({ serverTime }) => serverTime),
-      ...fields.map((field) => this.packColumn(rows, ({ row }) => row[field])),
+      ...fields.map((field) =>
+        field === index?.field && rows.length <= MAX_DICTIONARY_VALUES
+          ? this.packSharedColumn(rows, field)
+          : this.packColumn(rows, ({ row }) => row[field]),
+      ),
     ]
     return new PackedRows(hostname, fields, columns, rows.length, this.bytes)
+  }
+
+  /** For the field that differs in every row of a host, but whose values all hosts have. */
+  private packSharedColumn(rows: readonly StoredRow[], field: string): Column {
+    if (this.dictionary.values.length + rows.length > MAX_DICTIONARY_VALUES)
+      this.dictionary = { values: [], numbers: new Map() }
+    const { values, numbers } = this.dictionary
+    const indexes = new Uint16Array(rows.length)
+    for (let i = 0; i < rows.length; i++) {
+      const cell = rows[i]!.row[field]
+      let number = numbers.get(cell)
+      if (number === undefined) {
+        number = values.push(cell) - 1
+        numbers.set(cell, number)
+        this.bytes += measure(cell) + DICTIONARY_ENTRY_BYTES
+      }
+      indexes[i] = number
+    }
+    this.bytes += ROW_BYTES + indexes.byteLength
+    return { values, indexes, numbers }
   }
 
   private packColumn(rows: readonly StoredRow[], getCell: (stored: StoredRow) => Cell): Column {
@@ -152,10 +178,18 @@ function measure(value: Cell): number {
   return value.reduce((bytes: number, item: string) => bytes + POINTER_BYTES + measure(item), HEADER_BYTES)
 }
 
+/** The values of a column that several pages share. It only grows. */
+interface Dictionary {
+  readonly values: Cell[]
+  readonly numbers: Map<Cell, number>
+}
+
 interface Column {
   readonly values: readonly Cell[]
   /** Per row, the index of its value. Undefined if all rows have one value, or each has its own. */
   readonly indexes: Uint8Array | Uint16Array | Uint32Array | undefined
+  /** The index of each value, if they are those of a `Dictionary`. */
+  readonly numbers?: ReadonlyMap<Cell, number>
 }
 
 /** A class rather than a closure, which would keep the original rows alive. */
@@ -176,8 +210,8 @@ class PackedRows implements HeldRows {
   }
 
   findRows(field: string, value: string): StoredRow[] {
-    const { values, indexes } = this.columns[this.fields.indexOf(field) + 2]!
-    const index = values.indexOf(value)
+    const { values, indexes, numbers } = this.columns[this.fields.indexOf(field) + 2]!
+    const index = numbers ? (numbers.get(value) ?? -1) : values.indexOf(value)
     if (index < 0) return []
     if (!indexes) return values.length === 1 ? this.toRows() : [this.unpack(index)]
     const rows: StoredRow[] = []

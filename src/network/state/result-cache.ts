@@ -3,18 +3,19 @@ import { tables } from '../../tables/index.ts'
 import { ChangeTracker } from './change-tracker.ts'
 import type { NetworkState } from './network-state.ts'
 
-interface CachedResult {
-  readonly value: unknown
-  readonly revision: number
-  /** The hosts whose tables it read; undefined if it shares work with the other hosts. */
-  readonly hosts: readonly string[] | undefined
-}
-
+/** The arrays are indexed by host number, because there is one result per test and host. */
 interface CachedComputation {
   /** All tables that any of its results has read. */
   readonly tables: Set<Table>
-  readonly results: Map<string, CachedResult>
+  /** The results are valid as of this revision. */
+  revision: number
+  readonly results: unknown[]
+  /** Of a local computation: the other hosts whose tables a result has read, if any. */
+  readonly peers: (readonly number[] | undefined)[]
 }
+
+/** Marks a result that has to be computed. A result itself may be undefined. */
+const OUTDATED = Symbol('outdated')
 
 /** Something that has a result for each host, such as a test. */
 interface Computation {
@@ -42,8 +43,9 @@ export class ResultCache {
   private computations = new WeakMap<Computation, CachedComputation>()
   private state: object | undefined
   private revision = 0
-  /** The revision of each table's last change, by host and on any host. */
-  private readonly changes = new Map<Table, { last: number; readonly byHost: Map<string, number> }>()
+  private toNumber = createNumbering()
+  /** The revision of each table's last change, by host number and on any host. */
+  private readonly changes = new Map<Table, { last: number; readonly byHost: Map<number, number> }>()
 
   /** Returns `compute` with a cache. A result that reads a large table or the time is not kept. */
   createReader<T>(
@@ -53,19 +55,22 @@ export class ResultCache {
   ): (hostname: string) => T {
     this.followChanges(snapshot)
     const { needs, isLocal } = computation
-    const cached = this.computations.get(computation) ?? { tables: new Set(needs), results: new Map() }
+    const cached = this.computations.get(computation) ?? {
+      ...{ tables: new Set(needs), revision: this.revision },
+      ...{ results: [], peers: [] },
+    }
     this.computations.set(computation, cached)
+    this.dropOutdated(cached, isLocal === true)
+    const [{ results, peers }, { toNumber }] = [cached, this]
     for (const table of cached.tables) snapshot.noteRead(table, '')
     let isVolatile = false
-    return (hostname) => {
-      const known = cached.results.get(hostname)
-      if (known && this.isValid(known, cached.tables)) return known.value
-      const hosts = isLocal ? new Set([hostname]) : undefined
+    const evaluate = (hostname: string, number: number) => {
+      const others = new Set<number>()
       isVolatile &&= !isLocal
       const observer = {
-        onRead(table: Table, host: string) {
+        onRead: (table: Table, host: string) => {
           cached.tables.add(table)
-          hosts?.add(host)
+          if (isLocal && host !== hostname) others.add(toNumber(host))
           isVolatile ||= table.isLarge === true
         },
         onClock() {
@@ -73,9 +78,16 @@ export class ResultCache {
         },
       }
       const value = snapshot.observe(observer, () => compute(hostname))
-      if (isVolatile) cached.results.delete(hostname)
-      else cached.results.set(hostname, { value, revision: this.revision, hosts: hosts && [...hosts] })
+      while (results.length <= number) peers[results.push(OUTDATED) - 1] = undefined
+      // A computation that has read no table depends on the agents alone.
+      results[number] = isVolatile || cached.tables.size === 0 ? OUTDATED : value
+      peers[number] = others.size > 0 ? [...others] : undefined
       return value
+    }
+    return (hostname) => {
+      const number = toNumber(hostname)
+      const known = number < results.length ? results[number] : OUTDATED
+      return known === OUTDATED ? evaluate(hostname, number) : (known as T)
     }
   }
 
@@ -87,21 +99,31 @@ export class ResultCache {
     if (!changes) {
       this.computations = new WeakMap()
       this.changes.clear()
+      this.toNumber = createNumbering()
     }
     for (const [hostname, changed] of changes ?? [])
       for (const table of changed) {
-        const byHost = this.changes.get(table)?.byHost ?? new Map<string, number>()
-        this.changes.set(table, { last: this.revision, byHost: byHost.set(hostname, this.revision) })
+        const byHost = this.changes.get(table)?.byHost ?? new Map<number, number>()
+        byHost.set(this.toNumber(hostname), this.revision)
+        this.changes.set(table, { last: this.revision, byHost })
       }
   }
 
-  private isValid({ revision, hosts }: CachedResult, read: ReadonlySet<Table>): boolean {
-    for (const table of read) {
-      const change = this.changes.get(table)
-      if (!change || change.last <= revision) continue
-      if (!hosts || hosts.some((host) => (change.byHost.get(host) ?? 0) > revision)) return false
-    }
-    // A computation that has read no table depends on the agents alone.
-    return read.size > 0
+  private dropOutdated(cached: CachedComputation, isLocal: boolean): void {
+    const { tables, revision, results, peers } = cached
+    cached.revision = this.revision
+    const changes = [...tables].flatMap((table) => this.changes.get(table) ?? [])
+    if (changes.every(({ last }) => last <= revision)) return
+    const changed = new Set<number>()
+    for (const { byHost } of changes)
+      for (const [number, changedAt] of byHost) if (changedAt > revision) changed.add(number)
+    const isChanged = (number: number) => changed.has(number)
+    for (let number = 0; number < results.length; number++)
+      if (!isLocal || isChanged(number) || peers[number]?.some(isChanged)) results[number] = OUTDATED
   }
+}
+
+function createNumbering(): (hostname: string) => number {
+  const numbers = new Map<string, number>()
+  return (hostname) => numbers.get(hostname) ?? numbers.set(hostname, numbers.size).size - 1
 }
