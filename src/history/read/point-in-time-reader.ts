@@ -13,10 +13,11 @@ import type {
 } from '../../contracts/queries/store-reader.ts'
 import type { ValidationStatus } from '../../contracts/settings/scheduled-validation.ts'
 import { parseAlertRows } from '../../store/read/alerts.ts'
+import { createLookupFilter } from '../../store/read/lookup-filter.ts'
 import { BoundedRowBuffer } from '../../store/read/row-buffer.ts'
 import { toRowPages } from '../../store/read/row-pages.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
-import { findTable, getTableTitle, queryableTableTitles } from '../../tables/index.ts'
+import { getTableTitle, queryableTableTitles } from '../../tables/index.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import {
   CLUSTER_STATUS_PSEUDO_HOST,
@@ -163,28 +164,6 @@ export class PointInTimeReader implements StoreReader {
 
   async statsEnd(): Promise<undefined> {
     return undefined
-  }
-}
-
-/** Hosts share most values, so a lookup classifies each once. This bounds its cache. */
-const MAX_CLASSIFIED_VALUES = 100_000
-
-/** Selects the keys with one of the values, and those whose value is not canonical and so may be equal. */
-function createLookupFilter(name: string, lookup: readonly string[]): RowKeyFilter | undefined {
-  const table = findTable(name)
-  if (!table?.index) return undefined
-  const { keys, index } = table
-  const position = keys.indexOf(index.field)
-  const wanted = new Set(lookup)
-  const rejected = new Set<string>()
-  return (key) => {
-    const parts = key.split(' ')
-    const value = parts[position]!
-    if (parts.length !== keys.length || wanted.has(value)) return true
-    if (rejected.has(value)) return false
-    if (index.classify(value) === undefined) return true
-    if (rejected.size < MAX_CLASSIFIED_VALUES) rejected.add(value)
-    return false
   }
 }
 

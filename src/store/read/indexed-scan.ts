@@ -1,36 +1,43 @@
 import type { ScanOptions } from '../../contracts/queries/store-reader.ts'
-import type { IndexedTable } from '../../tables/core/table.ts'
+import { copyText, memoizeText } from '../../text/text-cache.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
-import type { KeyIndex } from './key-index.ts'
+import type { IndexSource } from './key-index.ts'
+import { createLookupFilter } from './lookup-filter.ts'
 import { fetchRows, type StoredPage, scanTables } from './table-scan.ts'
-import { hashValue } from './value-set.ts'
 
-/** Reads a table host by host: by key where the host has an index, and whole where it has none. */
+/**
+ * Reads a table host by host: through the index where the host has one, by its list of keys where a lookup
+ * does not wait for the index, and otherwise whole.
+ */
 export async function* scanWithIndex(
   handle: StoreHandle,
-  keyIndex: KeyIndex,
-  table: IndexedTable,
+  index: IndexSource,
+  table: string,
   hostnames: readonly string[],
-  { lookup, onGroup, isWanted }: ScanOptions,
+  { lookup, onGroup, isWanted, ignoresKeys }: ScanOptions,
 ): AsyncGenerator<StoredPage> {
-  const values = new Map(lookup?.map((value) => [value, hashValue(value)]))
-  const found = await keyIndex.read(handle, table, hostnames, (index) => ({
-    rowKeys: index.listKeys(values),
-    groups: lookup ? [] : index.listGroups(),
-  }))
-  for (const [hostname, { groups }] of found) for (const group of groups) onGroup?.(hostname, group)
-  // Neighboring hosts of the same sort share round trips.
+  const selection = await index.select(handle, { table, hostnames, lookup })
+  const mayHaveValue = lookup && memoizeText(createLookupFilter(table, lookup)!)
+  const toKind = (hostname: string) => typeof selection.get(hostname)
+  // Neighboring hosts of the same kind share round trips.
   for (let start = 0, end = 1; start < hostnames.length; end++) {
-    const isIndexed = found.has(hostnames[start]!)
-    if (end < hostnames.length && found.has(hostnames[end]!) === isIndexed) continue
-    const run = hostnames.slice(start, end).map((hostname) => ({
-      hostname,
-      table: table.name,
-      rowKeys: (found.get(hostname)?.rowKeys ?? []).filter(
-        (key) => isWanted?.(key, table.name, hostname) !== false,
-      ),
-    }))
-    yield* isIndexed ? fetchRows(handle, run) : scanTables(handle, run, isWanted)
+    if (end < hostnames.length && toKind(hostnames[end]!) === toKind(hostnames[start]!)) continue
+    const run = hostnames.slice(start, end).map((hostname) => {
+      const found = selection.get(hostname)
+      const { rowKeys = [], groups = [] } = typeof found === 'object' ? found : {}
+      for (const group of groups) onGroup?.(hostname, group)
+      return { hostname, table, rowKeys: rowKeys.filter((key) => isWanted?.(key, table, hostname) !== false) }
+    })
+    const first = selection.get(hostnames[start]!)
+    if (first === undefined) yield* scanTables(handle, run, isWanted, ignoresKeys)
+    else if (first !== 'deferred') yield* fetchRows(handle, run)
+    else {
+      const isListed: typeof isWanted = (key, ...place) =>
+        mayHaveValue!(key) && isWanted?.(key, ...place) !== false
+      // A listed key is a slice of a whole reply, which the caller would keep alive.
+      for await (const page of scanTables(handle, run, isListed, true))
+        yield { ...page, entries: page.entries.map(([key, stored]) => [copyText(key), stored]) }
+    }
     start = end
   }
 }

@@ -1,14 +1,18 @@
 import { type ChangeLogEntry, parseStoredRowText, splitPayloadLines } from '../../contracts/protocol/batch.ts'
+import type { RowGroup } from '../../contracts/queries/store-reader.ts'
 import type { IndexedTable } from '../../tables/core/table.ts'
 import { indexedTables } from '../../tables/index.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 import { scanHashPages } from '../client/paging.ts'
 import { LogFollower } from './log-follower.ts'
-import { TableIndex } from './table-index.ts'
+import { createCachingParser, type EntryParser, TableIndex } from './table-index.ts'
 import { runPipelined } from './table-scan.ts'
+import { hashValue } from './value-set.ts'
 
 /** A query indexes a table from this many rows. Smaller ones are read faster than they are indexed. */
 const MIN_QUERIED_ROWS = 100
+/** A lookup indexes about this many rows. Listing the keys of the other tables is ten times as fast. */
+const MAX_ROWS_INDEXED_PER_LOOKUP = 30_000
 /** Tables of this size are indexed before a query needs them. */
 const MIN_PREPARED_ROWS = 1000
 /** A table that changes during every attempt to verify its index is scanned instead. */
@@ -36,12 +40,33 @@ interface SizedIndexedTable {
   readonly rows: number
 }
 
+/** What to find in one table: the rows with these canonical values or, without any, the groups. */
+export interface IndexRequest {
+  readonly table: string
+  readonly hostnames: readonly string[]
+  readonly lookup: readonly string[] | undefined
+}
+
+/**
+ * By hostname: the keys of the rows to read, and the groups of the others. A `deferred` table has yet to be
+ * indexed. One that is missing needs a scan.
+ */
+export type IndexSelection = ReadonlyMap<
+  string,
+  { readonly rowKeys: readonly string[]; readonly groups: readonly RowGroup[] } | 'deferred'
+>
+
+/** The index, or in a worker thread its proxy. */
+export interface IndexSource {
+  select(handle: StoreHandle, request: IndexRequest): Promise<IndexSelection>
+}
+
 /**
  * Keeps the indexes of the large tables in netqd's memory, so that they add nothing to the store or to
  * writes. Each is built by one scan and then follows the change log. A query first reads the log to its end
  * and compares each index with the row count in Redis, so an index is never staler than a scan.
  */
-export class KeyIndex {
+export class KeyIndex implements IndexSource {
   private readonly minQueriedRows: number
   /** By table name, then by hostname. */
   private readonly entries = new Map(indexedTables.map(({ name }) => [name, new Map<string, IndexEntry>()]))
@@ -49,23 +74,29 @@ export class KeyIndex {
   private lastRead: Promise<unknown> = Promise.resolve()
   private unprepared: SizedIndexedTable[] = []
   private previousRowCount = 0
+  /** Shared by the builds of one table. The background work drops it when it has nothing to build. */
+  private parser: (EntryParser & { readonly table: IndexedTable }) | undefined
 
   constructor(minQueriedRows = MIN_QUERIED_ROWS) {
     this.minQueriedRows = minQueriedRows
   }
 
-  /** Calls `read` with the current index of each host. Hosts that are missing from the result need a scan. */
-  async read<T>(
+  async select(
     handle: StoreHandle,
-    table: IndexedTable,
-    hostnames: readonly string[],
-    read: (index: TableIndex) => T,
-  ): Promise<Map<string, T>> {
-    const entries = this.entries.get(table.name)!
+    { table: name, hostnames, lookup }: IndexRequest,
+  ): Promise<IndexSelection> {
+    const [table, entries] = [indexedTables.find((one) => one.name === name)!, this.entries.get(name)!]
+    const results = new Map<string, NonNullable<ReturnType<IndexSelection['get']>>>()
     await this.catchUp(handle)
-    for (const sized of await countRows(handle, table, hostnames))
-      if (entries.has(sized.hostname) || sized.rows >= this.minQueriedRows) await this.build(handle, sized)
-    const results = new Map<string, T>()
+    let allowedRows = lookup ? MAX_ROWS_INDEXED_PER_LOOKUP : Infinity
+    for (const sized of await countRows(handle, table, hostnames)) {
+      const isNew = !entries.has(sized.hostname)
+      if (isNew && sized.rows < this.minQueriedRows) continue
+      if (isNew && allowedRows <= 0) results.set(sized.hostname, 'deferred')
+      else await this.build(handle, sized)
+      if (isNew) allowedRows -= sized.rows
+    }
+    const values = new Map(lookup?.map((value) => [value, hashValue(value)]))
     for (let attempt = 0; attempt < VERIFY_ATTEMPTS; attempt++) {
       const isPending = (hostname: string) => !results.has(hostname) && entries.get(hostname)?.index.isUsable
       const pending = hostnames.filter(isPending)
@@ -77,8 +108,9 @@ export class KeyIndex {
       for (const [i, { hostname, rows }] of counts.entries()) {
         const { index } = before[i]!
         if (entries.get(hostname) !== before[i] || index.version !== versions[i] || !index.isUsable) continue
-        if (index.size === rows) results.set(hostname, read(index))
-        else entries.delete(hostname)
+        if (index.size !== rows) entries.delete(hostname)
+        else
+          results.set(hostname, { rowKeys: index.listKeys(values), groups: lookup ? [] : index.listGroups() })
       }
     }
     return results
@@ -92,6 +124,7 @@ export class KeyIndex {
     if (isCurrent && this.unprepared.length === 0) this.unprepared = await this.listUnprepared(handle)
     while (isCurrent && this.unprepared.length > 0 && performance.now() < deadline)
       await this.build(handle, this.unprepared.shift()!)
+    if (this.unprepared.length === 0) this.parser = undefined
     const pauseMs = IDLE_TO_WORK_RATIO * (performance.now() - startedAt)
     return isCurrent && this.unprepared.length === 0 ? Math.max(pauseMs, MAINTENANCE_INTERVAL_MS) : pauseMs
   }
@@ -120,12 +153,14 @@ export class KeyIndex {
     const existing = entries.get(hostname)
     if (existing) return existing.built
     const [index, changedKeys] = [new TableIndex(table, rows), new Set<string>()]
+    if (this.parser?.table !== table) this.parser = { table, ...createCachingParser(table) }
+    const { parser } = this
     const scan = async () => {
       // The position in the log must precede the scan.
       await this.startFollower(handle)
       for await (const page of scanHashPages(handle.redis, handle.keys.state(table.name, hostname))) {
         for (const [key, text] of page)
-          if (!changedKeys.has(key)) index.put(key, parseStoredRowText(text).row)
+          if (!changedKeys.has(key)) index.put(key, parseStoredRowText(text).row, parser)
         if (!index.isUsable) break
       }
       // The scan may include changes that the follower has not read, and it would miss a resync undoing them.

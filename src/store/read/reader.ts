@@ -30,7 +30,7 @@ import type { LocalRedisConnection, StoreHandle } from '../client/local-connecti
 import { readValidationResults } from '../settings/read.ts'
 import { readAlertingStatus, readAlertNotifications, readAlerts } from './alerts.ts'
 import { scanWithIndex } from './indexed-scan.ts'
-import type { KeyIndex } from './key-index.ts'
+import type { IndexSource } from './key-index.ts'
 import { assignLabelsCached, readStoredLabels } from './labels.ts'
 import { readAssignments } from './pollers.ts'
 import { BoundedRowBuffer } from './row-buffer.ts'
@@ -50,11 +50,11 @@ const MAX_NOTIFICATIONS = 1000
  */
 export class LocalStoreReader implements StoreReader {
   private readonly connection: Pick<LocalRedisConnection, 'get'>
-  private readonly keyIndex: KeyIndex | undefined
+  private readonly keyIndex: IndexSource | undefined
   private handle: Promise<StoreHandle> | undefined
 
   /** Without an index, lookups and counts scan. */
-  constructor(connection: Pick<LocalRedisConnection, 'get'>, keyIndex?: KeyIndex) {
+  constructor(connection: Pick<LocalRedisConnection, 'get'>, keyIndex?: IndexSource) {
     this.connection = connection
     this.keyIndex = keyIndex
   }
@@ -123,7 +123,7 @@ export class LocalStoreReader implements StoreReader {
     const indexed = isIndexable && indexedTables.find(({ name }) => name === tables[0])
     const pages =
       indexed && this.keyIndex
-        ? scanWithIndex(handle, this.keyIndex, indexed, hostnames, options)
+        ? scanWithIndex(handle, this.keyIndex, indexed.name, hostnames, options)
         : scanTables(handle, listLocations(tables, hostnames), isWanted, options.ignoresKeys)
     const getParser = createRowParsers()
     for await (const { hostname, table, entries } of pages)
@@ -230,7 +230,9 @@ function parseAgentRecord(hostname: string, hash: Record<string, string>): Agent
   const unreadable = parseUnreadableTables(reported.unreadable)
   const leftOut = Object.entries(reported.leftOut ?? {}).filter(([, rows]) => Number.isSafeInteger(rows))
   const { unacknowledgedBatches } = reported
-  const unreachableServers = nameListSchema.safeParse(reported.unreachableServers).data
+  const unreachableServers = reported.unreachableServers
+    ? nameListSchema.safeParse(reported.unreachableServers).data
+    : undefined
   const labels = parseReportedLabels(reported.labels)
   const info: AgentReportedInfo = {
     version: typeof reported.version === 'string' ? reported.version : '',
@@ -291,7 +293,8 @@ function parseDeviceInfo(
 
 /** Parses `<code> <limit> <since> <last>`, as written by lua/limits.lua. */
 function parseQuotaState(text: string | undefined): Pick<AgentRecord, 'limited'> {
-  const [code = '', limit, since, last] = text?.split(' ') ?? []
+  if (text === undefined) return {}
+  const [code = '', limit, since, last] = text.split(' ')
   const limitation = parseQuotaReason(code, Number(limit))
   return limitation ? { limited: { limitation, since: Number(since), last: Number(last) } } : {}
 }

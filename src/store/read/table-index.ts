@@ -1,6 +1,7 @@
 import type { RowGroup } from '../../contracts/queries/store-reader.ts'
-import { getFieldType, type IndexedTable, type Row } from '../../tables/core/table.ts'
-import { copyText } from '../../text/text-cache.ts'
+import { type FieldValue, getFieldType, type IndexedTable, type Row } from '../../tables/core/table.ts'
+import { copyText, memoizeText } from '../../text/text-cache.ts'
+import { createRowParsers } from './row-cache.ts'
 import { parseRow } from './stored-row.ts'
 import { hashValue, type ValueHash, ValueSet } from './value-set.ts'
 
@@ -14,6 +15,40 @@ interface KeyGroup extends RowGroup {
   readonly before: string
   readonly after: string
   count: number
+}
+
+/** A key that a regular row can have. */
+interface RegularKey {
+  /** The values that the row's key fields must have. */
+  readonly values: readonly FieldValue[]
+  readonly hash: ValueHash
+  readonly groupName: string
+}
+
+export interface EntryParser {
+  parseKey(key: string): RegularKey | undefined
+  parseRow(json: string): Row | undefined
+}
+
+/** Returns a parser for the rows of many hosts, which mostly have the same keys. */
+export function createCachingParser(table: IndexedTable): EntryParser {
+  return {
+    parseKey: memoizeText((key) => parseKey(table, copyText(key))),
+    parseRow: createRowParsers()(table.name),
+  }
+}
+
+function parseKey(table: IndexedTable, key: string): RegularKey | undefined {
+  const { keys, index } = table
+  const [parts, position] = [key.split(' '), keys.indexOf(index.field)]
+  const kind = parts.length === keys.length && parts[position] ? index.classify(parts[position]) : undefined
+  if (kind === undefined) return undefined
+  // Each key text must stand for one value only: 10 but not "10", null but not "".
+  const values = parts.map((part, i) =>
+    part === '' ? null : getFieldType(table, keys[i]!) === 'text' ? part : Number(part),
+  )
+  if (values.some((value, i) => `${value ?? ''}` !== parts[i])) return undefined
+  return { values, hash: hashValue(parts[position]!), groupName: parts.with(position, kind).join(' ') }
 }
 
 /**
@@ -47,13 +82,13 @@ export class TableIndex {
     return this.values.size + this.irregular.size
   }
 
-  put(key: string, json: string): void {
+  put(key: string, json: string, parser?: EntryParser): void {
     // A key that is not valid UTF-8 cannot be sent back to Redis.
     if (json.length > MAX_ROW_CHARS || key.includes('\ufffd')) this.isUsable = false
     if (!this.isUsable) return
-    const parts = key.split(' ')
-    const row = parseRow(json)
-    const group = row && this.findGroup(parts, row)
+    const regular = parser ? parser.parseKey(key) : parseKey(this.table, key)
+    const row = regular && (parser?.parseRow ?? parseRow)(json)
+    const group = row && this.findGroup(key, regular, row)
     if (group === undefined) {
       this.delete(key)
       this.irregular.add(copyText(key))
@@ -62,7 +97,7 @@ export class TableIndex {
       return
     }
     if (this.irregular.size > 0) this.irregular.delete(key)
-    if (!this.values.add(hashValue(parts[this.position]!), group)) return
+    if (!this.values.add(regular!.hash, group)) return
     this.groups[group]!.count++
     this.version++
   }
@@ -95,29 +130,10 @@ export class TableIndex {
   }
 
   /** Returns undefined for an irregular row. */
-  private findGroup(parts: readonly string[], row: Row): number | undefined {
-    const { keys, index } = this.table
-    if (parts.length !== keys.length) return undefined
-    let name = ''
-    for (let i = 0; i < keys.length; i++) {
-      const [field, part] = [keys[i]!, parts[i]!]
-      const value = row[field]
-      const isText = typeof value === 'string'
-      // Each key text must stand for one value only: 10 but not "10", null but not "".
-      if (
-        part === ''
-          ? value !== null
-          : isText
-            ? value !== part
-            : typeof value !== 'number' || `${value}` !== part
-      )
-        return undefined
-      if (value !== null && isText !== (getFieldType(this.table, field) === 'text')) return undefined
-      const label = i !== this.position ? part : isText ? index.classify(value) : undefined
-      if (label === undefined) return undefined
-      name += `${label} `
-    }
-    return this.groupNumbers.get(name) ?? this.addGroup(copyText(name), parts, row)
+  private findGroup(key: string, { values, groupName }: RegularKey, row: Row): number | undefined {
+    const { keys } = this.table
+    for (let i = 0; i < keys.length; i++) if (row[keys[i]!] !== values[i]) return undefined
+    return this.groupNumbers.get(groupName) ?? this.addGroup(copyText(groupName), key.split(' '), row)
   }
 
   private addGroup(name: string, parts: readonly string[], row: Row): number | undefined {
