@@ -27,7 +27,7 @@ export interface SqlResult {
 }
 
 /** Sends rows of a view to the engine. Rejects if the engine has exited. */
-export type ViewRowSender = (view: string, rows: SqlRowBatch[1]) => Promise<void>
+export type ViewRowSender = (...batch: SqlRowBatch) => Promise<void>
 
 /**
  * Runs SQL in a short-lived, unprivileged child process. Rejects with an API error if the SQL is invalid or
@@ -85,10 +85,11 @@ export async function runSqlInSandbox(
     if (child.stdin.writableLength <= MAX_UNSENT_BYTES) await yieldToEventLoop()
     else await Promise.race([once(child.stdin, 'drain').catch(() => closed), closed])
   }
-  const sendBatch: ViewRowSender = async (view, rows) => {
+  const sendBatch: ViewRowSender = async (...batch) => {
+    const [view, rows] = batch
     // The engine's last message, or its exit status, says why it stopped early.
     while (child.exitCode !== null || child.signalCode !== null) await receive()
-    const text = `${JSON.stringify([view, rows] satisfies SqlRowBatch)}\n`
+    const text = `${JSON.stringify(batch)}\n`
     if (text.length <= MAX_BATCH_CHARS || rows.length === 1) return send(text)
     await sendInBatches(
       view,
@@ -103,7 +104,9 @@ export async function runSqlInSandbox(
   try {
     await send(`${JSON.stringify(query)}\n`)
     const { reads = {}, compares = false } = await receive()
-    await load(reads, (view, rows) => sendInBatches(view, rows, ROWS_PER_BATCH))
+    await load(reads, (view, rows, copies) =>
+      copies === undefined ? sendInBatches(view, rows, ROWS_PER_BATCH) : sendBatch(view, rows, copies),
+    )
     await send('\n')
     const { columns = [], declared = [] } = await receive()
     const rows: (readonly SqlValue[])[] = []

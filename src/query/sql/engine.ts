@@ -26,8 +26,8 @@ export interface SqlEngineMessage {
   readonly lacks?: 'memory' | 'rights'
 }
 
-/** Rows of one view, with the requested fields in order. */
-export type SqlRowBatch = readonly [view: string, rows: readonly (readonly unknown[])[]]
+/** Rows of one view, with the requested fields in order. With `copies`, one row stands for that many. */
+export type SqlRowBatch = readonly [view: string, rows: readonly (readonly unknown[])[], copies?: number]
 
 const MAX_RESULT_CHARS = 32 * 2 ** 20
 const TARGET_LINE_CHARS = 2 ** 16
@@ -122,19 +122,28 @@ class SqlEngine {
    */
   load(line: string): void {
     const name = line.slice(2, line.indexOf('"', 2))
-    let insert = this.inserts.get(name)
-    if (!insert) {
-      const fields = this.reads[name]!
-      const values = fields.map((_, i) => `value ->> ${i}`)
-      this.isInternalStatement = true
-      insert = this.database.prepare(
-        `insert into "${name}" (${fields.map((field) => `"${field}"`).join(', ')})
-           select ${values.join(', ')} from jsonb_each(?, '$[1]')`,
+    const copies = line.endsWith(']]') ? undefined : Number(line.slice(line.lastIndexOf(',') + 1, -1))
+    if (copies === undefined) this.getInsert(name, (i) => `value ->> ${i}`, "jsonb_each(?, '$[1]')").run(line)
+    // The values are constants here, which SQLite extracts once. It counts fastest through an array.
+    else
+      this.getInsert(name, (i) => `?1 ->> '$[1][0][${i}]'`, 'jsonb_each(?2)').run(
+        line,
+        `[${'0,'.repeat(copies - 1)}0]`,
       )
-      this.isInternalStatement = false
-      this.inserts.set(name, insert)
-    }
-    insert.run(line)
+  }
+
+  private getInsert(name: string, toValue: (position: number) => string, source: string): StatementSync {
+    const known = this.inserts.get(name + source)
+    if (known) return known
+    const fields = this.reads[name]!
+    this.isInternalStatement = true
+    const insert = this.database.prepare(
+      `insert into "${name}" (${fields.map((field) => `"${field}"`).join(', ')})
+         select ${fields.map((_, i) => toValue(i)).join(', ')} from ${source}`,
+    )
+    this.isInternalStatement = false
+    this.inserts.set(name + source, insert)
+    return insert
   }
 
   /**

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { type Alert, involvesHost } from '../../contracts/alerts/alert.ts'
 import { listAgentLabels } from '../../contracts/labels/node-labels.ts'
 import type { QueryWarning } from '../../contracts/messages/query-warnings.ts'
-import type { AgentRecord, StoreHealth } from '../../contracts/queries/store-reader.ts'
+import type { AgentRecord, RowGroup, StoreHealth } from '../../contracts/queries/store-reader.ts'
 import { forEachTransition } from '../../history/read/change-scan.ts'
 import { parseTransition } from '../../history/read/parsed-change.ts'
 import { evaluateLiveness, getLastContact, isPolled } from '../../network/state/agent-liveness.ts'
@@ -123,10 +123,24 @@ export class SqlViewLoader {
     sendRows: ViewRowSender,
   ): Promise<void> {
     const project = createRowProjector(fields)
-    const options = { isWanted: isKeyWanted, onMissing: this.missing.record, ignoresKeys: true } as const
-    const pages = this.sources.store.scan([table!.name], hostnames.filter(isHostWanted), options)
-    for await (const { rows } of pages)
+    const groups: (readonly [hostname: string, group: RowGroup])[] = []
+    const sendGroups = async () => {
+      for (const [hostname, { sample: row, count }] of groups.splice(0))
+        if (isRowWanted(row))
+          await sendRows(name, [project({ hostname, row, agentTime: 0, serverTime: 0 })], count)
+    }
+    // The rows of a group of the index differ in nothing that such a query reads.
+    const isGrouped = (field: string) =>
+      field === 'hostname' || (table!.keys.includes(field) && field !== table!.index?.field)
+    const pages = this.sources.store.scan([table!.name], hostnames.filter(isHostWanted), {
+      ...{ isWanted: isKeyWanted, onMissing: this.missing.record, ignoresKeys: true },
+      ...(fields.every(isGrouped) && { onGroup: (...group) => void groups.push(group) }),
+    })
+    for await (const { rows } of pages) {
+      await sendGroups()
       await sendRows(name, rows.filter(({ row }) => isRowWanted(row)).map(project))
+    }
+    await sendGroups()
   }
 
   /** Streams changes one host and table at a time, because there can be very many. */

@@ -260,3 +260,44 @@ test('scans a table whose row count differs from its index, or that has too many
     )
   expect(await countRoutes('odd', index)).toBe(1401)
 })
+
+test('a first lookup finds its rows without waiting for every table to be indexed', async () => {
+  const hosts = Array.from({ length: 9 }, (_, i) => `cold${i}`)
+  const odd = { ...buildRoute(7, 'odd'), prefix: '10.0.7.9/24' }
+  for (const host of hosts) {
+    for (let i = 0; i < 4; i++) await push(host, putRoutes(1000 * i, 1000))
+    await push(host, [toPut('route', odd)])
+  }
+  const request = { question: 'ip-routes', hostname: 'cold*', args: { 'ip/prefixlen': '10.0.7.0/24' } }
+  const index = new KeyIndex()
+  using hscan = vi.spyOn(handle.redis, 'hscan')
+  const found = await query(request, index)
+  expect(hscan.mock.calls.map(([key]) => key)).not.toContain(handle.keys.state('route', 'cold8'))
+  expect(found.route).toHaveLength(2 * hosts.length)
+  expect(found).toEqual(await query(request))
+})
+
+test('SQL counts from the index equal those of a scan, including invalid rows', async () => {
+  const red = Array.from({ length: 50 }, (_, i) => toPut('route', buildRoute(i, 'red')))
+  const misfiled = `P\troute\t${toKey('route', buildRoute(900))}\t${JSON.stringify(buildRoute(900, 'red'))}`
+  await push('sql1', [
+    ...putRoutes(0, 200),
+    ...red,
+    misfiled,
+    `P\troute\t${toKey('route', buildRoute(1))}\t{x}`,
+  ])
+  await push('sql2', putRoutes(0, 120))
+  const index = new KeyIndex()
+  const sql = 'select hostname, vrf, metric, count(*) as n from route group by 1, 2, 3 order by 1, 2'
+  const request = { question: 'query', hostname: 'sql*', args: { sql } }
+  await countRoutes('sql*', index)
+  const scans = await countScanCommands()
+  const counted = await query(request, index)
+  expect(await countScanCommands()).toBe(scans)
+  expect(counted.query).toEqual([
+    { hostname: 'sql1', vrf: 'default', metric: 20, n: 199 },
+    { hostname: 'sql1', vrf: 'red', metric: 20, n: 51 },
+    { hostname: 'sql2', vrf: 'default', metric: 20, n: 120 },
+  ])
+  expect(counted).toEqual(await query(request))
+})
