@@ -155,6 +155,12 @@ export class NetworkState {
     return NetworkState.fromTables(tables, agents, health, at, { memory, matches })
   }
 
+  /** Returns a copy that stays as it is while its model changes. It shares the rows. */
+  detach(): NetworkState {
+    const tables = new Map([...this.data.tables].map(([name, byHost]) => [name, new Map(byHost)]))
+    return new NetworkState({ ...this.data, tables })
+  }
+
   /** Returns a copy in which a large table has these rows. */
   withTable({ name }: Table, byHost: ReadonlyMap<string, HostTable>): NetworkState {
     return new NetworkState({ ...this.data, tables: new Map(this.data.tables).set(name, byHost) })

@@ -11,13 +11,13 @@ import { lldpTable } from '../../tables/link/lldp.ts'
 import { listBaselineWarnings } from '../../validation/checks/reachability.ts'
 import {
   type CheckResult,
-  evaluateCheck,
+  evaluateTests,
   isAdvisory,
   isCutShort,
   WHOLE_NETWORK,
 } from '../../validation/engine/evaluate.ts'
 import { SuppressionFilter } from '../../validation/engine/suppression.ts'
-import type { CheckDefinition } from '../../validation/engine/types.ts'
+import type { CheckDefinition, CheckTest } from '../../validation/engine/types.ts'
 import { AcceptedFailures } from '../../validation/monitor/accepted-failures.ts'
 import { buildNotProvidedWarnings, MissingRowTracker } from '../core/collection-warnings.ts'
 import {
@@ -44,7 +44,7 @@ export async function runChecks(
   sources: QueryDataSources,
   at: number,
 ): Promise<CheckRun> {
-  const { store, suppressions, servers } = sources
+  const { store, suppressions, servers, lease } = sources
   const needsServers = checks.some(isServerCheck)
   const extraWarnings: QueryWarning[] = []
   const [agents, health, suppressed, members, view] = await Promise.all([
@@ -80,31 +80,46 @@ export async function runChecks(
   const onMalformed = (hostname: string) => missing.record(hostname, 'no-row')
   const model = (await sources.model?.()) ?? new NetworkModel()
   const large = tables.filter(({ isLarge }) => isLarge)
+  const small = tables.filter(({ isLarge }) => !isLarge)
   let tableData =
     vrf === undefined
-      ? await model.takeSnapshot(
-          store,
-          tables.filter(({ isLarge }) => !isLarge),
-          { agents, health, at },
-          onMalformed,
-        )
+      ? await model.takeSnapshot(store, small, { agents, health, at }, onMalformed)
       : await NetworkState.load(tables, store, agents, health, at, {
           onMissing: missing.record,
           matches: matchesVrf,
         })
-  for (const selectRows of new Set(tests.map((test) => test.selectRows)))
+  for (const selectRows of new Set(tests.map((test) => test.selectRows))) {
     if (selectRows) tableData = await selectRows(tableData, model.createSelector(store, onMalformed))
-  // Whole large tables are too large to keep.
-  if (vrf === undefined && large.length > 0)
-    tableData = await tableData.loadMore([...new Set(large)], tableData.hostnames, store, {
-      onMissing: missing.record,
-    })
+    if (lease) tableData = tableData.detach()
+    await lease?.giveWay()
+  }
+  const loaded = new Map<unknown, unknown>()
+  const loadBesideModel = async () => {
+    // Whole large tables are too large to keep.
+    if (vrf === undefined && large.length > 0)
+      tableData = await tableData.loadMore([...new Set(large)], tableData.hostnames, store, {
+        onMissing: missing.record,
+      })
+    for (const [load, users] of Map.groupBy(tests, (test) => test.load))
+      if (load) loaded.set(load, await load(tableData, sources, users))
+  }
+  await (lease?.releaseDuring(loadBesideModel) ?? loadBesideModel())
   if (vrf !== undefined && vrfs.size > 0 && ![...vrfs].some(inVrf))
     extraWarnings.push(buildUnknownValueWarning('VRF', vrf, vrfs))
-  const loaded = new Map<unknown, unknown>()
-  for (const [load, users] of Map.groupBy(tests, (test) => test.load))
-    if (load) loaded.set(load, await load(tableData, sources, users))
   const snapshot = tableData.with({ loaded, ...(view && { servers: view }) })
+  let latest = { snapshot, interruptions: 0, selectRows: undefined as CheckTest['selectRows'] }
+  // After a poll, a test of paths takes the newer rows. Older ones would undo the update of the graph.
+  const prepareTest = async ({ selectRows }: CheckTest) => {
+    await lease?.giveWay()
+    if (!selectRows || !lease?.interruptions) return snapshot
+    const { interruptions } = lease
+    if (latest.interruptions !== interruptions || latest.selectRows !== selectRows) {
+      const newer = await model.takeSnapshot(store, small, { agents, health, at })
+      const selected = await selectRows(newer, model.createSelector(store))
+      latest = { snapshot: selected.detach().with({ loaded }), interruptions, selectRows }
+    }
+    return latest.snapshot
+  }
   const { hostnames, unknownHosts } = selectHosts(agents, params)
   const matches = createHostFilter(params)
   const nodes = [...hostnames, ...unknownHosts]
@@ -112,9 +127,10 @@ export async function runChecks(
   const matchingAgents = agents.filter(({ hostname }) => matches(hostname))
   const filters = checks.map(({ line }) => new SuppressionFilter(suppressed, toCheckName(line), at, snapshot))
   const accepted = new AcceptedFailures(members)
-  const results = checks.map((check, i) => {
+  const results: CheckResult[] = []
+  for (const [i, check] of checks.entries()) {
     const hosts = isServerCheck(check) ? addresses : [...nodes, ...listExtraNodes(check, params, snapshot)]
-    return evaluateCheck(
+    const steps = evaluateTests(
       check,
       snapshot,
       hosts,
@@ -122,7 +138,10 @@ export async function runChecks(
       filters[i]!.findSuppression,
       (failure) => accepted.listAlerts(toCheckName(check.line), failure)[0],
     )
-  })
+    let step = steps.next()
+    while (!step.done) step = steps.next(await prepareTest(step.value))
+    results.push(step.value)
+  }
   const nodeWarnings = [
     ...buildReplicaWarnings(health, at),
     ...buildUnknownHostWarnings(matchingAgents, params.hostname, health),
@@ -134,7 +153,9 @@ export async function runChecks(
     ...(checks.every(isServerCheck) ? [] : nodeWarnings),
     ...extraWarnings,
     ...checks.flatMap((check, i) => buildUncountedWarnings(check, results[i]!)),
-    ...(checks.length === 1 ? (checks[0]!.listWarnings?.(health, snapshot, results[0]!.failed) ?? []) : []),
+    ...(checks.length === 1
+      ? (checks[0]!.listWarnings?.(health, latest.snapshot, results[0]!.failed) ?? [])
+      : []),
     ...(checks.length > 1 && checks.some((check, i) => check.listLimits && isApplicable(check, results[i]!))
       ? listBaselineWarnings(Baseline.of(snapshot.baseline))
       : []),
@@ -146,7 +167,7 @@ export async function runChecks(
       : []),
     ...filters.flatMap((filter, i) => filter.buildWarnings(isUnscoped(params) ? results[i] : undefined)),
   ]
-  return { snapshot, results, warnings }
+  return { snapshot: latest.snapshot, results, warnings }
 }
 
 /** Keeps a verdict from being read as covering the items that were not evaluated, or do not count. */

@@ -19,6 +19,7 @@ import type { QuerySpec } from '../../tables/core/table.ts'
 import { formatTable } from '../../text/format/table.ts'
 import { createHostMatcher } from '../../text/net/hostname.ts'
 import type { CheckSources } from '../../validation/engine/sources.ts'
+import type { ModelLease } from '../../validation/monitor/model-turns.ts'
 import { toUnreadableTableJson } from './collection-warnings.ts'
 import type { ResultSchema } from './json-schema.ts'
 import type { ResultTable } from './result-table.ts'
@@ -70,6 +71,8 @@ export interface QueryDataSources extends CheckSources {
   servers(): Promise<ClusterView>
   /** Returns the model of the present. Only the queries of the thread that holds it have this. */
   model?(): Promise<NetworkModel>
+  /** Comes with `model`, which takes it. A query that holds it delays the checks behind alerts. */
+  readonly lease?: ModelLease
   /** The same object for all live queries of a thread. Handlers key the caches that they share by it. */
   readonly cacheKey?: object
 }

@@ -44,7 +44,6 @@ export class QueryDispatcher {
   private readonly runners: Readonly<Record<QueryQueueClass, QueryRunner>>
   /** A large scrape takes seconds, which no query should wait for. */
   private readonly scraper: QueryWorker
-  private lastModelQuery: Promise<unknown> = Promise.resolve()
 
   constructor(paths: InstallPaths, address: string | undefined, log: Logger) {
     const location = { paths, address }
@@ -92,11 +91,9 @@ export class QueryDispatcher {
   }
 
   private execute(query: TimestampedQuery, queryClass: QueryQueueClass): Promise<SerializedQueryResult> {
-    if (query.isHistorical || !usesLiveModel(query.request)) return this.runners[queryClass].execute(query)
-    // Each class has one slot, so a poll of the notifier waits for at most one query.
-    const result = this.lastModelQuery.then(() => this.runners.continuous.execute(query))
-    this.lastModelQuery = result.catch(() => {})
-    return result
+    // Each class has one slot, so the model's thread has at most one poll and one query, which take turns.
+    const isLive = !query.isHistorical && usesLiveModel(query.request)
+    return this.runners[isLive ? 'continuous' : queryClass].execute(query)
   }
 
   /** Returns the network's metrics as gzip, one scrape at a time. Rejects while the store is unavailable. */

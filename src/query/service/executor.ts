@@ -41,6 +41,7 @@ import { ensurePeriod } from '../../text/format/plurals-and-periods.ts'
 import { isSnapshotName } from '../../text/parse/time.ts'
 import { createChangeFeed } from '../../validation/monitor/change-feed.ts'
 import { LiveModel } from '../../validation/monitor/live-model.ts'
+import { ModelLease, ModelTurns } from '../../validation/monitor/model-turns.ts'
 import { CheckMonitor } from '../../validation/monitor/monitor.ts'
 import { executeBaselineEdit } from '../checks/baseline-handler.ts'
 import { executeContinuousQuery } from '../checks/continuous-query.ts'
@@ -74,6 +75,7 @@ export class QueryExecutor {
   private readonly historySocket: string
   private readonly keyIndex: KeyIndex | undefined
   private readonly liveModel = new LiveModel(createChangeFeed(() => this.redis.get()))
+  private readonly modelTurns = new ModelTurns()
   private readonly checkMonitor = new CheckMonitor(ALL_CHECKS, this.liveModel)
 
   constructor({ paths, address }: ServerPathsAndAddress, keyIndex?: KeyIndex) {
@@ -111,12 +113,14 @@ export class QueryExecutor {
     }
   }
 
-  private executeOnce(
+  private async executeOnce(
     { request, at, now, isHistorical }: TimestampedQuery,
     history: HistoryAccess,
   ): Promise<SerializedQueryResult> {
     const store = isHistorical ? history.openAt(at, now) : new LocalStoreReader(this.redis, this.keyIndex)
     const { statistics, servers } = this
+    const lease = new ModelLease(this.modelTurns)
+    const model = () => lease.take().then(() => this.liveModel.update())
     const sources: QueryDataSources = {
       store,
       history,
@@ -138,14 +142,23 @@ export class QueryExecutor {
         cacheKey: this,
         alertMembers: (selection) => this.read((handle) => readCheckMembers(handle, selection)),
       }),
-      ...(!isHistorical && hasLiveModel(request) && { model: () => this.liveModel.update() }),
+      ...(!isHistorical && hasLiveModel(request) && { model, lease }),
     }
-    if (request.question === CONTINUOUS_CHECKS_QUERY)
-      return executeContinuousQuery(this.checkMonitor, request, sources, Date.now())
-    if (request.question === EDIT_BASELINE_QUERY) return executeBaselineEdit(request, sources, Date.now())
-    // Starting a worker or retrying takes time. As of the dispatch time, the replica could seem ahead of this
-    // server's clock.
-    return executeQuery(request, sources, isHistorical ? at : Date.now())
+    try {
+      // A task takes its time and reads the agents only after a long poll has ended.
+      if (sources.lease) await lease.take()
+      if (request.question === CONTINUOUS_CHECKS_QUERY)
+        return await executeContinuousQuery(this.checkMonitor, request, sources, Date.now())
+      if (request.question === EDIT_BASELINE_QUERY)
+        return await executeBaselineEdit(request, sources, Date.now())
+      // Until it needs the model, a query leaves it to the polls.
+      lease.release()
+      // Starting a worker or retrying takes time. As of the dispatch time, the replica could seem ahead of
+      // this server's clock.
+      return await executeQuery(request, sources, isHistorical ? at : Date.now())
+    } finally {
+      lease.release()
+    }
   }
 
   /** Replaces snapshot names in the arguments with timestamps, so that handlers only deal with times. */

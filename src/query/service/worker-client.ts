@@ -1,4 +1,4 @@
-import { once } from 'node:events'
+import { on } from 'node:events'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import type { ReadableStream } from 'node:stream/web'
@@ -42,7 +42,9 @@ export class QueryWorker {
   private thread: Worker | undefined
   /** The results that the thread is still streaming. */
   private readonly streams = new Set<Readable>()
-  private isBusy = false
+  /** Aborts the tasks that are running, by ID. */
+  private readonly tasks = new Map<number, AbortController>()
+  private taskCount = 0
   private idleTimer: NodeJS.Timeout | undefined
   private closed = false
 
@@ -60,7 +62,7 @@ export class QueryWorker {
 
   /**
    * Rejects with an API error if the query is invalid or exceeds a limit. The worker has no queue of its own:
-   * the scheduler gives it one query at a time.
+   * the scheduler limits how many it gets at a time.
    */
   async execute(query: TimestampedQuery): Promise<SerializedQueryResult> {
     const { response, stream } = await this.run<WorkerQueryResult>(query)
@@ -78,13 +80,14 @@ export class QueryWorker {
   }
 
   private async run<T extends WorkerQueryResult | WorkerScrapeResult>(task: WorkerTask): Promise<T> {
-    if (this.isBusy) throw new UnexpectedError('the query worker received a query while busy')
     clearTimeout(this.idleTimer)
     this.thread ??= this.startThread()
-    this.thread.postMessage(task)
-    const reply = await this.waitForReply(this.thread)
+    const id = this.taskCount++
+    this.thread.postMessage({ ...task, id })
+    const reply = await this.waitForReply(this.thread, id)
+    clearTimeout(this.idleTimer)
     this.idleTimer = setTimeout(() => {
-      if (this.streams.size > 0) this.idleTimer?.refresh()
+      if (this.streams.size + this.tasks.size > 0) this.idleTimer?.refresh()
       else this.restartThread()
     }, this.limits.idleMs ?? IDLE_RESTART_MS).unref()
     if ('response' in reply || 'metrics' in reply) return reply as T
@@ -120,6 +123,7 @@ export class QueryWorker {
   private stopThread(): void {
     clearTimeout(this.idleTimer)
     this.failStreams()
+    for (const task of this.tasks.values()) task.abort(new Error('the query worker stopped'))
     void this.thread?.terminate()
     this.thread = undefined
   }
@@ -134,7 +138,8 @@ export class QueryWorker {
     })
     // A crash during a query fails that query. After one between queries, the next query starts a new thread.
     thread.on('error', (error) => {
-      if (!this.isBusy) this.log.error(`an idle query worker crashed: ${describeUnexpectedError(error)}`)
+      if (this.tasks.size === 0)
+        this.log.error(`an idle query worker crashed: ${describeUnexpectedError(error)}`)
     })
     thread.once('exit', () => {
       if (this.thread !== thread) return
@@ -144,7 +149,7 @@ export class QueryWorker {
     return thread
   }
 
-  private async waitForReply(thread: Worker): Promise<WorkerReply> {
+  private async waitForReply(thread: Worker, id: number): Promise<WorkerReply> {
     const { seconds, memory } = this.limits
     const controller = new AbortController()
     const abort = (limit: string) => controller.abort(new ApiError(apiErrors.create('takes-long', { limit })))
@@ -155,18 +160,20 @@ export class QueryWorker {
       const heap = await thread.getHeapStatistics().catch(() => undefined)
       if (heap && heap.used_heap_size > memory * 2 ** 20) abort(`${memory} MiB`)
     }, HEAP_POLL_INTERVAL_MS).unref()
-    this.isBusy = true
+    this.tasks.set(id, controller)
     try {
-      const [reply] = await once(thread, 'message', { signal: controller.signal })
-      return reply as WorkerReply
+      for await (const [reply] of on(thread, 'message', { signal: controller.signal }))
+        if (reply.id === id) return reply as WorkerReply
+      throw new UnexpectedError('the query worker stopped replying')
     } catch (error) {
-      this.restartThread()
+      this.tasks.delete(id)
+      if (this.thread === thread) this.restartThread()
       if (controller.signal.aborted) throw controller.signal.reason
       // Node reports a lack of memory or threads as ERR_WORKER_*. Anything else is an uncaught exception.
       if ((error as NodeJS.ErrnoException | null)?.code?.startsWith('ERR_WORKER_')) throw error
       throw new UnexpectedError('the query worker crashed', { cause: error })
     } finally {
-      this.isBusy = false
+      this.tasks.delete(id)
       clearTimeout(deadlineTimer)
       clearInterval(heapTimer)
     }

@@ -21,7 +21,7 @@ export interface WorkerScrapeResult {
   readonly metrics: Uint8Array
 }
 
-/** The worker's reply: a result, an API error, the message of an outage, or a bug with its stack. */
+/** A result, an API error, the message of an outage, or a bug with its stack. It is sent with the task's ID. */
 export type WorkerReply =
   | WorkerQueryResult
   | WorkerScrapeResult
@@ -45,8 +45,8 @@ export function serveWorkerQueries(port: MessagePort, location: ServerPathsAndAd
         : { outage: errorMessage(error) }
     }
   }
-  port.on('message', async (task: WorkerTask) => {
-    const reply = await handleTask(task)
+  port.on('message', async (task: WorkerTask & { readonly id: number }) => {
+    const reply = { ...(await handleTask(task)), id: task.id }
     // A transferred stream keeps its backpressure.
     port.postMessage(reply, 'stream' in reply ? [reply.stream!] : [])
     releaseGarbage('scrape' in task || hasLiveModel(task.request))

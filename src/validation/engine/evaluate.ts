@@ -88,18 +88,26 @@ export type TestSelector = (number: number) => boolean
 /** Returns the name of the suppression that covers a failure, if any. */
 export type SuppressionLookup = (failure: CheckFinding, test: number) => string | undefined
 
+/** Evaluates the selected tests of a check on the given hosts. */
+export function evaluateCheck(...args: Parameters<typeof evaluateTests>): CheckResult {
+  const steps = evaluateTests(...args)
+  let step = steps.next()
+  while (!step.done) step = steps.next()
+  return step.value
+}
+
 /**
- * Evaluates the selected tests of a check on the given hosts.
+ * Like `evaluateCheck`, but yields each test before it runs. The caller may pass it a newer snapshot.
  * @param findAcceptance returns the ID of the alert with which a failure was accepted, if any
  */
-export function evaluateCheck(
+export function* evaluateTests(
   check: CheckDefinition,
   snapshot: NetworkState,
   hostnames: readonly string[],
   isSelected: TestSelector,
   findSuppression: SuppressionLookup,
   findAcceptance?: (failure: CheckFinding) => string | undefined,
-): CheckResult {
+): Generator<CheckTest, CheckResult, NetworkState | undefined> {
   const failed: CheckFinding[] = []
   const suppressed: SuppressedFailure[] = []
   const accepted: AcceptedFailure[] = []
@@ -111,7 +119,7 @@ export function evaluateCheck(
     if (selected.length > 0 && selected.every(({ needs }) => !snapshot.provides(needs, hostname)))
       skippedHosts.add(hostname)
   let lacksInput = false
-  const tests = check.tests.map((test, number): TestResult => {
+  const evaluateTest = (test: CheckTest, number: number, snapshot: NetworkState): TestResult => {
     const counts = { judged: 0, failed: 0, unknown: 0 }
     if (!isSelected(number)) return { number, name: test.name, verdict: 'skipped', ...counts }
     const evaluateHost = createCachingEvaluator(test, snapshot, hostnames)
@@ -161,7 +169,10 @@ export function evaluateCheck(
     }
     const verdict = toVerdict(counts.judged, counts.failed, counts.unknown > 0)
     return { number, name: test.name, verdict, ...counts }
-  })
+  }
+  const tests: TestResult[] = []
+  for (const [number, test] of check.tests.entries())
+    tests.push(evaluateTest(test, number, (isSelected(number) ? yield test : undefined) ?? snapshot))
   const unknown = dedupeFindings(unknownByTest)
   const checkedByTest = tests.map(({ judged }) => judged)
   const checked = checkedByTest.reduce((sum, count) => sum + count, 0)

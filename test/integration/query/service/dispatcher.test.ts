@@ -6,7 +6,7 @@ import { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { expect, onTestFinished, test } from 'vitest'
 import { ensureSecrets, writeSecrets } from '../../../../src/config/secrets.ts'
-import { classifyQuery } from '../../../../src/contracts/queries/specs.ts'
+import { CONTINUOUS_CHECKS_QUERY, classifyQuery } from '../../../../src/contracts/queries/specs.ts'
 import { createLog } from '../../../../src/platform/log.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { encodeCursor } from '../../../../src/query/core/page-cursor.ts'
@@ -45,7 +45,7 @@ test('distinguishes an invalid check from a failed one, and reports that Redis i
   }
 })
 
-test('retries a query when Redis closes the connection, as it does on a role change', async () => {
+async function startDispatcher() {
   const store = await startStore()
   const root = mkdtempSync(join(tmpdir(), 'l-'))
   const paths = store.ownedBy(resolvePaths(root))
@@ -57,6 +57,27 @@ test('retries a query when Redis closes the connection, as it does on a role cha
     await store.stop()
     rmSync(root, { recursive: true })
   })
+  return { store, dispatcher }
+}
+
+test('answers a poll of the monitor before a check that arrived earlier', async () => {
+  const { dispatcher } = await startDispatcher()
+  const finished: string[] = []
+  const requests = [
+    { question: 'check-all', args: {} },
+    { question: CONTINUOUS_CHECKS_QUERY, args: { sequence: '0' } },
+  ]
+  await Promise.all(
+    requests.map(async (request) => {
+      const { status } = await dispatcher.show(request, classifyQuery(request))
+      finished.push(`${request.question} ${status}`)
+    }),
+  )
+  expect(finished).toEqual([`${CONTINUOUS_CHECKS_QUERY} 200`, 'check-all 200'])
+})
+
+test('retries a query when Redis closes the connection, as it does on a role change', async () => {
+  const { store, dispatcher } = await startDispatcher()
   const login = ['-s', store.admin.options.path!, '--user', ADMIN_USER, '--pass', 'none', '--no-auth-warning']
   const runQuery = async (question: string) =>
     text(

@@ -82,9 +82,9 @@ test.each([
   writeFileSync(
     program,
     `import { parentPort } from 'node:worker_threads'
-    parentPort.on('message', ({ request }) => {
+    parentPort.on('message', ({ request, id }) => {
       if (request.question === 'endless') ${work}
-      parentPort.postMessage({ response: 'another' })
+      parentPort.postMessage({ response: 'another', id })
     })`,
   )
   const worker = new QueryWorker(location, log, limits, program)
@@ -94,6 +94,31 @@ test.each([
   )
   limits.seconds = 200
   expect(await worker.execute(buildQuery('short'))).toBe('another')
+})
+
+test('a worker replies to a poll while a query runs, and fails every task when one exceeds a limit', async () => {
+  const program = join(location.paths.root, 'concurrent.mjs')
+  writeFileSync(
+    program,
+    `import { parentPort } from 'node:worker_threads'
+    let suspended
+    parentPort.on('message', ({ request: { question }, id }) => {
+      if (question === 'query') suspended = id
+      if (question === 'poll') for (const [response, task] of [['poll', id], ['query', suspended]])
+        parentPort.postMessage({ response, id: task })
+    })`,
+  )
+  const limits = { seconds: 200, memory: 1024 }
+  const worker = new QueryWorker(location, log, limits, program)
+  onTestFinished(() => worker.close())
+  const runBoth = () => Promise.all(['query', 'poll'].map((name) => worker.execute(buildQuery(name))))
+  expect(await runBoth()).toEqual(['query', 'poll'])
+  const bystander = expect(worker.execute(buildQuery('query'))).rejects.toThrow('the query worker stopped')
+  limits.seconds = 0.05
+  await expect(worker.execute(buildQuery('endless'))).rejects.toThrow(ApiError)
+  await bystander
+  limits.seconds = 200
+  expect(await runBoth()).toEqual(['query', 'poll'])
 })
 
 test('a bug in a handler keeps its stack across the thread boundary, and an outage stays an outage', async () => {
@@ -113,9 +138,9 @@ test('a crash fails the running query as a bug, or is logged if the worker was i
   writeFileSync(
     program,
     `import { parentPort } from 'node:worker_threads'
-    parentPort.on('message', ({ request }) => {
+    parentPort.on('message', ({ request, id }) => {
       if (request.question === 'crash') throw new Error('during a query')
-      parentPort.postMessage({ response: 'ok' })
+      parentPort.postMessage({ response: 'ok', id })
       setTimeout(() => { throw new Error('while idle') }, 200)
     })`,
   )

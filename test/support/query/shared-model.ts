@@ -1,0 +1,44 @@
+import type { ChangeLogEntry } from '../../../src/contracts/protocol/batch.ts'
+import { loadReachability } from '../../../src/query/checks/baseline-handler.ts'
+import type { QueryDataSources } from '../../../src/query/core/handler.ts'
+import { LiveModel } from '../../../src/validation/monitor/live-model.ts'
+import { ModelLease, ModelTurns } from '../../../src/validation/monitor/model-turns.ts'
+import type { FakeNetwork } from './fake-network.ts'
+import { NOW } from './fake-reader.ts'
+
+/** The live model of a fake network, with a fake change log. A query gives way after every step. */
+export class SharedModel {
+  private readonly network: FakeNetwork
+  private readonly entries: ChangeLogEntry[] = []
+  private readonly turns = new ModelTurns(0)
+  private readonly live = new LiveModel(async (onEntry) => {
+    for (const entry of this.entries.splice(0)) onEntry(entry)
+    return true
+  })
+
+  constructor(network: FakeNetwork) {
+    this.network = network
+  }
+
+  /** Runs a task as the executor does. */
+  async run<T>(task: (sources: QueryDataSources) => Promise<T>): Promise<T> {
+    const lease = new ModelLease(this.turns)
+    const model = () => lease.take().then(() => this.live.update())
+    const sources = { store: this.network.reader(), suppressions: async () => [], model, lease }
+    try {
+      return await task(sources as unknown as QueryDataSources)
+    } finally {
+      lease.release()
+    }
+  }
+
+  /** Stands for a poll of the monitor: it brings the model up to date with a table of these hosts. */
+  poll(table: string, ...hosts: string[]) {
+    for (const host of hosts) {
+      // The model reads a host's table again after a change with a key that it does not hold.
+      const text = `D\t${table}\tunknown`
+      this.entries.push({ id: '1-0', host, prev: 1, seq: 2, changed: NOW, text, resent: false, before: [] })
+    }
+    return this.run((sources) => loadReachability(sources, NOW))
+  }
+}
