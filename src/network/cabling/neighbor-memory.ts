@@ -2,8 +2,8 @@ import { lldpTable } from '../../tables/link/lldp.ts'
 import type { NetworkState } from '../state/network-state.ts'
 import type { PortRef } from './ports.ts'
 
-/** Bounds the memory for a host whose ports come and go, such as one that runs containers. */
-const MAX_PORTS_PER_HOST = 1024
+/** Bounds the former neighbors of a host whose ports come and go, such as one that runs containers. */
+const MAX_UNHEARD_PORTS = 1024
 
 export interface KnownNeighbor {
   readonly peerHostname: string
@@ -33,7 +33,7 @@ export class NeighborMemory {
     return this.byHost.get(hostname) ?? new Map()
   }
 
-  /** Returns the far end of a port's last cable. That end knows its own name best, if it has lost the port. */
+  /** Returns the far end of a port's last cable. An end that has lost the port knows its own name best. */
   findCable(port: PortRef, snapshot: NetworkState): PortRef | undefined {
     const known = this.getNeighbors(port.hostname).get(port.interface)
     if (!known) return undefined
@@ -52,9 +52,16 @@ export class NeighborMemory {
   remember(hostname: string, port: string, neighbor: KnownNeighbor): void {
     const ports = this.byHost.get(hostname) ?? new Map<string, KnownNeighbor>()
     this.byHost.set(hostname, ports)
-    ports.delete(port)
+    const isNew = !ports.delete(port)
     ports.set(port, neighbor)
-    if (ports.size > MAX_PORTS_PER_HOST) ports.delete(ports.keys().next().value!)
+    const heard = this.learned.get(hostname)?.ports
+    if (!isNew || ports.size <= MAX_UNHEARD_PORTS + (heard?.size ?? 0)) return
+    for (const [oldest, known] of ports) {
+      ports.delete(oldest)
+      if (!heard?.has(oldest)) return
+      // Moving it to the end keeps the next search short.
+      ports.set(oldest, known)
+    }
   }
 
   /** Adds a loss from the history, unless the port has had a neighbor since. */
@@ -73,20 +80,20 @@ export class NeighborMemory {
   private learn(snapshot: NetworkState, hostname: string): void {
     const [before, rows] = [this.learned.get(hostname), snapshot.identifyHeldRows(lldpTable, hostname)]
     if (before?.rows === rows) return
-    const ports = new Set<string>()
-    for (const { row } of snapshot.getLastKnownRows(lldpTable, hostname)) {
+    const neighbors = snapshot.getLastKnownRows(lldpTable, hostname)
+    const ports = new Set(neighbors.map(({ row }) => String(row.interface)))
+    this.learned.set(hostname, { rows, ports })
+    for (const port of before?.ports.difference(ports) ?? []) {
+      const neighbor = this.getNeighbors(hostname).get(port)
+      if (neighbor) this.remember(hostname, port, { ...neighbor, lostAt: snapshot.at })
+    }
+    for (const { row } of neighbors) {
       const port = String(row.interface)
       const { hostname: peer, interface: peerInterface } = snapshot.peers.identifyPeer(row, hostname)
-      ports.add(port)
       this.remember(hostname, port, { peerHostname: peer, peerInterface })
       // After a failover, the last rows of a dead switch are the only record of its cables.
       if (snapshot.peers.resolveHost(row) !== undefined && !this.getNeighbors(peer).has(peerInterface))
         this.remember(peer, peerInterface, { peerHostname: hostname, peerInterface: port })
     }
-    for (const port of before?.ports.difference(ports) ?? []) {
-      const neighbor = this.getNeighbors(hostname).get(port)
-      if (neighbor) this.remember(hostname, port, { ...neighbor, lostAt: snapshot.at })
-    }
-    this.learned.set(hostname, { rows, ports })
   }
 }

@@ -25,11 +25,17 @@ export interface AgentPort {
 
 /** These interfaces borrow the MAC address of a port, and do not send LLDP frames. */
 const STACKED_TYPES: readonly unknown[] = ['bond', 'bridge', 'vlan', 'macvlan', 'ipvlan', 'vrf', 'team']
-/** Bounds each search, however many equal rows a host reports. */
+/** A name that this many ports resemble is ambiguous. */
 const MAX_CANDIDATES = 256
 const MAX_LISTED_HOSTS = 5
 
-const findByPortNumber = createRowIndex((row) => splitPortName(String(row.interface)).number)
+/** A name and its abbreviations have the same key. */
+function toPortNameKey(name: string): string {
+  const { kind, number } = splitPortName(name)
+  return number === '' ? name.toLowerCase() : `${kind[0]} ${number}`
+}
+
+const findByNameKey = createRowIndex((row) => toPortNameKey(String(row.interface)))
 const findByMac = createRowIndex((row) => !STACKED_TYPES.includes(row.type) && row.macAddress)
 const getOnly = <T>(items: readonly T[]) => (items.length === 1 ? items[0] : undefined)
 
@@ -98,11 +104,9 @@ export class PeerResolver {
   findNamedPort(hostname: string, name: string): Row | undefined {
     const exact = this.snapshot.findLink(hostname, name) ?? this.findPortByMac(hostname, name)
     if (exact) return exact
-    const similar = findByPortNumber(this.snapshot.rows(linkTable, hostname), splitPortName(name).number)
-    const matches = similar
-      .slice(0, MAX_CANDIDATES)
-      .filter(({ row }) => isSamePortName(`${row.interface}`, name))
-    return getOnly(matches)?.row
+    const similar = findByNameKey(this.snapshot.rows(linkTable, hostname), toPortNameKey(name))
+    if (similar.length > MAX_CANDIDATES) return undefined
+    return getOnly(similar.filter(({ row }) => isSamePortName(`${row.interface}`, name)))?.row
   }
 
   /** A device may send its ifIndex as the ID. That leaves the description, or the only cable to it. */

@@ -6,7 +6,7 @@ import { LIMITS } from '../../support/limits.ts'
 /** The files whose limits have no test yet. Do not add to them. */
 const UNTESTED_PATHS = [
   /network\/(graph|analysis|expectations)\/[^/]+$/,
-  /(forwarding-paths|route-overflow|neighbor-memory|peer-resolver)\.ts$/,
+  /(forwarding-paths|route-overflow)\.ts$/,
 ]
 
 const tests = readdirSync(resolve(import.meta.dirname, '../..'), { recursive: true, withFileTypes: true })

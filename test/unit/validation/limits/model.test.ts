@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { listSessions } from '../../../../src/network/analysis/bgp-sessions.ts'
+import { NeighborMemory } from '../../../../src/network/cabling/neighbor-memory.ts'
 import { NodeSettings } from '../../../../src/network/forwarding/node-settings.ts'
 import { RoutingTableCache } from '../../../../src/network/forwarding/routing-table-cache.ts'
 import { hasClockSkew } from '../../../../src/network/state/agent-liveness.ts'
@@ -109,6 +110,30 @@ it.each(listSides('MAX_LISTED_HOSTS', 'peer-resolver'))(
     expect((await runCheck(network, 'vlan')).unknownNodes[0].reason).toMatch(/^core is ambiguous/)
   },
 )
+
+it('an abbreviated port is found among MAX_CANDIDATES, and is unknown among more', async () => {
+  const check = async (count: number) => {
+    const network = new FakeNetwork().node('a').node('b')
+    for (const n of listNumbers(count - 1))
+      network.link('b', `g${[...`${n}`].map((digit) => 'jklmnopqrs'[+digit]).join('')}1`)
+    network.link('b', 'GigabitEthernet1', { mtu: 1500 })
+    network.link('a', 'swp1')
+    network.put('lldp', 'a', { interface: 'swp1', peerHostname: 'b', peerInterface: 'Gi1' })
+    return (await runCheck(network, 'mtu', { tests: '0' })).outcome
+  }
+  expect(await Promise.all(listSides('MAX_CANDIDATES').map(check))).toEqual(['failed', 'unknown'])
+})
+
+it('every current neighbor is remembered, and the latest MAX_UNHEARD_PORTS others', async () => {
+  const [network, limit] = [new FakeNetwork().node('a'), readLimit('MAX_UNHEARD_PORTS')]
+  for (const n of listNumbers(2 * limit)) network.cable('a', `swp${n}`, `host${n}`, 'eth0')
+  const memory = NeighborMemory.of(await load(network))
+  expect(memory.getNeighbors('a').size).toBe(2 * limit)
+  const lost = { peerHostname: 'guest', peerInterface: 'eth0', lostAt: NOW }
+  for (const n of listNumbers(limit + 1)) memory.recall('a', `veth${n}`, lost)
+  const ports = ['swp0', 'veth0', 'veth1'].filter((port) => memory.getNeighbors('a').has(port))
+  expect(ports).toEqual(['swp0', 'veth1'])
+})
 
 function addEvpnPeer(network: FakeNetwork, leaf: string, peerName: string): void {
   const [session, families] = [{ vrf: 'default', peerName }, ['l2VpnEvpn']]
