@@ -4,6 +4,7 @@ import { RESOLVE_WAIT_MS } from '../../contracts/alerts/resolution-wait.ts'
 import { CutFinder, listFailedEdges } from './cuts.ts'
 import { inferDeadNodes } from './dead-nodes.ts'
 import { splitGap } from './gap-parts.ts'
+import type { NetworkGraph } from './network-graph.ts'
 import { type PolledContext, restsOnPolledTables, STATE_LAG_MS } from './polled-views.ts'
 import { compareConditions } from './titles.ts'
 import {
@@ -28,6 +29,7 @@ export interface TableContext extends PolledContext {
   /** Returns true for a member of a firing alert, and for an accepted one. */
   isPlaced(member: TrackedCondition): boolean
   isQuiet(member: TrackedCondition): boolean
+  isNodeSilenced(hostname: string): boolean
 }
 
 /** Follows what the sources report, and adds the conditions that follow from it. */
@@ -39,7 +41,7 @@ export class ConditionTable {
   private readonly activeIds = new Set<string>()
   private addedCount = 0
   private cuts: CutFinder | undefined
-  /** Valid for `cuts`. */
+  /** Valid for the graph and the edges of `cuts`. */
   private partsByGap = new WeakMap<AlertCondition, readonly AlertCondition[]>()
 
   constructor(members: ReadonlyMap<string, TrackedCondition>) {
@@ -79,12 +81,15 @@ export class ConditionTable {
     this.follow(direct, (condition) => !isDerived(condition) && isCleared(condition), context)
 
     const edges = listFailedEdges(this.members.values(), graph, context.isQuiet, now)
-    if (this.cuts?.graph !== graph || !isDeepStrictEqual(edges, this.cuts.edges)) {
-      this.cuts = new CutFinder(graph, edges)
-      this.partsByGap = new WeakMap()
-    }
-    const open = this.list().flatMap((member) => (isOpen(member) && !member.isMasked ? member.condition : []))
     const gaps = new Map(reported.filter(isDerived).map((gap) => [gap.key, gap]))
+    const loopbacks = [...gaps.values()].flatMap(({ diagnosis }) =>
+      diagnosis!.kind === 'loopback-gap' ? diagnosis!.gap! : [],
+    )
+    const isSame = this.cuts?.graph === graph && isDeepStrictEqual(edges, this.cuts.edges)
+    if (!isSame) this.partsByGap = new WeakMap()
+    if (!this.cuts || !isSame || !isDeepStrictEqual(loopbacks, this.cuts.gaps))
+      this.cuts = new CutFinder(graph, edges, loopbacks)
+    const open = this.list().flatMap((member) => (isOpen(member) && !member.isMasked ? member.condition : []))
     const hasEnded = (condition: AlertCondition) => {
       const key = getDiagnosis(condition).partOf
       return key === undefined ? isDerived(condition) : gaps.has(key) || isCleared({ ...condition, key })
@@ -98,21 +103,21 @@ export class ConditionTable {
       ...this.splitGaps([...gaps.values()], open, context),
     ]
     this.follow(derived, hasEnded, context)
-    this.holdMaskedFaults(this.cuts, now)
+    this.holdMaskedFaults(graph, now)
     return this.cuts
   }
 
   private splitGaps(
     gaps: readonly AlertCondition[],
     open: readonly AlertCondition[],
-    { isPolled }: TableContext,
+    context: TableContext,
   ): AlertCondition[] {
     const previous = Map.groupBy(open, (condition) => getDiagnosis(condition).gap?.target)
     for (const gap of gaps)
       if (!this.partsByGap.has(gap))
         this.partsByGap.set(
           gap,
-          splitGap(gap, previous.get(gap.diagnosis!.gap!.target) ?? [], this.cuts!, isPolled),
+          splitGap(gap, previous.get(gap.diagnosis!.gap!.target) ?? [], this.cuts!, context),
         )
     return gaps.flatMap((gap) => this.partsByGap.get(gap)!)
   }
@@ -171,7 +176,7 @@ export class ConditionTable {
   }
 
   /** A fault that vanishes because its packets are now lost earlier has not been seen to end. */
-  private holdMaskedFaults(cuts: CutFinder, now: number): void {
+  private holdMaskedFaults(graph: NetworkGraph, now: number): void {
     const paths = this.list().filter(
       (member) => getDiagnosis(member.condition).loss && getKind(member) !== 'probe',
     )
@@ -192,7 +197,7 @@ export class ConditionTable {
         isMaskedBy(
           member.condition,
           successors.map(({ condition }) => condition),
-          cuts,
+          graph,
         )
       )
         this.put({ ...open, isMasked: true })
@@ -201,18 +206,22 @@ export class ConditionTable {
   }
 }
 
-function isMaskedBy(fault: AlertCondition, others: readonly AlertCondition[], cuts: CutFinder): boolean {
+function isMaskedBy(fault: AlertCondition, others: readonly AlertCondition[], graph: NetworkGraph): boolean {
   const { loss, gap } = getDiagnosis(fault)
   const parts = others.flatMap(({ diagnosis }) =>
     gap && diagnosis?.gap?.target === gap.target ? diagnosis.gap.nodes : [],
   )
   if (gap && parts.length > 0) return new Set(gap.nodes).isSubsetOf(new Set(parts))
   const [source = '', target = ''] = [loss!.from[0], loss!.to[0]]
-  const countHops = ({ hostname, diagnosis }: AlertCondition) =>
-    Math.min(...(diagnosis?.gap?.nodes ?? [hostname]).map((node) => cuts.countHops(source, node) ?? Infinity))
+  const measureProgress = ({ hostname, diagnosis }: AlertCondition) =>
+    Math.min(
+      ...(diagnosis?.gap?.nodes ?? [hostname]).map(
+        (node) => graph.rankDistance(source, node) - graph.rankDistance(target, node),
+      ),
+    )
   return others.some((other) => {
     const { from, to } = getDiagnosis(other).loss!
-    return from.includes(source) && to.includes(target) && countHops(other) <= countHops(fault)
+    return from.includes(source) && to.includes(target) && measureProgress(other) <= measureProgress(fault)
   })
 }
 

@@ -1,5 +1,5 @@
 import type { RouteGap } from '../../contracts/alerts/diagnosis.ts'
-import { formatEdge, type NetworkGraph } from './network-graph.ts'
+import { collectNodes, formatEdge, isSubnet, type NetworkGraph } from './network-graph.ts'
 import {
   CONVERGENCE_MS,
   getDiagnosis,
@@ -33,24 +33,11 @@ export interface Cut {
   readonly explainsNewLoss: boolean
 }
 
-/** The shortest paths from one node to another. */
-interface Route {
-  readonly hops: number
-  /** The failed edges on those paths. */
-  failed: ReadonlySet<FailedEdge>
-  isIntact: boolean
-}
-
+/** Nodes that reach each other without a failed edge. */
 interface Island {
-  readonly size: number
+  readonly nodes: ReadonlySet<string>
   readonly boundary: readonly FailedEdge[]
 }
-
-/** Bounds the memory: a search has an entry for every node. */
-const MAX_CACHED_SEARCHES = 100
-/** Bounds the searches for a gap between two large sets of nodes. */
-const MAX_SEARCHED_ORIGINS = 16
-const NO_EDGES: ReadonlySet<FailedEdge> = new Set()
 
 export function listFailedEdges(
   members: Iterable<TrackedCondition>,
@@ -88,21 +75,22 @@ export function listFailedEdges(
   })
 }
 
-/**
- * Determines which failed links and sessions can have taken a route away. netq does not model routing policy,
- * so a detour may or may not be used: the edges count if every shortest path crosses one of them.
- */
+/** Determines which failed links and sessions have taken a route away. */
 export class CutFinder {
   readonly graph: NetworkGraph
   readonly edges: readonly FailedEdge[]
+  /** The missing routes to the addresses of nodes. */
+  readonly gaps: readonly RouteGap[]
   private readonly failedByNode = new Map<string, Map<string, FailedEdge>>()
-  private readonly searches = new Map<string, ReadonlyMap<string, Route>>()
   private readonly islands = new Map<string, Island>()
+  /** The nodes that each node would reach if nothing had failed. */
+  private readonly components = new Map<string, ReadonlySet<string>>()
   private settled: CutFinder | undefined
 
-  constructor(graph: NetworkGraph, edges: readonly FailedEdge[]) {
+  constructor(graph: NetworkGraph, edges: readonly FailedEdge[], gaps: readonly RouteGap[] = []) {
     this.graph = graph
     this.edges = edges
+    this.gaps = gaps
     for (const edge of edges)
       for (const [i, node] of edge.ends.entries())
         this.failedByNode.set(node, (this.failedByNode.get(node) ?? new Map()).set(edge.ends[1 - i]!, edge))
@@ -110,50 +98,69 @@ export class CutFinder {
 
   /** Returns the graph as it will be once routing has converged on the repairs. */
   withoutRepaired(): CutFinder {
-    this.settled ??= this.edges.every((edge) => edge.isOpen)
-      ? this
-      : new CutFinder(
-          this.graph,
-          this.edges.filter((edge) => edge.isOpen),
-        )
+    const open = () => this.edges.filter((edge) => edge.isOpen)
+    this.settled ??= this.edges.every((edge) => edge.isOpen) ? this : new CutFinder(this.graph, open())
     return this.settled
   }
 
-  /** @param center the search starts here, and is reused for other calls */
-  find(center: string, other: string): Cut | undefined {
-    if (this.edges.length === 0) return undefined
-    const [near, far] = [this.findIsland(center), this.findIsland(other)]
-    const [{ boundary }, larger] = far.size < near.size ? [far, near] : [near, far]
-    // Most cuts leave a few nodes beside the rest, which takes no search.
-    if (near === far || !boundary.some(({ ends }) => ends.some((end) => this.islands.get(end) === larger))) {
-      const route = this.search(center).get(other)
-      if (!route || route.isIntact) return undefined
-      if (near === far) return toCut([...route.failed])
+  /** Finds what separates two nodes: by the cables, or by a route to one of them that the other has lost. */
+  find(a: string, b: string): Cut | undefined {
+    const follow = (node: string, origin: string) => {
+      const gap = this.gaps.find(({ nodes, origins }) => origins.includes(origin) && nodes.includes(node))
+      return gap && this.followLastPaths(gap)(node)
     }
-    const isCertain = boundary.every(({ isSevered }) => isSevered)
-    return toCut(boundary, isCertain)
+    return this.findByCables(a, b) ?? follow(a, b) ?? follow(b, a)
   }
 
-  /** A node should have a route for as long as it reaches any of its origins. */
-  findToOrigins(node: string, { nodes, origins }: RouteGap): Cut | undefined {
-    const cuts = origins
-      .slice(0, MAX_SEARCHED_ORIGINS)
-      .map((origin) => (nodes.length < origins.length ? this.find(node, origin) : this.find(origin, node)))
-    if (cuts.length === 0 || !cuts.every((cut) => cut !== undefined)) return undefined
+  /** Goes by the cables alone. A node should have a route for as long as it reaches any of its origins. */
+  findToOrigins(node: string, { origins }: RouteGap): Cut | undefined {
+    const cuts: Cut[] = []
+    for (const origin of origins) {
+      const cut = this.findByCables(origin, node)
+      if (!cut) return undefined
+      cuts.push(cut)
+    }
     const isCertain = cuts.every(({ explainsNewLoss }) => explainsNewLoss)
-    return cuts.length === 1
-      ? cuts[0]
-      : toCut(
+    return cuts.length > 1
+      ? toCut(
           cuts.flatMap(({ edges }) => edges),
           isCertain,
         )
+      : cuts[0]
+  }
+
+  /**
+   * Returns a function that finds the failed edges, if every path that a node last used crosses one. A node
+   * at which no loss begins is further upstream, and may have used any of the gap's hops.
+   */
+  followLastPaths({ edges = [] }: RouteGap): (node: string) => Cut | undefined {
+    const hops = Map.groupBy(edges, ([from]) => from)
+    const follow = (starts: Iterable<string>) => {
+      const failed: FailedEdge[] = []
+      for (const start of starts) {
+        const reached = new Set([start])
+        for (const node of reached) {
+          if (!hops.has(node)) return undefined
+          for (const [, next] of hops.get(node)!) {
+            // A session across a bridge is an edge between the routers.
+            const edge = this.findEdge(node, next) ?? this.findEdge(start, next)
+            if (edge) failed.push(edge)
+            else reached.add(next)
+          }
+        }
+      }
+      return failed.length > 0 ? toCut(failed) : undefined
+    }
+    const upstream = follow(new Set(hops.keys()).difference(new Set(edges.map(([, to]) => to))))
+    return (node) => (hops.has(node) ? follow([node]) : upstream)
   }
 
   /** Finds what took a prefix from its own origins: the link between them, or one that leads outside. */
-  findAtOrigins({ origins, isSubnet }: RouteGap): Cut | undefined {
+  findAtOrigins(gap: RouteGap): Cut | undefined {
+    const { origins } = gap
     const { routers, endHosts } = this.graph
     const mayCarry = (peer: string) =>
-      origins.includes(peer) || (!routers.has(peer) && (isSubnet || !endHosts.has(peer)))
+      origins.includes(peer) || (!routers.has(peer) && (gap.isSubnet || !endHosts.has(peer)))
     const byOrigin = origins.map((origin) =>
       [...(this.failedByNode.get(origin) ?? [])].flatMap(([peer, edge]) => (mayCarry(peer) ? edge : [])),
     )
@@ -162,64 +169,73 @@ export class CutFinder {
 
   /** Returns the edges of a node that has lost all of them. */
   listIsolating(hostname: string): readonly FailedEdge[] {
-    const island = this.failedByNode.has(hostname) ? this.findIsland(hostname) : undefined
-    return island?.size === 1 ? island.boundary : []
+    const isAlone = this.failedByNode.has(hostname) && this.listIntact(hostname).length === 0
+    return isAlone ? this.findIsland(hostname).boundary : []
   }
 
-  /** Returns the length of the shortest path, as if nothing had failed. */
-  countHops(center: string, other: string): number | undefined {
-    return this.search(center).get(other)?.hops
-  }
-
-  private search(center: string): ReadonlyMap<string, Route> {
-    const known = this.searches.get(center)
-    if (known) return known
-    const routes = new Map<string, Route>([[center, { hops: 0, failed: NO_EDGES, isIntact: true }]])
-    // A map iterates over the entries that are added meanwhile, which makes this breadth-first.
-    for (const [node, { hops, failed, isIntact }] of routes) {
-      if (node !== center && this.graph.endHosts.has(node)) continue
-      const edges = this.failedByNode.get(node)
-      for (const peer of [...this.graph.listNeighbors(node), ...(edges?.keys() ?? [])]) {
-        const route = routes.get(peer) ?? { hops: hops + 1, failed: NO_EDGES, isIntact: false }
-        if (route.hops <= hops) continue
-        routes.set(peer, route)
-        const edge = edges?.get(peer)
-        route.isIntact ||= isIntact && !edge
-        route.failed = route.isIntact
-          ? NO_EDGES
-          : unite(route.failed, edge ? unite(failed, new Set([edge])) : failed)
-      }
+  /** Finds the boundary of the smaller of two nodes' islands, or else the edge between the two. */
+  private findByCables(a: string, b: string): Cut | undefined {
+    if (this.edges.length === 0) return undefined
+    const [near, far] = [this.listIslands(a), this.listIslands(b)]
+    if (near.some(({ nodes }) => nodes.has(b)) || !this.findComponent(a).has(b)) {
+      const edge = this.findEdge(a, b)
+      return edge && toCut([edge])
     }
-    if (this.searches.size >= MAX_CACHED_SEARCHES) this.searches.clear()
-    this.searches.set(center, routes)
-    return routes
+    const smaller = far[0]!.nodes.size < near[0]!.nodes.size ? far : near
+    const boundary = smaller.flatMap((island) => island.boundary)
+    const isCertain = boundary.every(({ isSevered }) => isSevered)
+    return boundary.length > 0 ? toCut(boundary, isCertain) : undefined
+  }
+
+  /** Returns the failed edge between two neighbors, or between one of them and the LAN that they share. */
+  private findEdge(a: string, b: string): FailedEdge | undefined {
+    const findToLan = (node: string, other: string) =>
+      this.failedByNode
+        .get(node)
+        ?.entries()
+        .find(([peer]) => isSubnet(peer) && this.graph.listNeighbors(other).includes(peer))?.[1]
+    return this.failedByNode.get(a)?.get(b) ?? findToLan(a, b) ?? findToLan(b, a)
+  }
+
+  private listIntact(node: string): string[] {
+    return this.graph.listNeighbors(node).filter((peer) => !this.failedByNode.get(node)?.has(peer))
+  }
+
+  /** An end host is part of the island of each of its switches, and does not join them. */
+  private listIslands(node: string): Island[] {
+    const { endHosts } = this.graph
+    const switches = endHosts.has(node) ? this.listIntact(node).filter((peer) => !endHosts.has(peer)) : []
+    return (switches.length > 0 ? switches : [node]).map((start) => this.findIsland(start))
   }
 
   private findIsland(start: string): Island {
     const known = this.islands.get(start)
     if (known) return known
-    const nodes = new Set([start])
-    for (const node of nodes)
-      for (const peer of this.graph.listNeighbors(node))
-        if (!this.failedByNode.get(node)?.has(peer)) nodes.add(peer)
-    const crossing = [...nodes].flatMap((node) =>
-      [...(this.failedByNode.get(node) ?? [])].flatMap(([peer, edge]) =>
-        nodes.has(peer) ? [] : { peer, edge },
-      ),
+    const isInner = (node: string) => node === start || !this.graph.endHosts.has(node)
+    const nodes = collectNodes(start, (node) => (isInner(node) ? this.listIntact(node) : []))
+    const inner = [...nodes].filter(isInner)
+    const crossing = inner.flatMap((node) =>
+      [...(this.failedByNode.get(node) ?? [])].filter(([peer]) => !nodes.has(peer)),
     )
     // The cable to a server leads no further, and so does not cut its switch off.
-    const onward = crossing.filter(({ peer }) => this.graph.routers.has(peer))
-    const island = {
-      size: nodes.size,
-      boundary: (onward.length > 0 ? onward : crossing).map(({ edge }) => edge),
-    }
-    for (const node of nodes) this.islands.set(node, island)
+    const onward = crossing.filter(([peer]) => this.graph.routers.has(peer))
+    const island = { nodes, boundary: (onward.length > 0 ? onward : crossing).map(([, edge]) => edge) }
+    for (const node of inner) this.islands.set(node, island)
     return island
   }
-}
 
-const unite = <T>(a: ReadonlySet<T>, b: ReadonlySet<T>): ReadonlySet<T> =>
-  a === b || b.isSubsetOf(a) ? a : a.size === 0 ? b : a.union(b)
+  private findComponent(start: string): ReadonlySet<string> {
+    if (!this.components.has(start)) {
+      const listAll = (node: string) => [
+        ...this.graph.listNeighbors(node),
+        ...(this.failedByNode.get(node)?.keys() ?? []),
+      ]
+      const nodes = collectNodes(start, listAll)
+      for (const node of nodes) this.components.set(node, nodes)
+    }
+    return this.components.get(start)!
+  }
+}
 
 function toCut(edges: readonly FailedEdge[], isCertain = false): Cut {
   return {

@@ -1,7 +1,7 @@
 import type { AlertCondition } from '../../contracts/alerts/condition.ts'
 import type { Diagnosis, RouteGap } from '../../contracts/alerts/diagnosis.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
-import type { CutFinder } from './cuts.ts'
+import type { Cut, CutFinder } from './cuts.ts'
 import { formatNames } from './titles.ts'
 
 /**
@@ -13,37 +13,53 @@ export function splitGap(
   whole: AlertCondition,
   previous: readonly AlertCondition[],
   cuts: CutFinder,
-  isPolled: (hostname: string) => boolean,
+  context: { isPolled(hostname: string): boolean; isNodeSilenced(hostname: string): boolean },
 ): AlertCondition[] {
   const { gap, loss, kind } = whole.diagnosis as Required<Diagnosis>
   const earlier = new Map(
-    previous.flatMap(({ diagnosis }) =>
-      diagnosis!.gap!.nodes.map((node) => [node, diagnosis!.cutBy] as const),
-    ),
+    previous.flatMap(({ diagnosis }) => diagnosis!.gap!.nodes.map((node) => [node, diagnosis!] as const)),
   )
   const isLostAtOrigin = kind === 'prefix-gap' && gap.origins.some((origin) => gap.nodes.includes(origin))
   const atOrigins = isLostAtOrigin ? cuts.findAtOrigins(gap) : undefined
-  const byEdge = Map.groupBy(gap.nodes, (node) => {
+  const isExplainedBy = (node: string, { edges, explainsNewLoss }: Cut) =>
+    explainsNewLoss ||
+    earlier.get(node)?.cutBy !== undefined ||
+    (context.isPolled(node) && edges.some((edge) => edge.isFreshForPolls))
+  const findByCables = (node: string) => {
     for (const cut of [cuts.findToOrigins(node, gap), atOrigins]) {
       if (!cut) continue
-      const { edges, explainsNewLoss } = cut
-      const [best, kept] = [edges[0]!, edges.find(({ id }) => id === earlier.get(node))]
+      const kept = cut.edges.find(({ id }) => id === earlier.get(node)?.cutBy)
       // A silence does not cover a loss that also takes a fault outside it.
       const lasting = kept?.isQuiet ? cuts.withoutRepaired().findToOrigins(node, gap) : undefined
-      const audible = lasting?.edges.find((edge) => !edge.isQuiet)
-      if (kept) return (audible ?? kept).id
-      const isSeenLate = isPolled(node) && edges.some((edge) => edge.isFreshForPolls)
-      if (explainsNewLoss || isSeenLate || earlier.get(node) !== undefined) return best.id
+      if (kept) return (lasting?.edges.find((edge) => !edge.isQuiet) ?? kept).id
+      if (isExplainedBy(node, cut)) return cut.edges[0]!.id
     }
     return undefined
-  })
+  }
+  const followLastPaths = cuts.followLastPaths(gap)
+  const otherSources = [...new Set(loss.from).difference(new Set(gap.nodes))]
+  const findByPaths = (node: string) => {
+    const { cutBy, isCutByCables } = earlier.get(node) ?? {}
+    // A netqd that has restarted no longer knows the paths.
+    if (!isCutByCables && cuts.edges.some(({ id }) => id === cutBy)) return cutBy
+    const cut = followLastPaths(node)
+    if (!cut || !isExplainedBy(node, cut)) return undefined
+    // The cables leave a detour, which another fault may have broken. A silence must not hide that from users.
+    const mayBeQuiet = () =>
+      cuts.graph.isIncidental({ ...loss, from: [node, ...otherSources] }) ||
+      [[node], gap.origins].some((nodes) => nodes.length > 0 && nodes.every(context.isNodeSilenced))
+    return !cut.edges[0]!.isQuiet || mayBeQuiet() ? cut.edges[0]!.id : undefined
+  }
+  const byCables = new Map(gap.nodes.map((node) => [node, findByCables(node)]))
+  const byEdge = Map.groupBy(gap.nodes, (node) => byCables.get(node) ?? findByPaths(node))
   // If the route is also missing for another reason, a repair under a silence will not bring it back.
   if (byEdge.has(undefined) && cuts.edges.some((edge) => !edge.isOpen && edge.isQuiet))
-    return splitGap(whole, previous, cuts.withoutRepaired(), isPolled)
+    return splitGap(whole, previous, cuts.withoutRepaired(), context)
   return [...byEdge].map(([cutBy, nodes]) => {
     const others = new Set(gap.nodes).difference(new Set(nodes))
     const from = loss.from.filter((source) => !others.has(source))
-    const part = { ...gap, nodes }
+    const { edges: _, ...explained } = gap
+    const part = { ...(cutBy === undefined ? gap : explained), nodes }
     const title = describeGap(kind === 'host-gap' && from.length > 0 ? { ...gap, nodes: from } : part, kind)
     const single = nodes.length === 1 ? nodes[0] : undefined
     return {
@@ -58,6 +74,7 @@ export function splitGap(
         loss: { ...loss, from: from.length > 0 ? from : nodes },
         partOf: whole.key,
         ...(cutBy !== undefined && { cutBy }),
+        ...(nodes.every((node) => byCables.get(node)) && { isCutByCables: true }),
       },
     }
   })

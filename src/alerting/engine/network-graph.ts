@@ -10,6 +10,13 @@ export interface LinkEnd {
 
 export const formatEdge = (a: string, b: string): string => (a < b ? `edge ${a} ${b}` : `edge ${b} ${a}`)
 
+/** Returns a node and all that it leads to. */
+export function collectNodes(start: string, listNext: (node: string) => readonly string[]): Set<string> {
+  const nodes = new Set([start])
+  for (const node of nodes) for (const next of listNext(node)) nodes.add(next)
+  return nodes
+}
+
 /** An index of the wiring that netqd has described. */
 export class NetworkGraph {
   readonly wiring: Wiring
@@ -50,17 +57,23 @@ export class NetworkGraph {
     ]
   }
 
+  /** Returns 0 for the same node, 1 for a node that it is attached to, 2 for a neighbor of those, or else 3. */
+  rankDistance(hostname: string, other: string): number {
+    const attachments = this.listAttachments(hostname)
+    if (attachments.includes(other)) return other === hostname ? 0 : 1
+    return attachments.some((node) => this.listNeighbors(node).includes(other)) ? 2 : 3
+  }
+
   /** Returns the largest set of nodes that stay connected without these. */
   findMainComponent(removed: ReadonlySet<string>): ReadonlySet<string> {
     const seen = new Set(removed)
     let largest = new Set<string>()
     for (const start of this.ports.keys()) {
       if (seen.has(start)) continue
-      const component = new Set([start])
-      for (const node of component) {
-        seen.add(node)
-        for (const { peer } of this.getPorts(node).values()) if (!seen.has(peer)) component.add(peer)
-      }
+      const component = collectNodes(start, (node) =>
+        this.listNeighbors(node).filter((peer) => !seen.has(peer)),
+      )
+      for (const node of component) seen.add(node)
       if (component.size > largest.size) largest = component
     }
     return largest
@@ -81,7 +94,8 @@ export class NetworkGraph {
     const { kind, isSpare, peerInterface } = getDiagnosis(condition)
     if (isSpare || (kind !== 'link-down' && kind !== 'session-down')) return undefined
     const outside = `${hostname}:${port ?? ''}`
-    if (kind === 'link-down') return peer ?? this.getPorts(hostname).get(port ?? '')?.peer ?? outside
+    const wired = this.getPorts(hostname).get(port ?? '')?.peer
+    if (kind === 'link-down') return wired && isSubnet(wired) ? wired : (peer ?? wired ?? outside)
     if (peer === undefined || (!this.routers.has(peer) && peerInterface === undefined)) return outside
     // A session across other nodes, or across a LAN, is no edge.
     return peerInterface !== undefined || this.listNeighbors(hostname).includes(peer) ? peer : undefined
@@ -97,4 +111,4 @@ export class NetworkGraph {
   }
 }
 
-const isSubnet = (node: string): boolean => node.includes('/')
+export const isSubnet = (node: string): boolean => node.includes('/')

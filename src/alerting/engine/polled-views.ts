@@ -103,7 +103,10 @@ export function isEarlierSign(
   cuts: CutFinder,
 ): boolean {
   const { gap, isSeenByPeer } = getDiagnosis(earlier)
-  if (gap) return cuts.findToOrigins(gap.nodes[0]!, gap)?.edges.some(({ id }) => breaks.includes(id)) === true
+  if (gap) {
+    const cut = cuts.findToOrigins(gap.nodes[0]!, gap) ?? cuts.followLastPaths(gap)(gap.nodes[0]!)
+    return cut?.edges.some(({ id }) => breaks.includes(id)) === true
+  }
   const { peer } = earlier
   if (peer === undefined || !isTopologyFault(earlier) || isSeenByPeer) return false
   return views.some((view) =>

@@ -103,6 +103,7 @@ export class AlertTracker {
     const cuts = this.conditions.update(sources, {
       ...context,
       isPlaced: (member) => this.isPlaced(member),
+      isNodeSilenced: (hostname) => router.isNodeSilenced(hostname),
       isQuiet: (member) =>
         router.isSilenced(member.condition) || (this.isPlaced(member) && this.isQuiet(member.alertId)),
     })

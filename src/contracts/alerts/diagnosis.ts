@@ -52,6 +52,11 @@ export interface RouteGap {
   /** The nodes that lack it, and those that should announce it. */
   readonly nodes: readonly string[]
   readonly origins: readonly string[]
+  /**
+   * The cables at which the loss begins, in the direction of the packets: of those that it last used, the
+   * ones that lead to a node which still delivers. Absent if netqd has not seen it work.
+   */
+  readonly edges?: readonly (readonly [from: string, to: string])[]
   /** Set if the prefix is on an interface of a node, and so not learned from outside. */
   readonly isSubnet?: true
   /** Set for the address of a VTEP, which no VNI carries. */
@@ -98,6 +103,8 @@ export interface Diagnosis {
   readonly partOf?: string
   /** For a part of a gap: the edge of the graph whose failure cut it off. */
   readonly cutBy?: string
+  /** Set if the cables show that. Otherwise only the paths that were last used did. */
+  readonly isCutByCables?: true
 }
 
 /** The graph of the network, without management ports and spare cables. */

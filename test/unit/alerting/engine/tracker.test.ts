@@ -401,6 +401,102 @@ describe('receivers', () => {
   })
 })
 
+describe('a loss that names the edges that it last used', () => {
+  /** A ring: r1 reaches r3 through r2, and may or may not use r5 and r4. r6 is behind r1. */
+  const CABLES = ['r1 r2', 'r2 r3', 'r3 r4', 'r4 r5', 'r5 r1', 'r6 r1']
+  const start = async (settings = DEFAULT_SETTINGS, wiring = {}, cables = CABLES) => {
+    const links = cables.map((text) => text.split(' ')).map(([a, b]) => [a, b, b, a])
+    const routers = ['r1', 'r2', 'r3', 'r4', 'r5', 'r6']
+    const simulation = Object.assign(new Simulation(), { settings: await settings })
+    simulation.context = { graph: new NetworkGraph({ ...NO_WIRING, links, routers, ...wiring }) }
+    return simulation
+  }
+  /** Each port is named after its neighbor. */
+  const cut = (a, b) => link(a, b, b)
+  const gap = (nodes, ...hops) =>
+    condition('path', 'r3', {
+      diagnosis: {
+        kind: 'loopback-gap',
+        loss: { from: nodes, to: ['r3'] },
+        gap: {
+          target: '10.0.0.3',
+          nodes,
+          origins: ['r3'],
+          ...(hops.length > 0 && { edges: hops.map((text) => text.split(' ')) }),
+        },
+      },
+    })
+  const ONE_PAGE = ['firing 1']
+  const TWO_PAGES = ['firing 1', 'firing 2']
+
+  test.each([
+    ['the shorter path', cut('r1', 'r2'), gap(['r1', 'r6'], 'r1 r2'), ONE_PAGE],
+    ['the longer path', cut('r5', 'r4'), gap(['r5', 'r1', 'r6'], 'r5 r4'), ONE_PAGE],
+    ['a path that it did not use', cut('r1', 'r2'), gap(['r1'], 'r1 r5'), TWO_PAGES],
+    ['one of its two paths', cut('r1', 'r2'), gap(['r1'], 'r1 r2', 'r1 r5'), TWO_PAGES],
+    ['the far side of a bridge', cut('r5', 'r4'), gap(['r1', 'r6'], 'r1 r5', 'r5 r4'), ONE_PAGE],
+    ['the near side of a bridge', cut('r1', 'r5'), gap(['r1', 'r6'], 'r1 r5', 'r5 r4'), ONE_PAGE],
+    ['a path that netqd has not seen', cut('r1', 'r2'), gap(['r1']), TWO_PAGES],
+    ['the only cable, which takes no memory', cut('r6', 'r1'), gap(['r6']), ONE_PAGE],
+  ])('and a failed link on %s', async (_, fault, loss, outline) => {
+    expect((await start()).raise(fault, loss).run(60).outline).toEqual(outline)
+  })
+
+  test('pages for the nodes whose edges work', async () => {
+    const loss = gap(['r1', 'r5'], 'r1 r2', 'r5 r4')
+    const { alerts } = (await start()).raise(cut('r1', 'r2'), loss).run(5)
+    expect(alerts.map(({ summary }) => summary)).toEqual([
+      expect.stringContaining('r1 r2 to r2 r1 is down'),
+      expect.stringMatching(/is missing on r5$/),
+    ])
+  })
+
+  test('is explained by the port of either router on a LAN', async () => {
+    const lan = ['r1', 'r2', 'r5'].map((name) => [name, 'eth1', '10.1.0.0/24', name])
+    const links = [...lan, ['r2', 'r3', 'r3', 'r2'], ['r1', 'r4', 'r4', 'r1'], ['r4', 'r3', 'r3', 'r4']]
+    for (const hostname of ['r1', 'r2']) {
+      const simulation = await start(DEFAULT_SETTINGS, { links })
+      simulation.raise(link(hostname, 'eth1', 'switch'), gap(['r1'], 'r1 r2'))
+      expect(simulation.run(60).outline).toEqual(ONE_PAGE)
+    }
+  })
+
+  test('explains a session that ran over the lost path', async () => {
+    const multihop = condition('session', 'r3', {
+      peer: 'r6',
+      diagnosis: { kind: 'session-down', protocol: 'BGP' },
+    })
+    const simulation = (await start()).raise(cut('r1', 'r2'), gap(['r1', 'r6'], 'r1 r2')).run(9)
+    expect(simulation.raise(multihop).run(60).outline).toEqual(ONE_PAGE)
+  })
+
+  test('stays with its link after netqd has restarted, or the link is silenced', async () => {
+    const simulation = (await start()).raise(cut('r1', 'r2'), gap(['r1'], 'r1 r2')).run(60)
+    simulation
+      .failOver()
+      .raise(gap(['r1']))
+      .unknown.clear()
+    simulation.run(60).settings = await withSilence('hostname: r2')
+    expect(simulation.run(200).outline).toEqual(ONE_PAGE)
+  })
+
+  test.each([
+    ['pages for users, who had a detour', 'r2', {}, ['silenced', 'chat pager syslog']],
+    ['is quiet for the silenced node', 'r1', {}, ['silenced']],
+    ['is quiet for a spine', 'r2', { transitRouters: ['r1'] }, ['silenced']],
+  ])('behind a silenced link %s', async (_, hostname, wiring, audiences) => {
+    const simulation = await start(withSilence(`hostname: ${hostname}`), wiring)
+    expect(simulation.raise(cut('r1', 'r2'), gap(['r1'], 'r1 r2')).run(60).audiences).toEqual(audiences)
+  })
+
+  test('pages if it outlasts one of the two silenced links that cut it off', async () => {
+    const simulation = await start(withSilence('hostname: r2|r5'), {}, CABLES.slice(0, -1))
+    simulation.raise(cut('r1', 'r2'), cut('r1', 'r5'), gap(['r1'], 'r1 r2')).run(60)
+    expect(simulation.audiences).not.toContain('chat pager syslog')
+    expect(simulation.clear(cut('r1', 'r5')).run(60).audiences).toContain('chat pager syslog')
+  })
+})
+
 describe('unusual sequences', () => {
   const down = link('leaf01', 'swp51', 'spine01')
 
