@@ -83,5 +83,5 @@ export interface DeliveryRecord {
   /** The number of delivery attempts. */
   readonly tries: number
   readonly problem?: string
-  readonly event: Omit<Event, 'alert'>
+  readonly event: Omit<Event, 'alert' | 'isOneTime'>
 }
