@@ -1,9 +1,5 @@
 import type { AlertCondition } from '../../contracts/alerts/condition.ts'
-import {
-  type CheckProgress,
-  parseConditionKey,
-  type TestReport,
-} from '../../contracts/alerts/continuous-checks.ts'
+import type { CheckProgress, TestReport } from '../../contracts/alerts/continuous-checks.ts'
 
 interface TestState {
   readonly active: ReadonlyMap<string, AlertCondition>
@@ -19,17 +15,18 @@ interface TestState {
 export class CheckConditions {
   private readonly tests = new Map<string, TestState>()
   /** The conditions of the open alerts, until their test has run. */
-  private readonly inherited: Map<string, AlertCondition[]>
-  private testIds: ReadonlySet<string> | undefined
+  private readonly inherited: Map<string | undefined, AlertCondition[]>
+  private current: CheckProgress['tests'] | undefined
   private active: readonly AlertCondition[] = []
 
   constructor(stored: readonly AlertCondition[]) {
-    this.inherited = Map.groupBy(stored, ({ key }) => parseConditionKey(key).testId)
+    this.inherited = Map.groupBy(stored, ({ item }) => item?.testId)
   }
 
-  update({ testIds, reports }: CheckProgress): void {
-    this.testIds = new Set(testIds)
-    for (const id of this.tests.keys()) if (!this.testIds.has(id)) this.tests.delete(id)
+  update({ tests, reports }: CheckProgress): void {
+    this.current = tests
+    const ids = new Set(tests.map(({ id }) => id))
+    for (const id of this.tests.keys()) if (!ids.has(id)) this.tests.delete(id)
     for (const report of reports) {
       this.tests.set(report.id, this.toTestState(report))
       this.inherited.delete(report.id)
@@ -42,7 +39,7 @@ export class CheckConditions {
   /** Makes every condition unknown until its test has run again. */
   invalidate(): void {
     for (const [id, test] of this.tests) this.tests.set(id, { ...test, isOutdated: true })
-    this.testIds = undefined
+    this.current = undefined
     this.active = []
   }
 
@@ -52,23 +49,24 @@ export class CheckConditions {
 
   /** Returns the checks that have a test without a current outcome. */
   listPendingChecks(): string[] {
-    const ids = [...(this.testIds ?? [])].filter(
-      (id) => !this.tests.has(id) || this.tests.get(id)!.isOutdated,
+    const pending = (this.current ?? []).filter(
+      ({ id }) => !this.tests.has(id) || this.tests.get(id)!.isOutdated,
     )
-    return [...new Set(ids.map((id) => id.split('\t')[0]!))]
+    return [...new Set(pending.map(({ check }) => check))]
   }
 
   /** Describes the tests whose latest run was incomplete, if any. */
   describePartialTests(): string | undefined {
-    const ids = [...this.tests].flatMap(([id, { isPartial }]) => (isPartial ? id.replace('\t', ': ') : []))
-    if (ids.length === 0) return undefined
-    return `failures may raise no alert, because these tests ran out of time or have too many unknown items: ${ids.join(', ')}`
+    const partial = (this.current ?? []).filter(({ id }) => this.tests.get(id)?.isPartial)
+    const names = partial.map(({ check, test }) => `${check}: ${test}`)
+    if (names.length === 0) return undefined
+    return `failures may raise no alert, because these tests ran out of time or have too many unknown items: ${names.join(', ')}`
   }
 
-  isCleared({ key }: AlertCondition): boolean {
-    const { testId, hostname, subject } = parseConditionKey(key)
+  isCleared({ key, item }: AlertCondition): boolean {
+    const { testId = '', hostname = '', subject = '' } = item ?? {}
     const test = this.tests.get(testId)
-    if (!test) return this.testIds?.has(testId) === false
+    if (!test) return this.current?.some(({ id }) => id === testId) === false
     if (test.isOutdated || test.isPartial || test.active.has(key) || test.obscured.has(key)) return false
     return !test.unknownHosts.has(hostname) && !test.undecided.get(hostname)?.has(subject)
   }
@@ -91,7 +89,7 @@ export class CheckConditions {
     for (const condition of lost.length > 0 ? earlier.values() : []) {
       // A path can cross any node. Without an earlier run, a host may have been silent for weeks.
       const isAnyHost = condition.scope === 'path' && previous !== undefined
-      const named = new Set([condition.peer, ...(condition.message.match(/\w[\w.-]*/g) ?? [])])
+      const named = new Set([condition.hostname, condition.peer, ...(condition.namedNodes ?? [])])
       obscure(condition.key, isAnyHost ? lost : lost.filter((host) => named.has(host)))
     }
     const subjects = new Map(undecided.map(([hostname, items]) => [hostname, new Set(items)]))

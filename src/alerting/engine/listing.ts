@@ -63,7 +63,8 @@ export function listConditions(
 }
 
 function toStoredCondition(member: TrackedCondition): StoredCondition {
-  const { evidence: _, diagnosis: __, ...condition } = { ...member.condition, since: getStartTime(member) }
+  const { evidence, diagnosis, item, breach, namedNodes, ...listed } = member.condition
+  const condition = { ...listed, since: getStartTime(member) }
   const { clearedAt } = member
   return clearedAt === undefined ? condition : { ...condition, clearedAt }
 }

@@ -14,6 +14,8 @@ const LONG_SUBJECT_CHARS = 90
 export interface AlertSubject {
   readonly hostname: string
   readonly title: string
+  /** The other nodes that the title names. */
+  readonly namedNodes?: readonly string[]
 }
 
 /** The conditions that show one failed object, ordered by `compareConditions`. */
@@ -31,9 +33,12 @@ export function compareConditions(a: AlertCondition, b: AlertCondition): number 
   )
 }
 
+const selectNamed = (names: readonly string[], maxNamed: number): string[] =>
+  names.slice(0, names.length === maxNamed + 1 ? undefined : maxNamed)
+
 /** Formats `a, b and 7 other nodes`. */
 export function formatNames(names: readonly string[], maxNamed: number, noun = 'other node'): string {
-  const named = names.slice(0, names.length === maxNamed + 1 ? undefined : maxNamed)
+  const named = selectNamed(names, maxNamed)
   const last = names.length > named.length ? pluralize(names.length - named.length, noun) : named.pop()
   return named.length > 0 ? `${named.join(', ')} and ${last}` : (last ?? '')
 }
@@ -52,7 +57,8 @@ export function describeFault(views: Views, changedHost?: string): AlertSubject 
   const { hostname, message, diagnosis } = lead
   if (kind === 'silent') return { hostname, title: `${hostname} is ${describeSilence(views)}` }
   if (diagnosis?.kind === 'link-down') return describeLink(lead, views)
-  if (diagnosis?.kind !== 'session-down') return { hostname, title: diagnosis?.title ?? message }
+  if (diagnosis?.kind !== 'session-down')
+    return { hostname, title: diagnosis?.title ?? message, namedNodes: listTitleNodes(lead) }
   const own = views.filter((view) => view.hostname === hostname)
   const [port, peer] = [own.find((view) => view.interface)?.interface, own.find((view) => view.peer)?.peer]
   const [vrf = 'default', neighbor] = diagnosis.object?.split(' ') ?? []
@@ -66,7 +72,13 @@ export function describeFault(views: Views, changedHost?: string): AlertSubject 
     vrf !== 'default' && `in VRF ${vrf}`,
     state,
   ]
-  return { hostname, title: words.filter(Boolean).join(' ') }
+  return { hostname, title: words.filter(Boolean).join(' '), namedNodes: peer ? [peer] : [] }
+}
+
+function listTitleNodes(condition: AlertCondition): readonly string[] {
+  const { kind, title, gap } = getDiagnosis(condition)
+  if (gap) return [gap.origins, gap.nodes.toSorted(naturalCompare)].flatMap((nodes) => selectNamed(nodes, 2))
+  return title === undefined || kind === 'single-path' ? (condition.namedNodes ?? []) : []
 }
 
 const describeSilence = (views: Views) =>
@@ -83,14 +95,13 @@ function describeLink(lead: AlertCondition, views: Views): AlertSubject {
         [cabled.peer, getDiagnosis(cabled).peerInterface],
       ]
     : []
-  const far = ends
-    .find(([name]) => name !== hostname)
-    ?.filter(Boolean)
-    .join(' ')
+  const far = ends.find(([name]) => name !== hostname)?.filter((word): word is string => Boolean(word))
   const isEnd = ends.some(([name, own = port]) => name === hostname && own === port)
   const state = shutPort ? 'is shut down' : (getDiagnosis(lead).linkState ?? 'is down')
   const spare = diagnoses.some(({ isSpare }) => isSpare) ? ' (spare port)' : ''
-  return { hostname, title: `${hostname} ${port}${far && isEnd ? ` to ${far}` : ''} ${state}${spare}` }
+  const named = isEnd ? (far ?? []) : []
+  const title = `${hostname} ${port}${named.length > 0 ? ` to ${named.join(' ')}` : ''} ${state}${spare}`
+  return { hostname, title, namedNodes: named.slice(0, 1) }
 }
 
 /** Names the object of an alert, or the node that its objects have in common. */
@@ -109,6 +120,7 @@ export function describeSubject(
   if (kind === 'silent' || kind === 'node-down')
     return {
       ...first,
+      namedNodes: selectNamed(hostnames, 3),
       title: `${formatNames(hostnames, 3)} ${kind === 'silent' ? `are ${describeSilence(alike.flat())}` : 'appear to be down'}`,
     }
   const ends = alike.map(
@@ -126,12 +138,18 @@ export function describeSubject(
         : ports.length > 0
           ? ` on ${formatNames(ports, 2, 'other port')}`
           : ''
-    return { hostname: hub, title: `${hub} lost ${noun}${where}` }
+    return { hostname: hub, title: `${hub} lost ${noun}${where}`, namedNodes: selectNamed(peers, 2) }
   }
   const subject = subjects.find(({ hostname }) => hostname === hub) ?? first
   if (kind === 'host-gap') return subject
-  const others = hostnames.filter((name) => name !== subject.hostname && !subject.title.includes(name))
-  if (others.length > 0) return { ...subject, title: `${subject.title}, also on ${formatNames(others, 1)}` }
+  const { namedNodes = [] } = subject
+  const others = hostnames.filter((name) => name !== subject.hostname && !namedNodes.includes(name))
+  if (others.length > 0)
+    return {
+      ...subject,
+      title: `${subject.title}, also on ${formatNames(others, 1)}`,
+      namedNodes: [...namedNodes, ...selectNamed(others, 1)],
+    }
   const more =
     new Set(subjects.flatMap(({ hostname, title }) => (hostname === subject.hostname ? title : []))).size - 1
   return more > 0 && common.size < 2 && subject.title.length < LONG_SUBJECT_CHARS

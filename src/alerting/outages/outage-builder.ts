@@ -117,6 +117,7 @@ export class OutageBuilder {
       ...(isSampled && losses.every(isProbe) && { isSampled }),
       hostname: subject.hostname,
       title: truncatePrintable(subject.title, MAX_TITLE_CHARS),
+      ...(isBetter && { namedNodes: subject.namedNodes ?? [] }),
       // While routes are still being withdrawn, either end of a path may look like the one that is cut off.
       ...((hasGrown || (isBetter && isOnset)) && {
         affected: toNodeList(measureExtent(members.filter(isOpen), graph).affected),

@@ -32,14 +32,6 @@ export function compileRules(
   })
 }
 
-const formatBreachKey = (ruleId: string, hostname: string, label: string): string =>
-  `${ruleId} ${hostname} ${label}`
-
-export function parseBreachKey(key: string): { readonly ruleId: string; readonly label: string } {
-  const [ruleId = '', , ...label] = key.split(' ')
-  return { ruleId, label: label.join(' ') }
-}
-
 const MAX_DECIMALS = 6
 
 /** Rounds to three significant digits, or to as many as it takes to differ from the threshold. */
@@ -77,7 +69,8 @@ export function buildCondition(
   { message, since }: Pick<AlertCondition, 'message' | 'since'>,
 ): AlertCondition {
   return {
-    key: formatBreachKey(id, hostname, label),
+    key: `${id} ${hostname} ${label}`,
+    breach: { ruleId: id, label },
     source: 'threshold',
     name: rule.name,
     scope: 'local',

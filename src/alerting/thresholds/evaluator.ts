@@ -7,7 +7,7 @@ import {
 } from '../../contracts/thresholds/measurements.ts'
 import { isSuppressed } from '../../contracts/thresholds/rule.ts'
 import { Breach, isBeyond, type Reading } from './breach.ts'
-import { type CompiledRule, parseBreachKey } from './conditions.ts'
+import type { CompiledRule } from './conditions.ts'
 import { CountWindow } from './count-window.ts'
 
 /** Less than any sample interval, and more than the time between the parts of one sample. */
@@ -28,7 +28,7 @@ export class ThresholdEvaluator {
   /** The parameters are those of `ConditionSource.start`. */
   constructor(stored: readonly AlertCondition[], now: number, pendingKeys?: ReadonlySet<string>) {
     for (const condition of stored) {
-      const { ruleId, label } = parseBreachKey(condition.key)
+      const { ruleId, label } = condition.breach!
       const { breaches } = this.getHost(condition.hostname)
       const breach = new Breach(condition, pendingKeys?.has(condition.key))
       breach.mayHaveFired = breach.dueAt <= now
@@ -74,8 +74,8 @@ export class ThresholdEvaluator {
     return conditions
   }
 
-  isCleared({ key, hostname }: AlertCondition): boolean {
-    const { ruleId, label } = parseBreachKey(key)
+  isCleared({ breach, hostname }: AlertCondition): boolean {
+    const { ruleId, label } = breach!
     return this.hosts.get(hostname)?.breaches.get(ruleId)?.get(label)?.isOverridden ?? true
   }
 

@@ -24,10 +24,21 @@ export interface ExamplePath {
   readonly vrf: string
 }
 
+/** What a check's condition is about. */
+export interface CheckItem {
+  readonly testId: string
+  /** Empty if the blame can move between nodes. */
+  readonly hostname: string
+  readonly subject: string
+}
+
 /** One thing that is wrong, such as a failed session or a crossed threshold. An alert groups conditions. */
 export interface AlertCondition {
   /** Identifies the condition within its source, across runs and failovers. It holds no measured value. */
   readonly key: string
+  /** The parts of the key of a check's and of a threshold's condition. */
+  readonly item?: CheckItem
+  readonly breach?: { readonly ruleId: string; readonly label: string }
   readonly source: ConditionSourceName
   /** The event type, the check or the threshold rule. */
   readonly name: string
@@ -37,6 +48,8 @@ export interface AlertCondition {
   readonly interface?: string
   /** The node at the other end of the link, session or path. */
   readonly peer?: string
+  /** The further nodes that a check's message is about. */
+  readonly namedNodes?: readonly string[]
   readonly examplePath?: ExamplePath
   /** One printable line that names the host and the object: `leaf01 swp51: BGP session is down`. */
   readonly message: string

@@ -3,7 +3,7 @@
 import type { Boundary, PathCoverage } from '../outages/outage.ts'
 import type { BaselineEdit } from '../protocol/baseline.ts'
 import type { ContinuousCheckResult, ProbableCause } from './alert.ts'
-import type { AlertCondition } from './condition.ts'
+import type { AlertCondition, CheckItem } from './condition.ts'
 import type { Wiring } from './diagnosis.ts'
 
 /** The limit for one poll. A canceled one loses all rows, which a busy server needs over a minute to read. */
@@ -33,7 +33,7 @@ export interface TestReport {
 
 export interface CheckProgress {
   /** All current tests. Those of a deleted blueprint or custom check are absent. */
-  readonly testIds: readonly string[]
+  readonly tests: readonly { readonly id: string; readonly check: string; readonly test: string }[]
   /** The tests that ran in this call. */
   readonly reports: readonly TestReport[]
   /** The checks that apply to the network, once all their tests have run. */
@@ -54,13 +54,8 @@ export interface CauseReply {
 
 export const formatTestId = (check: string, test: string) => `${check}\t${test.replaceAll('\t', ' ')}`
 
-export const formatConditionKey = (testId: string, hostname: string, subject: string) =>
+export const formatConditionKey = ({ testId, hostname, subject }: CheckItem) =>
   `${testId}\t${hostname}\t${subject}`
-
-export function parseConditionKey(key: string) {
-  const [check, test, hostname = '', ...subject] = key.split('\t')
-  return { testId: `${check}\t${test}`, hostname, subject: subject.join('\t') }
-}
 
 /** Shortens a key for a query argument, which is limited in length and split at commas (FNV-1a). */
 export function digestConditionKey(key: string): string {

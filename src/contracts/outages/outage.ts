@@ -40,6 +40,8 @@ export interface Outage {
   /** The node of the failed object, and one line about it. */
   readonly hostname: string
   readonly title: string
+  /** The nodes that the title is about. */
+  readonly namedNodes?: readonly string[]
   /** The nodes that were cut off at its worst. */
   readonly affected: NodeList
   readonly paths: readonly LostPaths[]

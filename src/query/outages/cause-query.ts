@@ -1,4 +1,5 @@
 import type { CauseReply } from '../../contracts/alerts/continuous-checks.ts'
+import { listOutageNodes } from '../../contracts/alerts/earlier-releases.ts'
 import { getDetectionTime, type Outage } from '../../contracts/outages/outage.ts'
 import { OUTAGE_CAUSE_QUERY } from '../../contracts/queries/specs.ts'
 import { type CauseRow, foldCauses } from '../changes/causes/fold.ts'
@@ -20,7 +21,7 @@ export async function rankOutageCauses(
   // With the repair in view, the cause would rank as a change that was undone.
   const to = Math.min(now, end ? Math.max(detectedAt, (start.time + end.time) / 2) : now)
   const range = history.openRange({ from: 0, to: Math.round(to) }, now)
-  const named = new Set(title.match(/\w[\w.-]*/g))
+  const named = new Set(listOutageNodes(outage))
   const hosts = [hostname, ...range.hosts.filter((name) => named.has(name))]
   const onsets = [...new Set([start.time, detectedAt])].map((at) => ({
     at,

@@ -7,6 +7,7 @@ import {
   type StoredAlert,
   withAcknowledgment,
 } from '../../contracts/alerts/alert.ts'
+import { upgradeCondition } from '../../contracts/alerts/earlier-releases.ts'
 import { alertNotificationsSetting } from '../../contracts/settings/scalar-settings.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 import { scanHash } from '../client/paging.ts'
@@ -89,6 +90,7 @@ export function formatAlertMember({ isAccepted, ...member }: AlertMember): strin
 }
 
 export function parseAlertMember(text: string): AlertMember {
-  const { acceptedIn, ...member } = JSON.parse(text) as AlertMember & { readonly acceptedIn?: string }
+  const { acceptedIn, ...stored } = JSON.parse(text) as AlertMember & { readonly acceptedIn?: string }
+  const member = { ...stored, condition: upgradeCondition(stored.condition) }
   return acceptedIn && member.alertId === '' ? { ...member, alertId: acceptedIn, isAccepted: true } : member
 }

@@ -1,8 +1,11 @@
 /** Bounds the length of a reason, which could otherwise list thousands of hosts. */
 const MAX_LISTED_NAMES = 5
 
+/** Returns the names that `formatShortList` shows. */
+export const selectListed = (names: readonly string[]): string[] => names.slice(0, MAX_LISTED_NAMES)
+
 /** Lists the first few names and counts the rest. */
 export function formatShortList(names: readonly string[]): string {
   const omitted = names.length - MAX_LISTED_NAMES
-  return `${names.slice(0, MAX_LISTED_NAMES).join(', ')}${omitted > 0 ? ` and ${omitted} more` : ''}`
+  return `${selectListed(names).join(', ')}${omitted > 0 ? ` and ${omitted} more` : ''}`
 }

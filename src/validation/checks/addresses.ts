@@ -239,7 +239,10 @@ function createDuplicateTest(
           .find((owner) => conflicts(owner) && !mayShareByDesign(snapshot, self, owner))
         if (isDeclaredAnycast(row)) return undefined
         if (!other) return owners.get(key)!.some(conflicts) ? NOT_PROVIDED : undefined
-        return `duplicate address: also on ${other.hostname} ${other.row.interface}`
+        return {
+          reason: `duplicate address: also on ${other.hostname} ${other.row.interface}`,
+          namedNodes: [other.hostname],
+        }
       }
       return (hostname) => evaluateRows(listOwn(hostname), toSubject, findProblem)
     },

@@ -32,6 +32,7 @@ export const learnedHostMtuTest: CheckTest = {
           verdict: 'failed',
           about: toInterfaceSubject(port.row),
           reason: `MTU ${port.row.mtu} is smaller than that of ${sender.hostname} ${sender.row.interface} (${sender.row.mtu}), whose MAC address this port has learned`,
+          namedNodes: [sender.hostname],
           since: Math.max(port.agentTime, sender.agentTime),
         }
       })

@@ -81,6 +81,7 @@ function toFailure(member: SubnetMember, other: SubnetMember): TestFinding {
     verdict: 'failed',
     about: toInterfaceSubject({ interface: member.interface }),
     reason: `MTU ${member.mtu} is ${relation} than that of ${other.hostname} ${other.interface} (${other.mtu}) in ${member.subnet}`,
+    namedNodes: [other.hostname],
     since: Math.max(member.since, other.since),
   }
 }

@@ -122,7 +122,11 @@ function checkCable(snapshot: NetworkState, hostname: string, end: ExpectedCable
     const description = byDescription ? getPortDescription(actual.row) : undefined
     const detail = description === undefined ? '' : ` (port description "${description}")`
     const reason = `miscabled: connected to ${actual.row.peerHostname} ${actual.row.peerInterface}${detail}`
-    return { ...toFinding(toProblem(reason), about), since: actual.agentTime }
+    return {
+      ...toFinding(toProblem(reason), about),
+      since: actual.agentTime,
+      namedNodes: [String(actual.row.peerHostname)],
+    }
   }
   // A peer without an agent or without current data may still be connected.
   const unknown = host === undefined ? 'no LLDP neighbor' : snapshot.explainStale([lldpTable], host)

@@ -71,7 +71,9 @@ function judgeElection(
   }
   const isElecting = ({ agentTime }: StoredRow) => isRecent(agentTime, snapshot.at, ELECTION_MS)
   if (current.some(isElecting)) return { unknown: 'an election is in progress' }
-  return masters.length === 0 ? 'no master' : `more than one master: ${formatShortList(masters)}`
+  return masters.length === 0
+    ? 'no master'
+    : { reason: `more than one master: ${formatShortList(masters)}`, namedNodes: masters }
 }
 
 const masterTest = createIndexedRowTest('Master', ROUTERS, (snapshot) => {

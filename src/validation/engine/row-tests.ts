@@ -1,7 +1,7 @@
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { mayLagBehind } from '../../network/state/sampling.ts'
 import type { Row, StoredRow, Table } from '../../tables/core/table.ts'
-import { formatShortList } from '../../text/format/short-list.ts'
+import { formatShortList, selectListed } from '../../text/format/short-list.ts'
 import type { CheckTest, HostTestOutcome, TestFinding } from './types.ts'
 
 /** The item is not counted, because a polled device does not provide what the test needs. */
@@ -15,7 +15,7 @@ export type RowProblem = ReportedProblem | typeof NOT_PROVIDED | typeof UNDECIDE
 
 export type ReportedProblem =
   | string
-  | Required<Pick<TestFinding, 'reason' | 'remoteVteps'>>
+  | Pick<TestFinding, 'reason' | 'remoteVteps' | 'namedNodes'>
   | ({ readonly unknown: string } & Pick<TestFinding, 'isAdvisory' | 'isPending' | 'cutShortBy'>)
 
 /** The rows that a test evaluates on each node. */
@@ -107,6 +107,13 @@ export function toFinding(problem: ReportedProblem, about: TestFinding['about'] 
   }
 }
 
+/** Lists the monitored nodes that a finding's columns and reason name. */
+export function listNamedNodes(finding: TestFinding, snapshot: NetworkState): string[] {
+  const { about, peer, examplePath, namedNodes = [] } = finding
+  const names = [about.peerHostname, about.peer, peer, examplePath?.from, ...selectListed(namedNodes)]
+  return names.flatMap((name) => (name && snapshot.resolveHost(name)) || [])
+}
+
 export const toUnknownOutcome = (
   unknown: string,
   cutShortBy?: TestFinding['cutShortBy'],
@@ -161,7 +168,8 @@ export function createUniquenessTest(name: string, scope: RowScope, toKey: ToKey
       const key = toKey(row)
       const hosts = owners.get(key) ?? []
       if (key === undefined || hosts.length <= maxOwners) return undefined
-      return `${key} is also used by ${formatShortList(hosts.filter((other) => other !== hostname))}`
+      const namedNodes = hosts.filter((other) => other !== hostname)
+      return { reason: `${key} is also used by ${formatShortList(namedNodes)}`, namedNodes }
     }
   })
 }

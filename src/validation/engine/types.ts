@@ -47,6 +47,8 @@ export interface TestFinding {
   listLosses?(): readonly Loss[]
   /** The node at the other end, if no column names it. */
   readonly peer?: string
+  /** The further nodes that the reason names. */
+  readonly namedNodes?: readonly string[]
   /** The addresses of the other VTEPs that the finding is about. */
   readonly remoteVteps?: readonly string[]
   /**

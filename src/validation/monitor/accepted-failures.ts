@@ -1,9 +1,5 @@
 import type { AlertMember } from '../../contracts/alerts/alert.ts'
-import {
-  formatConditionKey,
-  formatTestId,
-  parseConditionKey,
-} from '../../contracts/alerts/continuous-checks.ts'
+import { formatConditionKey, formatTestId } from '../../contracts/alerts/continuous-checks.ts'
 import type { CheckFinding } from '../engine/evaluate.ts'
 import { classifyFailure } from './classification.ts'
 import { identifyItem } from './test-report.ts'
@@ -13,12 +9,12 @@ export class AcceptedFailures {
   /** Changes whenever an answer may. */
   readonly signature: string
   private readonly membersByKey: ReadonlyMap<string, readonly AlertMember[]>
-  private readonly testIds: ReadonlySet<string>
+  private readonly testIds: ReadonlySet<string | undefined>
   private readonly silentAgents: readonly AlertMember[]
 
   constructor(accepted: readonly AlertMember[] = []) {
     this.membersByKey = Map.groupBy(accepted, ({ condition }) => condition.diagnosis?.partOf ?? condition.key)
-    this.testIds = new Set(this.membersByKey.keys().map((key) => parseConditionKey(key).testId))
+    this.testIds = new Set(accepted.map(({ condition }) => condition.item?.testId))
     this.silentAgents = accepted.filter(({ condition }) => condition.name === 'agents')
     this.signature = accepted
       .map((member) => `${member.condition.key} ${listGapNodes(member)}`)
@@ -37,8 +33,9 @@ export class AcceptedFailures {
     if (!this.testIds.has(testId)) return []
     const ids = new Set<string>()
     for (const part of finding.listParts?.() ?? [undefined]) {
-      const { hostname, subject } = identifyItem(check, finding, part)
-      const members = this.membersByKey.get(formatConditionKey(testId, hostname, subject))
+      const members = this.membersByKey.get(
+        formatConditionKey({ testId, ...identifyItem(check, finding, part) }),
+      )
       // Different faults can take one route from different nodes.
       if (!members || !new Set(part?.diagnosis.gap?.nodes).isSubsetOf(new Set(members.flatMap(listGapNodes))))
         return []

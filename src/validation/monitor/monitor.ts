@@ -168,7 +168,7 @@ export class CheckMonitor {
     const pathTestIds = [...this.tests].flatMap(([testId, entry]) => (findsLosses(entry) ? testId : []))
     const coverage = this.paths.takeCoverage(pathTestIds, at)
     return {
-      testIds: [...this.tests.keys()],
+      tests: [...this.tests].map(([id, { name, test }]) => ({ id, check: name, test: test.name })),
       reports,
       results,
       ...(baselineEdit && { baselineEdit }),

@@ -7,8 +7,10 @@ import {
 } from '../../contracts/alerts/continuous-checks.ts'
 import { type Diagnosis, LOGIN_OBJECT } from '../../contracts/alerts/diagnosis.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
+import { selectListed } from '../../text/format/short-list.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import { type CheckFinding, type CheckResult, isCutShort } from '../engine/evaluate.ts'
+import { listNamedNodes } from '../engine/row-tests.ts'
 import type { FindingPart } from '../engine/types.ts'
 import { listDistinct } from '../reachability/stop-diagnosis.ts'
 import { classifyFailure, LABEL_BY_CHECK, toSubject } from './classification.ts'
@@ -62,7 +64,8 @@ export function buildTestReport(
     ]
     for (const part of parts) {
       const { hostname, subject } = identifyItem(check, finding, part)
-      const key = formatConditionKey(id, hostname, subject)
+      const item = { testId: id, hostname, subject }
+      const key = formatConditionKey(item)
       const known = conditions.get(key)
       if (known) conditions.set(key, { ...known, diagnosis: mergeLosses(known.diagnosis!, part.diagnosis) })
       else if (conditions.size === MAX_CONDITIONS_PER_TEST) {
@@ -72,6 +75,7 @@ export function buildTestReport(
         findings.set(key, finding)
         conditions.set(key, {
           key,
+          item,
           ...classification,
           ...(part.diagnosis.object === LOGIN_OBJECT && { scope: 'local' }),
           ...describePart(check, finding, part, snapshot, peers),
@@ -129,9 +133,11 @@ function describeLostCoverage(
   if (!gap) return []
   const others = gaps.length > 1 ? ` (and ${gaps.length - 1} more)` : ''
   const message = `lost coverage: check ${check}, ${test}, on ${gap.hostname}: ${gap.reason}${others}`
+  const item = { testId: formatTestId(check, test), hostname: '', subject: LOST_COVERAGE }
   return [
     {
-      key: formatConditionKey(formatTestId(check, test), '', LOST_COVERAGE),
+      key: formatConditionKey(item),
+      item,
       source: 'check',
       name: check,
       scope: 'local',
@@ -168,6 +174,7 @@ function describePart(
   const { hostname, examplePath, since = snapshot.at } = finding
   const { facts, ...location } = peers.locate(finding, part.interface, snapshot)
   const { lossId } = whole.about
+  const named = [...listNamedNodes(finding, snapshot), ...selectListed(part.diagnosis.gap?.nodes ?? [])]
   return {
     source: 'check',
     name: check,
@@ -175,6 +182,7 @@ function describePart(
     ...Object.fromEntries(Object.entries(location).map(([field, name]) => [field, truncatePrintable(name)])),
     ...(examplePath && { examplePath: toPrintablePath(examplePath) }),
     ...(lossId !== undefined && { lossId }),
+    ...(named.length > 0 && { namedNodes: listDistinct(named) }),
     message: truncatePrintable(formatMessage(check, finding, snapshot), MAX_MESSAGE_CHARS),
     since: Math.min(since, snapshot.at),
     // The ports of a bridge that was shut down seem to be disabled.

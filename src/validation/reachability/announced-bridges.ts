@@ -48,7 +48,10 @@ export const announcedBridgesTest: CheckTest = {
       if (!prefix || !RouteHoldings.of(snapshot, network).get(vrf, prefix).isLearned) continue
       const reason = `${subnet} is announced, but is on separate bridges of ${formatShortList(owners)}`
       for (const hostname of owners)
-        findings.set(hostname, [...(findings.get(hostname) ?? []), toFinding(reason, { prefix: subnet })])
+        findings.set(hostname, [
+          ...(findings.get(hostname) ?? []),
+          toFinding({ reason, namedNodes: owners }, { prefix: subnet }),
+        ])
     }
     return (hostname) => {
       const own = findings.get(hostname) ?? []

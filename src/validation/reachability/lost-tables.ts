@@ -40,6 +40,7 @@ export function listTableFindings(
         lossId: formatLossId(name, losses),
       },
       reason: `more than half of about ${Number(largest.toPrecision(2))} ${name} are gone from ${formatShortList(nodes)}`,
+      namedNodes: nodes,
       listLosses: () => losses,
       listParts: () => [
         { subject: name, diagnosis: { kind: 'prefix-gap', loss, gap: { target, nodes, origins } } },

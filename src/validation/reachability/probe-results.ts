@@ -157,6 +157,7 @@ function toFailure(culprit: string, pairs: readonly StoredRow[], attached?: read
       : pair.hostname,
   )
   const problem = describeProblem(pairs.map((pair) => pair.row))
+  const namedNodes = attached ?? [...new Set(peers)].sort()
   return {
     verdict: 'failed',
     about: {
@@ -169,8 +170,9 @@ function toFailure(culprit: string, pairs: readonly StoredRow[], attached?: read
       vrf: formatFieldForEvent(row, 'vrf') ?? 'default',
     },
     reason: attached
-      ? `probes ${problem} for all hosts behind this node: ${formatShortList(attached)}`
-      : `probes ${problem} between this node and ${formatShortList([...new Set(peers)].sort())}`,
+      ? `probes ${problem} for all hosts behind this node: ${formatShortList(namedNodes)}`
+      : `probes ${problem} between this node and ${formatShortList(namedNodes)}`,
+    namedNodes,
     since,
     listParts: () =>
       pairs.map((pair) => ({

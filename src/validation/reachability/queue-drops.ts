@@ -37,6 +37,7 @@ export const queueDropsTest: CheckTest = {
         verdict: 'failed',
         about: { example: row.hook === 'ingress' ? `${peer} to ${hostname}` : `${hostname} to ${peer}` },
         reason: `the ${culprit} of ${hostname} ${port} keeps dropping about ${row.lossPercent}% of its packets`,
+        namedNodes: [peer],
         pathStop: { code: 'queue-drops' },
         since,
         listParts() {

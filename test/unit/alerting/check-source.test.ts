@@ -28,7 +28,8 @@ test('reports a late poll, an incomplete test and an unsaved baseline as problem
   const awaitPoll = async () => (await once(fakeNetqd, 'request'))[1] as ServerResponse
   const answer = (poll: ServerResponse, isPartial: boolean, extra: Partial<CheckProgress> = {}) => {
     const report = { id: 'bgp\tPolicy', conditions: [], unknownHosts: [], undecided: [], isPartial }
-    const progress: CheckProgress = { testIds: [report.id], reports: [report], results: [], hasMore: true }
+    const tests = [{ id: report.id, check: 'bgp', test: 'Policy' }]
+    const progress: CheckProgress = { tests, reports: [report], results: [], hasMore: true }
     poll.setHeader('content-type', 'application/json').end(JSON.stringify({ ...progress, ...extra }))
     return awaitPoll()
   }

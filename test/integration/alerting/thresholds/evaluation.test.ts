@@ -99,6 +99,7 @@ describe('a rule', () => {
     expect([...open.values()]).toEqual([
       {
         key: expect.any(String),
+        breach: { ruleId: 'cpu/TCA_CPU_UTILIZATION_UPPER', label: '' },
         source: 'threshold',
         name: 'cpu',
         scope: 'local',

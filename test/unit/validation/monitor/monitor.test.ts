@@ -136,6 +136,7 @@ async function failSession(): Promise<[Rig, AlertCondition]> {
 test('names the checks that have yet to run', () => {
   const conditions = new CheckConditions([])
   const testIds = ['bgp\tSessions', 'bgp\tHold Time', 'mtu\tLinks']
+  const tests = testIds.map((id) => ({ id, check: id.slice(0, 3), test: id.slice(4) }))
   const report = (...ids: string[]) => {
     const reports = ids.map((id) => ({
       id,
@@ -144,7 +145,7 @@ test('names the checks that have yet to run', () => {
       undecided: [],
       isPartial: false,
     }))
-    conditions.update({ testIds, reports, results: [], hasMore: false })
+    conditions.update({ tests, reports, results: [], hasMore: false })
     return conditions.listPendingChecks()
   }
   expect(report(testIds[0]!)).toEqual(['bgp', 'mtu'])
