@@ -18,7 +18,7 @@ export type ImpactResult = (typeof IMPACT_RESULTS)[number]
 
 export const IMPACT_CODES = [
   ...['no-cabling', 'no-next-hop', 'withdrawal', 'doubtful-path', 'route', 'bridged', 'gateway', 'mlag'],
-  ...['bgp', 'unmonitored', 'not-modeled', 'not-current', 'not-found', 'too-large'],
+  ...['bgp', 'unmonitored', 'not-modeled', 'not-current', 'not-found', 'too-large', 'no-path'],
 ] as const
 
 /** One reason why a failure is not safe. */

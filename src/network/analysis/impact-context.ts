@@ -1,8 +1,8 @@
 import type { NetworkPaths } from '../graph/path-model.ts'
 import type { NetworkState } from '../state/network-state.ts'
 import type { IslandFinder } from './cabling-islands.ts'
+import type { FailedGraphs } from './failed-graph.ts'
 import type { Failure } from './failure.ts'
-import type { FailureSolver } from './failure-solver.ts'
 import type { PortMap } from './port-map.ts'
 
 /** What the assessments of one failure share. */
@@ -10,10 +10,8 @@ export interface ImpactContext extends NetworkPaths {
   readonly snapshot: NetworkState
   readonly ports: PortMap
   readonly failure: Failure
-  readonly solver: FailureSolver
+  readonly failed: FailedGraphs
   readonly findIsland: IslandFinder
   /** The addresses that stand only for a failed node. Their loss is the failure itself. */
   readonly ownIps: ReadonlySet<string>
-  /** Returns false once the time is up, which makes the result unknown. */
-  hasTime(): boolean
 }

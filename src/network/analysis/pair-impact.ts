@@ -1,19 +1,24 @@
 import { getIpVersion } from '../forwarding/packet.ts'
-import type { FlowEndpoint, HostEndpoint } from '../graph/endpoints.ts'
+import type { FlowEndpoint } from '../graph/endpoints.ts'
+import type { PacketKind } from '../graph/filter-guards.ts'
+import { type FlowOutcome, type FlowSolver, PING } from '../graph/flow-solver.ts'
+import type { ForwardingGraph } from '../graph/forwarding-graph.ts'
+import { FATE, isDoubtful, toFate } from './failed-graph.ts'
 import type { ImpactFinding, ImpactResult } from './failure.ts'
-import { FATE, type FailureState, type SolvedAddress } from './failure-solver.ts'
 import type { ImpactContext } from './impact-context.ts'
-
-/** With more, the hosts of one subnet on the same switches are represented by one, away from the failure. */
-const MAX_SEPARATE_HOSTS = 100
 
 const OUTCOMES = {
   'no-cabling': { result: 'cut', reason: 'no cabling is left' },
+  'no-path': { result: 'cut', reason: 'no forwarding path is left' },
   'no-next-hop': { result: 'reconvergence', reason: 'no installed path is left' },
   withdrawal: { result: 'reconvergence', reason: 'some flows are lost until the failed path is withdrawn' },
   'doubtful-path': { result: 'unknown', reason: 'the remaining path drops packets, or cannot be traced' },
 } as const
 type PairCode = keyof typeof OUTCOMES
+
+/** What a failure does to the packets of one source. The first three bits are those of `FATE`, for now. */
+export const CHANGE = { lost: 8, avoided: 16, doubtful: 32, cut: 64 } as const
+const MAY_ARRIVE = FATE.delivered | FATE.unknown
 
 export type PairListener = (source: FlowEndpoint, destination: FlowEndpoint, result: ImpactResult) => void
 
@@ -26,44 +31,55 @@ export interface PairImpact {
 
 interface End {
   readonly endpoint: FlowEndpoint
-  readonly state: FailureState
-  readonly address: SolvedAddress
+  /** Its position among the solver's sources. */
+  readonly index: number
   readonly isFailed: boolean
+  /** The changes for the requests and the replies to it, by source. */
+  requests: Uint8Array
+  replies: Uint8Array
   /** The number of its pairs that do not survive. */
   losses: number
 }
 
+/** Lists the endpoints that the failure is assessed from. The management network is left out. */
+export function listAssessedEndpoints(
+  { endpoints, ports, ownIps }: ImpactContext,
+  version: 4 | 6,
+): FlowEndpoint[] {
+  const hosts = endpoints.hosts.filter((host) => !ports.find(host)[0]?.isManagement)
+  return [...endpoints.routers, ...hosts].filter(({ ip }) => getIpVersion(ip) === version && !ownIps.has(ip))
+}
+
 /** Assesses the round trips among loopbacks, VTEPs and hosts that work now. */
-export function assessPairs(context: ImpactContext, onPair?: PairListener): PairImpact {
+export function* assessPairs(context: ImpactContext, onPair?: PairListener): Generator<void, PairImpact> {
   const counts = { cut: 0, reconvergence: 0, unknown: 0, survives: 0 }
   const losses: { readonly to: End; readonly code: PairCode; readonly sources: End[] }[] = []
-  const hosts = selectHosts(context)
   for (const version of [4, 6] as const) {
-    const { sources, destinations } = listEnds(context, hosts, version)
-    // One address at a time is several times faster than the order of the replies.
-    for (const [to] of destinations)
-      if (context.hasTime()) for (const { state } of sources) context.solver.solve(state, to!.address)
+    const { sources, destinations } = yield* solveEnds(context, version)
     for (const owners of destinations) {
-      if (!context.hasTime()) break
       const to = owners[0]!
       const byCode = new Map<PairCode, End[]>()
       for (const from of sources) {
         const code = assessPair(context, from, owners)
         if (code === undefined) continue
-        const result = code === 'survives' ? code : OUTCOMES[code].result
-        counts[result]++
-        onPair?.(from.endpoint, to.endpoint, result)
-        if (code === 'survives') continue
+        onPair?.(from.endpoint, to.endpoint, code === 'survives' ? code : OUTCOMES[code].result)
+        if (code === 'survives') {
+          counts.survives++
+          continue
+        }
+        counts[OUTCOMES[code].result]++
         from.losses++
         to.losses++
         ;(byCode.get(code) ?? byCode.set(code, []).get(code)!).push(from)
       }
       for (const [code, lost] of byCode) losses.push({ to, code, sources: lost })
+      yield
     }
   }
   const findings = [...Map.groupBy(losses, ({ code }) => code)].map(([code, group]): ImpactFinding => {
     // The end on the smaller island, or else the one that loses more, is the one behind the failure.
-    const measure = ({ state }: End) => (code === 'no-cabling' ? context.findIsland(state.hostname).size : 0)
+    const measure = ({ endpoint }: End) =>
+      code === 'no-cabling' ? context.findIsland(endpoint.hostname).size : 0
     const choose = (a: End, b: End) => ((measure(b) - measure(a) || a.losses - b.losses) > 0 ? a : b)
     const nodes = new Set<string>()
     for (const { to, sources } of group)
@@ -78,64 +94,102 @@ export function assessPairs(context: ImpactContext, onPair?: PairListener): Pair
 
 /** Returns undefined for a pair that does not work now. */
 function assessPair(
-  { solver, findIsland }: ImpactContext,
+  { findIsland }: ImpactContext,
   from: End,
   owners: readonly End[],
 ): PairCode | 'survives' | undefined {
-  const request = solver.solve(from.state, owners[0]!.address)
-  if (!(request & (FATE.delivered | FATE.unknown))) return undefined
+  const request = owners[0]!.requests[from.index]!
+  if (!(request & MAY_ARRIVE)) return undefined
   let reply = 0
   let failedReply = 0
-  for (const { state, isFailed } of owners) {
-    if (state.hostname === from.state.hostname) return undefined
-    if (isFailed) failedReply |= solver.solve(state, from.address)
-    else reply |= solver.solve(state, from.address)
+  let isReplyCut = true
+  for (const { endpoint, index, isFailed } of owners) {
+    if (endpoint.hostname === from.endpoint.hostname) return undefined
+    if (isFailed) failedReply |= from.replies[index]!
+    else reply |= from.replies[index]!
+    isReplyCut &&= isFailed || (from.replies[index]! & CHANGE.cut) !== 0
   }
   // The other owners of an anycast address may have no return path.
   if (failedReply & FATE.delivered && (reply & FATE.dropped || !(reply & FATE.delivered)))
-    reply |= FATE.delivered | FATE.doubtful
-  if (!(reply & (FATE.delivered | FATE.unknown))) return undefined
-  if ((request | reply) & FATE.lost) {
-    const island = findIsland(from.state.hostname)
+    reply |= FATE.delivered | CHANGE.doubtful
+  if (!(reply & MAY_ARRIVE)) return undefined
+  const both = request | reply
+  if (both & CHANGE.lost) {
+    const island = findIsland(from.endpoint.hostname)
     // A path that leaves the monitored network may end at another owner of the address.
-    if (!(request & FATE.unknown) && !owners.some(({ state }) => island.has(state.hostname)))
+    if (!(request & FATE.unknown) && !owners.some(({ endpoint }) => island.has(endpoint.hostname)))
       return 'no-cabling'
-    return request & reply & FATE.avoided ? 'withdrawal' : 'no-next-hop'
   }
-  if ((request | reply) & FATE.doubtful) return 'doubtful-path'
+  if (request & CHANGE.cut || (isReplyCut && reply & CHANGE.cut)) return 'no-path'
+  if (both & CHANGE.lost) return request & reply & CHANGE.avoided ? 'withdrawal' : 'no-next-hop'
+  if (both & CHANGE.doubtful) return 'doubtful-path'
   return request & reply & FATE.delivered ? 'survives' : undefined
 }
 
-function listEnds(
-  { endpoints, solver, failure, ownIps }: ImpactContext,
-  hosts: readonly HostEndpoint[],
+function* solveEnds(
+  context: ImpactContext,
   version: 4 | 6,
-): { sources: End[]; destinations: End[][] } {
-  const all = [...endpoints.routers, ...hosts].filter(
-    ({ ip }) => getIpVersion(ip) === version && !ownIps.has(ip),
+): Generator<void, { sources: End[]; destinations: End[][] }> {
+  const { graphs, failure } = context
+  const solver = graphs.getSolver(listAssessedEndpoints(context, version), version)
+  const none = new Uint8Array()
+  const ends = solver.sources.map((endpoint, index): End => {
+    const isFailed = failure.nodes.has(endpoint.hostname)
+    return { endpoint, index, isFailed, requests: none, replies: none, losses: 0 }
+  })
+  const destinations = [...Map.groupBy(ends, ({ endpoint }) => endpoint.ip).values()]
+  for (const owners of destinations) {
+    const graph = graphs.getGraph(owners[0]!.endpoint.ip)
+    const requests = listChanges(context, solver, graph, PING)
+    const replies =
+      solver.replyKind === PING ? requests : listChanges(context, solver, graph, solver.replyKind)
+    for (const owner of owners) Object.assign(owner, { requests, replies })
+    yield
+  }
+  const secondary = new Set<FlowEndpoint>(
+    context.endpoints.routers.filter(({ isPrimary, vnis }) => !isPrimary && vnis.length === 0),
   )
-  const states = all.map(({ hostname, vrf }) => solver.graph.getState(hostname, vrf, version))
-  const ends = all.map((endpoint, i) => ({
-    endpoint,
-    state: states[i]!,
-    address: solver.getAddress(endpoint.ip),
-    isFailed: failure.nodes.has(endpoint.hostname),
-    losses: 0,
-  }))
+  const names = new Set(secondary.values().map(({ hostname, ip }) => `${hostname} ${ip}`))
   const sources = ends.filter(
-    ({ endpoint, isFailed }) =>
-      !isFailed && (!('vnis' in endpoint) || endpoint.isPrimary || endpoint.vnis.length > 0),
+    ({ endpoint, isFailed }) => !isFailed && !names.has(`${endpoint.hostname} ${endpoint.ip}`),
   )
-  return { sources, destinations: [...Map.groupBy(ends, ({ endpoint }) => endpoint.ip).values()] }
+  return { sources, destinations }
 }
 
-function selectHosts({ endpoints, ports, failure }: ImpactContext): HostEndpoint[] {
-  const hosts = endpoints.hosts.filter((host) => !ports.find(host)[0]?.isManagement)
-  if (hosts.length <= MAX_SEPARATE_HOSTS) return hosts
-  const groups = Map.groupBy(hosts, ({ hostname, subnetText }) => {
-    const own = ports.list(hostname).filter(({ isManagement }) => !isManagement)
-    const isOrdinary = own.every((port) => port.peer && !failure.ports.has(port))
-    return `${subnetText} ${isOrdinary ? own.map(({ peer, isActive }) => [peer!.hostname, isActive]) : hostname}`
-  })
-  return [...groups.values()].map(([first]) => first!)
+/** Returns the bits of `CHANGE` for each source of a solver. */
+export function listChanges(
+  { failed }: ImpactContext,
+  solver: FlowSolver,
+  graph: ForwardingGraph,
+  kind: PacketKind,
+): Uint8Array {
+  const { length } = solver.sources
+  const before = toFates(solver.solve(graph, undefined, kind), length)
+  const changes = toFates(solver.solve(failed.apply(graph), undefined, kind), length)
+  for (let i = 0; i < length; i++) changes[i] = toChange(before[i]!, changes[i]!)
+  return changes
+}
+
+function toFates({ ends }: FlowOutcome, length: number): Uint8Array {
+  const fates = new Uint8Array(length)
+  for (const [end, sources] of ends) {
+    // Whether the node would see the request is not known.
+    const fate = end.needsRequest ? 0 : toFate(end)
+    for (const i of sources.list()) fates[i]! |= fate
+  }
+  return fates
+}
+
+function toChange(before: number, after: number): number {
+  const isLost = (after & (FATE.lost | FATE.stranded)) !== 0
+  // Routing may find a way around what is lost, but it would choose the installed one that drops.
+  const mayRecover = after & FATE.lost && !(after & FATE.dropped)
+  const isCut = before & FATE.delivered && !(after & (MAY_ARRIVE | FATE.doubtful)) && !mayRecover
+  return (
+    before |
+    (isLost ? CHANGE.lost : 0) |
+    (after & FATE.delivered ? CHANGE.avoided : 0) |
+    (isDoubtful(before, after) ? CHANGE.doubtful : 0) |
+    (isCut ? CHANGE.cut : 0)
+  )
 }

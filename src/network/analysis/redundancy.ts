@@ -2,23 +2,19 @@ import { stpTable } from '../../tables/l2/stp.ts'
 import { describeWiring } from '../cabling/wiring.ts'
 import { type DestinationKey, toRedundancyKey } from '../expectations/baseline-keys.ts'
 import type { Observations } from '../expectations/baseline-learner.ts'
-import { getFirstAddress, RouteHoldings } from '../expectations/route-holdings.ts'
-import { followsAllPrefixes } from '../expectations/route-paths.ts'
+import { RouteHoldings } from '../expectations/route-holdings.ts'
+import { createRouteSolvers, getExampleAddress } from '../expectations/route-paths.ts'
 import { getIpVersion } from '../forwarding/packet.ts'
-import {
-  findEndpoints,
-  findSubnetOwners,
-  hasTooManyRoutes,
-  listInterfaceSubnets,
-  listRouterSources,
-} from '../graph/endpoints.ts'
+import { findSubnetOwners, listInterfaceSubnets, listRouterSources } from '../graph/endpoints.ts'
+import type { FlowSolver } from '../graph/flow-solver.ts'
+import type { ForwardingGraph } from '../graph/forwarding-graph.ts'
 import { findPaths, type NetworkPaths } from '../graph/path-model.ts'
 import { SourceNames, SourceSet } from '../graph/source-set.ts'
 import type { NetworkState } from '../state/network-state.ts'
 import { mayHideNextHops } from '../state/polled-nodes.ts'
 import { EVPN_FAMILY, findSessionPeer, listSessions } from './bgp-sessions.ts'
 import { carriesData, formatPort, PortMap } from './port-map.ts'
-import { type Dependence, type PointState, type SinglePoint, SinglePointSolver } from './single-points.ts'
+import { type Dependence, type PointSource, type SinglePoint, SinglePointFinder } from './single-points.ts'
 
 interface Destination {
   /** Its key in the baseline. */
@@ -42,7 +38,7 @@ export interface Redundancy extends Destination {
  * @param snapshot has the rows of `selectReachabilityRows`
  */
 export const findRedundancy = (snapshot: NetworkState): readonly Redundancy[] =>
-  hasTooManyRoutes(findEndpoints(snapshot)) ? [] : snapshot.keep(RedundancyModel).find(snapshot)
+  snapshot.keep(RedundancyModel).find(snapshot)
 
 /** Uses the latest result, because the learner runs while the alerts of a change are on their way. */
 export function observeRedundancy(snapshot: NetworkState, observations: Observations): void {
@@ -74,7 +70,7 @@ class Sources {
   }
 }
 
-/** Keeps the result for a loopback for as long as the path model keeps its own, and the cables stay. */
+/** Keeps the result for a destination for as long as the solver keeps its outcome, and the cables stay. */
 class RedundancyModel {
   private inputs: readonly unknown[] = []
   private edges = new Sources([])
@@ -102,58 +98,70 @@ class RedundancyModel {
     if (this.ports !== ports) this.partial = new WeakMap()
     this.ports = ports
     const hiding = new Set(snapshot.polledHostnames.filter((name) => mayHideNextHops(snapshot, name)))
-    const solver = new SinglePointSolver(paths, ports, hiding)
-    const assess = this.createAssessor(solver, paths, ports)
+    const finder = new SinglePointFinder(paths, ports, hiding)
+    const assess = this.createAssessor(finder, paths, ports)
+    const getSolver = createRouteSolvers(snapshot, paths)
     const found = [
       ...([4, 6] as const).flatMap((version) => this.assessLoopbacks(paths, version, assess)),
-      ...listPrefixes(snapshot, paths).map(({ vrf, ip, ...destination }) => assess(destination, vrf, ip)),
-      ...assessGateways(solver, paths),
+      ...listPrefixes(snapshot, paths).map(({ vrf, ip, ...destination }) =>
+        assess(destination, vrf, getSolver(vrf, getIpVersion(ip)), paths.graphs.getGraph(ip, true)),
+      ),
+      ...assessGateways(finder, paths),
       evpn,
     ]
     this.last = { paths: new WeakRef(paths), found }
     return found
   }
 
-  private createAssessor(solver: SinglePointSolver, paths: NetworkPaths, ports: PortMap): Assessor {
+  private createAssessor(finder: SinglePointFinder, paths: NetworkPaths, ports: PortMap): Assessor {
     const { edges } = this
-    const states = new Map<string, readonly PointState[]>()
-    return (destination, vrf, ip) => {
-      const [version, { owners }] = [getIpVersion(ip), destination]
-      const key = `${vrf} ${version}`
-      if (!states.has(key))
-        states.set(
-          key,
-          edges.hostnames.map((hostname) => solver.graph.getState(hostname, vrf, version)),
-        )
-      const results = solver.solve(states.get(key)!, ip, owners.length === 1 ? owners[0] : undefined)
-      return edges.summarize(
+    const lists = new Map<FlowSolver, Map<string, readonly PointSource[]>>()
+    const listSources = ({ sources, list }: FlowSolver, vrf: string) => {
+      const indexes = new Map(
+        sources.flatMap((source, i) => (source.vrf === vrf ? [[source.hostname, i] as const] : [])),
+      )
+      return edges.hostnames.map((hostname) => ({
+        state: paths.graphs.nodes.getState({ hostname, vrf }, list.version),
+        index: indexes.get(hostname),
+      }))
+    }
+    return (destination, vrf, solver, graph) => {
+      const outcome = solver.solve(graph)
+      const known = this.redundant.get(outcome) ?? this.partial.get(outcome)
+      // Prefixes that start alike have one example address.
+      if (known?.key === destination.key) return known
+      const byVrf = lists.get(solver) ?? lists.set(solver, new Map()).get(solver)!
+      if (!byVrf.has(vrf)) byVrf.set(vrf, listSources(solver, vrf))
+      const { owners } = destination
+      const results = finder.find(solver, graph, byVrf.get(vrf)!, owners.length === 1 ? owners[0] : undefined)
+      const found = edges.summarize(
         destination,
         results.map((result) => (result.length === 1 && isShortcut(result[0]!, paths, ports) ? [] : result)),
       )
+      this[found.dependent.size > 0 ? 'partial' : 'redundant'].set(outcome, found)
+      return found
     }
   }
 
   private assessLoopbacks(
-    { endpoints, createSolver }: NetworkPaths,
+    { endpoints, graphs }: NetworkPaths,
     version: 4 | 6,
     assess: Assessor,
   ): Redundancy[] {
     const sources = listRouterSources(endpoints, version)
-    const [flows, edges] = [createSolver(sources, version), new Set(this.edges.hostnames)]
+    const [solver, edges] = [graphs.getSolver(sources, version), new Set(this.edges.hostnames)]
     const byIp = Map.groupBy(
       sources.filter(({ hostname }) => edges.has(hostname)),
       ({ ip }) => ip,
     )
     return [...byIp].map(([ip, group]) => {
-      const [outcome, { vrf }] = [flows.solve(ip), group[0]!]
+      const { vrf } = group[0]!
       const destination = {
         key: toRedundancyKey(`${vrf} ${ip}`),
         title: ip,
         owners: group.map(({ hostname }) => hostname),
       }
-      const found = this.redundant.get(outcome) ?? this.partial.get(outcome) ?? assess(destination, vrf, ip)
-      this[found.dependent.size > 0 ? 'partial' : 'redundant'].set(outcome, found)
-      return found
+      return assess(destination, vrf, solver, graphs.getGraph(ip))
     })
   }
 }
@@ -168,7 +176,12 @@ function describeCables({ all }: PortMap): string {
     .join()
 }
 
-type Assessor = (destination: Destination, vrf: string, ip: string) => Redundancy
+type Assessor = (
+  destination: Destination,
+  vrf: string,
+  solver: FlowSolver,
+  graph: ForwardingGraph,
+) => Redundancy
 
 /** A spine has one link to each leaf by design, and no user depends on its own paths. */
 function listEdgeRouters(snapshot: NetworkState, { endpoints }: NetworkPaths): string[] {
@@ -196,9 +209,7 @@ function listPrefixes(snapshot: NetworkState, { network }: NetworkPaths) {
   const [holdings, subnets] = [RouteHoldings.of(snapshot, network), findSubnetOwners(snapshot)]
   const links = new Set(
     PortMap.of(snapshot).all.flatMap(({ hostname, bundle, peer }) =>
-      followsAllPrefixes(snapshot) &&
-      peer &&
-      [hostname, peer.hostname].every((name) => holdings.learners.has(name))
+      peer && [hostname, peer.hostname].every((name) => holdings.learners.has(name))
         ? listInterfaceSubnets(snapshot, hostname, bundle)
         : [],
     ),
@@ -206,11 +217,7 @@ function listPrefixes(snapshot: NetworkState, { network }: NetworkPaths) {
   return [...holdings.listCandidates()].flatMap(([vrf, prefixes]) =>
     [...prefixes].flatMap((prefix) => {
       const { text, length, version } = prefix
-      const isLan =
-        followsAllPrefixes(snapshot) &&
-        subnets.has(text) &&
-        !links.has(text) &&
-        length < (version === 4 ? 30 : 126)
+      const isLan = subnets.has(text) && !links.has(text) && length < (version === 4 ? 30 : 126)
       if ((length > 0 && !isLan) || !holdings.get(vrf, prefix).isLearned) return []
       const title = vrf === 'default' ? text : `${text} vrf ${vrf}`
       return {
@@ -218,19 +225,22 @@ function listPrefixes(snapshot: NetworkState, { network }: NetworkPaths) {
         title,
         owners: subnets.get(text) ?? [],
         vrf,
-        ip: getFirstAddress(prefix),
+        ip: getExampleAddress(prefix),
       }
     }),
   )
 }
 
-function assessGateways(solver: SinglePointSolver, { endpoints }: NetworkPaths): Redundancy[] {
+function assessGateways(finder: SinglePointFinder, { endpoints, graphs }: NetworkPaths): Redundancy[] {
   const hosts = new Sources([...new Set(endpoints.hosts.map(({ hostname }) => hostname))])
   return ['0.0.0.0', '::'].map((ip) =>
     hosts.summarize(
       { key: toRedundancyKey(`gateway ${ip}`), title: 'its gateway', owners: [] },
       hosts.hostnames.map((name) =>
-        solver.solveFirstHop(solver.graph.getState(name, 'default', getIpVersion(ip)), ip),
+        finder.findFirstHop(
+          graphs.getGraph(ip, true),
+          graphs.nodes.getState({ hostname: name, vrf: 'default' }, getIpVersion(ip)),
+        ),
       ),
     ),
   )

@@ -2,50 +2,62 @@ import { formatShortList } from '../../text/format/short-list.ts'
 import { getExampleAddress } from '../expectations/route-paths.ts'
 import type { RoutingTables } from '../forwarding/route-lookup.ts'
 import type { RouteAction, RoutePrefix } from '../forwarding/route-registry.ts'
+import { type Decision, State } from '../graph/elements.ts'
 import { listInterfaceSubnets } from '../graph/endpoints.ts'
+import { type FlowSolver, PING } from '../graph/flow-solver.ts'
+import { FATE, isDoubtful, uniteEnds } from './failed-graph.ts'
 import type { ImpactFinding } from './failure.ts'
-import { FATE, type FailureBranch } from './failure-solver.ts'
-import { createVtepLookup } from './forwarding-graph.ts'
 import type { ImpactContext } from './impact-context.ts'
+import { CHANGE, listAssessedEndpoints, listChanges } from './pair-impact.ts'
 import type { Port } from './port-map.ts'
+
+/** The model stops for these reasons within the monitored network. */
+const BLIND_CODES: readonly string[] = ['not-followed', 'not-modeled', 'not-read', 'no-interface']
+const ANY_ADDRESSES = { 4: '0.0.0.0', 6: '::' }
 
 /**
  * Assesses every route to a gateway that the failure touches, in all tables. This covers the prefixes that
  * have no agent in them, and the routes that only policy rules select.
  * @param reportedIps the addresses whose loss is already reported
  */
-export function assessRoutes(context: ImpactContext, reportedIps: ReadonlySet<string>): ImpactFinding[] {
-  const { snapshot, network, failure, findIsland } = context
+export function* assessRoutes(
+  context: ImpactContext,
+  reportedIps: ReadonlySet<string>,
+): Generator<void, ImpactFinding[]> {
+  const { snapshot, network, failure, failed, findIsland } = context
   const assessor = new RouteAssessor(context, reportedIps)
-  const failed = new Set(failure.ports.values().map(({ hostname }) => hostname))
-  return snapshot.hostnames.flatMap((hostname) => {
-    const isGone = failure.nodes.has(hostname) || (failed.has(hostname) && findIsland(hostname).size === 1)
-    if (isGone || network.findRoutingBlocker('', hostname) || !context.hasTime()) return []
-    return assessor.assess(hostname, network.getRoutes(hostname)!)
-  })
+  const findings: ImpactFinding[] = []
+  for (const hostname of snapshot.hostnames) {
+    const isGone =
+      failure.nodes.has(hostname) || (failed.isAdjacent(hostname) && findIsland(hostname).size === 1)
+    if (isGone || network.findRoutingBlocker('', hostname)) continue
+    findings.push(...assessor.assess(hostname, network.getRoutes(hostname)!))
+    yield
+  }
+  return findings
 }
 
 /** A node's routes to a gateway, without those through an L3 VNI, of which a leaf has a thousand. */
 const directActions = new WeakMap<
   RoutingTables,
-  { readonly endpoints: object; readonly actions: RouteAction[] }
+  { readonly facts: object; readonly actions: RouteAction[] }
 >()
 
 class RouteAssessor {
   private readonly context: ImpactContext
   private readonly reportedIps: ReadonlySet<string>
-  private readonly findVteps: ReturnType<typeof createVtepLookup>
   /** The routes of any node that have the address of a failed VTEP as a gateway. */
   private readonly orphaned: ReadonlySet<RouteAction>
   private readonly linkSubnets: ReadonlySet<string>
   private readonly examples = new Map<RoutePrefix, string | undefined>()
+  private readonly filtered = new Map<RoutePrefix, boolean>()
+  private readonly solvers: Partial<Record<4 | 6, FlowSolver>> = {}
 
   constructor(context: ImpactContext, reportedIps: ReadonlySet<string>) {
     const { network, endpoints, ownIps } = context
     this.context = context
     this.reportedIps = reportedIps
     this.linkSubnets = listLinkSubnets(context)
-    this.findVteps = createVtepLookup(context)
     const vteps = new Set(
       endpoints.routers.flatMap(({ ip, vnis }) =>
         vnis.length > 0 && ownIps.has(ip) ? [ip, `::ffff:${ip}`] : [],
@@ -59,28 +71,29 @@ class RouteAssessor {
   }
 
   assess(hostname: string, tables: RoutingTables): ImpactFinding[] {
-    const { solver } = this.context
+    const { graphs, failed } = this.context
+    const getState = (version: 4 | 6) => graphs.nodes.getState({ hostname, vrf: 'default' }, version)
     const follow = (action: RouteAction, version: 4 | 6) =>
-      solver.graph.getState(hostname, 'default', version).follow(action, '')
+      graphs.decider.follow(getState(version), { ip: ANY_ADDRESSES[version], isPrefix: false }, action)
     const direct = new Map(
       this.listDirectActions(hostname, tables).map((action) => [action, follow(action, 4)]),
     )
     const touched = new Set(
-      direct.keys().filter((action) => direct.get(action)!.some(({ isTouched }) => isTouched)),
+      direct.keys().filter((action) => failed.alter(getState(4), direct.get(action)!) !== direct.get(action)),
     )
     const [lost, doubtful]: [string[], string[]] = [[], []]
-    const ipv6 = new Map<RouteAction, readonly FailureBranch[]>()
+    const ipv6 = new Map<RouteAction, Decision>()
     tables.forEachRoute(touched.union(this.orphaned), (table, prefix, action) => {
       const ip = this.findExample(prefix)
-      if (ip === undefined || !this.context.hasTime()) return
+      if (ip === undefined) return
       if (prefix.version === 6 && direct.has(action) && !ipv6.has(action)) ipv6.set(action, follow(action, 6))
-      const branches = (prefix.version === 4 ? direct : ipv6).get(action)
-      const fate = branches ? solver.combine(branches, solver.getAddress(ip)) : FATE.lost
+      const decision = (prefix.version === 4 ? direct : ipv6).get(action)
+      const change = decision ? this.assessDecision(getState(prefix.version), decision, prefix, ip) : 'lost'
       const name = table === 'default' ? prefix.text : `${prefix.text} vrf ${table}`
-      if (fate & (FATE.lost | FATE.doubtful)) (fate & FATE.lost ? lost : doubtful).push(name)
+      if (change) (change === 'lost' ? lost : doubtful).push(name)
     })
     const nodes = [hostname]
-    const blindSpot = [...direct.values()].flat().find((branch) => branch.blindSpot)?.blindSpot
+    const blindSpot = this.findBlindSpot(hostname, direct.values())
     const findings: ImpactFinding[] = []
     if (lost.length > 0)
       findings.push({
@@ -100,16 +113,67 @@ class RouteAssessor {
     return findings
   }
 
+  private assessDecision(
+    state: State,
+    decision: Decision,
+    prefix: RoutePrefix,
+    ip: string,
+  ): 'lost' | 'doubtful' | undefined {
+    const { graphs, failed } = this.context
+    const graph = graphs.getGraph(ip, !prefix.isHost)
+    const after = uniteEnds(failed.apply(graph).listRoutedEnds(failed.alter(state, decision)))
+    if (after & (FATE.lost | FATE.stranded)) return 'lost'
+    const mayBeWorse = after & (FATE.dropped | FATE.unknown | FATE.doubtful)
+    const isWorse = mayBeWorse && isDoubtful(uniteEnds(graph.listRoutedEnds(decision)), after)
+    return isWorse || this.isFiltered(prefix, ip) ? 'doubtful' : undefined
+  }
+
+  /** True if the packets of some source would move to a path on which a filter or a rule drops them. */
+  private isFiltered(prefix: RoutePrefix, ip: string): boolean {
+    const { context } = this
+    const { graphs, failure, network } = context
+    // The pairs cover the addresses of nodes.
+    if (prefix.isHost && network.findPortsByIp(ip).length > 0) return false
+    if (!this.filtered.has(prefix)) {
+      const { version } = prefix
+      this.solvers[version] ??= graphs.getSolver(listAssessedEndpoints(context, version), version)
+      const solver = this.solvers[version]
+      const changes = listChanges(context, solver, graphs.getGraph(ip, !prefix.isHost), PING)
+      const isWorse = (change: number, i: number) =>
+        change & CHANGE.doubtful && !failure.nodes.has(solver.sources[i]!.hostname)
+      this.filtered.set(prefix, changes.some(isWorse))
+    }
+    return this.filtered.get(prefix)!
+  }
+
+  /** Returns why the model cannot follow a next hop that starts at the failure. */
+  private findBlindSpot(hostname: string, decisions: Iterable<Decision>): string | undefined {
+    for (const { edges } of decisions)
+      for (const { to, legs } of edges) {
+        const reason = to instanceof State ? undefined : to.stop?.reason
+        if (
+          reason &&
+          BLIND_CODES.includes(reason.code) &&
+          this.context.failed.isAdjacent(legs.at(-1)?.to ?? hostname)
+        )
+          return reason.sentence
+      }
+    return undefined
+  }
+
   /** The pairs of VTEPs stand for the routes through an L3 VNI. */
   private listDirectActions(hostname: string, tables: RoutingTables): readonly RouteAction[] {
-    const { endpoints, hops } = this.context
-    if (directActions.get(tables)?.endpoints !== endpoints) {
+    const { nodes, hops, decider } = this.context.graphs
+    const state = nodes.getState({ hostname, vrf: 'default' }, 4)
+    const facts = nodes.getFacts(state.node)
+    if (directActions.get(tables)?.facts !== facts) {
       const actions = tables
         .listGatewayActions()
-        .filter(({ nextHops }) =>
-          nextHops.some((hop) => !this.findVteps(hostname, hop) && hops.isFixed(hostname, hop)),
+        .filter(
+          (action) =>
+            !decider.crossVni(state, action) && action.nextHops.some((hop) => hops.isFixed(state.node, hop)),
         )
-      directActions.set(tables, { endpoints, actions })
+      directActions.set(tables, { facts, actions })
     }
     return directActions.get(tables)!.actions
   }

@@ -5,8 +5,8 @@ import {
   listSessions,
   listSuppliedFamilies,
 } from './bgp-sessions.ts'
+import { FATE } from './failed-graph.ts'
 import type { ImpactFinding } from './failure.ts'
-import { FATE } from './failure-solver.ts'
 import type { ImpactContext } from './impact-context.ts'
 
 /** The routes of one address family that a node gets from a peer. */
@@ -51,13 +51,14 @@ export function assessSessions(context: ImpactContext): ImpactFinding[] {
 }
 
 function isLost(
-  { failure, solver, ports, snapshot }: ImpactContext,
+  { failure, failed, ports, snapshot }: ImpactContext,
   session: BgpSession,
   peer: string,
 ): boolean {
   const { hostname, vrf, peerIp, peerName } = session
   if (failure.nodes.has(hostname) || failure.nodes.has(peer)) return true
-  if (peerIp !== undefined) return (solver.solveFrom(hostname, vrf, peerIp) & FATE.lost) !== 0
+  if (peerIp !== undefined)
+    return (failed.findFate(hostname, vrf, peerIp) & (FATE.lost | FATE.stranded)) !== 0
   if (!ports.list(hostname).some((port) => failure.ports.has(port))) return false
   const names = [peerName, snapshot.findLink(hostname, peerName)?.parent ?? []].flat()
   const carriers = names.flatMap((name) => ports.find({ hostname, interface: String(name) }))
@@ -65,7 +66,7 @@ function isLost(
 }
 
 /** Lists the nodes to which only lost sessions lead from a node that stays up. */
-function listStarved({ failure, hasTime }: ImpactContext, feeds: readonly Feed[]): string[] {
+function listStarved({ failure }: ImpactContext, feeds: readonly Feed[]): string[] {
   const index = (isLost: boolean) =>
     Map.groupBy(
       feeds.filter((feed) => feed.isLost === isLost),
@@ -74,7 +75,7 @@ function listStarved({ failure, hasTime }: ImpactContext, feeds: readonly Feed[]
   const [lost, kept] = [index(true), index(false)]
   const served = new Map<string, ReadonlySet<string>>()
   return [...lost.keys()].flatMap((origin) => {
-    if (failure.nodes.has(origin) || !hasTime()) return []
+    if (failure.nodes.has(origin)) return []
     const waiting = new Set(lost.get(origin)!.map(({ to }) => to))
     for (const node of waiting)
       if (failure.nodes.has(node)) for (const { to } of lost.get(node) ?? []) waiting.add(to)

@@ -1,6 +1,10 @@
-import type { HopLeg } from '../graph/hop-legs.ts'
+import { isMissingData } from '../forwarding/path-outcomes.ts'
+import { type Decision, type Edge, type HopLeg, State } from '../graph/elements.ts'
+import type { Flow } from '../graph/flow.ts'
+import type { FlowSolver } from '../graph/flow-solver.ts'
+import type { ForwardingGraph } from '../graph/forwarding-graph.ts'
 import type { NetworkPaths } from '../graph/path-model.ts'
-import { createVtepLookup, ForwardingGraph, type GraphHop, type GraphState } from './forwarding-graph.ts'
+import { partition } from '../graph/source-set.ts'
 import { formatPort, type Port, type PortMap } from './port-map.ts'
 
 /** A node by its hostname, or a cable by the first of its ends. */
@@ -9,96 +13,125 @@ export type SinglePoint = string | Port
 /** What all installed paths cross, from the source on. */
 export type Dependence = readonly SinglePoint[] | 'dropped' | 'unknown'
 
-export type PointState = GraphState<readonly (readonly PointWay[])[]>
+/** Where packets start, and their position among a solver's sources if they have an address. */
+export interface PointSource {
+  readonly state: State
+  readonly index: number | undefined
+}
 
 interface PointWay {
   readonly points: readonly SinglePoint[]
   /** `end` if the packet is not followed further, because it has arrived or leaves the monitored network. */
-  readonly to: PointState | 'end' | 'dropped' | 'unknown'
+  readonly to: State | 'end' | 'dropped' | 'unknown'
 }
 
 const NONE: readonly SinglePoint[] = []
 const NO_NODES: ReadonlySet<string> = new Set()
 const hasPoints = (result: Dependence) => typeof result !== 'string' && result.length > 0
-/** No packet survives more routing decisions. */
-const MAX_TTL = 255
 
-/** Finds the nodes and cables that all installed paths to a destination have in common. */
-export class SinglePointSolver {
-  readonly graph: ForwardingGraph<readonly PointWay[]>
+/** Finds the dominators in a forwarding graph: the nodes and cables that all working paths have in common. */
+export class SinglePointFinder {
   private readonly ports: PortMap
   private readonly paths: NetworkPaths
-  private readonly findVteps: ReturnType<typeof createVtepLookup>
   private readonly hidingNodes: ReadonlySet<string>
+  private readonly ways = new Map<Decision, readonly PointWay[]>()
 
   /** @param hidingNodes those that may have more next hops than they show */
   constructor(paths: NetworkPaths, ports: PortMap, hidingNodes: ReadonlySet<string>) {
     this.hidingNodes = hidingNodes
     this.paths = paths
     this.ports = ports
-    this.findVteps = createVtepLookup(paths)
-    this.graph = new ForwardingGraph(paths, (hop) => this.compile(hop))
   }
 
   /** @param owner the only node that has the address, which is then no single point */
-  solve(sources: readonly PointState[], ip: string, owner?: string): Dependence[] {
-    const shown = this.follow(sources, ip, owner, NO_NODES)
-    if (this.hidingNodes.size === 0 || !shown.some(hasPoints)) return shown
-    // A point is certain only if it would remain, had those nodes any number of other paths.
-    const certain = this.follow(sources, ip, owner, this.hidingNodes)
-    return shown.map((result, i) =>
-      hasPoints(result) ? (hasPoints(certain[i]!) ? certain[i]! : 'unknown') : result,
-    )
-  }
-
-  /** @param redundantNodes those from which on nothing counts as a single point */
-  private follow(
-    sources: readonly PointState[],
-    ip: string,
-    owner: string | undefined,
-    redundantNodes: ReadonlySet<string>,
+  find(
+    solver: FlowSolver,
+    graph: ForwardingGraph,
+    sources: readonly PointSource[],
+    owner?: string,
   ): Dependence[] {
-    const known = new Array<Dependence | undefined>(this.graph.size).fill(undefined)
-    let depth = 0
-    const visit = (state: PointState): Dependence => {
-      if (known[state.id] || depth > MAX_TTL) return known[state.id] ?? 'unknown'
-      // A packet that comes back here is in a loop.
-      known[state.id] = 'dropped'
-      depth++
-      known[state.id] = intersectWays(state.decide(ip), visit, owner)
-      depth--
-      if (hasPoints(known[state.id]!) && redundantNodes.has(state.hostname)) known[state.id] = NONE
-      return known[state.id]!
-    }
-    return sources.map(visit)
+    const { flow } = solver.explore(graph)
+    // The sources that the same edges stop have the same graph.
+    const stopped = [...flow.crossings].flatMap(([state, { arrived, passed }]) =>
+      listEdges(graph, flow, state).map((edge) => arrived.subtract(passed.get(edge) ?? solver.createSet())),
+    )
+    const groups = partition(stopped.filter(({ isEmpty }) => !isEmpty))
+    const finders = new Map<number | undefined, (state: State) => Dependence>()
+    return sources.map(({ state, index }) => {
+      const sample = groups.find((group) => index !== undefined && group.has(index))?.findFirst()
+      if (!finders.has(sample)) finders.set(sample, this.createFinder(graph, flow, sample, owner))
+      return finders.get(sample)!(state)
+    })
   }
 
   /** Follows a packet only as far as the next router. */
-  solveFirstHop(source: PointState, ip: string): Dependence {
-    const result = intersectWays(source.decide(ip), () => NONE)
-    return hasPoints(result) && this.hidingNodes.has(source.hostname) ? 'unknown' : result
+  findFirstHop(graph: ForwardingGraph, state: State): Dependence {
+    const result = intersectWays(this.listWays(state, graph.decide(state)), () => NONE)
+    return hasPoints(result) && this.hidingNodes.has(state.node.hostname) ? 'unknown' : result
   }
 
-  private compile({ hostname, nextHop, listWays }: GraphHop<readonly (readonly PointWay[])[]>): PointWay[] {
-    const name = nextHop?.interface ?? ''
-    if (this.ports.find({ hostname, interface: name })[0]?.isManagement)
-      return [{ points: NONE, to: 'dropped' }]
-    const { type, macAddress } = this.paths.network.links(hostname).get(name) ?? {}
-    if (nextHop?.gateway === undefined && type !== 'vrf')
-      return [{ points: NONE, to: macAddress ? 'end' : 'unknown' }]
+  private createFinder(graph: ForwardingGraph, flow: Flow, sample: number | undefined, owner?: string) {
+    const listOpenWays = (state: State) => {
+      const [decision, crossing] = [graph.decide(state), flow.crossings.get(state)]
+      const isAffected = decision.kind === 'rules' || (sample !== undefined && crossing?.arrived.has(sample))
+      if (!crossing || !isAffected) return this.listWays(state, decision)
+      const isOpen = (edge: Edge) => sample === undefined || crossing.passed.get(edge)?.has(sample)
+      return listEdges(graph, flow, state)
+        .filter(isOpen)
+        .map((edge) => this.toWay(state, edge))
+    }
+    /** @param redundantNodes those from which on nothing counts as a single point */
+    const createVisitor = (redundantNodes: ReadonlySet<string>) => {
+      const known = new Map<State, Dependence>()
+      return function visit(state: State): Dependence {
+        const found = known.get(state)
+        if (found) return found
+        // A packet that comes back here is in a loop.
+        known.set(state, 'dropped')
+        const all = intersectWays(listOpenWays(state), visit, owner)
+        const result = hasPoints(all) && redundantNodes.has(state.node.hostname) ? NONE : all
+        known.set(state, result)
+        return result
+      }
+    }
+    const [findShown, findCertain] = [createVisitor(NO_NODES), createVisitor(this.hidingNodes)]
+    return (state: State): Dependence => {
+      const shown = findShown(state)
+      if (this.hidingNodes.size === 0 || !hasPoints(shown)) return shown
+      // A point is certain only if it would remain, had those nodes any number of other paths.
+      return hasPoints(findCertain(state)) ? findCertain(state) : 'unknown'
+    }
+  }
+
+  private listWays(state: State, decision: Decision): readonly PointWay[] {
+    if (decision.kind === 'rules') return [{ points: NONE, to: 'unknown' }]
+    let ways = this.ways.get(decision)
+    if (!ways) {
+      ways = decision.edges.map((edge) => this.toWay(state, edge))
+      this.ways.set(decision, ways)
+    }
+    return ways
+  }
+
+  private toWay({ node: { hostname } }: State, { nextHop, legs, to, vtep }: Edge): PointWay {
     // The underlay of a tunnel is a pair of its own.
-    const vteps = this.findVteps(hostname, nextHop)
-    if (vteps) return vteps.map((vtep) => ({ points: [vtep], to: 'end' }))
-    return listWays().map(({ legs, to, stop }) => {
-      const isStale = stop?.reason.code === 'not-current'
-      const own = legs.length === 0 ? [{ from: hostname, outPort: name, to: undefined }] : legs
-      const crossed = own.map((leg) => this.listPoints(leg))
-      const points = crossed.flatMap((found) => found ?? [])
-      // A path of which nothing is known must not be learned as redundant.
-      if (isStale || crossed.includes(undefined) || (to === 'unknown' && points.length === 0))
-        return { points: NONE, to: 'unknown' }
-      return { points, to: to === 'unknown' ? 'end' : to }
-    })
+    if (vtep) return { points: [vtep.hostname], to: 'end' }
+    const stop = to instanceof State ? undefined : to.stop
+    if (!nextHop) return { points: NONE, to: stop?.verdict ?? 'end' }
+    const name = nextHop.interface
+    if (this.ports.find({ hostname, interface: name })[0]?.isManagement)
+      return { points: NONE, to: 'dropped' }
+    const { type, macAddress } = this.paths.network.links(hostname).get(name) ?? {}
+    if (nextHop.gateway === undefined && type !== 'vrf')
+      return { points: NONE, to: macAddress ? 'end' : 'unknown' }
+    const own = legs.length === 0 ? [{ from: hostname, outPort: name, to: undefined }] : legs
+    const crossed = own.map((leg) => this.listPoints(leg))
+    const points = crossed.flatMap((found) => found ?? [])
+    const isUnknown = stop?.verdict === 'unknown'
+    // A path of which nothing is known must not be learned as redundant.
+    if (crossed.includes(undefined) || (isUnknown && (points.length === 0 || isMissingData(stop))))
+      return { points: NONE, to: 'unknown' }
+    return { points, to: to instanceof State ? to : isUnknown ? 'end' : 'dropped' }
   }
 
   private listPoints({
@@ -116,25 +149,28 @@ export class SinglePointSolver {
   }
 }
 
+/** A decision by rules has the edges that the sources took. */
+function listEdges(graph: ForwardingGraph, { crossings }: Flow, state: State): Edge[] {
+  return [...new Set([...graph.decide(state).edges, ...crossings.get(state)!.passed.keys()])]
+}
+
 /** It runs a million times for 1,000 nodes, so it allocates only if there is a single point. */
 function intersectWays(
-  decision: ReturnType<PointState['decide']>,
-  visit: (state: PointState) => Dependence,
+  ways: readonly PointWay[],
+  visit: (state: State) => Dependence,
   owner?: string,
 ): Dependence {
-  if (typeof decision === 'string') return decision === 'delivered' ? NONE : decision
   let near: readonly SinglePoint[] | undefined
   let far = NONE
   let isUnknown = false
-  for (const ways of decision)
-    for (const { points, to } of ways) {
-      const rest = to === 'end' ? NONE : typeof to === 'string' ? to : visit(to)
-      isUnknown ||= rest === 'unknown'
-      if (typeof rest === 'string') continue
-      far = near ? keepCommon(far, points, rest, owner) : rest
-      near = near ? keepCommon(near, points, rest, owner) : points
-      if (near.length + far.length === 0) return NONE
-    }
+  for (const { points, to } of ways) {
+    const rest = to === 'end' ? NONE : typeof to === 'string' ? to : visit(to)
+    isUnknown ||= rest === 'unknown'
+    if (typeof rest === 'string') continue
+    far = near ? keepCommon(far, points, rest, owner) : rest
+    near = near ? keepCommon(near, points, rest, owner) : points
+    if (near.length + far.length === 0) return NONE
+  }
   if (isUnknown) return 'unknown'
   if (!near) return 'dropped'
   return near.length === 0 ? far : near.filter((point) => point !== owner).concat(far)

@@ -6,7 +6,7 @@ import { wireguardTable } from '../../tables/l3/wireguard.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { containsSubnet, parsePrefix } from '../../text/net/ip.ts'
 import { memoizeText } from '../../text/text-cache.ts'
-import { findEndpoints, findSubnetOwners, hasTooManyRoutes } from '../graph/endpoints.ts'
+import { findEndpoints, findSubnetOwners } from '../graph/endpoints.ts'
 import { viewLoadedNetwork } from '../graph/loaded-network.ts'
 import { BridgedMacLister, NextHopLister } from '../graph/next-hop-terms.ts'
 import type { RowSelector } from '../state/network-model.ts'
@@ -14,7 +14,6 @@ import type { NetworkState } from '../state/network-state.ts'
 import { createRouteFilter } from '../state/route-filter.ts'
 import { RouteOverflow } from '../state/route-overflow.ts'
 import { Baseline } from './baseline.ts'
-import { followsAllPrefixes } from './route-paths.ts'
 
 /** The routes that are held whole: of one node, and on average of all. Larger tables are filtered. */
 const WHOLE_ROUTES = { maxPerNode: 20_000, minPerNode: 2500, total: 2_500_000 }
@@ -69,7 +68,6 @@ async function loadSelection(
   const small = withoutBaseline.with({ baseline: await readBaseline() })
   const { hostnames } = small
   const endpoints = findEndpoints(small)
-  if (hasTooManyRoutes(endpoints)) return small
   const ips = [
     ...[...endpoints.routers, ...endpoints.hosts].map(({ ip }) => ip),
     ...listTunnelEndpoints(small),
@@ -98,9 +96,8 @@ async function loadSelection(
     },
   })
   const network = viewLoadedNetwork(routed)
-  const nextHops = routed
-    .keep(NextHopLister)
-    .list(network, hostnames, followsAllPrefixes(small) ? 'all' : ips)
+  const vteps = endpoints.routers.flatMap(({ ip, vnis }) => (vnis.length > 0 ? [ip, `::ffff:${ip}`] : []))
+  const nextHops = routed.keep(NextHopLister).list(network, hostnames, ips, new Set(vteps))
   const resolved = await loadRows(routed, neighborTable, hostnames, {
     terms: [...nextHops, ...ips.map((ip) => `${ip} `)],
     createFilter: createNeighborFilter,

@@ -5,7 +5,7 @@ import type { NetworkState } from '../state/network-state.ts'
 import type { Baseline, Expectation } from './baseline.ts'
 import { type DestinationKey, toDiscardKey, toRouteKey } from './baseline-keys.ts'
 import { isAbandoned } from './baseline-learner.ts'
-import { type PrefixFate, PrefixWalker } from './prefix-walker.ts'
+import { createPrefixFateLookup, type PrefixFate } from './prefix-fates.ts'
 import { getFirstAddress, RouteHoldings, type VrfPrefix } from './route-holdings.ts'
 import { SetAlgebra } from './set-algebra.ts'
 
@@ -42,8 +42,9 @@ export function compareExpectedRoutes(
         snapshot.hasAgent(hostname) &&
         !network.findRoutingBlocker('', hostname),
     )
-    const walker = known.length > 0 ? new PrefixWalker(paths, prefix, owners.has(prefix.text)) : undefined
-    const missing = Map.groupBy(known, (hostname) => walker!.follow({ hostname, vrf }))
+    const findFate =
+      known.length > 0 ? createPrefixFateLookup(paths, prefix, owners.has(prefix.text)) : undefined
+    const missing = Map.groupBy(known, (hostname) => findFate!({ hostname, vrf }))
     missing.delete('routed')
     return { key, vrf, prefix, ...expected, missing: missing as ExpectedRoute['missing'] }
   })

@@ -4,24 +4,20 @@ import { formatIp, isLinkLocal, toNetworkAddress } from '../../text/net/ip.ts'
 import { isManagementPort } from '../cabling/ports.ts'
 import { getIpVersion } from '../forwarding/packet.ts'
 import type { PathStop } from '../forwarding/path.ts'
+import { isMissingData } from '../forwarding/path-outcomes.ts'
 import type { RoutePrefix } from '../forwarding/route-registry.ts'
+import type { FlowOutcome, FlowSolver } from '../graph/flow-solver.ts'
 import type { NetworkPaths } from '../graph/path-model.ts'
-import type { PathSolver } from '../graph/path-solver.ts'
 import { SourceNames, SourceSet } from '../graph/source-set.ts'
 import { memoizeByHost } from '../state/host-memo.ts'
 import type { NetworkState } from '../state/network-state.ts'
 import { type BaselineSource, toPathSource } from './baseline-keys.ts'
 import { findExactRoute, getFirstAddress, type VrfPrefix } from './route-holdings.ts'
 
-/** In a larger network, only the default routes are followed: each pair of VTEPs would be a path. */
-const MAX_NODES_FOR_ALL_PREFIXES = 100
 /** Addresses for documentation, which only a default route covers. */
 const OUTSIDE_ADDRESSES = { 4: '198.51.100.1', 6: '2001:db8::1' }
 /** One address stands for a prefix, so the drops that may concern only that address do not count. */
 const FAILING_CODES: readonly string[] = ['routing-loop', 'rule-discards']
-
-export const followsAllPrefixes = ({ hostCount }: NetworkState): boolean =>
-  hostCount <= MAX_NODES_FOR_ALL_PREFIXES
 
 /** Returns an address that a host in the prefix could have. */
 export function getExampleAddress(prefix: RoutePrefix): string {
@@ -39,50 +35,64 @@ interface PathFailure {
   readonly nodes: readonly string[]
 }
 
+interface FollowedRoute {
+  readonly working: ReadonlySet<BaselineSource>
+  readonly failures: readonly PathFailure[]
+}
+
+/** Most outcomes outlast a change. */
+const followedRoutes = new WeakMap<FlowOutcome, FollowedRoute>()
+const pathNames = new WeakMap<FlowSolver, SourceNames<BaselineSource>>()
+
 /** Follows a packet from each router along its route for a prefix, which may exist and yet lead nowhere. */
 export class RoutePathFollower {
-  private readonly snapshot: NetworkState
   private readonly paths: NetworkPaths
-  private readonly solvers = new Map<
-    string,
-    { readonly solver: PathSolver; readonly names: SourceNames<BaselineSource> }
-  >()
+  private readonly getSolver: ReturnType<typeof createRouteSolvers>
 
   constructor(snapshot: NetworkState, paths: NetworkPaths) {
-    this.snapshot = snapshot
     this.paths = paths
+    this.getSolver = createRouteSolvers(snapshot, paths)
   }
 
-  /** @returns the failures, and the path sources of the other routers; undefined if it is not followed */
-  follow(
-    route: VrfPrefix,
-  ): { working: ReadonlySet<BaselineSource>; failures: readonly PathFailure[] } | undefined {
+  /** @returns the failures, and the path sources of the other routers; undefined for a host route */
+  follow(route: VrfPrefix): FollowedRoute | undefined {
     const { vrf, prefix } = route
-    if (prefix.isHost || (prefix.length > 0 && !followsAllPrefixes(this.snapshot))) return undefined
-    const { solver, names } = this.getSolver(vrf, prefix.version)
+    if (prefix.isHost) return undefined
+    const solver = this.getSolver(vrf, prefix.version)
+    const outcome = solver.solve(this.paths.graphs.getGraph(getExampleAddress(prefix), true))
+    if (prefix.length === 0) return this.summarize(solver, outcome, route)
+    if (!followedRoutes.has(outcome)) followedRoutes.set(outcome, this.summarize(solver, outcome, route))
+    return followedRoutes.get(outcome)
+  }
+
+  private summarize(solver: FlowSolver, { ends }: FlowOutcome, route: VrfPrefix): FollowedRoute {
     const { sources } = solver
     const failures: PathFailure[] = []
     let working = SourceSet.of(sources, () => true)
     const fail = (members: SourceSet, reason: string, culprit?: string, stop?: PathStop) => {
-      const nodes = sources.flatMap(({ hostname }, i) => (members.has(i) && working.has(i) ? hostname : []))
+      const nodes = members
+        .intersect(working)
+        .list()
+        .map((i) => sources[i]!.hostname)
       if (nodes.length > 0) failures.push({ reason, culprit, stop, nodes })
       working = working.subtract(members)
     }
-    if (prefix.length === 0)
+    if (route.prefix.length === 0)
       fail(
         SourceSet.of(sources, ({ hostname }) => this.leavesByManagementPort(hostname, route)),
         'only the default route of the management port remains',
       )
-    const stops = [...solver.solve(getExampleAddress(prefix)).ends].flatMap(
-      ([{ hostname, stop }, members]) => (stop ? { hostname, members, stop, ...stop.reason } : []),
+    const stops = [...ends].flatMap(([{ hostname, stop }, members]) =>
+      stop ? { hostname, members, stop } : [],
     )
-    for (const { hostname, members, stop, code, sentence } of stops.sort((a, b) =>
-      naturalCompare(a.sentence, b.sentence),
-    ))
-      if (FAILING_CODES.includes(code)) fail(members, sentence, hostname, stop)
+    const failing = stops.filter(({ stop }) => FAILING_CODES.includes(stop.reason.code))
+    failing.sort((a, b) => naturalCompare(a.stop.reason.sentence, b.stop.reason.sentence))
+    for (const { hostname, members, stop } of failing) fail(members, stop.reason.sentence, hostname, stop)
     // A silent node may hide a failure that has always been there.
-    for (const { members, code } of stops) if (code === 'not-current') working = working.subtract(members)
-    return { working: names.toNames(working), failures }
+    for (const { members, stop } of stops) if (isMissingData(stop)) working = working.subtract(members)
+    if (!pathNames.has(solver))
+      pathNames.set(solver, new SourceNames(sources.map(({ hostname }) => toPathSource(hostname))))
+    return { working: pathNames.get(solver)!.toNames(working), failures }
   }
 
   private leavesByManagementPort(hostname: string, { vrf, prefix }: VrfPrefix): boolean {
@@ -91,18 +101,24 @@ export class RoutePathFollower {
     const hops = action && !action.isLearned ? action.nextHops : []
     return hops.length > 0 && hops.every((hop) => isManagementPort(hop?.interface ?? ''))
   }
+}
 
-  private getSolver(vrf: string, version: 4 | 6) {
+/** Returns a lookup of the solver whose sources are the routers of a VRF. */
+export function createRouteSolvers(
+  snapshot: NetworkState,
+  { endpoints, graphs }: NetworkPaths,
+): (vrf: string, version: 4 | 6) => FlowSolver {
+  const solvers = new Map<string, FlowSolver>()
+  return (vrf, version) => {
     const key = `${vrf} ${version}`
-    if (!this.solvers.has(key)) {
-      const sources = [...this.paths.endpoints.routerNames].flatMap((hostname) => {
-        const ip = findOldestAddresses(this.snapshot, hostname).get(key)
+    if (!solvers.has(key)) {
+      const sources = [...endpoints.routerNames].flatMap((hostname) => {
+        const ip = findOldestAddresses(snapshot, hostname).get(key)
         return ip === undefined ? [] : { hostname, vrf, ip }
       })
-      const names = new SourceNames(sources.map(({ hostname }) => toPathSource(hostname)))
-      this.solvers.set(key, { solver: this.paths.createSolver(sources, version), names })
+      solvers.set(key, graphs.getSolver(sources, version))
     }
-    return this.solvers.get(key)!
+    return solvers.get(key)!
   }
 }
 

@@ -1,4 +1,6 @@
+import { hash } from 'node:crypto'
 import { type Row, toListItems } from '../../tables/core/table.ts'
+import { memoizeText } from '../../text/text-cache.ts'
 import { parseAddresses } from './fields.ts'
 import { parseIptablesRule } from './iptables-parser.ts'
 import { parseNftRule } from './nft-parser.ts'
@@ -29,10 +31,15 @@ export interface Ruleset {
   readonly names: ReadonlySet<string>
   /** True if a rule exempts packets from connection tracking. */
   readonly hasUntracked: boolean
+  readonly hasNat: boolean
   /** In ascending order. No rule tells apart two addresses that lie between the same bounds. */
   readonly addressBounds: readonly bigint[]
   /** Equal for equal bounds. */
   readonly addressKey: string
+  /** Equal for equal rules. */
+  readonly digest: string
+  /** Lists the words of the rules that may select an interface. They treat two with the same words alike. */
+  listInterfaceMatches(name: string): readonly string[]
 }
 
 const UNREPORTED_RULES: readonly Rule[] = [
@@ -79,8 +86,11 @@ export function compileRuleset(rows: readonly Row[]): Ruleset {
   return {
     addressBounds,
     addressKey: addressBounds.join(),
+    digest: hash('sha256', JSON.stringify(rows)),
+    listInterfaceMatches: createInterfaceMatcher(rows),
     hooks: Map.groupBy(active, ({ hook }) => hook),
     names: new Set(bases.map(({ name }) => name)),
+    hasNat: active.some(({ isNat }) => isNat),
     hasUntracked: rows.some(({ entries }) => toListItems(entries).some((text) => /notrack/i.test(text))),
   }
 }
@@ -92,6 +102,16 @@ function listAddressBounds(rows: readonly Row[]): bigint[] {
     return range ? [range[0], range[1] + 1n] : []
   })
   return [...new Set(bounds)].sort((a, b) => (a < b ? -1 : 1))
+}
+
+function createInterfaceMatcher(rows: readonly Row[]): Ruleset['listInterfaceMatches'] {
+  return memoizeText((name) => {
+    const texts = rows.flatMap(({ entries, devices }) => [...toListItems(entries), ...toListItems(devices)])
+    const words = new Set(texts.flatMap((text) => text.split(/[\s",{}]+/)))
+    const matches = (word: string) =>
+      word === name || (/[*+]$/.test(word) && name.startsWith(word.slice(0, -1)))
+    return [...words].filter(matches)
+  })
 }
 
 /** `jump {` opens a chain without a name, whose rules follow on lines of their own. It is not evaluated. */

@@ -7,6 +7,8 @@ export interface Packet {
   readonly destination: string
   /** Undefined if the collected data does not show which of several addresses the sender uses. */
   readonly source: string | undefined
+  /** Set if the packet stands for a whole prefix, so that no longer one matches it. */
+  readonly prefixLength?: number
   /** Set for a tunnel's outer packet. */
   readonly udpPort?: number
   /** The firewall mark that the sending socket sets. It does not leave the node. */

@@ -370,6 +370,10 @@ export const findUnverifiedWarning = ({ warnings }: PartialPath) =>
 
 export const isFilterDrop = ({ reason }: PathStop): boolean => reason.code === 'filter-rule'
 
+/** True if a path ends only because data is stale, or a limit kept it from being read. */
+export const isMissingData = ({ reason }: PathStop): boolean =>
+  reason.code === 'not-current' || reason.code === 'not-read'
+
 export function markDelivered(path: PartialPath, name: string): TracePath {
   return { ...path, end: { verdict: 'delivered', interface: name } }
 }

@@ -184,7 +184,8 @@ function applyAction(rule: PolicyRule, { packet, at, tables }: RuleInput): RuleO
   if (rule.action !== 'lookup')
     return DISCARD_TYPES.includes(rule.action) ? { discardedBy: rule } : { undecidedBy: rule }
   if (rule.table === L3MDEV_TABLE && at.vrf === 'default') return undefined
-  const route = tables.lookUp(rule.table === L3MDEV_TABLE ? at.vrf : rule.table, packet.destination)
+  const table = rule.table === L3MDEV_TABLE ? at.vrf : rule.table
+  const route = tables.lookUp(table, packet.destination, packet.prefixLength)
   if (!route || route.prefix.length > rule.suppressedLength) return route
   // A discard route fails the lookup before it can be suppressed.
   return DISCARD_TYPES.includes(route.action.type) ? route : undefined

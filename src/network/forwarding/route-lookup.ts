@@ -22,9 +22,6 @@ const EMPTY_INDEX: ActionIndex = { dense: new Uint16Array(), sparse: undefined }
 const findNumber = ({ dense, sparse }: ActionIndex, id: number): number =>
   sparse?.get(id) ?? (id < dense.length ? dense[id]! : 0)
 
-/** `ip` is the first address that was found to take the route. */
-export type RouteConverter<T> = (action: RouteAction, isHostRoute: boolean, ip: string) => T | undefined
-
 export type RouteFinder = (prefix: RoutePrefix) => RouteAction | undefined
 
 /** A table with at least this share of all prefixes is stored as an array, at 2 or 4 bytes per prefix. */
@@ -109,22 +106,6 @@ export class RoutingTables {
     })
   }
 
-  /** Lists the actions that any table has for these prefixes, or for any. */
-  listActions(prefixes?: readonly RoutePrefix[]): RouteAction[] {
-    const numbers = new Set<number>()
-    for (const index of this.tables.values()) {
-      let last = 0
-      for (const { id } of prefixes ?? []) {
-        const action = findNumber(index, id)
-        if (action !== last) numbers.add(action)
-        last = action
-      }
-      if (!prefixes)
-        for (const action of [...index.dense, ...(index.sparse?.values() ?? [])]) numbers.add(action)
-    }
-    return [...numbers].flatMap((action) => this.registry.actions[action] ?? [])
-  }
-
   /** Lists the actions of the routes that have a gateway. */
   listGatewayActions(): RouteAction[] {
     const actions = new Set<RouteAction | undefined>()
@@ -163,34 +144,21 @@ export class RoutingTables {
   }
 
   /**
-   * Returns a function that looks in these tables in order, and converts the first route, even a `throw`.
-   * Each result of `convert` is reused, so that a million lookups allocate nothing.
+   * Returns a function that looks in these tables in order, and finds the first route, even a `throw`. So
+   * that a million lookups allocate nothing, it returns twice the number of the action, plus 1 for a host
+   * route.
    */
-  createLookup<T>(tables: readonly string[], convert: RouteConverter<T>): (ip: string) => T | undefined {
+  createLookup(tables: readonly string[]): (ip: string) => number {
     const { registry } = this
     const indexes = tables.map((table) => this.tables.get(table)).filter((index) => index !== undefined)
-    const converted = new Map<number, T | undefined>()
-    // Consecutive addresses mostly take the same route.
-    let lastSlot = 0
-    let last: T | undefined
     return (ip) => {
       const prefixes = registry.listCovering(ip)
       for (const index of indexes)
         for (const prefix of prefixes) {
           const action = findNumber(index, prefix.id)
-          if (action === 0) continue
-          const slot = 2 * action + Number(prefix.isHost)
-          if (last && slot === lastSlot) return last
-          let result = converted.get(slot)
-          if (!result) {
-            result = convert(registry.actions[action]!, prefix.isHost, ip)
-            converted.set(slot, result)
-          }
-          lastSlot = slot
-          last = result
-          return result
+          if (action !== 0) return 2 * action + Number(prefix.isHost)
         }
-      return undefined
+      return 0
     }
   }
 }

@@ -15,7 +15,7 @@ import {
   selectsOn,
 } from './policy-rules.ts'
 import { UNKNOWN_ROUTES } from './polled-routes.ts'
-import type { ResolvedRoute, RouteConverter, RoutingTables } from './route-lookup.ts'
+import type { ResolvedRoute, RoutingTables } from './route-lookup.ts'
 import type { RouteAction } from './route-registry.ts'
 
 /** What a node does with a reply to a packet; undefined if it has no route. */
@@ -75,18 +75,14 @@ export class Router {
   }
 
   /**
-   * Returns a shortcut for routing many destinations. If it finds a unicast route, `selectRoute` finds the
-   * same for every packet to that address. Any other result needs `selectRoute`.
+   * Lists the tables that every packet is looked up in first. If they have a unicast route, `selectRoute`
+   * finds the same. Any other result needs `selectRoute`.
    */
-  createShortcut<T>(
-    at: RoutingPoint,
-    version: 4 | 6,
-    convert: RouteConverter<T>,
-  ): (ip: string) => T | undefined {
+  listLeadingTables(at: RoutingPoint, version: 4 | 6): string[] {
+    if (!this.isForwarding(at, version)) return []
     const { tables, mayMark } = this
     const packet = { destination: version === 4 ? '0.0.0.0' : '::', source: undefined }
-    const leading = listLeadingTables(this.rules[version], { packet, at, tables, mayMark, isReverse: false })
-    return tables.createLookup(this.isForwarding(at, version) ? leading : [], convert)
+    return listLeadingTables(this.rules[version], { packet, at, tables, mayMark, isReverse: false })
   }
 
   /** False only if the node is known not to forward what it receives there. */

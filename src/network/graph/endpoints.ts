@@ -59,19 +59,9 @@ interface NodeEndpoints {
   readonly isRouter: boolean
 }
 
-/** Bounds the work for a node with very many addresses. */
-const MAX_ADDRESSES_PER_NODE = 64
-
 interface NodeAddress extends HostEndpoint {
   readonly isLoopback: boolean
   readonly since: number
-}
-
-/** Each router may have a route to each endpoint. More cannot be read within the time limit of a query. */
-const MAX_ROUTES = 1_500_000
-
-export function hasTooManyRoutes({ routers, hosts }: Endpoints): boolean {
-  return new Set(routers.map(({ hostname }) => hostname)).size * (routers.length + hosts.length) > MAX_ROUTES
 }
 
 /** Returns the same object for as long as the nodes have the same endpoints. */
@@ -129,11 +119,9 @@ function combineNodes(nodes: readonly NodeEndpoints[]): FoundEndpoints {
   const virtualIps = new Set(nodes.flatMap((node) => node.virtualIps))
   const isUnique = ({ ip, hostname }: FlowEndpoint) =>
     !virtualIps.has(ip) && byIp.get(ip)!.every((other) => other.hostname === hostname)
-  const routers = nodes.flatMap((node) =>
-    listRouterEndpoints(node, isUnique).slice(0, MAX_ADDRESSES_PER_NODE),
-  )
+  const routers = nodes.flatMap((node) => listRouterEndpoints(node, isUnique))
   const hosts = nodes.flatMap((node) =>
-    node.isHost ? listHostEndpoints(node.addresses.filter(isUnique)).slice(0, MAX_ADDRESSES_PER_NODE) : [],
+    node.isHost ? listHostEndpoints(node.addresses.filter(isUnique)) : [],
   )
   const bySubnet = Map.groupBy(addresses, ({ subnetText }) => subnetText)
   const subnetOwners = new Map<string, readonly string[]>()

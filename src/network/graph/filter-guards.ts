@@ -1,138 +1,137 @@
-import type { Nexthop } from '../../tables/l3/route.ts'
-import { parsePrefix } from '../../text/net/ip.ts'
-import type { ForwardingView } from '../forwarding/forwarding-view.ts'
-import { L3Forwarder } from '../forwarding/l3-forwarding.ts'
-import { chainSteps, type FilterStep, type NodeFilter } from '../forwarding/node-filter.ts'
-import type { Packet, RoutingPoint } from '../forwarding/packet.ts'
-import { getLastHop, startPath } from '../forwarding/path.ts'
-import { toUnknown, untraceableReasons } from '../forwarding/path-outcomes.ts'
-import { crossPorts, type FilteredPort } from '../forwarding/port-filters.ts'
-import type { FlowEndpoint } from './endpoints.ts'
-import type { FlowEnd } from './hop-cache.ts'
-import { SourceSet } from './source-set.ts'
+import type { FilterStep } from '../forwarding/node-filter.ts'
+import { getPacketSize, getTransport, type Packet } from '../forwarding/packet.ts'
+import type { PathStop } from '../forwarding/path.ts'
+import { countUpTo, toBits } from './address-index.ts'
+import type { Edge, GraphNode, State } from './elements.ts'
+import type { NodeFacts, NodeIndex } from './node-index.ts'
 
-/** Adds the sources that a filter drops or translates to `ends`, and returns those that pass unchanged. */
-export type Guard = (packet: Packet, sources: SourceSet, ends: Map<FlowEnd, SourceSet>) => SourceSet
+/** A packet apart from its addresses. By default it is a ping. */
+export interface PacketKind extends Pick<Packet, 'udpPort' | 'transport' | 'translations'> {
+  /** True for the reply of a connection that is established. */
+  readonly isReply?: true
+}
 
-/** Bounds the paths that are followed after one translation. */
-const MAX_TRACE_STEPS = 20_000
+/** Where a node's rules see a packet: before its route lookup, or after it. */
+export type FilterStage = 'receive' | 'deliver' | 'send' | 'transmit'
 
-/**
- * Applies packet filters to the solver's sets of sources. Sources that no address in a node's rules tells
- * apart are evaluated once. The graph of a destination does not hold for a translated packet, so that is
- * traced.
- */
+const HOOKS = {
+  receive: ['ingress', 'prerouting'],
+  deliver: ['input'],
+  send: ['output'],
+  transmit: ['forward', 'postrouting', 'egress'],
+} as const
+
+export interface FlowAddress {
+  readonly ip: string
+  readonly bits: bigint
+}
+
+export interface GuardResult extends FilterStep {
+  /** Set if the node would drop this reply, had it not seen the request. */
+  readonly untrackedStop: PathStop | undefined
+}
+
+/** What is known to pass the rules of a node. */
+interface NodeMemory {
+  readonly facts: NodeFacts
+  /** Rules can tell a node's own addresses from their neighbors. */
+  readonly ownPositions: ReadonlyMap<string, number>
+  /** By state, kind of packet, stage and egress: the pairs of address positions. */
+  readonly passing: Map<State, WeakMap<PacketKind, Map<string, Set<number>>>>
+}
+
+/** Applies packet filters. Addresses that no rule of a node tells apart are evaluated once. */
 export class FilterGuards {
-  private readonly network: ForwardingView
-  private readonly sources: readonly FlowEndpoint[]
-  private readonly classes = new Map<string, readonly SourceSet[]>()
-  private addresses: readonly bigint[] | undefined
+  private readonly nodes: NodeIndex
+  private readonly memories = new Map<GraphNode, NodeMemory>()
 
-  constructor(network: ForwardingView, sources: readonly FlowEndpoint[]) {
-    this.network = network
-    this.sources = sources
+  constructor(nodes: NodeIndex) {
+    this.nodes = nodes
   }
 
-  guardArrival(filter: NodeFilter, at: RoutingPoint): Guard | undefined {
-    if (at.ingress === undefined || !hasHook(filter, 'ingress', 'prerouting')) return undefined
-    return this.createGuard(filter, at, (packet) => filter.receive(at, packet))
+  hasRules({ node, at }: State, stage: FilterStage): boolean {
+    const hooks = this.nodes.getFacts(node).ruleset?.hooks
+    if (!hooks || (at.ingress === undefined ? stage === 'receive' || stage === 'deliver' : stage === 'send'))
+      return false
+    return HOOKS[stage].some((hook) => hooks.has(hook) && (hook !== 'forward' || at.ingress !== undefined))
   }
 
-  guardDelivery(filter: NodeFilter, at: RoutingPoint): Guard | undefined {
-    if (at.ingress === undefined || !hasHook(filter, 'input')) return undefined
-    return this.createGuard(filter, at, (packet) => filter.deliver(at, packet))
+  /** Returns undefined if the packet passes unchanged. */
+  run(
+    state: State,
+    stage: FilterStage,
+    edge: Edge | undefined,
+    kind: PacketKind,
+    source: FlowAddress,
+    destination: FlowAddress,
+  ): GuardResult | undefined {
+    const memory = this.recall(state.node)
+    const { addressBounds } = memory.facts.ruleset!
+    const locate = ({ ip, bits }: FlowAddress) =>
+      memory.ownPositions.get(ip) ?? countUpTo(addressBounds, bits)
+    const pair = locate(source) * (addressBounds.length + memory.ownPositions.size + 1) + locate(destination)
+    const passing = findPassing(memory, state, kind, edge ? `${stage} ${edge.nextHop?.interface}` : stage)
+    if (passing.has(pair)) return undefined
+    const packet = toPacket(kind, source.ip, destination.ip, state.node.hostname)
+    const step = this.evaluate(state, stage, edge, packet)
+    const isTransit = state.at.ingress !== undefined && !memory.ownPositions.has(destination.ip)
+    const untrackedStop =
+      kind.isReply && isTransit && !step.stop
+        ? this.evaluate(state, stage, edge, { ...packet, request: UNSEEN_REQUEST }).stop
+        : undefined
+    const isTranslated = step.packet.translations !== kind.translations && !step.packet.doubts?.destination
+    if (step.stop || untrackedStop || isTranslated) return { ...step, untrackedStop }
+    passing.add(pair)
+    return undefined
   }
 
-  guardDeparture(filter: NodeFilter, at: RoutingPoint, nextHop: Nexthop | undefined): Guard | undefined {
-    const isSender = at.ingress === undefined
-    if (!hasHook(filter, isSender ? 'output' : 'forward', 'postrouting', 'egress')) return undefined
-    const isLeak = this.network.links(at.hostname).get(nextHop?.interface ?? '')?.type === 'vrf'
-    const egress = { interface: isLeak ? undefined : nextHop?.interface, gateway: nextHop?.gateway }
-    const transmit = (packet: Packet) => filter.transmit(at, packet, egress)
-    if (!isSender) return this.createGuard(filter, at, transmit)
-    const guard = this.createGuard(filter, at, (packet) =>
-      chainSteps(filter.send(at, packet, egress), transmit),
-    )
-    // The others come from another VRF, and have passed the filters there.
-    const own = SourceSet.of(this.sources, ({ hostname, vrf }) => hostname === at.hostname && vrf === at.vrf)
-    return (packet, sources, ends) =>
-      sources.subtract(own).addAll(guard(packet, sources.intersect(own), ends))
+  /** True if a node's rules leave alone whatever it sends over an edge from this address. */
+  passesAll(state: State, edge: Edge, kind: PacketKind, source: string): boolean {
+    const sample = toPacket(kind, source, source, state.node.hostname)
+    const transport = { ...getTransport(sample), size: getPacketSize(sample) }
+    return (['send', 'transmit'] as const).every((stage) => {
+      if (!this.hasRules(state, stage)) return true
+      const { stop, warnings } = this.evaluate(state, stage, edge, { ...sample, transport, destination: '' })
+      return !stop && warnings.length === 0
+    })
   }
 
-  guardPorts(ports: readonly FilteredPort[] = []): Guard[] {
-    return ports.map((port) =>
-      this.createGuard(
-        this.network.getFilter(port.hostname)!,
-        { hostname: port.hostname, vrf: 'default' },
-        (packet) => crossPorts(this.network, [port], packet),
-      ),
-    )
+  private evaluate({ node, at }: State, stage: FilterStage, edge: Edge | undefined, packet: Packet) {
+    const filter = this.nodes.network.getFilter(node.hostname)!
+    if (stage === 'receive' || stage === 'deliver') return filter[stage](at, packet)
+    const isLeak = edge!.arrival !== undefined && edge!.arrival.ingress === undefined
+    const { interface: name, gateway } = edge!.nextHop ?? {}
+    return filter[stage](at, packet, { interface: isLeak ? undefined : name, gateway })
   }
 
-  private createGuard(filter: NodeFilter, at: RoutingPoint, run: (packet: Packet) => FilterStep): Guard {
-    return (packet, sources, ends) => {
-      let passing = sources
-      for (const all of sources.findFirst() === undefined ? [] : this.classify(filter)) {
-        const members = sources.intersect(all)
-        const first = members.findFirst()
-        if (first === undefined) continue
-        const sent = { ...packet, source: this.sources[first]!.ip }
-        const { stop, packet: after } = run(sent)
-        const isTranslated = after.translations !== undefined && !after.doubts?.destination
-        if (!stop && !isTranslated) continue
-        passing = passing.subtract(members)
-        if (stop) ends.set({ hostname: at.hostname, stop }, members)
-        else if (after.source !== sent.source) this.trace(at, sent, members, ends)
-        else
-          for (const [i, { ip }] of this.sources.entries())
-            if (members.has(i))
-              this.trace(
-                at,
-                { ...packet, source: ip },
-                SourceSet.of(this.sources, (_, j) => j === i),
-                ends,
-              )
-      }
-      return passing
+  private recall(node: GraphNode): NodeMemory {
+    const facts = this.nodes.getFacts(node)
+    if (this.memories.get(node)?.facts !== facts) {
+      const first = facts.ruleset!.addressBounds.length + 1
+      const ownPositions = new Map(facts.addresses.keys().map((ip, i) => [ip, first + i]))
+      this.memories.set(node, { facts, ownPositions, passing: new Map() })
     }
-  }
-
-  private trace(at: RoutingPoint, packet: Packet, members: SourceSet, ends: Map<FlowEnd, SourceSet>): void {
-    const found = new Map<string, FlowEnd>()
-    let steps = 0
-    for (const path of new L3Forwarder(this.network).route(
-      at.vrf,
-      packet,
-      startPath(at.hostname),
-      at.ingress,
-    )) {
-      if (++steps > MAX_TRACE_STEPS) {
-        const stop = toUnknown(untraceableReasons.create('not-read', { hostname: at.hostname }))
-        found.set('', { hostname: at.hostname, stop })
-        break
-      }
-      if (!path) continue
-      const { hostname } = getLastHop(path)
-      if (path.end.verdict === 'delivered') found.set(hostname, { hostname, isTranslated: true })
-      else found.set(path.end.reason.sentence, { hostname, stop: path.end })
-    }
-    for (const [, end] of [...found].sort(([a], [b]) => (a < b ? -1 : 1))) ends.set(end, members.clone())
-  }
-
-  private classify({ ruleset: { addressBounds, addressKey } }: NodeFilter): readonly SourceSet[] {
-    if (!this.classes.has(addressKey)) {
-      this.addresses ??= this.sources.map(({ ip }) => parsePrefix(ip)!.bits)
-      const groups = new Map<number, SourceSet>()
-      for (const [i, address] of this.addresses.entries()) {
-        const position = addressBounds.findIndex((bound) => bound > address)
-        if (!groups.has(position)) groups.set(position, new SourceSet(this.sources.length))
-        groups.get(position)!.add(i)
-      }
-      this.classes.set(addressKey, [...groups.values()])
-    }
-    return this.classes.get(addressKey)!
+    return this.memories.get(node)!
   }
 }
 
-const hasHook = ({ ruleset }: NodeFilter, ...hooks: readonly string[]) =>
-  hooks.some((hook) => ruleset.hooks.has(hook))
+function findPassing({ passing }: NodeMemory, state: State, kind: PacketKind, place: string): Set<number> {
+  const byKind = passing.get(state) ?? passing.set(state, new WeakMap()).get(state)!
+  const byPlace = byKind.get(kind) ?? byKind.set(kind, new Map()).get(kind)!
+  return byPlace.get(place) ?? byPlace.set(place, new Set()).get(place)!
+}
+
+const UNSEEN_REQUEST = { translations: [], alwaysTrackedBy: [], everTrackedBy: [] }
+
+export const toFlowAddress = (ip: string): FlowAddress => ({ ip, bits: toBits(ip) })
+
+/** @param hostname the node that looks at it, which has seen the request of a reply */
+export function toPacket(
+  { isReply, ...kind }: PacketKind,
+  source: string,
+  destination: string,
+  hostname: string,
+): Packet {
+  const request = isReply && { ...UNSEEN_REQUEST, alwaysTrackedBy: [hostname] }
+  return { ...kind, source, destination, request }
+}

@@ -1,181 +1,220 @@
 import { addressTable } from '../../tables/l3/address.ts'
 import type { Nexthop } from '../../tables/l3/route.ts'
-import { wireguardTable } from '../../tables/l3/wireguard.ts'
-import type { ForwardingView } from '../forwarding/forwarding-view.ts'
-import type { SourceCheck } from '../forwarding/ip-tunnel.ts'
 import { NextHopSender } from '../forwarding/next-hop.ts'
-import type { RoutingPoint } from '../forwarding/packet.ts'
-import { getLastHop, type PartialPath, type PathStop, startPath } from '../forwarding/path.ts'
+import { getIpVersion, type RoutingPoint } from '../forwarding/packet.ts'
+import { getLastHop, type PartialPath, startPath } from '../forwarding/path.ts'
 import { toUnknown, untraceableReasons } from '../forwarding/path-outcomes.ts'
-import { type FilteredPort, listFilteredPorts, markTunneledCables } from '../forwarding/port-filters.ts'
+import { listFilteredPorts, markTunneledCables } from '../forwarding/port-filters.ts'
 import type { Underlay } from '../forwarding/vxlan-tunnel.ts'
-import { type HopLeg, listLegs } from './hop-legs.ts'
-import type { InputRecorder, TrackedCache } from './tracked-cache.ts'
-
-/** Where packets end: `stop` is undefined if they are delivered. */
-export interface FlowEnd {
-  readonly hostname: string
-  readonly stop?: PathStop
-  /** Set if they are delivered after NAT. */
-  readonly isTranslated?: true
-}
-
-export type FlowStop = Required<Pick<FlowEnd, 'hostname' | 'stop'>>
-
-/** One L3 hop leads to the next routing decision, or to an end. */
-export type HopResult = HopArrival | FlowStop
-
-export interface HopArrival extends RoutingPoint {
-  readonly checkSource?: SourceCheck | undefined
-  /** The ports with packet filters on the way there. */
-  readonly ports?: readonly FilteredPort[]
-}
-
-/** One of the paths to a result. */
-interface HopWay {
-  readonly legs: readonly HopLeg[]
-  readonly result: HopResult
-}
+import {
+  type Edge,
+  type FlowEnd,
+  type FlowStop,
+  type GraphNode,
+  type HopArrival,
+  type HopLeg,
+  NO_LEGS,
+  State,
+} from './elements.ts'
+import type { NodeIndex } from './node-index.ts'
+import { listVniExits } from './routed-vnis.ts'
+import { type InputRecorder, TrackedCache } from './tracked-cache.ts'
 
 /** A node can report bridges and tunnels that multiply the paths of one hop without bound. */
-const MAX_STEPS_PER_HOP = 20_000
+export const MAX_STEPS_PER_HOP = 20_000
 
-/** The results of one next hop to a gateway. */
-export interface GatewayHop {
-  readonly hostname: string
-  readonly nextHop: Nexthop
-  readonly results: readonly HopResult[]
-  readonly ways: readonly HopWay[]
-  /** Equal for results that send every packet the same way. */
-  readonly fingerprint: string
+/** The input of the hops that are resolved for one address only. */
+export const toDirectInput = (ip: string): string => `=${ip}`
+
+export interface HopQuery {
+  /** Undefined for the hop through an L3 VNI that all VTEPs share. */
+  readonly node: GraphNode | undefined
+  readonly nextHop: Nexthop | undefined
+  readonly version: 4 | 6
+  /** Set if the hop leads elsewhere for other addresses. */
+  readonly ip?: string | undefined
+  readonly vni?: number
 }
 
-/**
- * Resolves next hops with the trace's L2 model. A gateway is resolved once, for all destinations, which do
- * not depend on what it read: `PathModel` discards them if its results change.
- */
+interface Hop {
+  readonly query: HopQuery
+  readonly edges: readonly Edge[]
+  /** The settings of the far end that no edge shows. */
+  readonly settings: string
+}
+
+const formatKey = ({ node, nextHop, version, ip, vni }: HopQuery) =>
+  `${node?.hostname ?? vni} ${ip ?? version} ${nextHop?.interface} ${nextHop?.gateway} ${nextHop?.encap}${nextHop?.overlay ? JSON.stringify(nextHop.overlay) : ''}`
+
+/** Resolves next hops into edges with the trace's L2 model, and keeps them until what they read changes. */
 export class HopCache {
-  private readonly network: ForwardingView
-  private readonly sender: NextHopSender
+  private readonly nodes: NodeIndex
+  private readonly underlay: Underlay
+  private readonly hops: TrackedCache<Hop>
   private readonly recorder: InputRecorder
-  private readonly gateways: TrackedCache<GatewayHop>
-  private readonly wireguardInterfaces = new Map<string, ReadonlySet<unknown>>()
+  private readonly senders = new WeakMap<object, NextHopSender>()
 
-  constructor(
-    network: ForwardingView,
-    underlay: Underlay,
-    recorder: InputRecorder,
-    gateways: TrackedCache<GatewayHop>,
-  ) {
-    this.network = network
-    this.sender = new NextHopSender(network, markTunneledCables(underlay))
+  constructor(nodes: NodeIndex, underlay: Underlay, recorder: InputRecorder) {
+    this.nodes = nodes
+    this.underlay = markTunneledCables(underlay)
     this.recorder = recorder
-    this.gateways = gateways
-  }
-
-  resolve(at: RoutingPoint, nextHop: Nexthop | undefined, destination: string): readonly HopResult[] {
-    const { hostname } = at
-    if (!this.isFixed(hostname, nextHop)) return this.follow(hostname, nextHop, destination).results
-    return this.resolveGateway(hostname, nextHop!).results
-  }
-
-  /** Like `resolve`, with the cables and tunnels on the path. */
-  listWays(hostname: string, nextHop: Nexthop | undefined, destination: string): readonly HopWay[] {
-    if (!this.isFixed(hostname, nextHop)) return this.follow(hostname, nextHop, destination).ways
-    return this.resolveGateway(hostname, nextHop!).ways
+    this.hops = new TrackedCache(recorder)
   }
 
   /** True if a next hop leads to the same place for all destinations. WireGuard ignores the gateway. */
-  isFixed(hostname: string, nextHop: Nexthop | undefined): boolean {
+  isFixed(node: GraphNode, nextHop: Nexthop | undefined): boolean {
     if (nextHop?.gateway === undefined) return false
-    return !this.listWireguardInterfaces(hostname).has(nextHop.interface)
+    return !this.nodes.getFacts(node).wireguardInterfaces.has(nextHop.interface)
   }
 
-  private listWireguardInterfaces(hostname: string): ReadonlySet<unknown> {
-    let names = this.wireguardInterfaces.get(hostname)
-    if (!names) {
-      // They are part of the node's routing description.
-      const rows = this.recorder.isolate(() => this.network.rowsIfKnown(wireguardTable, hostname))
-      names = new Set(rows.map((row) => row.interface))
-      this.wireguardInterfaces.set(hostname, names)
-    }
-    return names
+  listEdges(node: GraphNode, nextHop: Nexthop | undefined, ip: string): readonly Edge[] {
+    return this.get({
+      node,
+      nextHop,
+      version: getIpVersion(ip),
+      ip: this.isFixed(node, nextHop) ? undefined : ip,
+    })
   }
 
-  resolveGateway(hostname: string, nextHop: Nexthop): GatewayHop {
-    const key = `${hostname} ${nextHop.gateway} ${nextHop.interface} ${nextHop.encap}`
-    const compute = (): GatewayHop => {
-      const { results, ways } = this.follow(hostname, nextHop, nextHop.gateway!)
-      return {
-        hostname,
-        nextHop,
-        results,
-        ways,
-        fingerprint: results.map((result) => this.describe(result)).join('\n'),
-      }
-    }
-    return this.recorder.isolate(() => this.gateways.get(key, compute))
+  /** Returns none unless the gateway is a VTEP that routes the VNI. */
+  listVniEdges(nextHop: Nexthop, vni: number, version: 4 | 6): readonly Edge[] {
+    return this.get({ node: undefined, nextHop, version, vni })
   }
 
-  /** Includes the settings with which the solver receives a packet. It leaves out the age of stale data. */
-  private describe(result: HopResult): string {
-    const { network } = this
-    const { hostname } = result
-    if ('stop' in result) {
-      const { code, sentence } = result.stop.reason
-      return `${hostname} ${code === 'not-current' ? sentence.split(':')[0] : sentence}`
-    }
-    const { vrf, ingress = '' } = result
-    const { ipv4Forwarding, ipv6Forwarding, rpFilter } = network.settings.get(hostname, ingress)
-    const addresses = rpFilter ? network.findRows(addressTable, hostname, 'interface', ingress) : []
-    const hasIpv4 = addresses.some(({ address }) => !String(address).includes(':'))
-    return `${hostname} ${vrf} ${ingress} ${ipv4Forwarding} ${ipv6Forwarding} ${rpFilter} ${hasIpv4} ${formatPorts(result.ports)}`
+  /** Lists the distinct places where a next hop ends. */
+  resolve({ hostname }: RoutingPoint, nextHop: Nexthop, ip: string): (HopArrival | FlowStop)[] {
+    const edges = this.listEdges(this.nodes.getNode(hostname), nextHop, ip)
+    return [
+      ...new Map(edges.map((edge) => [describeTarget(edge), edge.arrival ?? (edge.to as FlowStop)])).values(),
+    ]
   }
 
-  private follow(
-    from: string,
-    nextHop: Nexthop | undefined,
-    destination: string,
-  ): Pick<GatewayHop, 'results' | 'ways'> {
-    const endAt = (result: HopResult) => ({ results: [result], ways: [{ legs: [], result }] })
-    const out =
-      nextHop?.encap === undefined ? this.network.links(from).get(nextHop?.interface ?? '') : undefined
-    if (out?.type === 'vrf') return endAt({ hostname: from, vrf: out.name })
-    const results = new Map<string, HopResult>()
-    const ways: HopWay[] = []
-    const add = (key: string, result: HopResult, path: PartialPath) => {
-      results.set(key, result)
-      ways.push({ legs: listLegs(path), result })
+  /** Resolves the hops that read these inputs again, and returns those that now lead elsewhere. */
+  refresh(changed: Iterable<string>): HopQuery[] {
+    return this.hops.invalidate(changed).flatMap((before) => {
+      const key = formatKey(before.query)
+      const after = this.hops.get(key, () => {
+        const hop = this.follow(before.query)
+        // Decisions keep their edges. What a tunnel accepts is a function, which cannot be compared.
+        const isGated = hop.edges.some(({ arrival }) => arrival?.checkSource)
+        return !isGated && describeHop(hop) === describeHop(before) ? before : hop
+      })
+      if (after === before) return []
+      // No route may need it any more.
+      this.hops.delete(key)
+      return before.query
+    })
+  }
+
+  forget(ip: string): void {
+    this.hops.invalidate([toDirectInput(ip)])
+  }
+
+  private get(query: HopQuery): readonly Edge[] {
+    return this.hops.get(formatKey(query), () => this.follow(query)).edges
+  }
+
+  private follow(query: HopQuery): Hop {
+    if (query.ip !== undefined) this.recorder.record(toDirectInput(query.ip))
+    const found = query.node ? this.send(query.node.hostname, query) : this.crossVni(query)
+    // The order of an agent's rows must not show in the results.
+    const edges =
+      found.length < 2
+        ? found
+        : [...new Map(found.map((edge) => [describeEdge(edge), edge]))]
+            .sort(([a], [b]) => (a < b ? -1 : 1))
+            .map(([, edge]) => edge)
+    return { query, edges, settings: edges.map(({ arrival }) => this.describeValidation(arrival)).join('') }
+  }
+
+  private crossVni({ nextHop, version, vni }: HopQuery): Edge[] {
+    const ip = nextHop!.gateway!.replace(/^::ffff:(?=\d+\.)/, '')
+    return listVniExits(this.nodes.network, ip, vni!).map((arrival) => ({
+      nextHop,
+      legs: NO_LEGS,
+      to: this.nodes.getState(arrival, version),
+      arrival,
+      vtep: { hostname: arrival.hostname, ip },
+    }))
+  }
+
+  private send(from: string, { nextHop, version, ip = nextHop!.gateway! }: HopQuery): Edge[] {
+    const { network } = this.nodes
+    const toEdge = (legs: readonly HopLeg[], to: Edge['to'], arrival?: HopArrival): Edge => ({
+      nextHop,
+      legs,
+      to,
+      arrival,
+      vtep: undefined,
+    })
+    const blocker = network.findRoutingBlocker('', from)
+    if (blocker) return [toEdge(NO_LEGS, { hostname: from, stop: toUnknown(blocker) })]
+    const out = nextHop?.encap === undefined ? network.links(from).get(nextHop?.interface ?? '') : undefined
+    if (out?.type === 'vrf') {
+      const arrival = { hostname: from, vrf: out.name }
+      return [toEdge(NO_LEGS, this.nodes.getState(arrival, version), arrival)]
     }
+    if (!this.senders.has(network)) this.senders.set(network, new NextHopSender(network, this.underlay))
+    const edges: Edge[] = []
     let steps = 0
-    for (const path of this.sender.send(nextHop, destination, startPath(from))) {
-      if (++steps > MAX_STEPS_PER_HOP)
-        return endAt({
-          hostname: from,
-          stop: toUnknown(untraceableReasons.create('not-read', { hostname: from })),
-        })
+    for (const path of this.senders.get(network)!.send(nextHop, ip, startPath(from))) {
+      if (++steps > MAX_STEPS_PER_HOP) {
+        const stop = toUnknown(untraceableReasons.create('not-read', { hostname: from }))
+        return [toEdge(NO_LEGS, { hostname: from, stop })]
+      }
       if (!path) continue
       const { hostname } = getLastHop(path)
       // A frame that arrives may still be refused, and then has both an interface and an end.
       const end = 'end' in path ? path.end : undefined
-      if (end && end.verdict !== 'delivered') add(end.reason.sentence, { hostname, stop: end }, path)
+      if (end && end.verdict !== 'delivered') edges.push(toEdge(listLegs(path), { hostname, stop: end }))
       else if ('interface' in path) {
-        const vrf = path.vrf ?? this.network.links(hostname).get(path.interface)!.vrf
-        const ports = listFilteredPorts(this.network, path, 0)
+        const vrf = path.vrf ?? network.links(hostname).get(path.interface)!.vrf
+        const [at, ports] = [{ hostname, vrf, ingress: path.interface }, listFilteredPorts(network, path, 0)]
+        const mayValidate = version === 4 && !network.findRoutingBlocker('', hostname)
         const arrival = {
-          hostname,
-          vrf,
-          ingress: path.interface,
+          ...at,
           checkSource: path.checkSource,
-          ...(ports.length > 0 && { ports }),
+          ports: ports.length > 0 ? ports : undefined,
+          validatesSources: mayValidate && network.getRouter(hostname).validatesSources(at),
         }
-        add(`${hostname} ${path.interface}${path.vrf ?? ''}${formatPorts(ports)}`, arrival, path)
+        edges.push(toEdge(listLegs(path), this.nodes.getState(at, version), arrival))
       }
     }
-    // The order of an agent's rows must not show in the results.
-    return { results: [...results].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, result]) => result), ways }
+    return edges
+  }
+
+  private describeValidation(arrival: HopArrival | undefined): string {
+    if (!arrival?.validatesSources) return ''
+    const { network } = this.nodes
+    const { hostname, ingress = '' } = arrival
+    const addresses = network.findRows(addressTable, hostname, 'interface', ingress)
+    const hasIpv4 = addresses.some(({ address }) => !String(address).includes(':'))
+    return `${network.settings.get(hostname, ingress).rpFilter}${Number(hasIpv4)}`
   }
 }
 
-const formatPorts = (ports: readonly FilteredPort[] = []) =>
-  ports.map(({ hostname, hook, port }) => ` ${hostname} ${hook} ${port}`).join('')
+function listLegs({ hops, tunnels }: PartialPath): HopLeg[] {
+  return hops.flatMap(({ hostname: from, outPort }, i) => {
+    const next = hops[i + 1]
+    if (outPort === null && (!next || next.hostname === from)) return []
+    const found = outPort === null ? tunnels.find(({ hopIndex }) => hopIndex === i) : undefined
+    const tunnel = found && { source: found.source, destination: found.destination }
+    return { from, outPort, to: next?.hostname, inPort: next?.inPort ?? null, tunnel }
+  })
+}
+
+/** Leaves out the age of stale data. */
+export function describeStop({ hostname, stop }: FlowEnd): string {
+  const isStale = stop?.reason.code === 'not-current'
+  return `${hostname} ${isStale ? (stop.reason.facts as { hostname: string }).hostname : stop?.reason.sentence}`
+}
+
+function describeTarget({ to, arrival }: Edge): string {
+  if (!(to instanceof State)) return describeStop(to)
+  const ports = arrival!.ports?.map(({ hostname, hook, port }) => `${hostname} ${hook} ${port}`)
+  return `${to.node.hostname} ${arrival!.ingress} ${to.key} ${ports}`
+}
+
+const describeEdge = (edge: Edge) => `${describeTarget(edge)} ${JSON.stringify(edge.legs)}`
+
+const describeHop = ({ edges, settings }: Hop) => `${edges.map(describeEdge).join('\n')} ${settings}`

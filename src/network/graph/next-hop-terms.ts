@@ -5,6 +5,7 @@ import { linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import type { PortRef } from '../cabling/ports.ts'
 import type { ForwardingView } from '../forwarding/forwarding-view.ts'
+import type { RoutingTables } from '../forwarding/route-lookup.ts'
 import type { RouteAction, RoutePrefix, RouteRegistry } from '../forwarding/route-registry.ts'
 import type { NetworkState } from '../state/network-state.ts'
 import { trackByHost } from '../state/result-cache.ts'
@@ -39,44 +40,53 @@ class TermCollector {
   }
 }
 
-/** Lists the next hops toward some addresses as `<gateway> <interface>`. A direct one has no gateway. */
+/** Lists next hops as `<gateway> <interface>`. A direct one has no gateway. It keeps old terms. */
 export class NextHopLister {
-  private readonly collector = new TermCollector()
-  private prefixes: ReadonlySet<RoutePrefix> = new Set()
+  private readonly seen = new Map<string, RoutingTables | undefined>()
+  private readonly listed = new Set<RouteAction>()
+  private readonly terms = new Set<string>()
+  /** The routes to a VTEP that no address has needed yet. */
+  private readonly tunneled = new Map<RoutePrefix, Set<RouteAction>>()
   private registry: RouteRegistry | undefined
 
+  /**
+   * Leaves out the hops to a VTEP that lead to none of the addresses: the graph of a prefix does without.
+   * @param vteps their addresses
+   */
   list(
     network: ForwardingView,
     hostnames: readonly string[],
-    ips: readonly string[] | 'all',
+    ips: readonly string[],
+    vteps: ReadonlySet<string>,
   ): ReadonlySet<string> {
-    const byHost = new Map(hostnames.map((hostname) => [hostname, network.getRoutes(hostname)]))
     const { registry } = network.routes
-    if (registry !== this.registry) this.prefixes = new Set()
+    if (registry !== this.registry)
+      for (const memory of [this.seen, this.listed, this.terms, this.tunneled]) memory.clear()
     this.registry = registry
-    const covering = new Set(
-      (ips === 'all' ? [] : [...ips, '0.0.0.0', '::']).flatMap((ip) => registry.listCovering(ip)),
-    )
-    // Tests query different addresses in turn.
-    if (!covering.isSubsetOf(this.prefixes)) this.prefixes = covering.union(this.prefixes)
-    const prefixes = ips === 'all' ? undefined : [...this.prefixes]
-    return this.collector.collect(
-      hostnames,
-      (hostname) => [byHost.get(hostname), prefixes && this.prefixes],
-      (hostname) => byHost.get(hostname)?.listActions(prefixes).flatMap(listHopTerms) ?? [],
-    )
+    for (const hostname of hostnames) {
+      const [before, tables] = [this.seen.get(hostname), network.getRoutes(hostname)]
+      if (tables === before) continue
+      this.seen.set(hostname, tables)
+      tables?.forEachDifference(before, (_, prefix, action) => {
+        if (!action || this.listed.has(action) || this.tunneled.get(prefix)?.has(action)) return
+        const isTunneled = !prefix.isHost && action.nextHops.some((hop) => vteps.has(hop?.gateway ?? ''))
+        if (isTunneled)
+          this.tunneled.set(prefix, (this.tunneled.get(prefix) ?? new Set<RouteAction>()).add(action))
+        else this.add(action)
+      })
+    }
+    for (const ip of this.tunneled.size > 0 ? [...ips, '0.0.0.0', '::'] : [])
+      for (const prefix of registry.listCovering(ip)) {
+        for (const action of this.tunneled.get(prefix) ?? []) this.add(action)
+        this.tunneled.delete(prefix)
+      }
+    return this.terms
   }
-}
 
-const hopTerms = new WeakMap<RouteAction, readonly string[]>()
-
-function listHopTerms(action: RouteAction): readonly string[] {
-  if (!hopTerms.has(action))
-    hopTerms.set(
-      action,
-      action.nextHops.flatMap((hop) => (hop ? `${hop.gateway ?? ''} ${hop.interface}` : [])),
-    )
-  return hopTerms.get(action)!
+  private add(action: RouteAction): void {
+    this.listed.add(action)
+    for (const hop of action.nextHops) if (hop) this.terms.add(`${hop.gateway ?? ''} ${hop.interface}`)
+  }
 }
 
 /** Returns the ports of a host that are cabled to routed ports only, and are routed ports themselves. */

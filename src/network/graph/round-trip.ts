@@ -3,8 +3,8 @@ import { L3Forwarder } from '../forwarding/l3-forwarding.ts'
 import type { Packet } from '../forwarding/packet.ts'
 import { getLastHop, startPath, type TracePath } from '../forwarding/path.ts'
 import { listReplies } from '../forwarding/replies.ts'
+import type { FlowStop } from './elements.ts'
 import type { FlowEndpoint } from './endpoints.ts'
-import type { FlowStop } from './hop-cache.ts'
 
 /** The paths beyond this many steps are not followed. */
 const MAX_TRACE_STEPS = 20_000

@@ -12,8 +12,9 @@ export class SourceSet {
     return set
   }
 
-  add(index: number): void {
+  add(index: number): this {
     this.words[index >> 5]! |= 1 << index
+    return this
   }
 
   has(index: number): boolean {
@@ -26,8 +27,23 @@ export class SourceSet {
     return this
   }
 
-  clear(): void {
-    this.words.fill(0)
+  get isEmpty(): boolean {
+    return this.findFirst() === undefined
+  }
+
+  equals({ words: other }: SourceSet): boolean {
+    const { words } = this
+    for (let i = 0; i < words.length; i++) if (words[i] !== other[i]) return false
+    return true
+  }
+
+  /** Lists the members in ascending order. */
+  list(): number[] {
+    const { words } = this
+    const members: number[] = []
+    for (let i = 0; i < words.length; i++)
+      for (let word = words[i]!; word !== 0; word &= word - 1) members.push(32 * i + findLowestBit(word))
+    return members
   }
 
   intersect(other: SourceSet): SourceSet {
@@ -43,8 +59,9 @@ export class SourceSet {
   }
 
   get size(): number {
+    const { words } = this
     let size = 0
-    for (let word of this.words) for (; word !== 0; word &= word - 1) size++
+    for (let i = 0; i < words.length; i++) size += countBits(words[i]!)
     return size
   }
 
@@ -53,11 +70,14 @@ export class SourceSet {
     return this.words.join()
   }
 
-  /** Returns the lowest member, or undefined if the set is empty. */
-  findFirst(): number | undefined {
-    const at = this.words.findIndex((word) => word !== 0)
-    const word = this.words[at]
-    return word === undefined ? undefined : 32 * at + 31 - Math.clz32(word & -word)
+  /** Returns the lowest member, of those that another set also has; undefined if there is none. */
+  findFirst({ words: other }: SourceSet = this): number | undefined {
+    const { words } = this
+    for (let i = 0; i < words.length; i++) {
+      const word = words[i]! & other[i]!
+      if (word !== 0) return 32 * i + findLowestBit(word)
+    }
+    return undefined
   }
 
   private combine({ words: other }: SourceSet, inversion: number): SourceSet {
@@ -65,6 +85,26 @@ export class SourceSet {
     for (let i = 0; i < other.length; i++) result.words[i] = this.words[i]! & (other[i]! ^ inversion)
     return result
   }
+}
+
+const findLowestBit = (word: number) => 31 - Math.clz32(word & -word)
+
+function countBits(word: number): number {
+  const pairs = word - ((word >>> 1) & 0x55555555)
+  const nibbles = (pairs & 0x33333333) + ((pairs >>> 2) & 0x33333333)
+  return Math.imul((nibbles + (nibbles >>> 4)) & 0x0f0f0f0f, 0x01010101) >>> 24
+}
+
+/** Divides the members of any of these sets into groups that are in the same ones. */
+export function partition(sets: readonly SourceSet[]): SourceSet[] {
+  let groups: SourceSet[] = []
+  for (const set of sets) {
+    const rest = groups.reduce((others, group) => others.subtract(group), set)
+    groups = [...groups.flatMap((group) => [group.intersect(set), group.subtract(set)]), rest].filter(
+      ({ isEmpty }) => !isEmpty,
+    )
+  }
+  return groups
 }
 
 /** Converts between the sets of one solver and sets of names. Equal sets share one object. */
@@ -80,6 +120,10 @@ export class SourceNames<T = string> {
 
   get size(): number {
     return this.byKey.size
+  }
+
+  listNames(indexes: readonly number[]): T[] {
+    return indexes.flatMap((i) => this.names[i] ?? [])
   }
 
   toNames(sources: SourceSet): ReadonlySet<T> {

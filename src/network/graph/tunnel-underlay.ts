@@ -1,34 +1,94 @@
-import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import { L3Forwarder } from '../forwarding/l3-forwarding.ts'
-import { getIpVersion } from '../forwarding/packet.ts'
-import { appendHop, getLastHop } from '../forwarding/path.ts'
+import { getIpVersion, type Packet } from '../forwarding/packet.ts'
+import { appendHop, getLastHop, type PartialPath, type PathStream } from '../forwarding/path.ts'
 import { markDelivered } from '../forwarding/path-outcomes.ts'
-import type { Underlay } from '../forwarding/vxlan-tunnel.ts'
-import type { PathSolver } from './path-solver.ts'
+import type { FlowEnd } from './elements.ts'
+import type { FlowContext } from './flow.ts'
+import { type FlowOutcome, type FlowSolver, PING, toUdpKind } from './flow-solver.ts'
+import { describeStop } from './hop-cache.ts'
+import type { InputRecorder } from './tracked-cache.ts'
 
 /** No underlay has this many hops, so a tunnel with such a TTL needs no hop count. */
 const AMPLE_TTL = 16
 
-/**
- * Routes the outer packets of all tunnels to a VTEP once, instead of once per frame and ECMP path.
- * @param getSolver returns the solver whose sources are the VTEPs of an IP version
- */
-export function createTunnelUnderlay(
-  network: ForwardingView,
-  getSolver: (version: 4 | 6) => PathSolver,
-): Underlay {
-  const tracer = new L3Forwarder(network)
-  return function* route(vrf, packet, path, ttl = AMPLE_TTL) {
+interface UnderlayContext extends FlowContext {
+  readonly recorder: InputRecorder
+  /** Returns the solver whose sources are the VTEPs. */
+  getVtepSolver(version: 4 | 6): FlowSolver
+}
+
+/** The tunnels to one address and port that hops have used, by the input that stands for each. */
+interface UsedTunnels {
+  readonly destination: string
+  readonly udpPort: number | undefined
+  outcome: FlowOutcome
+  readonly tunnels: Map<string, { readonly hostname: string; readonly source: string; readonly text: string }>
+}
+
+/** Routes the outer packets of all tunnels to a VTEP once, instead of once per frame and ECMP path. */
+export class TunnelUnderlay {
+  private readonly context: UnderlayContext
+  private readonly used = new Map<string, UsedTunnels>()
+  /** An underlay may itself lead into a tunnel. */
+  private isBusy = false
+
+  constructor(context: UnderlayContext) {
+    this.context = context
+  }
+
+  *route(vrf: string, packet: Packet, path: PartialPath, ttl = AMPLE_TTL): PathStream {
+    const { context } = this
     const { source = '', destination, udpPort } = packet
-    if (packet.transport?.protocol === 'any') return yield* tracer.route(vrf, packet, path)
-    const solver = getSolver(getIpVersion(source))
-    const index = solver.findSource(getLastHop(path).hostname, source)
-    if (index === undefined || packet.transport || ttl < AMPLE_TTL || solver.isBusy)
-      return yield* tracer.route(vrf, packet, path)
-    for (const [{ hostname, stop }, sources] of solver.solve(destination, undefined, udpPort).ends) {
-      if (!sources.has(index)) continue
-      const ended = appendHop(path, { hostname, inPort: null, inVlan: null })
+    const { hostname } = getLastHop(path)
+    const isPlain = !packet.transport && ttl >= AMPLE_TTL && !this.isBusy
+    const index = isPlain
+      ? context.getVtepSolver(getIpVersion(source)).findSource(hostname, source)
+      : undefined
+    if (index === undefined || context.getGraph(destination).isBusy)
+      return yield* new L3Forwarder(context.nodes.network).route(vrf, packet, path)
+    const [key, outcome] = [`${destination} ${udpPort}`, this.solve(destination, udpPort)]
+    const used = this.used.get(key) ?? { destination, udpPort, outcome, tunnels: new Map() }
+    const [input, ends] = [`~${key} ${hostname} ${source}`, listEnds(outcome, index)]
+    // `listChanged` has yet to compare the others with a newer outcome.
+    if (!used.tunnels.has(input)) used.tunnels.set(input, { hostname, source, text: describeEnds(ends) })
+    this.used.set(key, used)
+    context.recorder.record(input)
+    for (const { hostname: last, stop } of ends) {
+      const ended = appendHop(path, { hostname: last, inPort: null, inVlan: null })
       yield stop ? { ...ended, end: stop } : markDelivered(ended, 'lo')
     }
   }
+
+  /** Returns the inputs of the tunnels that now end in another way. */
+  listChanged(): string[] {
+    return [...this.used].flatMap(([key, used]) => {
+      const outcome = this.solve(used.destination, used.udpPort)
+      if (outcome === used.outcome) return []
+      used.outcome = outcome
+      const solver = this.context.getVtepSolver(getIpVersion(used.destination))
+      const changed = [...used.tunnels].flatMap(([input, { hostname, source, text }]) => {
+        const index = solver.findSource(hostname, source)
+        return index === undefined || describeEnds(listEnds(outcome, index)) !== text ? input : []
+      })
+      for (const input of changed) used.tunnels.delete(input)
+      if (used.tunnels.size === 0) this.used.delete(key)
+      return changed
+    })
+  }
+
+  private solve(destination: string, udpPort: number | undefined): FlowOutcome {
+    const solver = this.context.getVtepSolver(getIpVersion(destination))
+    this.isBusy = true
+    try {
+      const kind = udpPort === undefined ? PING : toUdpKind(udpPort)
+      return this.context.recorder.isolate(() => solver.solve(destination, undefined, kind))
+    } finally {
+      this.isBusy = false
+    }
+  }
 }
+
+const listEnds = ({ ends }: FlowOutcome, index: number) =>
+  [...ends.keys()].filter((end) => ends.get(end)!.has(index))
+
+const describeEnds = (ends: readonly FlowEnd[]) => ends.map(describeStop).sort().join('\n')

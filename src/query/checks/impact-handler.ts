@@ -162,7 +162,12 @@ function assess(
   onPair: PairListener | undefined,
 ): Impact {
   const failure = resolveFailure(snapshot, selection)
-  return Array.isArray(failure) ? summarizeImpact(failure) : assessImpact(snapshot, failure, onPair)
+  if (Array.isArray(failure)) return summarizeImpact(failure)
+  const steps = assessImpact(snapshot, failure, onPair)
+  for (;;) {
+    const step = steps.next()
+    if (step.done) return step.value
+  }
 }
 
 function formatImpact(

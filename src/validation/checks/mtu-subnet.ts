@@ -1,6 +1,5 @@
 import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
 import { PER_NODE_TABLES } from '../../network/forwarding/network-tables.ts'
-import { findEndpoints, hasTooManyRoutes } from '../../network/graph/endpoints.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
 import { memoizeByHost } from '../../network/state/host-memo.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
@@ -59,7 +58,7 @@ export const subnetMtuTest: CheckTest = {
       for (const { member, hosts } of outliers.get(hostname) ?? []) {
         if (findings.has(member.interface)) continue
         for (const host of hosts) {
-          if (misses === MAX_COMPARED_HOSTS || hasTooManyRoutes(findEndpoints(snapshot))) {
+          if (misses === MAX_COMPARED_HOSTS) {
             const problem = toLimitProblem(
               `too many hosts in ${member.subnet} to compare MTU ${member.mtu} with`,
             )

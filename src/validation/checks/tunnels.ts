@@ -4,7 +4,6 @@ import { IpTunnels } from '../../network/forwarding/ip-tunnel.ts'
 import type { L2Stream } from '../../network/forwarding/l2-forwarding.ts'
 import { L3Forwarder } from '../../network/forwarding/l3-forwarding.ts'
 import { startPath } from '../../network/forwarding/path.ts'
-import { findEndpoints, hasTooManyRoutes } from '../../network/graph/endpoints.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
 import type { PartialTableLoader } from '../../network/state/network-model.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
@@ -74,7 +73,6 @@ const endpointTest: CheckTest = {
     const isExpected = createPeerFilter(snapshot)
     let tunnels: IpTunnels | undefined
     const findProblem = (hostname: string, row: Row): RowProblem => {
-      if (hasTooManyRoutes(findEndpoints(snapshot))) return toLimitProblem('the network has too many routes')
       const { network } = findPaths(snapshot)
       const forwarder = new L3Forwarder(network)
       tunnels ??= new IpTunnels(network, (vrf, packet, path) => forwarder.route(vrf, packet, path))

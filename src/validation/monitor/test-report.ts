@@ -197,13 +197,21 @@ function describePart(
 /** Several findings can have a part of one gap, or of the packets that one rule drops. */
 function mergeLosses(a: Diagnosis, b: Diagnosis): Diagnosis {
   const unite = (...lists: (readonly string[])[]) => listDistinct(lists.flat())
+  const edges = new Map([a, b].flatMap(({ gap }) => gap?.edges ?? []).map((edge) => [edge.join(), edge]))
   return {
     ...a,
     ...(a.loss &&
       b.loss && {
         loss: { ...a.loss, from: unite(a.loss.from, b.loss.from), to: unite(a.loss.to, b.loss.to) },
       }),
-    ...(a.gap && b.gap && { gap: { ...a.gap, nodes: unite(a.gap.nodes, b.gap.nodes) } }),
+    ...(a.gap &&
+      b.gap && {
+        gap: {
+          ...a.gap,
+          nodes: unite(a.gap.nodes, b.gap.nodes),
+          ...(edges.size > 0 && { edges: [...edges.values()] }),
+        },
+      }),
   }
 }
 

@@ -1,6 +1,6 @@
 import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
 import { RouteHoldings } from '../../network/expectations/route-holdings.ts'
-import { findEndpoints, findSubnetOwners, hasTooManyRoutes } from '../../network/graph/endpoints.ts'
+import { findEndpoints, findSubnetOwners } from '../../network/graph/endpoints.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
 import { memoizeByHost } from '../../network/state/host-memo.ts'
 import { addressTable } from '../../tables/l3/address.ts'
@@ -35,7 +35,7 @@ export const announcedBridgesTest: CheckTest = {
   selectRows: selectReachabilityRows,
   createEvaluator(snapshot) {
     const endpoints = findEndpoints(snapshot)
-    const routers = hasTooManyRoutes(endpoints) ? [] : [...endpoints.routerNames]
+    const routers = [...endpoints.routerNames]
     const bridges = routers.flatMap((hostname) => listBridgeSubnets(snapshot, hostname))
     const findings = new Map<string, TestFinding[]>()
     for (const group of Map.groupBy(bridges, ({ vrf, subnet }) => `${vrf} ${subnet}`).values()) {

@@ -30,7 +30,7 @@ const DEFINING_TABLES = [...ROUTING_TABLES, ...ROUTING_PROTOCOL_TABLES, addressT
 function observeNetwork(snapshot: NetworkState): NetworkObservation | undefined {
   const observations: Observations = new Map()
   const mislearned: Loss[] = []
-  if (!evaluatePairs(snapshot, { observations, mislearned })?.isComplete) return undefined
+  if (!evaluatePairs(snapshot, { observations, mislearned }).isComplete) return undefined
   const [paths, baseline] = [findPaths(snapshot), Baseline.of(snapshot.baseline)]
   observeRoutes(snapshot, paths, baseline, observations)
   observeAdjacencies(snapshot, baseline, observations)
@@ -93,7 +93,10 @@ export function planAcceptance(
     )
   })
   const baseline = Baseline.of(snapshot.baseline)
-  const losses = chosen.flatMap((finding) => finding.listLosses!())
+  const losses = addMirroredLosses(
+    snapshot,
+    chosen.flatMap((finding) => finding.listLosses!()),
+  )
   // A node that does not reach a loopback has usually lost the route to it as well.
   const routes = losses.flatMap(([key, sources]): Loss[] =>
     key.kind === 'router'
@@ -103,6 +106,24 @@ export function planAcceptance(
   const edit = baseline.planEdit(baseline.accept([...losses, ...routes]), false)
   const accepted = chosen.map(({ about, hostname, reason }) => ({ id: about.lossId!, hostname, reason }))
   return toReply(snapshot, edit, edit ? accepted : [])
+}
+
+/** Adds the opposite pairs that have lost their replies with these. They would otherwise fail next. */
+function addMirroredLosses(snapshot: NetworkState, losses: readonly Loss[]): Loss[] {
+  const byKey = Map.groupBy(
+    losses.map(([key, sources]) => ({ key, sources: new Set(sources) })),
+    ({ key }) => key,
+  )
+  const mirrored: Loss[] = []
+  evaluatePairs(snapshot, {
+    onMirroredLoss([key, [source]], loss) {
+      if (byKey.get(key)?.some(({ sources }) => sources.has(source!))) mirrored.push(loss)
+    },
+  })
+  const merged = [...Map.groupBy(mirrored, ([key]) => key)].map(
+    ([key, some]): Loss => [key, some.flatMap(([, sources]) => [...sources])],
+  )
+  return [...losses, ...merged]
 }
 
 function toReply(

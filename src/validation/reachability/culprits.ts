@@ -3,8 +3,9 @@ import type { BaselineSource, DestinationKey } from '../../network/expectations/
 import type { LagJudge } from '../../network/forwarding/lag-judge.ts'
 import type { PathStop } from '../../network/forwarding/path.ts'
 import { toUnknown, untraceableReasons } from '../../network/forwarding/path-outcomes.ts'
+import type { FlowStop } from '../../network/graph/elements.ts'
 import { type FlowEndpoint, findEndpoints } from '../../network/graph/endpoints.ts'
-import type { FlowStop } from '../../network/graph/hop-cache.ts'
+import { listLastEdges } from '../../network/graph/last-edges.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
 import { type SourceNames, SourceSet } from '../../network/graph/source-set.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
@@ -38,6 +39,8 @@ export interface FailedFlow {
   readonly members: SourceSet
   /** Set if some members are a failure only because they have worked. */
   readonly memory?: PairMemory
+  /** Set if the requests arrive, and `end` is that of the replies. */
+  readonly isReply?: true
 }
 
 /** Groups failed pairs by the node and the reason where their packets die. */
@@ -150,7 +153,14 @@ export class CulpritTally {
     }
     const targets = flows.map((flow) => this.findUnrouted(flow))
     const anycast = findEndpoints(this.snapshot).routers.filter(({ ip }) => ip === targets[0]!.ip)
+    const starts = flows.map(({ end }) => ({ hostname: end.hostname, vrf: getFact(end.stop, 'vrf') }))
+    const edges = listLastEdges(
+      findPaths(this.snapshot).graphs,
+      { ip: targets[0]!.ip, isPrefix: false },
+      starts,
+    )
     const gap = {
+      ...(edges.length > 0 && { edges }),
       target: this.identifyPart(first),
       nodes: listDistinct(flows.map(({ end }) => end.hostname)),
       origins: listDistinct([...targets, ...anycast].map(({ hostname }) => hostname)),
@@ -218,7 +228,8 @@ function describeStops(flows: readonly FailedFlow[], snapshot: NetworkState): st
   const stops = new Map(flows.map(({ end: { stop } }) => [stop.reason.sentence, stop]))
   const sentences = new Set(stops.values().map((stop) => describeStop(stop, snapshot)))
   const [first, ...others] = [...sentences].sort(naturalCompare)
-  return others.length > 0 ? `${first} (and similar)` : first!
+  const lead = flows.every(({ isReply }) => isReply) ? 'on the return path, ' : ''
+  return `${lead}${first}${others.length > 0 ? ' (and similar)' : ''}`
 }
 
 function countPairs(flows: readonly FailedFlow[]): number {

@@ -11,7 +11,6 @@ import {
 import { getExampleAddress, RoutePathFollower } from '../../network/expectations/route-paths.ts'
 import type { LagJudge } from '../../network/forwarding/lag-judge.ts'
 import { ROUTING_TABLES } from '../../network/forwarding/network-tables.ts'
-import { findEndpoints, hasTooManyRoutes } from '../../network/graph/endpoints.ts'
 import { findPaths, type NetworkPaths } from '../../network/graph/path-model.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { formatVrfSuffix } from '../../tables/core/event-builder.ts'
@@ -20,7 +19,6 @@ import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 import { toFinding, toUnknownOutcome } from '../engine/row-tests.ts'
 import type { CheckTest, TestFinding } from '../engine/types.ts'
-import { TOO_MANY_PAIRS } from './forwarding-paths.ts'
 import { listTableFindings } from './lost-tables.ts'
 import { type RouteProblem, toRouteParts } from './route-parts.ts'
 
@@ -39,7 +37,6 @@ export const expectedRoutesTest: CheckTest = {
       return () => toUnknownOutcome('the baseline is damaged, or from a later release')
     const tables = baseline.list('table')
     if (baseline.prefixes.length + tables.length === 0) return () => ({ checked: 0, findings: [] })
-    if (hasTooManyRoutes(findEndpoints(snapshot))) return () => toUnknownOutcome(TOO_MANY_PAIRS, 'limit')
     const paths = findPaths(snapshot)
     const routes = compareExpectedRoutes(snapshot, paths, baseline)
     const loopbacks = new Set(paths.endpoints.routers.map(({ ip, vrf }) => `${vrf} ${ip}`))

@@ -2,8 +2,7 @@ import { Baseline, formatLossId, type Loss } from '../../network/expectations/ba
 import { getSourceHost } from '../../network/expectations/baseline-keys.ts'
 import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
 import { listMissingHosts, type MissingHost } from '../../network/expectations/missing-hosts.ts'
-import { toUnknown, untraceableReasons } from '../../network/forwarding/path-outcomes.ts'
-import { type FlowEndpoint, findEndpoints, hasTooManyRoutes } from '../../network/graph/endpoints.ts'
+import { findEndpoints } from '../../network/graph/endpoints.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { addressTable } from '../../tables/l3/address.ts'
@@ -16,8 +15,8 @@ import { evaluateHostPairs } from './host-pairs.ts'
 import type { PairContext } from './pair-context.ts'
 import { CONVERGENCE_TIME_MS, evaluateRouterPairs } from './router-pairs.ts'
 
-/** The destinations that remain are reported as unknown, before the whole query is canceled. */
-const MAX_DURATION_MS = 15_000
+/** The result is then cut short, before the whole query is canceled. The next one goes on from there. */
+export const MAX_DURATION_MS = 15_000
 
 /** Computes, both ways, whether loopbacks, VTEPs, gateways and hosts reach each other. */
 export const forwardingTest: CheckTest = {
@@ -27,13 +26,18 @@ export const forwardingTest: CheckTest = {
   selectRows: selectReachabilityRows,
   createEvaluator(snapshot, hostnames = snapshot.hostnames) {
     const tally = evaluatePairs(snapshot)
-    if (!tally) return () => toUnknownOutcome(TOO_MANY_PAIRS)
+    const skipped = tally.isComplete
+      ? []
+      : toUnknownOutcome('some pairs were not evaluated in time', 'deadline').findings
     const evaluatePaths = tally.createEvaluator(new Set(hostnames))
     const missing = listMissingHosts(snapshot, findPaths(snapshot).network, Baseline.of(snapshot.baseline))
     const byHost = Map.groupBy(missing, ({ hostname }) => hostname)
     return (hostname) => {
       const { findings, ...counts } = evaluatePaths(hostname)
-      return { ...counts, findings: [...findings, ...(byHost.get(hostname) ?? []).map(toMissingHostFinding)] }
+      return {
+        ...counts,
+        findings: [...findings, ...(byHost.get(hostname) ?? []).map(toMissingHostFinding), ...skipped],
+      }
     }
   },
 }
@@ -54,32 +58,24 @@ function toMissingHostFinding({ key, hostname, interface: port, ip, sources }: M
   }
 }
 
-export const TOO_MANY_PAIRS = 'the network has too many pairs'
-
 export const createTally = (snapshot: NetworkState): CulpritTally =>
   new CulpritTally(
     snapshot,
     findEndpoints(snapshot).routers.filter(({ vnis }) => vnis.length > 0),
   )
 
-/** Returns undefined if the network is too large. */
 export function evaluatePairs(
   snapshot: NetworkState,
-  outputs: Pick<PairContext, 'observations' | 'neverWorked' | 'mislearned'> = {},
-): CulpritTally | undefined {
+  outputs: Pick<PairContext, 'observations' | 'neverWorked' | 'mislearned' | 'onMirroredLoss'> = {},
+): CulpritTally {
   const deadlineMs = performance.now() + MAX_DURATION_MS
-  if (hasTooManyRoutes(findEndpoints(snapshot))) return undefined
   const tally = createTally(snapshot)
-  const hasTimeFor = (destination: FlowEndpoint) => {
-    if (performance.now() < deadlineMs) return true
-    const { hostname } = destination
-    const stop = toUnknown(untraceableReasons.create('not-read', { hostname }))
-    tally.addPair({ hostname, stop }, destination, destination)
-    tally.isComplete = false
-    return false
+  const hasTime = () => {
+    tally.isComplete &&= performance.now() < deadlineMs
+    return tally.isComplete
   }
   const baseline = Baseline.of(snapshot.baseline)
-  const context = { ...findPaths(snapshot), ...outputs, snapshot, baseline, tally, hasTimeFor }
+  const context = { ...findPaths(snapshot), ...outputs, snapshot, baseline, tally, hasTime }
   const hosts = evaluateGateways(context, context.endpoints.hosts)
   for (const version of [4, 6] as const) {
     evaluateRouterPairs(context, version)

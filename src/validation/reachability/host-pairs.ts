@@ -7,7 +7,7 @@ import { SourceNames, SourceSet } from '../../network/graph/source-set.ts'
 import { isLinkLocal } from '../../text/net/ip.ts'
 import { type AttachedHost, toEndpointKey } from './gateways.ts'
 import { judgeFlow, type PairContext } from './pair-context.ts'
-import { judgeUnansweredPairs, type SolvedHost } from './unanswered-pairs.ts'
+import { checkReplies, type SolvedTarget } from './replies.ts'
 
 /** The drops with which networks are kept apart on purpose. Between default routes, that ends in a loop. */
 const ISOLATING_CODES: readonly string[] = [
@@ -38,7 +38,7 @@ export function evaluateHostPairs(
     ...new Map(gateways.map((one) => [toKey(one), one])).values(),
   ]
   const indexes = new Map(sources.map((source, i) => [toKey(source), i]))
-  const solver = context.createSolver(sources, version)
+  const solver = context.graphs.getSolver(sources, version)
   const names = new SourceNames<BaselineSource>(sources.map((_, i) => hosts[i] && toEndpointKey(hosts[i])))
   const tenantBySubnet = new Map(
     hosts.flatMap(({ subnetText, tenant }) => (tenant ? [[subnetText, tenant] as const] : [])),
@@ -51,21 +51,31 @@ export function evaluateHostPairs(
       (groups.get(toGroup(host)) ?? groups.set(toGroup(host), solver.createSet()).get(toGroup(host))!).add(i)
     return (host: AttachedHost) => groups.get(toGroup(host))!
   }
-  const findOwn = groupHosts(({ hostname }) => hostname)
+  const isHost = SourceSet.of(sources, (_, i) => i < hosts.length)
   const [findSubnet, findTenant] = [groupHosts(toSubnetKey), groupHosts(({ tenant }) => tenant)]
   const strays = findStraySources(context, hosts, sources.length)
-  const solved: (SolvedHost | undefined)[] = hosts.map(() => undefined)
+  const [targets, attempts] = [[] as SolvedTarget[], [] as SourceSet[]]
+  /** The hosts that expect the same sources. */
+  const expecting = new Map<SourceSet, SourceSet>()
   for (const [index, host] of hosts.entries()) {
-    if (!context.hasTimeFor(host)) continue
-    const [key, own, stray] = [toEndpointKey(host), findOwn(host), strays.get(host.subnetText)!]
+    if (!context.hasTime()) break
+    const [key, own, stray] = [
+      toEndpointKey(host),
+      solver.listOwn(host.hostname).intersect(isHost),
+      strays.get(host.subnetText)!,
+    ]
     const local = findSubnet(host).subtract(own)
     for (const gateway of host.gateways) if (!isLinkLocal(gateway.ip)) local.add(indexes.get(toKey(gateway))!)
-    const remembered = names.toSources(context.baseline.getSources(key)).subtract(own)
+    const expected = names.toSources(context.baseline.getSources(key))
+    expecting.set(expected, (expecting.get(expected) ?? solver.createSet()).add(index))
+    const remembered = expected.subtract(own)
     const memory = { key, names, remembered }
     const related = host.tenant === undefined ? findSubnet(host) : findTenant(host)
     const attempted = related.subtract(own).addAll(local).addAll(remembered)
     const outcome = solver.solve(host.ip, attempted)
-    solved[index] = { outcome, memory, stray }
+    const reported = solver.createSet()
+    targets.push({ outcome, memory, reported })
+    attempts.push(attempted)
     const working = collectDelivered(outcome, own.intersect(related), true).subtract(stray)
     const checked = working.subtract(own).addAll(local).addAll(remembered)
     for (const [{ hostname, stop }, members] of outcome.ends) {
@@ -73,7 +83,7 @@ export function evaluateHostPairs(
       const routed = isMalfunction(stop) ? attempted.subtract(stray).addAll(local) : local
       // A firewall may also keep the hosts of one subnet apart.
       const required = isFilterDrop(stop) ? solver.createSet() : routed
-      checked.addAll(
+      reported.addAll(
         judgeFlow(
           context,
           { end: { hostname, stop }, destination: host, sources, members },
@@ -82,14 +92,19 @@ export function evaluateHostPairs(
         ),
       )
     }
-    context.tally.countPairs(host.hostname, checked.size)
+    context.tally.countPairs(host.hostname, checked.addAll(reported).size)
     context.observations?.set(memory.key, {
       working: names.toNames(working),
       findOrigins: () => [host.hostname],
       address: host.ip,
     })
   }
-  judgeUnansweredPairs(context, sources, solved)
+  const listRepliers = (source: number) => {
+    const repliers = attempts[source]!.clone()
+    for (const [expected, some] of expecting) if (expected.has(source)) repliers.addAll(some)
+    return repliers.subtract(solver.listOwn(sources[source]!.hostname))
+  }
+  checkReplies(context, { requests: solver, replies: solver, targets, listRepliers })
 }
 
 /**

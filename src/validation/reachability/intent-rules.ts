@@ -2,7 +2,6 @@ import type { IntentRule } from '../../contracts/settings/intent.ts'
 import { RuleJudge, type RuleProblem, type RuleResult } from '../../network/expectations/intent/rule-judge.ts'
 import { type RulePlan, RulePlanner } from '../../network/expectations/intent/rule-plan.ts'
 import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
-import { findEndpoints, hasTooManyRoutes } from '../../network/graph/endpoints.ts'
 import { viewLoadedNetwork } from '../../network/graph/loaded-network.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
 import type { RowSelector } from '../../network/state/network-model.ts'
@@ -10,9 +9,7 @@ import type { NetworkState } from '../../network/state/network-state.ts'
 import { formatVrfSuffix } from '../../tables/core/event-builder.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { parsePrefix } from '../../text/net/ip.ts'
-import { toUnknownOutcome } from '../engine/row-tests.ts'
 import type { CheckTest, FindingPart, TestFinding } from '../engine/types.ts'
-import { TOO_MANY_PAIRS } from './forwarding-paths.ts'
 import { diagnoseDrop, isGap, listDistinct } from './stop-diagnosis.ts'
 
 /** A rule that fails on more nodes has one finding for the rest, so that it cannot crowd out other rules. */
@@ -43,7 +40,6 @@ export function createIntentTest(declared: readonly IntentRule[]): CheckTest {
     ...test,
     selectRows: (snapshot, selector) => selectIntentRows(snapshot, selector, rules),
     createEvaluator(snapshot, hostnames = snapshot.hostnames) {
-      if (hasTooManyRoutes(findEndpoints(snapshot))) return () => toUnknownOutcome(TOO_MANY_PAIRS, 'limit')
       const selected = new Set(hostnames.filter((hostname) => snapshot.hasAgent(hostname)))
       const checked = new Map<string | undefined, number>()
       const findings = judgeRules(snapshot, rules).flatMap((judged) => {
@@ -79,7 +75,6 @@ export async function selectIntentRows(
     ranges: listPrefixes(rules.filter(({ kind }) => kind === 'never')),
   }
   const routed = await selectReachabilityRows(small, selector, needs)
-  if (hasTooManyRoutes(findEndpoints(routed))) return routed
   const planner = new RulePlanner(routed, viewLoadedNetwork(routed))
   const ips = new Set<string>()
   for (const rule of rules) {

@@ -1,7 +1,6 @@
 import type { Baseline, Loss } from '../../network/expectations/baseline.ts'
 import type { Observations } from '../../network/expectations/baseline-learner.ts'
 import { isFilterDrop } from '../../network/forwarding/path-outcomes.ts'
-import type { FlowEndpoint } from '../../network/graph/endpoints.ts'
 import type { NetworkPaths } from '../../network/graph/path-model.ts'
 import type { SourceSet } from '../../network/graph/source-set.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
@@ -19,8 +18,10 @@ export interface PairContext extends NetworkPaths {
   readonly neverWorked?: CulpritTally | undefined
   /** If set, it receives the pairs of the baseline that the first rules of an upgraded agent drop. */
   readonly mislearned?: Loss[] | undefined
-  /** Returns false, and reports the destination as not checked, once the check has used up its time. */
-  hasTimeFor(destination: FlowEndpoint): boolean
+  /** Called for a pair that is left out, because its replies are the requests of one that is reported. */
+  readonly onMirroredLoss?: ((reported: Loss, mirrored: Loss) => void) | undefined
+  /** Returns false, which makes the result incomplete, once the check has used up its time. */
+  hasTime(): boolean
 }
 
 /**
@@ -38,8 +39,10 @@ export function judgeFlow(
     isFilterDrop(stop) && baseline.oldAgents.has(hostname) && !hasOldAgent(snapshot, hostname)
   const wrong = memory && isRevealed ? flow.members.intersect(memory.remembered) : undefined
   if (memory && wrong?.size) mislearned?.push([memory.key, memory.names.toNames(wrong)])
+  // A pair that a limit has kept from being followed may be one that must work.
+  const expected = stop.reason.code === 'not-read' ? flow.members : memory?.remembered
   const members = flow.members.intersect(
-    memory && !isRevealed ? memory.remembered.clone().addAll(required) : required,
+    expected && !isRevealed ? expected.clone().addAll(required) : required,
   )
   const remembered = members.subtract(required)
   const isLoss = memory !== undefined && remembered.findFirst() !== undefined

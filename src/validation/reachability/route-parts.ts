@@ -1,9 +1,11 @@
 import type { DestinationKey } from '../../network/expectations/baseline-keys.ts'
 import { getFirstAddress, type VrfPrefix } from '../../network/expectations/route-holdings.ts'
+import { getExampleAddress } from '../../network/expectations/route-paths.ts'
 import type { PathStop } from '../../network/forwarding/path.ts'
 import { toDrop } from '../../network/forwarding/path-outcomes.ts'
 import { DISCARD_TYPES } from '../../network/forwarding/policy-rules.ts'
 import { findSubnetOwners } from '../../network/graph/endpoints.ts'
+import { listLastEdges } from '../../network/graph/last-edges.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { formatVrfSuffix } from '../../tables/core/event-builder.ts'
@@ -27,7 +29,7 @@ export function toRouteParts(
   toFinding: (problems: readonly RouteProblem[]) => TestFinding,
   snapshot: NetworkState,
 ): FindingPart[] {
-  const { network } = findPaths(snapshot)
+  const { network, graphs } = findPaths(snapshot)
   const parts: FindingPart[] = []
   const gaps: RouteProblem[] = []
   for (const problem of problems) {
@@ -55,7 +57,14 @@ export function toRouteParts(
   for (const [subject, some] of groupIntoParts(gaps, formatTarget, `other ${problems[0]!.culprit}`)) {
     const [first, loss] = [some[0]!, toLoss(some)]
     const isSubnet = findSubnetOwners(snapshot).has(first.prefix.text)
+    const destination = { ip: getExampleAddress(first.prefix), isPrefix: !first.prefix.isHost }
+    const edges = listLastEdges(
+      graphs,
+      destination,
+      first.nodes.map((hostname) => ({ hostname, vrf: first.vrf })),
+    )
     const gap = {
+      ...(edges.length > 0 && { edges }),
       target: formatTarget(first),
       nodes: loss.from,
       origins: loss.to,

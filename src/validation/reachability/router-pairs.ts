@@ -3,15 +3,15 @@ import { toRouterKey, toVtepSource } from '../../network/expectations/baseline-k
 import { getIpVersion, VXLAN_UDP_PORT } from '../../network/forwarding/packet.ts'
 import { isFilterDrop } from '../../network/forwarding/path-outcomes.ts'
 import { listRouterSources, type RouterEndpoint } from '../../network/graph/endpoints.ts'
-import { collectDelivered, type FlowOutcome } from '../../network/graph/flow-solver.ts'
+import { collectDelivered, type FlowOutcome, toUdpKind } from '../../network/graph/flow-solver.ts'
 import { SourceNames, SourceSet } from '../../network/graph/source-set.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { ipRuleTable } from '../../tables/l3/ip-rule.ts'
 import { routeTable } from '../../tables/l3/route.ts'
-import { rulesetTable } from '../../tables/l3/ruleset.ts'
 import type { PairMemory } from './culprits.ts'
 import { judgeFlow, type PairContext } from './pair-context.ts'
-import { isMissingRoute } from './stop-diagnosis.ts'
+import { checkReplies, type SolvedTarget } from './replies.ts'
+import { isGap, isMissingRoute } from './stop-diagnosis.ts'
 
 /** While BGP withdraws an address, two routers can briefly point at each other. */
 export const CONVERGENCE_TIME_MS = 3000
@@ -19,7 +19,7 @@ export const CONVERGENCE_TIME_MS = 3000
 /** The outcomes in which no packet stops, with their numbers of pairs. Most outlast a change. */
 const cleanOutcomes = new WeakMap<
   FlowOutcome,
-  Pick<PairContext, 'baseline' | 'endpoints'> & { readonly pairs: number }
+  Pick<PairContext, 'baseline' | 'endpoints'> & { readonly pairs: number; readonly memory: PairMemory }
 >()
 
 /**
@@ -32,57 +32,56 @@ export function evaluateRouterPairs(context: PairContext, version: 4 | 6): void 
   const { snapshot, baseline, tally } = context
   const endpoints = context.endpoints.routers.filter(({ ip }) => getIpVersion(ip) === version)
   const sources = listRouterSources(context.endpoints, version)
-  const solver = context.createSolver(sources, version)
+  const solver = context.graphs.getSolver(sources, version)
   const names = new SourceNames(
     sources.map(({ hostname, isPrimary }) => (isPrimary ? hostname : toVtepSource(hostname))),
   )
-  const indexesByHost = Map.groupBy(sources.keys(), (i) => sources[i]!.hostname)
   const isConverging = createConvergenceTest(snapshot)
   const findTunnelPeers = createTunnelPeerLookup(sources)
   const hasProtocolRules =
-    snapshot.hostnames.some((name) => snapshot.rows(rulesetTable, name)?.length) ||
+    context.graphs.hasFilters ||
     snapshot.allRows(ipRuleTable).some(({ row }) => /ipproto|port/.test(String(row.packets)))
+  const solved = new Map<string, SolvedTarget>()
   for (const [ip, owners] of Map.groupBy(endpoints, (endpoint) => endpoint.ip)) {
     const destination = owners[0]!
-    if (!context.hasTimeFor(destination)) continue
+    if (!context.hasTime()) break
     const outcome = solver.solve(ip)
     const clean = context.observations || hasProtocolRules ? undefined : cleanOutcomes.get(outcome)
     if (clean?.baseline === baseline && clean.endpoints === context.endpoints) {
       tally.countPairs(destination.hostname, clean.pairs)
+      solved.set(ip, { outcome, memory: clean.memory, reported: undefined })
       continue
     }
     const own = solver.createSet()
-    for (const { hostname } of owners) for (const i of indexesByHost.get(hostname) ?? []) own.add(i)
+    for (const { hostname } of owners) own.addAll(solver.listOwn(hostname))
     const tunnelPeers = findTunnelPeers(owners).subtract(own)
     const key = toRouterKey(ip)
     const remembered = names.toSources(baseline.getSources(key)).subtract(own)
     const memory = { key, names, remembered }
+    const reported = solver.createSet()
+    solved.set(ip, { outcome, memory, reported })
     const report = ({ ends }: FlowOutcome, certain: SourceSet, offered: SourceSet, learned?: PairMemory) => {
-      for (const [{ hostname, stop }, ended] of ends) {
+      for (const [{ hostname, stop, loop }, ended] of ends) {
         if (!stop) continue
-        const isWithdrawal = stop.reason.code === 'routing-loop' && isConverging(hostname, ip)
+        const isWithdrawal = loop?.some((name) => isConverging(name, ip))
         const required =
           isMissingRoute(stop) || isFilterDrop(stop) || isWithdrawal
             ? certain
             : offered.clone().addAll(certain)
-        judgeFlow(
-          context,
-          { end: { hostname, stop }, destination, sources, members: ended },
-          required,
-          learned,
-        )
+        const flow = { end: { hostname, stop }, destination, sources, members: ended }
+        reported.addAll(judgeFlow(context, flow, required, learned))
       }
     }
     const hostRouted = outcome.hostRouted.subtract(own)
     // Rules can treat a tunnel's packets differently from a ping.
     if (hasProtocolRules && tunnelPeers.size > 0)
       for (const port of listVtepPorts(context, destination))
-        report(solver.solve(ip, tunnelPeers, port), tunnelPeers, tunnelPeers)
+        report(solver.solve(ip, tunnelPeers, toUdpKind(port)), tunnelPeers, tunnelPeers)
     report(outcome, hasProtocolRules ? solver.createSet() : tunnelPeers, hostRouted, memory)
     const checked = collectDelivered(outcome, hostRouted).subtract(own).addAll(remembered).addAll(tunnelPeers)
     tally.countPairs(destination.hostname, checked.size)
     if (!outcome.ends.keys().some(({ stop }) => stop))
-      cleanOutcomes.set(outcome, { baseline, endpoints: context.endpoints, pairs: checked.size })
+      cleanOutcomes.set(outcome, { baseline, endpoints: context.endpoints, pairs: checked.size, memory })
     if (!context.observations) continue
     const working = collectDelivered(outcome, own, true)
     context.observations.set(memory.key, {
@@ -91,6 +90,14 @@ export function evaluateRouterPairs(context: PairContext, version: 4 | 6): void 
       findOrigins: () => [...new Set(owners.map(({ hostname }) => hostname))],
     })
   }
+  checkReplies(context, {
+    requests: solver,
+    replies: context.graphs.getSolver(endpoints, version),
+    targets: endpoints.map(({ ip }) => solved.get(ip)),
+    listRepliers: () => undefined,
+    // `Expected Routes` watches the routes to loopbacks.
+    isCovered: (stop) => isGap(stop, snapshot),
+  })
 }
 
 function listVtepPorts({ network }: PairContext, { hostname, ip }: RouterEndpoint): Set<number> {

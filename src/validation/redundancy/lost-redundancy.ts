@@ -4,13 +4,11 @@ import type { SinglePoint } from '../../network/analysis/single-points.ts'
 import { NeighborMemory } from '../../network/cabling/neighbor-memory.ts'
 import { Baseline, formatLossId, type Loss, NO_SOURCES } from '../../network/expectations/baseline.ts'
 import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
-import { findEndpoints, hasTooManyRoutes } from '../../network/graph/endpoints.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { toUnknownOutcome } from '../engine/row-tests.ts'
 import type { CheckTest, TestFinding } from '../engine/types.ts'
-import { TOO_MANY_PAIRS } from '../reachability/forwarding-paths.ts'
 import { type DependentPairs, groupByDependent } from './dependents.ts'
 
 /** Fails for a node whose paths had no node or cable in common, and now have. */
@@ -20,7 +18,6 @@ export const lostRedundancyTest: CheckTest = {
   selectRows: selectReachabilityRows,
   isDeferred: true,
   createEvaluator(snapshot) {
-    if (hasTooManyRoutes(findEndpoints(snapshot))) return () => toUnknownOutcome(TOO_MANY_PAIRS, 'limit')
     const { expectations } = Baseline.of(snapshot.baseline)
     const destinations = findRedundancy(snapshot)
     const [checked, unknown] = [new Set<string>(), new Set<string>()]

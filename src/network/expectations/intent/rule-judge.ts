@@ -4,10 +4,10 @@ import { L3Forwarder } from '../../forwarding/l3-forwarding.ts'
 import type { LagJudge } from '../../forwarding/lag-judge.ts'
 import { type PathStop, startPath } from '../../forwarding/path.ts'
 import { findUnverifiedWarning, isFilterDrop } from '../../forwarding/path-outcomes.ts'
+import type { FlowEnd, FlowStop } from '../../graph/elements.ts'
 import type { FlowEndpoint } from '../../graph/endpoints.ts'
-import type { FlowEnd, FlowStop } from '../../graph/hop-cache.ts'
+import type { FlowSolver } from '../../graph/flow-solver.ts'
 import type { NetworkPaths } from '../../graph/path-model.ts'
-import type { PathSolver } from '../../graph/path-solver.ts'
 import { findReplyStop } from '../../graph/round-trip.ts'
 import type { SourceSet } from '../../graph/source-set.ts'
 import type { NetworkState } from '../../state/network-state.ts'
@@ -53,7 +53,7 @@ const isOnSubnet = (stop: PathStop, ip: string) =>
 
 /** The senders of one IP version, of all rules, so that the rules share the solver's routing decisions. */
 class SenderGroup {
-  readonly solver: PathSolver
+  readonly solver: FlowSolver
   readonly senders: readonly RuleSource[]
   private readonly indexes: ReadonlyMap<string, number>
 
@@ -61,7 +61,7 @@ class SenderGroup {
     const byKey = new Map(all.filter((one) => one.version === version).map((one) => [toKey(one), one]))
     this.senders = [...byKey.values()]
     this.indexes = new Map(byKey.keys().map((key, i) => [key, i]))
-    this.solver = paths.createSolver(this.senders, version)
+    this.solver = paths.graphs.getSolver(this.senders, version)
   }
 
   toSet(senders: readonly RuleSource[]): SourceSet {

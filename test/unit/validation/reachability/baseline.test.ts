@@ -648,8 +648,11 @@ describe('accepting', () => {
   })
 
   it('a lost loopback also accepts the route to it', async () => {
-    const network = (await createNetwork().learn()).drop('route', isRoute('10.0.0.12/32'))
-    expect(await listFailures(network)).toEqual([
+    const network = createNetwork()
+    for (const n of [1, 2])
+      network.route('leaf02', `10.0.0.2${n}/32`, [`${linkLocal(`spine0${n}`, 'swp2')}: swp5${n}`])
+    await network.learn()
+    expect(await listFailures(network.drop('route', isRoute('10.0.0.12/32')))).toEqual([
       expect.stringMatching(/^leaf02: no route to 10.0.0.12 on leaf01/),
     ])
     await network.editBaseline({ accept: 'all' })
@@ -817,7 +820,7 @@ describe('the stored baseline', () => {
 
 describe.each(['server02', 'leaf02'])('after the upgrade of the agent on %s', (hostname) => {
   const dropPings = (network: FakeNetwork, node = hostname) =>
-    putChain(network, node, 'input', ['ip protocol icmp drop'])
+    putChain(network, node, 'input', ['icmp type echo-request drop'])
   async function upgrade() {
     const network = createNetwork()
     const install = (node: string, protocol: number) =>

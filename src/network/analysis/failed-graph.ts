@@ -1,0 +1,267 @@
+import { toListItems } from '../../tables/core/table.ts'
+import { parseNexthop, routeTable } from '../../tables/l3/route.ts'
+import { getIpVersion, VXLAN_UDP_PORT } from '../forwarding/packet.ts'
+import {
+  type Decision,
+  type Edge,
+  type FlowEnd,
+  type GraphNode,
+  type HopLeg,
+  State,
+} from '../graph/elements.ts'
+import { toUdpKind } from '../graph/flow-solver.ts'
+import type { Alteration, ForwardingGraph } from '../graph/forwarding-graph.ts'
+import type { NetworkPaths } from '../graph/path-model.ts'
+import type { Failure } from './failure.ts'
+import type { Port, PortMap } from './port-map.ts'
+
+/** What happens on some of the paths to a destination, as bits. */
+export const FATE = {
+  delivered: 1,
+  dropped: 2,
+  unknown: 4,
+  /** Packets would still be sent into the failure, until routing or a standby reacts. */
+  lost: 8,
+  /** Likewise, by a node that has no other route, and learns none. */
+  stranded: 16,
+  /** Packets would move to another installed path. */
+  moved: 32,
+  /** Packets would take a tunnel that is not known to work. */
+  doubtful: 64,
+} as const
+
+export const toFate = ({ mark, stop }: FlowEnd): number => mark ?? FATE[stop?.verdict ?? 'delivered']
+
+export const uniteEnds = (ends: Iterable<FlowEnd>): number =>
+  [...ends].reduce((fate, end) => fate | toFate(end), 0)
+
+/** True if packets would move to paths that are worse than those they have now. */
+export function isDoubtful(before: number, after: number): boolean {
+  const worse =
+    before & FATE.delivered ? FATE.dropped | FATE.unknown : before & FATE.unknown ? FATE.dropped : 0
+  return (after & FATE.doubtful) !== 0 || ((after & FATE.moved) !== 0 && (after & worse) !== 0)
+}
+
+const toMarker = (mark: number): FlowEnd => ({ hostname: '', mark })
+const [LOST, STRANDED, MOVED, DOUBTFUL] = [FATE.lost, FATE.stranded, FATE.moved, FATE.doubtful].map(
+  toMarker,
+) as [FlowEnd, FlowEnd, FlowEnd, FlowEnd]
+
+/** What becomes of an edge. A `diverted` one hands its packets to the others, and a `partial` one loses some. */
+type EdgeEffect = 'kept' | 'diverted' | 'lost' | 'partial' | 'doubtful'
+
+/** Ports that lose their traffic, and the ports of the same node that take it. */
+export interface TrafficShift {
+  readonly from: readonly Port[]
+  readonly to: readonly Port[]
+}
+
+/**
+ * Removes the edges that a failure takes from the forwarding graphs. A node reacts only to the loss of its
+ * own carrier, so one that is further away keeps hashing packets toward a neighbor that has lost its last
+ * next hop.
+ */
+export class FailedGraphs implements Alteration {
+  /** The nodes that would lose a port. */
+  readonly nodes: readonly GraphNode[]
+  private readonly paths: NetworkPaths
+  private readonly ports: PortMap
+  private readonly failure: Failure
+  private readonly adjacent: ReadonlySet<string>
+  private readonly graphs = new Map<ForwardingGraph, ForwardingGraph>()
+  private readonly altered = new Map<Decision, Decision>()
+  /** The altered decisions that divert packets, with the states that make them. */
+  private readonly diverting = new Map<Decision, State>()
+  private readonly tunnels = new Map<string, number>()
+
+  constructor(paths: NetworkPaths, ports: PortMap, failure: Failure) {
+    this.paths = paths
+    this.ports = ports
+    this.failure = failure
+    this.adjacent = new Set([...failure.nodes, ...failure.ports.values().map(({ hostname }) => hostname)])
+    this.nodes = [...this.adjacent].map((hostname) => paths.graphs.nodes.getNode(hostname))
+  }
+
+  /** Returns a graph as it would be. */
+  apply(graph: ForwardingGraph): ForwardingGraph {
+    return this.graphs.get(graph) ?? this.graphs.set(graph, graph.derive(this)).get(graph)!
+  }
+
+  /** Returns what would become of a node's packets to an address, were none of them filtered. */
+  findFate(hostname: string, vrf: string, ip: string): number {
+    const { graphs } = this.paths
+    const state = graphs.nodes.getState({ hostname, vrf }, getIpVersion(ip))
+    return uniteEnds(this.apply(graphs.getGraph(ip)).listRoutedEnds(state))
+  }
+
+  alter(state: State, decision: Decision): Decision {
+    if (decision.kind !== 'forward') return decision
+    let altered = this.altered.get(decision)
+    if (!altered) {
+      altered = this.removeEdges(state, decision)
+      this.altered.set(decision, altered)
+    }
+    return altered
+  }
+
+  isAdjacent(hostname: string): boolean {
+    return this.adjacent.has(hostname)
+  }
+
+  listShifts(): TrafficShift[] {
+    const { ports, failure } = this
+    const listPorts = (edges: readonly Edge[]) => [
+      ...new Set(
+        edges.flatMap(({ legs: [leg] }) =>
+          leg?.outPort ? ports.find({ hostname: leg.from, interface: leg.outPort }) : [],
+        ),
+      ),
+    ]
+    const routed = [...this.diverting.keys()].map(({ edges }) => ({
+      from: listPorts(edges.filter(({ to }) => to === MOVED)),
+      to: listPorts(edges.filter(({ to }) => to instanceof State || to.mark === undefined)),
+    }))
+    const bonded = [...failure.ports].map((port) => ({
+      from: [port],
+      to: port.isActive ? ports.listBundle(port) : [],
+    }))
+    const shifts = [...bonded, ...routed]
+      .map(({ from, to }) => ({
+        from: from.filter((port) => failure.ports.has(port)),
+        to: to.filter((port) => !failure.ports.has(port)),
+      }))
+      .filter(({ from, to }) => from.length > 0 && to.length > 0)
+    const describe = (some: readonly Port[]) =>
+      some.map((port) => `${port.hostname} ${port.interface}`).sort()
+    return [
+      ...new Map(shifts.map((shift) => [`${describe(shift.from)} ${describe(shift.to)}`, shift])).values(),
+    ]
+  }
+
+  /** Returns the ports on the paths that the diverted packets would take. */
+  *findDetour(): Generator<void, Set<Port>> {
+    const decisions = new Set<Decision>()
+    const starts = new Set(this.diverting.values())
+    for (const graph of starts.size > 0 ? this.graphs.values() : []) {
+      const states = new Set(
+        starts.values().filter((state) => this.diverting.has(graph.findDecision(state)!)),
+      )
+      for (const state of states) {
+        const decision = graph.findDecision(state)
+        if (decision) decisions.add(decision)
+        for (const { to } of decision?.edges ?? []) if (to instanceof State) states.add(to)
+      }
+      yield
+    }
+    const edges = new Set(decisions.values().flatMap((decision) => decision.edges))
+    const legs = edges
+      .values()
+      .flatMap(({ to, legs: own }) => (to instanceof State || to.mark === undefined ? own : []))
+    const crossed = legs.flatMap(({ from, outPort }) =>
+      outPort ? this.ports.find({ hostname: from, interface: outPort }) : [],
+    )
+    const all = [...crossed, ...this.listShifts().flatMap(({ to }) => to)].filter(
+      (port) => !this.failure.ports.has(port),
+    )
+    return new Set(all.flatMap((port) => [port, port.peer ?? port]))
+  }
+
+  private removeEdges(state: State, decision: Decision): Decision {
+    const { hostname } = state.node
+    const effects = decision.edges.map((edge) => this.findEffect(edge))
+    if (!this.adjacent.has(hostname) && effects.every((effect) => effect === 'kept')) return decision
+    const byHop = Map.groupBy(
+      decision.edges.keys(),
+      (i) => `${decision.edges[i]!.nextHop?.gateway} ${decision.edges[i]!.nextHop?.interface}`,
+    )
+    let isStranded = !state.node.isRouter
+    for (const indexes of byHop.values()) {
+      const { nextHop, vtep } = decision.edges[indexes[0]!]!
+      const isDown = !vtep && nextHop !== undefined && this.losesCarrier(hostname, nextHop.interface)
+      isStranded &&= isDown
+      if (!isDown && !indexes.every((i) => effects[i] === 'diverted')) continue
+      // The kernel keeps using the next hop of a static route that has no carrier.
+      for (const i of indexes) effects[i] = isDown && decision.isLearned ? 'diverted' : 'lost'
+    }
+    if (effects.every((effect) => effect === 'kept')) return decision
+    const lost = isStranded && !this.hasOtherGateway(hostname) ? STRANDED : LOST
+    const hasOther = effects.some((effect) => effect !== 'diverted')
+    const edges = decision.edges.flatMap((edge, i): Edge[] => {
+      if (effects[i] === 'kept') return [edge]
+      if (effects[i] === 'doubtful') return [edge, { ...edge, to: DOUBTFUL }]
+      if (effects[i] === 'partial') return [edge, { ...edge, to: LOST }]
+      return [{ ...edge, to: effects[i] === 'diverted' && hasOther ? MOVED : lost }]
+    })
+    const altered = { ...decision, edges }
+    if (edges.some(({ to }) => to === MOVED)) this.diverting.set(altered, state)
+    return altered
+  }
+
+  private losesCarrier(hostname: string, name: string): boolean {
+    if (!this.adjacent.has(hostname)) return false
+    const parent = this.paths.network.links(hostname).get(name)?.parent
+    const own = this.ports.find({ hostname, interface: name })
+    const carriers = own.length > 0 || !parent ? own : this.ports.find({ hostname, interface: parent })
+    return carriers.length > 0 && carriers.every((port) => this.failure.ports.has(port))
+  }
+
+  /** Reads the rows, because they also have the routes with a worse metric. */
+  private hasOtherGateway(hostname: string): boolean {
+    const rows = this.paths.network.rowsIfKnown(routeTable, hostname).filter(({ vrf }) => vrf !== 'mgmt')
+    const hops = rows.flatMap(({ nexthops }) => toListItems(nexthops).map(parseNexthop))
+    return hops.some(
+      (hop) => !hop || (hop.gateway !== undefined && !this.losesCarrier(hostname, hop.interface)),
+    )
+  }
+
+  private findEffect({ legs, vtep }: Edge): EdgeEffect {
+    if (vtep) return this.failure.nodes.has(vtep.hostname) ? 'diverted' : 'kept'
+    let effect: EdgeEffect = 'kept'
+    for (const leg of legs) {
+      const next = leg.outPort === null ? this.crossTunnel(leg) : this.crossCable(leg)
+      if (next === 'lost' || (next === 'diverted' && effect === 'kept')) return next
+      if (next === 'diverted') return effect
+      if (next !== 'kept' && effect !== 'partial') effect = next
+    }
+    return effect
+  }
+
+  private crossTunnel({ from, to = '', tunnel }: HopLeg): EdgeEffect {
+    if (!tunnel) return 'doubtful'
+    const key = `${from} ${tunnel.source} ${tunnel.destination}`
+    // An underlay that leads into this tunnel again finds that.
+    if (!this.tunnels.has(key))
+      this.tunnels.set(key, FATE.doubtful).set(key, this.findTunnelFate(from, tunnel))
+    const fate = this.tunnels.get(key)!
+    if (fate & (FATE.lost | FATE.stranded)) return fate & FATE.delivered ? 'partial' : 'lost'
+    if (isDoubtful(FATE.delivered, fate) || !(fate & FATE.delivered)) return 'doubtful'
+    // The underlay still delivers, so another node has the same VTEP address.
+    return this.failure.nodes.has(to) ? 'diverted' : 'kept'
+  }
+
+  private findTunnelFate(from: string, { source = '', destination }: NonNullable<HopLeg['tunnel']>): number {
+    const { graphs } = this.paths
+    const [solver, graph] = [
+      graphs.getVtepSolver(getIpVersion(destination)),
+      this.apply(graphs.getGraph(destination)),
+    ]
+    const index = solver.findSource(from, source)
+    if (graph.isBusy) return FATE.doubtful
+    if (index === undefined) return this.findFate(from, 'default', destination)
+    const { ends } = solver.solve(graph, undefined, toUdpKind(VXLAN_UDP_PORT))
+    return uniteEnds(ends.keys().filter((end) => ends.get(end)!.has(index)))
+  }
+
+  private crossCable({ from, outPort, to = '', inPort }: HopLeg): EdgeEffect {
+    if (!this.adjacent.has(from) && !this.adjacent.has(to)) return 'kept'
+    const isUp = (port: Port) => !this.failure.ports.has(port)
+    const sending = this.ports.find({ hostname: from, interface: outPort! })
+    const receiving = this.ports.find({ hostname: to, interface: inPort ?? '' })
+    const isFarEndUp = !this.failure.nodes.has(to) && receiving.every(isUp)
+    if (sending.every(isUp)) return isFarEndUp ? 'kept' : 'lost'
+    const others = this.ports.listBundle(sending[0]!).filter(isUp)
+    if (others.length === 0) return 'lost'
+    if (!others.some(({ peer }) => peer?.hostname === sending[0]!.peer?.hostname)) return 'diverted'
+    return this.failure.nodes.has(to) ? 'lost' : 'kept'
+  }
+}

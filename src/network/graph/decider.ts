@@ -1,0 +1,194 @@
+import type { Packet } from '../forwarding/packet.ts'
+import { selectsOn } from '../forwarding/policy-rules.ts'
+import type { RouteAction } from '../forwarding/route-registry.ts'
+import {
+  type Decision,
+  type Destination,
+  type Edge,
+  type GraphNode,
+  isGuarded,
+  type State,
+  toEndDecision,
+} from './elements.ts'
+import type { HopCache } from './hop-cache.ts'
+import type { NodeFacts, NodeIndex } from './node-index.ts'
+
+/** What is kept of a state, for all destinations. */
+interface CompiledState {
+  readonly facts: NodeFacts
+  /** The decision for its own addresses or, if its data is not current, for all. */
+  readonly final: Decision
+  /** The tables that every packet is looked up in first. */
+  readonly leadingTables: readonly string[]
+  readonly dependsOnPacket: boolean
+  readonly hasArrivalRules: boolean
+  readonly hasDepartureRules: boolean
+  /** Returns the code of a route in the leading tables: see `RoutingTables.createLookup`. */
+  lookUp: ((ip: string) => number) | undefined
+  /** By that code, for the routes to gateways. Consecutive addresses mostly take the same one. */
+  readonly decisions: Map<number, Decision>
+  lastCode: number
+  last: Decision | undefined
+}
+
+const BY_RULES: Decision = {
+  kind: 'rules',
+  edges: [],
+  isJunction: true,
+  isHostRoute: false,
+  isLearned: false,
+}
+
+/** Makes the routing decisions. Destinations that take the same route share one object. */
+export class Decider {
+  private readonly nodes: NodeIndex
+  private readonly hops: HopCache
+  private readonly compiled = new Map<State, CompiledState>()
+  /** The decisions for routes through an L3 VNI, which all VTEPs share. Undefined if it has no exit. */
+  private readonly vniDecisions = new Map<RouteAction, Map<number, Decision | undefined>>()
+
+  constructor(nodes: NodeIndex, hops: HopCache) {
+    this.nodes = nodes
+    this.hops = hops
+  }
+
+  /** @param packet is needed only to resolve a decision of the kind `rules` */
+  decide(state: State, destination: Destination, packet?: Packet): Decision {
+    const compiled = this.compile(state)
+    const { facts, final } = compiled
+    if (facts.blocker) return final
+    const { network } = this.nodes
+    const { ip } = destination
+    // An address and its local route are not reported at the same instant.
+    if (facts.addresses.get(ip)?.includes(state.at.vrf)) return final
+    compiled.lookUp ??= network.getRoutes(state.node.hostname)!.createLookup(compiled.leadingTables)
+    const code = compiled.lookUp(ip)
+    const mayCrossVni = destination.isPrefix && facts.routedVnis.size > 0
+    if (code === compiled.lastCode && !mayCrossVni) return compiled.last!
+    const action = network.routes.registry.actions[code >> 1]
+    if (action?.type === 'unicast') return this.followCode(state, compiled, destination, action, code)
+    if (compiled.dependsOnPacket && !packet) return BY_RULES
+    const router = network.getRouter(state.node.hostname)
+    const route = router.selectRoute(state.at, packet ?? { destination: ip, source: undefined })
+    if (!('action' in route))
+      return toEndDecision({ hostname: state.node.hostname, stop: route }, compiled.hasArrivalRules)
+    if (route.action.type === 'local') return final
+    return this.follow(state, destination, route.action, route.prefix.isHost)
+  }
+
+  /** Returns the decision of a unicast route, whether or not the state would select it. */
+  follow(state: State, destination: Destination, action: RouteAction, isHostRoute = false): Decision {
+    const compiled = this.compile(state)
+    return (
+      (destination.isPrefix ? this.crossVni(state, action, compiled) : undefined) ??
+      toDecision(
+        compiled,
+        action.nextHops.flatMap((hop) => this.hops.listEdges(state.node, hop, destination.ip)),
+        action,
+        isHostRoute,
+      )
+    )
+  }
+
+  dependsOnPacket(state: State): boolean {
+    return this.compile(state).dependsOnPacket
+  }
+
+  forgetNode(node: GraphNode): void {
+    for (const state of node.states.values()) this.compiled.delete(state)
+  }
+
+  forgetRoutes(node: GraphNode): void {
+    for (const state of node.states.values()) {
+      const compiled = this.compiled.get(state)
+      if (compiled) compiled.lookUp = undefined
+    }
+  }
+
+  forgetVnis(): void {
+    this.vniDecisions.clear()
+  }
+
+  private followCode(
+    state: State,
+    compiled: CompiledState,
+    destination: Destination,
+    action: RouteAction,
+    code: number,
+  ): Decision {
+    const shared = destination.isPrefix ? this.crossVni(state, action, compiled) : undefined
+    if (shared) return shared
+    let decision = compiled.decisions.get(code)
+    if (!decision) {
+      decision = this.follow(state, { ip: destination.ip, isPrefix: false }, action, (code & 1) === 1)
+      if (!action.nextHops.every((hop) => this.hops.isFixed(state.node, hop))) return decision
+      compiled.decisions.set(code, decision)
+    }
+    compiled.lastCode = code
+    compiled.last = decision
+    return decision
+  }
+
+  /** Returns the decision of a route through an L3 VNI; undefined for any other route. */
+  crossVni(state: State, action: RouteAction, compiled = this.compile(state)): Decision | undefined {
+    const { version } = state
+    const { routedVnis } = compiled.facts
+    let vni: number | undefined
+    for (const hop of action.nextHops) {
+      const own = hop?.gateway === undefined ? undefined : (hop.overlay?.vni ?? routedVnis.get(hop.interface))
+      if (own === undefined || own !== (vni ?? own)) return undefined
+      vni = own
+    }
+    if (vni === undefined) return undefined
+    const hasRules = compiled.hasArrivalRules || compiled.hasDepartureRules
+    const key = 4 * vni + 2 * Number(version === 6) + Number(hasRules)
+    const known = this.vniDecisions.get(action) ?? this.vniDecisions.set(action, new Map()).get(action)!
+    if (!known.has(key)) {
+      const byHop = action.nextHops.map((hop) => this.hops.listVniEdges(hop!, vni, version))
+      const isComplete = byHop.every(({ length }) => length > 0)
+      known.set(key, isComplete ? toDecision(compiled, byHop.flat(), action, false) : undefined)
+    }
+    return known.get(key)
+  }
+
+  private compile(state: State): CompiledState {
+    const known = this.compiled.get(state)
+    if (known) return known
+    const { node, at, version } = state
+    const facts = this.nodes.getFacts(node)
+    const router = facts.blocker ? undefined : this.nodes.network.getRouter(node.hostname)
+    const hasHook = (...hooks: readonly string[]) => hooks.some((hook) => facts.ruleset?.hooks.has(hook))
+    const isReceived = at.ingress !== undefined
+    const hasArrivalRules = isReceived && hasHook('ingress', 'prerouting')
+    const end = { hostname: node.hostname, ...(facts.blocker && { stop: facts.blocker }) }
+    const compiled = {
+      facts,
+      final: toEndDecision(end, hasArrivalRules || (isReceived && hasHook('input'))),
+      leadingTables: router?.listLeadingTables(at, version) ?? [],
+      dependsOnPacket: router !== undefined && selectsOn(router.rules[version], ...PACKET_FIELDS),
+      hasArrivalRules,
+      hasDepartureRules: hasHook(isReceived ? 'forward' : 'output', 'postrouting', 'egress'),
+      lookUp: undefined,
+      decisions: new Map(),
+      lastCode: -1,
+      last: undefined,
+    }
+    this.compiled.set(state, compiled)
+    return compiled
+  }
+}
+
+const PACKET_FIELDS = ['from', 'ipproto', 'sport', 'dport']
+
+const toDecision = (
+  { hasArrivalRules, hasDepartureRules }: CompiledState,
+  edges: readonly Edge[],
+  { isLearned }: RouteAction,
+  isHostRoute: boolean,
+): Decision => ({
+  kind: 'forward',
+  edges,
+  isJunction: hasArrivalRules || hasDepartureRules || edges.some(isGuarded),
+  isHostRoute,
+  isLearned,
+})

@@ -1,0 +1,125 @@
+import type { Nexthop } from '../../tables/l3/route.ts'
+import type { SourceCheck } from '../forwarding/ip-tunnel.ts'
+import type { RoutingPoint } from '../forwarding/packet.ts'
+import type { PathStop } from '../forwarding/path.ts'
+import type { FilteredPort } from '../forwarding/port-filters.ts'
+
+/** Something that a kept result depends on. Times are ticks of the graph's own clock. */
+export interface Dependency {
+  changedAt: number
+}
+
+/** Where packets end: `stop` is undefined if they are delivered. */
+export interface FlowEnd {
+  readonly hostname: string
+  readonly stop?: PathStop
+  /** Set if they are delivered after NAT. */
+  readonly isTranslated?: true
+  /** The nodes of a routing loop. */
+  readonly loop?: readonly string[]
+  /** Set for replies that go on, and stop here only if this node has not seen their request. */
+  readonly needsRequest?: true
+  /** An analysis tells its own ends apart by this. */
+  readonly mark?: number
+}
+
+export type FlowStop = Required<Pick<FlowEnd, 'hostname' | 'stop'>>
+
+/** The ends that a state leads to, and the junctions at which a packet's own headers decide the rest. */
+export type Fate = readonly (FlowEnd | State)[]
+
+export class GraphNode implements Dependency {
+  readonly hostname: string
+  readonly states = new Map<string, State>()
+  changedAt = 0
+  /** Its routes to the sources, if `rp_filter` has read them. */
+  reverseRoutes: Dependency | undefined
+  isRouter = false
+
+  constructor(hostname: string) {
+    this.hostname = hostname
+  }
+}
+
+/** One routing decision: a node, a VRF and an IP version and, only where it matters, the ingress. */
+export class State {
+  readonly node: GraphNode
+  readonly version: 4 | 6
+  /** Tells it from the other states of its node. */
+  readonly key: string
+  /** Any of the points that it stands for. */
+  at: RoutingPoint
+  /** The position in a graph's arrays. Hosts have none, because a graph visits few of them. */
+  slot = -1
+  readonly asFate: Fate = [this]
+
+  constructor(node: GraphNode, key: string, at: RoutingPoint, version: 4 | 6) {
+    this.node = node
+    this.key = key
+    this.at = at
+    this.version = version
+  }
+}
+
+/** One step of a frame between two nodes. With neither `outPort` nor `tunnel`, the path is not known. */
+export interface HopLeg {
+  readonly from: string
+  readonly outPort: string | null
+  /** Undefined if the frame leaves the monitored network. */
+  readonly to: string | undefined
+  readonly inPort: string | null
+  /** Set if the step stands for all underlay paths of a VXLAN tunnel. */
+  readonly tunnel: { readonly source: string | undefined; readonly destination: string } | undefined
+}
+
+/** The interface at which a hop ends, and what may refuse a packet on the way there. */
+export interface HopArrival extends RoutingPoint {
+  readonly checkSource?: SourceCheck | undefined
+  readonly ports?: readonly FilteredPort[] | undefined
+  /** True if `rp_filter` applies. */
+  readonly validatesSources?: boolean
+}
+
+/** One way that the frames of a next hop take. */
+export interface Edge {
+  readonly nextHop: Nexthop | undefined
+  readonly legs: readonly HopLeg[]
+  readonly to: State | FlowEnd
+  readonly arrival: HopArrival | undefined
+  /** Set if it stands for the way of every VTEP to this one, through an L3 VNI. It then has no legs. */
+  readonly vtep: { readonly hostname: string; readonly ip: string } | undefined
+}
+
+/** What a state does with the packets to a destination. With `rules`, that depends on the packet. */
+export interface Decision {
+  readonly kind: 'forward' | 'deliver' | 'stop' | 'rules'
+  readonly edges: readonly Edge[]
+  /** True if filters or rules here may treat some sources or protocols differently. */
+  readonly isJunction: boolean
+  readonly isHostRoute: boolean
+  readonly isLearned: boolean
+}
+
+/** The packets that one graph describes. */
+export interface Destination {
+  readonly ip: string
+  /**
+   * True if the address stands for a prefix. Its graph takes an L3 VNI on trust, which the pairs of VTEPs
+   * and of hosts verify: otherwise it would need a hop for each two VTEPs.
+   */
+  readonly isPrefix: boolean
+}
+
+export const NO_LEGS: readonly HopLeg[] = []
+
+export function toEndDecision(end: FlowEnd, isJunction = false): Decision {
+  const edges = [{ nextHop: undefined, legs: NO_LEGS, to: end, arrival: undefined, vtep: undefined }]
+  return { kind: end.stop ? 'stop' : 'deliver', edges, isJunction, isHostRoute: false, isLearned: false }
+}
+
+export const isGuarded = ({ arrival }: Edge): boolean =>
+  arrival !== undefined && Boolean(arrival.validatesSources || arrival.ports || arrival.checkSource)
+
+/** Equal for the ends that mean the same. */
+export const describeEnd = ({ hostname, stop, isTranslated, needsRequest, mark }: FlowEnd): string =>
+  `${hostname} ${stop?.reason.sentence} ${isTranslated} ${needsRequest} ${mark}`

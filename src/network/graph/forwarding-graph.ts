@@ -1,0 +1,251 @@
+import { naturalCompare } from '../../text/format/natural-sort.ts'
+import type { Packet } from '../forwarding/packet.ts'
+import { toDrop } from '../forwarding/path-outcomes.ts'
+import { UNBOUND_SOURCE } from '../forwarding/policy-rules.ts'
+import {
+  type Decision,
+  type Dependency,
+  type Destination,
+  type Fate,
+  type FlowEnd,
+  type GraphNode,
+  State,
+} from './elements.ts'
+
+export interface DecisionSource {
+  decide(state: State, destination: Destination, packet?: Packet): Decision
+}
+
+/** Changes some decisions of any graph, such as those that lead into a failure. */
+export interface Alteration {
+  /** The nodes that it may treat unlike the hosts that otherwise forward as they do. */
+  readonly nodes: readonly GraphNode[]
+  alter(state: State, decision: Decision): Decision
+}
+
+/** An array for the states of routers, and a map for the few hosts that one graph visits. */
+class StateMap<T> {
+  private dense: (T | undefined)[] = []
+  private sparse: Map<State, T> | undefined
+  private readonly slots: readonly State[]
+
+  constructor(slots: readonly State[]) {
+    this.slots = slots
+  }
+
+  get(state: State): T | undefined {
+    return state.slot >= 0 ? this.dense[state.slot] : this.sparse?.get(state)
+  }
+
+  set(state: State, value: T | undefined): void {
+    if (state.slot >= this.dense.length)
+      this.dense = this.dense.concat(new Array(this.slots.length - this.dense.length).fill(undefined))
+    if (state.slot >= 0) this.dense[state.slot] = value
+    else if (value === undefined) this.sparse?.delete(state)
+    else this.sparse = (this.sparse ?? new Map()).set(state, value)
+  }
+
+  clear(): void {
+    this.dense.fill(undefined)
+    this.sparse = undefined
+  }
+}
+
+const NO_FATE: Fate = []
+
+/**
+ * The decisions of all nodes for one destination. Each is made when it is first needed, and kept until
+ * `invalidate` names its state.
+ */
+export class ForwardingGraph implements Dependency {
+  readonly destination: Destination
+  readonly alteration: Alteration | undefined
+  changedAt = 0
+  private readonly source: DecisionSource
+  private readonly slots: readonly State[]
+  private readonly decisions: StateMap<Decision>
+  /** A number is the position of a state on `stack`. */
+  private readonly fates: StateMap<Fate | number>
+  /** By slot: 0 if no other state's fate includes this one's. */
+  private isTarget: Uint8Array | undefined
+  private readonly stack: { readonly state: State; fate: Fate }[] = []
+  /** The decisions with which the states that have since changed last worked. */
+  private replaced: Map<State, Decision> | undefined
+  private unfiltered: ForwardingGraph | undefined
+
+  /** @param slots the states that have one, in its IP version */
+  constructor(
+    destination: Destination,
+    source: DecisionSource,
+    slots: readonly State[],
+    alteration?: Alteration,
+  ) {
+    this.destination = destination
+    this.source = source
+    this.slots = slots
+    this.alteration = alteration
+    this.decisions = new StateMap(slots)
+    this.fates = new StateMap(slots)
+  }
+
+  /** True while a fate is being computed. A tunnel on the way must then not ask this graph. */
+  get isBusy(): boolean {
+    return this.stack.length > 0
+  }
+
+  /** Returns a temporary graph that has the altered decisions of this one. */
+  derive(alteration: Alteration): ForwardingGraph {
+    const decide = (state: State, _: Destination, packet?: Packet) =>
+      alteration.alter(state, this.decide(state, packet))
+    return new ForwardingGraph(this.destination, { decide }, this.slots, alteration)
+  }
+
+  /** @param packet resolves a decision of the kind `rules` */
+  decide(state: State, packet?: Packet): Decision {
+    if (packet) return this.source.decide(state, this.destination, packet)
+    const known = this.decisions.get(state)
+    if (known) return known
+    const decision = this.source.decide(state, this.destination)
+    if (state.slot >= 0) this.decisions.set(state, decision)
+    return decision
+  }
+
+  /** Returns the decision of a state, if it has been needed. */
+  findDecision(state: State): Decision | undefined {
+    return this.decisions.get(state)
+  }
+
+  /**
+   * Lists where the routes lead from a state or a decision, were no packet filtered or routed by its source.
+   */
+  listRoutedEnds(from: State | Decision): readonly FlowEnd[] {
+    const fate = from instanceof State ? this.findFate(from) : this.uniteFates(from)
+    if (!fate.some((exit) => exit instanceof State)) return fate as readonly FlowEnd[]
+    if (this.unfiltered?.changedAt !== this.changedAt) {
+      const packet = { source: UNBOUND_SOURCE, destination: this.destination.ip }
+      const decide = (state: State) => {
+        const decision = this.decide(state)
+        return { ...(decision.kind === 'rules' ? this.decide(state, packet) : decision), isJunction: false }
+      }
+      this.unfiltered = new ForwardingGraph(this.destination, { decide }, this.slots)
+      this.unfiltered.changedAt = this.changedAt
+    }
+    return this.unfiltered.listRoutedEnds(from)
+  }
+
+  findFate(to: State | FlowEnd): Fate {
+    if (!(to instanceof State)) return [to]
+    const known = this.fates.get(to)
+    if (known !== undefined) return known as Fate
+    try {
+      return this.visit(to) as Fate
+    } catch (error) {
+      this.stack.length = 0
+      this.fates.clear()
+      throw error
+    }
+  }
+
+  /** Returns what all the edges of a decision lead to, were no packet filtered on them. */
+  uniteFates({ edges }: Decision): Fate {
+    let fate = NO_FATE
+    for (const { to } of edges) fate = unite(fate, this.findFate(to))
+    return fate
+  }
+
+  /** Tarjan's algorithm: the states of a cycle share one fate, wherever the search enters it. */
+  private visit(state: State): Fate | number {
+    const { stack, fates } = this
+    const frame = { state, fate: NO_FATE }
+    const position = stack.push(frame) - 1
+    const decision = this.decide(state)
+    this.decisions.set(state, decision)
+    fates.set(state, position)
+    let lowest = Infinity
+    if (decision.isJunction) frame.fate = state.asFate
+    else
+      for (const { to } of decision.edges) {
+        const next = to instanceof State ? this.enter(to) : [to]
+        if (typeof next === 'number') lowest = Math.min(lowest, next)
+        else frame.fate = unite(frame.fate, next)
+      }
+    if (lowest < position) return lowest
+    if (lowest === Infinity) {
+      fates.set(state, stack.pop()!.fate)
+      return frame.fate
+    }
+    const cycle = stack.splice(position)
+    const fate = cycle.reduce<Fate>(
+      (all, one) => unite(all, one.fate),
+      [toLoopEnd(cycle.map((one) => one.state))],
+    )
+    for (const member of cycle) fates.set(member.state, fate)
+    return fate
+  }
+
+  private enter(state: State): Fate | number {
+    this.isTarget ??= new Uint8Array(this.slots.length)
+    if (state.slot >= 0) this.isTarget[state.slot] = 1
+    return this.fates.get(state) ?? this.visit(state)
+  }
+
+  /** Drops the decisions of these states, and the fates that may follow from them. */
+  invalidate(states: Iterable<State>, now: number): void {
+    let hasTarget = false
+    for (const state of states) {
+      const decision = this.decisions.get(state)
+      if (!decision) continue
+      if (this.changedAt < now) this.forgetRecovered()
+      this.changedAt = now
+      if (!this.replaced?.has(state)) this.replaced = (this.replaced ?? new Map()).set(state, decision)
+      this.decisions.set(state, undefined)
+      this.fates.set(state, undefined)
+      hasTarget ||= this.isTarget !== undefined && this.isTarget[state.slot] !== 0
+    }
+    if (hasTarget) this.fates.clear()
+  }
+
+  /** Lists the routers' states whose decision has an edge to a gateway. */
+  listUsers(gateways: ReadonlySet<string | undefined>): State[] {
+    return this.slots.filter((state) =>
+      this.decisions.get(state)?.edges.some(({ nextHop }) => gateways.has(nextHop?.gateway)),
+    )
+  }
+
+  /** Returns the decision with which a state last worked; undefined if none has changed since. */
+  findReplaced(state: State): Decision | undefined {
+    return this.replaced?.get(state)
+  }
+
+  /** Uses only what is kept, because the network has already changed again. */
+  private forgetRecovered(): void {
+    const known = new Map<State, boolean>()
+    const works = (to: State | FlowEnd): boolean => {
+      if (!(to instanceof State)) return to.stop?.verdict !== 'dropped'
+      if (known.has(to)) return known.get(to)!
+      known.set(to, false)
+      const [fate, decision] = [this.fates.get(to) as Fate | undefined, this.decisions.get(to)]
+      const exits = decision?.isJunction || !fate ? decision?.edges.map((edge) => edge.to) : fate
+      return known.set(to, exits?.every(works) === true).get(to)!
+    }
+    for (const state of this.replaced?.keys() ?? []) if (works(state)) this.replaced!.delete(state)
+    if (this.replaced?.size === 0) this.replaced = undefined
+  }
+}
+
+/** Returns one of its arguments if it can, so that most states of a healthy network share one fate. */
+function unite(a: Fate, b: Fate): Fate {
+  if (a === b || b.length === 0) return a
+  if (a.length === 0) return b
+  const added = b.filter((exit) => !a.includes(exit))
+  return added.length === 0 ? a : added.length + a.length === b.length ? b : a.concat(added)
+}
+
+/** Names a loop by the first of its nodes. */
+export function toLoopEnd(states: readonly State[]): FlowEnd {
+  const points = states
+    .map(({ at }) => at)
+    .sort((a, b) => naturalCompare(a.hostname, b.hostname) || naturalCompare(a.vrf, b.vrf))
+  const { hostname, vrf } = points[0]!
+  return { hostname, stop: toDrop('routing-loop', { hostname, vrf }), loop: points.map((at) => at.hostname) }
+}
