@@ -2,8 +2,9 @@ import { isCoveredByAlerts } from '../../contracts/alerts/alert-event.ts'
 import type { AlertCondition, ConditionScope } from '../../contracts/alerts/condition.ts'
 import {
   type Diagnosis,
+  diagnoseBgpSession,
+  diagnoseDaemon,
   diagnoseDeviceFailure,
-  formatBgpObject,
   LOGIN_OBJECT,
 } from '../../contracts/alerts/diagnosis.ts'
 import { LOGIN_KEY } from '../../contracts/events/device-events.ts'
@@ -114,10 +115,8 @@ function diagnoseEvent(
     }
     case 'Port':
       return { kind: 'link-down', linkState: 'has lost its module' }
-    case 'BgpSession': {
-      const object = formatBgpObject(getField('vrf') ?? 'default', getField('peerName')!)
-      return { kind: 'session-down', protocol: 'BGP', object, ...(after === undefined && { isShut: true }) }
-    }
+    case 'BgpSession':
+      return diagnoseBgpSession(getField('vrf') ?? 'default', getField('peerName')!, after === undefined)
     case 'EVPN':
       return { kind: 'overlay', vnis: [getField('vni') ?? ''] }
     case 'ClagSession':
@@ -125,9 +124,9 @@ function diagnoseEvent(
     case 'VRRP':
       return { kind: 'redundancy', signatures: [`VRID ${getField('vrid')}`] }
     case 'Services':
-      return { kind: 'daemon', object: key }
+      return diagnoseDaemon(getField('service') ?? '', key)
     case 'Agent':
-      return { kind: 'daemon', object: getTableTitle(key.slice(UNREADABLE_TABLE_KEY_PREFIX.length)) }
+      return diagnoseDaemon(getTableTitle(key.slice(UNREADABLE_TABLE_KEY_PREFIX.length)))
     default:
       return { kind: 'session-down', protocol: type === 'Tunnel' ? 'WireGuard' : type }
   }

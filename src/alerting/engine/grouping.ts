@@ -77,6 +77,9 @@ interface Fault {
 
 type Role = Exclude<keyof Relations, 'minBurst'> | 'objects'
 
+const listRelated = (relations: Relations, role: Exclude<Role, 'objects'>): readonly string[] =>
+  role === 'suspects' ? [...(relations.suspects?.keys() ?? [])] : (relations[role] ?? [])
+
 export const splitIntoFaults = (members: readonly TrackedCondition[]): TrackedCondition[][] =>
   connect(members, ({ condition }) => listObjects(condition))
 
@@ -184,8 +187,11 @@ export class CauseGrouper {
 
   /** A guess puts nothing under a silence, unless it is about the silenced node. */
   private listLikelyCauses(fault: Fault): Placed[] {
-    return fault.listKeys('suspects').flatMap((key) => {
-      const isCovered = () => fault.isSilenced || this.context.isNodeSilenced(key.split(' ')[1]!)
+    const suspects = fault.members.flatMap(({ condition }) => [
+      ...(relate(condition, this.context.cuts).suspects ?? []),
+    ])
+    return [...new Map(suspects)].flatMap(([key, node]) => {
+      const isCovered = () => fault.isSilenced || (node !== undefined && this.context.isNodeSilenced(node))
       return this.find('impairs', [key]).filter(
         (other) =>
           precedes(other, fault) &&
@@ -268,7 +274,9 @@ export class CauseGrouper {
       listKeys: (role) => [
         ...new Set(
           members.flatMap(({ condition }) =>
-            role === 'objects' ? listObjects(condition) : (relate(condition, this.context.cuts)[role] ?? []),
+            role === 'objects'
+              ? listObjects(condition)
+              : listRelated(relate(condition, this.context.cuts), role),
           ),
         ),
       ],
@@ -293,7 +301,7 @@ export class CauseGrouper {
     put('twins', twins)
     if (placed.group.alertId !== undefined) put('paged', [''])
     // A fault that follows the loss of redundancy may be the outage, and pages under its own name.
-    if (getKind(member) !== 'single-path') put('suspects', suspects)
+    if (getKind(member) !== 'single-path') put('suspects', [...(suspects?.keys() ?? [])])
     if (isSymptom(getKind(member))) put('symptoms', [''])
   }
 

@@ -1,3 +1,4 @@
+import { isIPv6 } from 'node:net'
 import type { AlertCondition } from '../../contracts/alerts/condition.ts'
 import { type Diagnosis, type FaultKind, LOGIN_OBJECT } from '../../contracts/alerts/diagnosis.ts'
 import type { CutFinder } from './cuts.ts'
@@ -11,10 +12,10 @@ export interface Relations {
   readonly needs?: readonly string[]
   /**
    * The model cannot show that a fault took a route or a session away, so the two must also begin together.
-   * The second word of these keys is a node.
    */
   readonly impairs?: readonly string[]
-  readonly suspects?: readonly string[]
+  /** With the node that each key is about. */
+  readonly suspects?: ReadonlyMap<string, string | undefined>
   /** Faults that begin together are one mistake, such as the same route on both spines. */
   readonly twins?: readonly string[]
   /** Faults that are pending together share a page, if there are at least `minBurst` of them. */
@@ -27,15 +28,15 @@ type Facts = AlertCondition & Diagnosis
 const toKeys = (noun: string, names: readonly (string | undefined)[]) =>
   names.flatMap((name) => (name === undefined ? [] : `${noun} ${name}`))
 
+const toSuspects = (nouns: readonly string[], nodes: readonly string[]) =>
+  nouns.flatMap((noun) => nodes.map((node) => [`${noun} ${node}`, node] as const))
+
 const listEnds = ({ hostname, peer }: Facts) => (peer === undefined ? [hostname] : [hostname, peer].sort())
 
 const listPorts = ({ hostname, interface: port, peer, peerInterface }: Facts) => [
   ...(port === undefined ? [] : [`${hostname} ${port}`]),
   ...(peer === undefined || peerInterface === undefined ? [] : [`${peer} ${peerInterface}`]),
 ]
-
-/** For the table and for the service, whose key also has a VRF. */
-const isLldp = (daemon = '') => daemon.split(' ').some((word) => word === 'lldp' || word === 'lldpd')
 
 const listVnis = ({ hostname, vnis = [] }: Facts) => vnis.map((vni) => `vni ${hostname} ${vni}`)
 
@@ -57,7 +58,7 @@ export function listObjects(condition: AlertCondition): readonly string[] {
 }
 
 function nameObjects(facts: Facts): string[] {
-  const { kind, hostname, name, object, protocol = name, shutPort, gap, cutBy } = facts
+  const { kind, hostname, name, object, session, protocol = name, shutPort, gap, cutBy } = facts
   const ports = listPorts(facts)
   if (gap) return [`gap ${gap.target} ${cutBy ?? (gap.nodes.length === 1 ? gap.nodes[0] : '')}`]
   switch (kind) {
@@ -71,7 +72,7 @@ function nameObjects(facts: Facts): string[] {
       return toKeys(object ?? name, ports)
     case 'session-down': {
       // One cable can carry a BGP session per VRF and IP version.
-      const variant = object === undefined ? '' : `${object.split(' ')[0]} ${object.includes(':')}`
+      const variant = session ? `${session.vrf} ${isIPv6(session.neighbor)}` : ''
       const cable = ports.length === 2 ? `${ports.toSorted()} ${variant}` : undefined
       const isPortWide = object === undefined && protocol === 'OSPF' && facts.lossId === undefined
       return toKeys(protocol, [object && `${hostname} ${object}`, cable, isPortWide ? ports[0] : undefined])
@@ -91,7 +92,7 @@ function listEdgesBetween(a: string, others: readonly string[], cuts: CutFinder)
   return found.every((cut) => cut?.explainsNewLoss) ? found.map((cut) => cut!.edges[0]!.id) : []
 }
 
-function relateGap(facts: Facts, { graph }: CutFinder): Relations {
+function relateGap(facts: Facts, { graph, edges }: CutFinder): Relations {
   const { kind, hostname, gap, loss, cutBy } = facts
   const { origins, nodes } = gap!
   // A route that many nodes lack is not getting out. Otherwise the fault may be at either end.
@@ -100,7 +101,8 @@ function relateGap(facts: Facts, { graph }: CutFinder): Relations {
   )
   const isHarmless = cutBy !== undefined && graph.isIncidental(loss!)
   // A node that is cut off from most others may keep a neighbor whose link does not carry these routes.
-  const cutOff = ends.filter((node) => cutBy?.split(' ').includes(node))
+  const cut = cutBy === undefined ? undefined : edges.find(({ id }) => id === cutBy)
+  const cutOff = ends.filter((node) => cut?.ends.includes(node))
   const carrier = kind === 'loopback-gap' ? 'evpn' : 'overlay'
   return {
     needs: cutBy === undefined ? toKeys('node', [hostname]) : [cutBy],
@@ -110,7 +112,7 @@ function relateGap(facts: Facts, { graph }: CutFinder): Relations {
           ...toKeys('overlay', loss!.from.length > nodes.length ? ends : graph.listAttachments(hostname)),
           ...toKeys('routing', cutOff),
         ],
-    suspects: [...toKeys('routing', ends), ...(gap!.isUnderlay ? [] : toKeys(carrier, ends))],
+    suspects: new Map(toSuspects(gap!.isUnderlay ? ['routing'] : ['routing', carrier], ends)),
     twins: [`gap ${gap!.target}`, ...(kind === 'host-gap' ? toKeys('hosts', ends) : [])],
     bursts: [`routes ${hostname}`, `routes ${nodes.toSorted()}`, `between ${[...nodes, ...origins].sort()}`],
   }
@@ -131,13 +133,13 @@ const RULES: Readonly<Record<FaultKind, (facts: Facts, cuts: CutFinder) => Relat
     bursts: ['node-down'],
     minBurst: 3,
   }),
-  daemon: ({ hostname, scope, object }) => ({
+  daemon: ({ hostname, scope, object, isLldp = false }) => ({
     needs: [`boot ${hostname}`],
     impairs:
-      isLldp(object) || scope === 'local'
+      isLldp || scope === 'local'
         ? []
         : ['daemon', 'routing', 'overlay'].map((noun) => `${noun} ${hostname}`),
-    twins: [`daemon ${hostname} ${isLldp(object)}`],
+    twins: [`daemon ${hostname} ${isLldp}`],
     bursts: [`daemon ${object}`],
     minBurst: 3,
   }),
@@ -181,7 +183,7 @@ const RULES: Readonly<Record<FaultKind, (facts: Facts, cuts: CutFinder) => Relat
       impairs: [
         ...toKeys('cable', listPorts(facts)),
         ...toKeys('overlay', vnis ? [hostname] : victims),
-        ...(facts.object?.split(' ')[0] === 'vtep-address-missing' ? [`routing ${hostname}`] : []),
+        ...(facts.isVtepMissing ? [`routing ${hostname}`] : []),
         ...toKeys('transport', loss?.to ?? []),
       ],
       twins: [...signatures, ...toKeys('cable', listPorts(facts)), ...listVnis(facts)],
@@ -216,11 +218,13 @@ const RULES: Readonly<Record<FaultKind, (facts: Facts, cuts: CutFinder) => Relat
         ...(isRouted && peer !== undefined ? listEdgesBetween(hostname, [peer], cuts) : []),
       ],
       impairs: [...toKeys('sessions', ends), ...(isVague ? toKeys('routing', ends) : [])],
-      suspects: [
-        ...toKeys('daemon', ends),
-        ...toKeys('cable', listPorts(facts)),
-        ...(edge.length === 0 ? toKeys('transport', ends) : []),
-      ],
+      suspects: new Map([
+        ...toSuspects(['daemon'], ends),
+        ...toKeys('cable', listPorts(facts)).map(
+          (key, i) => [key, i === 0 && port !== undefined ? hostname : peer] as const,
+        ),
+        ...toSuspects(['transport'], edge.length === 0 ? ends : []),
+      ]),
       // A port on a LAN has sessions to several peers, and two nodes can have several cables.
       twins:
         facts.peerInterface !== undefined || (peer === undefined && facts.protocol !== 'BGP')
@@ -233,7 +237,7 @@ const RULES: Readonly<Record<FaultKind, (facts: Facts, cuts: CutFinder) => Relat
   overlay: (facts) => ({
     needs: [`boot ${facts.hostname}`],
     impairs: [`evpn ${facts.hostname}`, `overlay ${facts.hostname}`],
-    suspects: [...listVnis(facts), `daemon ${facts.hostname}`],
+    suspects: new Map([...listVnis(facts), `daemon ${facts.hostname}`].map((key) => [key, facts.hostname])),
     twins: [...listVnis(facts), ...(facts.signatures ?? [])],
     bursts: toKeys('vni', facts.vnis ?? []),
   }),
@@ -244,13 +248,13 @@ const RULES: Readonly<Record<FaultKind, (facts: Facts, cuts: CutFinder) => Relat
     return {
       needs: [...toKeys('boot', nodes), ...listEdgesBetween(hostname, remoteNodes, cuts)],
       impairs: toKeys('overlay', nodes),
-      suspects: ['overlay', 'routing', 'sessions'].flatMap((noun) => toKeys(noun, nodes)),
+      suspects: new Map(toSuspects(['overlay', 'routing', 'sessions'], nodes)),
       twins: toKeys('vtep', nodes),
     }
   },
   redundancy: (facts) => ({
     needs: [...listSupports(facts), ...toKeys('boot', listEnds(facts))],
-    suspects: ['links', 'daemon'].flatMap((noun) => toKeys(noun, listEnds(facts))),
+    suspects: new Map(toSuspects(['links', 'daemon'], listEnds(facts))),
     twins: [...toKeys('redundancy', listEnds(facts)), ...(facts.signatures ?? [])],
   }),
   probe: ({ loss, isSizeDependent }, cuts) => {
@@ -264,8 +268,8 @@ const RULES: Readonly<Record<FaultKind, (facts: Facts, cuts: CutFinder) => Relat
         ...cuts.listIsolating(from[0]!).map(({ id }) => id),
       ],
       suspects: isSizeDependent
-        ? ['mtu anywhere']
-        : ['overlay', 'routing'].flatMap((noun) => toKeys(noun, nodes)),
+        ? new Map([['mtu anywhere', undefined]])
+        : new Map(toSuspects(['overlay', 'routing'], nodes)),
       twins: toKeys('probes', ends),
       bursts: ['probes'],
     }
@@ -278,8 +282,8 @@ const RULES: Readonly<Record<FaultKind, (facts: Facts, cuts: CutFinder) => Relat
     const nodes = [hostname, ...remoteNodes]
     return {
       needs: [...remoteNodes.map((node) => formatEdge(hostname, node)), ...toKeys('boot', nodes)],
-      suspects: ['links', 'sessions', 'routing', 'overlay', 'transport'].flatMap((noun) =>
-        toKeys(noun, [...nodes, ...signatures]),
+      suspects: new Map(
+        toSuspects(['links', 'sessions', 'routing', 'overlay', 'transport'], [...nodes, ...signatures]),
       ),
       twins: toKeys('single', signatures),
       bursts: ['single-path'],

@@ -75,6 +75,12 @@ export interface Diagnosis {
   readonly linkState?: string
   /** Such as `BGP`. */
   readonly protocol?: string
+  /** The neighbor of a BGP session is an address or an interface. */
+  readonly session?: { readonly vrf: string; readonly neighbor: string }
+  /** Set for the LLDP daemon or table, on which no traffic depends. */
+  readonly isLldp?: true
+  /** Set for a drop by a VTEP that lacks its own address. */
+  readonly isVtepMissing?: true
   readonly peerInterface?: string
   /** The interfaces of the node that are down, and that this one runs over. */
   readonly carriers?: readonly string[]
@@ -120,7 +126,15 @@ export interface Wiring {
 
 export const NO_WIRING: Wiring = { links: [], routers: [], transitRouters: [], endHosts: [] }
 
-export const formatBgpObject = (vrf: string, peerName: string): string => `${vrf} ${peerName}`
+export function diagnoseBgpSession(vrf: string, neighbor: string, isShut: boolean): Diagnosis {
+  const [object, session] = [`${vrf} ${neighbor}`, { vrf, neighbor }]
+  return { kind: 'session-down', protocol: 'BGP', object, session, ...(isShut && { isShut }) }
+}
+
+/** @param name that of a service or of a table */
+export function diagnoseDaemon(name: string, object = name): Diagnosis {
+  return { kind: 'daemon', object, ...((name === 'lldp' || name === 'lldpd') && { isLldp: true }) }
+}
 
 /** The object of a refused login. Such a device is running, so it explains no other failure. */
 export const LOGIN_OBJECT = 'login'

@@ -2,12 +2,24 @@
 
 import type { Outage } from '../outages/outage.ts'
 import type { AlertCondition } from './condition.ts'
+import type { Diagnosis } from './diagnosis.ts'
 
 /** Any of these words may be a hostname. */
 const listWords = (text: string): string[] => text.match(/\w[\w.-]*/g) ?? []
 
-export function upgradeCondition(condition: AlertCondition): AlertCondition {
-  const { key, source, message, diagnosis } = condition
+function parseDiagnosis({ kind, object = '' }: Diagnosis): Partial<Diagnosis> {
+  const words = object.split(' ')
+  const [first = '', second] = words
+  if (kind === 'session-down' && second) return { session: { vrf: first, neighbor: second } }
+  if (kind === 'daemon' && (words.includes('lldp') || words.includes('lldpd'))) return { isLldp: true }
+  return first === 'vtep-address-missing' ? { isVtepMissing: true } : {}
+}
+
+export function upgradeCondition(stored: AlertCondition): AlertCondition {
+  const { key, source, message, diagnosis } = stored
+  const condition = diagnosis
+    ? { ...stored, diagnosis: { ...parseDiagnosis(diagnosis), ...diagnosis } }
+    : stored
   if (source === 'threshold' && !condition.breach) {
     const [ruleId = '', , ...label] = key.split(' ')
     return { ...condition, breach: { ruleId, label: label.join(' ') } }

@@ -1,4 +1,9 @@
-import { type Diagnosis, formatBgpObject, type PortName } from '../../contracts/alerts/diagnosis.ts'
+import {
+  type Diagnosis,
+  diagnoseBgpSession,
+  diagnoseDaemon,
+  type PortName,
+} from '../../contracts/alerts/diagnosis.ts'
 import type { NeighborMemory } from '../../network/cabling/neighbor-memory.ts'
 import { isSparePort } from '../../network/cabling/wiring.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
@@ -20,13 +25,12 @@ export function diagnoseFinding(check: string, finding: CheckFinding, snapshot: 
     const isShut = snapshot
       .findRows(bgpTable, hostname, 'peerName', about.peerName)
       .some(({ row }) => row.vrf === about.vrf && row.state === BGP_STATE_SHUT_DOWN)
-    const object = formatBgpObject(about.vrf!, about.peerName!)
-    return { kind, object, protocol: 'BGP', ...(isShut && { isShut }) }
+    return diagnoseBgpSession(about.vrf!, about.peerName!, isShut)
   }
   if (kind === 'session-down') return { kind, protocol: LABEL_BY_CHECK[check] ?? 'WireGuard' }
   if (kind === 'link-down' && test === 'LACP') return { kind, linkState: 'has lost LACP' }
   if (about.vrid !== undefined) return { kind, signatures: [`VRID ${about.vrid}`] }
-  if (kind === 'daemon') return { kind, object: about.table! }
+  if (kind === 'daemon') return diagnoseDaemon(about.table!)
   if (kind === 'link-setting') return { kind, object: check === 'mtu' || test.endsWith('MTU') ? 'MTU' : test }
   if (kind === 'duplicate') {
     const address = about.address?.split('/')[0]

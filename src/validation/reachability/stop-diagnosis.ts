@@ -48,6 +48,7 @@ export function diagnoseDrop(stop: PathStop): Pick<FindingPart, 'subject' | 'int
     signatures: [signature === code ? `${code} ${getFact(stop, 'hostname')}` : signature],
     title: formatDropTitle(stop) ?? sentence,
     ...(vni && { vnis: [vni] }),
+    ...(code === 'vtep-address-missing' && { isVtepMissing: true }),
   }
   return { subject, ...(port && { interface: port }), diagnosis }
 }

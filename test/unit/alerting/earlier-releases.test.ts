@@ -46,6 +46,15 @@ test("a threshold's condition of 0.3.0 has its rule and object", () => {
   expect(breach).toEqual({ ruleId: 'hot/TCA_SENSOR_TEMPERATURE_UPPER', label: 'CPU 1' })
 })
 
+test.for([
+  ['session-down', 'red fd00::1', { session: { vrf: 'red', neighbor: 'fd00::1' } }],
+  ['daemon', 'lldpd mgmt', { isLldp: true }],
+  ['daemon', 'bgpd default', {}],
+  ['drop', 'vtep-address-missing 10', { isVtepMissing: true }],
+] as const)('a %s of 0.3.0 has the facts of its object %s', ([kind, object, facts]) => {
+  expect(load({ source: 'event', diagnosis: { kind, object } }).diagnosis).toEqual({ kind, object, ...facts })
+})
+
 test('only an outage of 0.3.0 has its nodes in its title', () => {
   const outage = { title: 'leaf01 swp51 to spine01 swp1 is down' }
   expect(listOutageNodes(outage as never)).toContain('spine01')

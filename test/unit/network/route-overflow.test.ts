@@ -8,6 +8,7 @@ import {
 } from '../../../src/network/state/route-overflow.ts'
 import { formatRowKey } from '../../../src/tables/core/table.ts'
 import { routeTable } from '../../../src/tables/l3/route.ts'
+import { listSides } from '../../support/limits.ts'
 import { FakeNetwork } from '../../support/query/fake-network.ts'
 import { HOUR, NOW, SECOND } from '../../support/query/fake-reader.ts'
 import { HistoryFixture } from '../../support/query/history-fixture.ts'
@@ -28,6 +29,16 @@ test('holds a table up to the limit, and counts what is beyond', () => {
   expect(countUnheld(overflow)).toBe(0)
   expect(place(overflow, MAX_OUTSIDE_PREFIXES + 1, true).counted).toHaveLength(1)
   expect(countUnheld(overflow)).toBe(1)
+})
+
+test('counts exactly up to the size of its sample, and estimates beyond', () => {
+  const [exact, estimated] = listSides('MAX_SAMPLE_SIZE').map((count) => {
+    const overflow = new RouteOverflow()
+    place(overflow, MAX_OUTSIDE_PREFIXES + count, true)
+    return countUnheld(overflow) / count
+  })
+  expect(exact).toBe(1)
+  expect(estimated).toBeCloseTo(1, 1)
 })
 
 test('counts the small tables of a node that has no room left', () => {

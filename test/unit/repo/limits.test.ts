@@ -4,10 +4,7 @@ import { expect, it } from 'vitest'
 import { LIMITS } from '../../support/limits.ts'
 
 /** The files whose limits have no test yet. Do not add to them. */
-const UNTESTED_PATHS = [
-  /network\/(graph|analysis|expectations)\/[^/]+$/,
-  /(forwarding-paths|route-overflow)\.ts$/,
-]
+const UNTESTED_PATHS = [/network\/(graph|analysis|expectations)\/[^/]+$/, /forwarding-paths\.ts$/]
 
 const tests = readdirSync(resolve(import.meta.dirname, '../..'), { recursive: true, withFileTypes: true })
   .filter(({ name }) => name.endsWith('.test.ts'))

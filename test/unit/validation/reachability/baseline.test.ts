@@ -17,6 +17,7 @@ import { reachabilityCheck } from '../../../../src/validation/checks/reachabilit
 import { LiveModel } from '../../../../src/validation/monitor/live-model.ts'
 import { CheckMonitor } from '../../../../src/validation/monitor/monitor.ts'
 import { MAX_LISTED_PREFIXES } from '../../../../src/validation/reachability/expected-routes.ts'
+import { listNumbers, listSides, readLimit } from '../../../support/limits.ts'
 import { FakeNetwork, linkLocal } from '../../../support/query/fake-network.ts'
 import { agent, NOW, SECOND, show } from '../../../support/query/fake-reader.ts'
 import { putChain } from '../../../support/query/fake-rulesets.ts'
@@ -738,10 +739,10 @@ describe('the stored baseline', () => {
   it('is full only beyond its limits', () => {
     const expectation = { sources: new Set(['leaf01']), origins: [] }
     const many = Array.from(
-      { length: BASELINE_LIMITS.destinations + 1 },
+      { length: BASELINE_LIMITS.destinations },
       (_, n) => [toRouterKey(`${n}`), expectation] as const,
     )
-    expect([isFullWith(many.slice(1)), isFullWith(many)]).toEqual([false, true])
+    expect(isFullWith(many)).toBe(false)
     const room = BASELINE_LIMITS.chars - '{"sources":[""],"destinations":[["router 0"]]}'.length
     const hasName = (length: number) => [
       [toRouterKey('0'), { sources: new Set(['a'.repeat(length)]), origins: [] }] as const,
@@ -791,6 +792,17 @@ describe('the stored baseline', () => {
     const { edit, problem } = await importPrefix(network, '0.0.0.0/0').editBaseline({ learn: true })
     expect([edit, problem]).toEqual([undefined, expect.stringContaining('corrupt')])
   })
+
+  it.for(listSides('MAX_DESTINATIONS_PER_ROW'))(
+    'reads back %i destinations with the same sources',
+    (count) => {
+      const expectation = { sources: new Set(['leaf01']), origins: ['leaf02'] }
+      const all = new Map(listNumbers(count).map((n) => [toRouterKey(`${n}`), expectation]))
+      const { rows } = Baseline.of(new Map()).planEdit(all, true)!
+      expect(rows).toHaveLength(1 + Math.ceil(count / readLimit('MAX_DESTINATIONS_PER_ROW')))
+      expect(new Set(Baseline.of(new Map(rows)).expectations.keys()).symmetricDifference(all).size).toBe(0)
+    },
+  )
 
   it('includes replies once it has been learned, also after an edit by 0.3.0', async () => {
     const network = await createNetwork().learn()
