@@ -112,7 +112,7 @@ export async function readTrace(server: ScoredServer, probe: Probe): Promise<Tra
 }
 
 export interface ImpactAnswer {
-  readonly result: 'survives' | 'reconvergence' | 'cut' | 'unknown'
+  readonly result: 'survives' | 'reconvergence' | 'degraded' | 'cut' | 'unknown'
   readonly headline: string
   readonly impact: readonly { readonly result: string; readonly code: string; readonly reason: string }[]
 }

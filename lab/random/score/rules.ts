@@ -129,7 +129,8 @@ export function scoreImpact(
   const [detail, text] = [worst?.code ?? '', `${headline} ${worst?.reason ?? lost[0] ?? ''}`]
   if (result === 'unknown') return { kind: 'impact-unknown', detail, text }
   if (result === 'cut' && lost.length === 0) return { kind: 'impact-wrong-cut', detail, text }
-  if (result === 'reconvergence' && lost.length > 0) return { kind: 'impact-missed-cut', detail, text }
+  if ((result === 'reconvergence' || result === 'degraded') && lost.length > 0)
+    return { kind: 'impact-missed-cut', detail, text }
   return result === 'survives' && lost.length > 0
     ? { kind: 'impact-wrong-safe', detail: '', text }
     : undefined

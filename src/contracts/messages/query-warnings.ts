@@ -211,6 +211,11 @@ export const queryWarnings = defineCatalog({
     (f) =>
       `INCOMPLETE: a limit or deadline cut check ${f.check} short, so it may miss failures: ${f.why}. For the ${pluralize(f.items, 'item')} affected, see "Not checked" in: netq check ${f.check}`,
   ),
+  'capacity-unknown': defineMessage(
+    { ports: safeTextSchema },
+    (f) =>
+      `UNVERIFIED: capacity was not evaluated where the rate or speed of a port is unknown: ${f.ports}. To see what is known: netq show interface-utilization`,
+  ),
   'no-links': defineMessage(
     { checks: textListSchema },
     (f) =>

@@ -12,13 +12,17 @@ export function createFailure(map: PortMap, nodes: readonly string[], ports: rea
   return { nodes: new Set(nodes), ports: new Set(own.flatMap((port) => [port, port.peer ?? port])) }
 }
 
-/** Worst first. */
-export const IMPACT_RESULTS = ['cut', 'reconvergence', 'unknown', 'survives'] as const
+/** Worst first. `degraded` means that the paths survive, but are too small or have a fault. */
+export const IMPACT_RESULTS = ['cut', 'reconvergence', 'degraded', 'unknown', 'survives'] as const
 export type ImpactResult = (typeof IMPACT_RESULTS)[number]
+
+export const PAIR_RESULTS = IMPACT_RESULTS.filter((result) => result !== 'degraded')
+export type PairResult = (typeof PAIR_RESULTS)[number]
 
 export const IMPACT_CODES = [
   ...['no-cabling', 'no-next-hop', 'withdrawal', 'doubtful-path', 'route', 'bridged', 'gateway', 'mlag'],
   ...['bgp', 'unmonitored', 'not-modeled', 'not-current', 'not-found', 'too-large', 'no-path'],
+  ...['capacity', 'open-fault'],
 ] as const
 
 /** One reason why a failure is not safe. */

@@ -4,7 +4,7 @@ import type { PacketKind } from '../graph/filter-guards.ts'
 import { type FlowOutcome, type FlowSolver, PING } from '../graph/flow-solver.ts'
 import type { ForwardingGraph } from '../graph/forwarding-graph.ts'
 import { FATE, isDoubtful, toFate } from './failed-graph.ts'
-import type { ImpactFinding, ImpactResult } from './failure.ts'
+import type { ImpactFinding, PairResult } from './failure.ts'
 import type { ImpactContext } from './impact-context.ts'
 
 const OUTCOMES = {
@@ -20,10 +20,10 @@ type PairCode = keyof typeof OUTCOMES
 export const CHANGE = { lost: 8, avoided: 16, doubtful: 32, cut: 64 } as const
 const MAY_ARRIVE = FATE.delivered | FATE.unknown
 
-export type PairListener = (source: FlowEndpoint, destination: FlowEndpoint, result: ImpactResult) => void
+export type PairListener = (source: FlowEndpoint, destination: FlowEndpoint, result: PairResult) => void
 
 export interface PairImpact {
-  readonly counts: Readonly<Record<ImpactResult, number>>
+  readonly counts: Readonly<Record<PairResult, number>>
   readonly findings: readonly ImpactFinding[]
   /** The destinations that the findings cover. */
   readonly reportedIps: ReadonlySet<string>

@@ -6,12 +6,11 @@ import {
   IMPACT_RESULTS,
   type ImpactFinding,
   type ImpactResult,
+  PAIR_RESULTS,
 } from '../../network/analysis/failure.ts'
-import { assessImpact, type Impact, summarizeImpact } from '../../network/analysis/impact.ts'
+import { type Impact, summarizeImpact } from '../../network/analysis/impact.ts'
 import type { PairListener } from '../../network/analysis/pair-impact.ts'
-import type { NetworkState } from '../../network/state/network-state.ts'
 import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
-import { bgpPrefixesTable } from '../../tables/routing/bgp.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 import { formatTable, toPrintable } from '../../text/format/table.ts'
 import {
@@ -31,8 +30,8 @@ import {
   stringSchema,
 } from '../core/json-schema.ts'
 import { createListSchema, defineColumns, toHeaders } from '../core/result-columns.ts'
-import { loadReachability } from './baseline-handler.ts'
-import { type FailureSelection, formatSelection, resolveFailure, selectFailure } from './impact-selection.ts'
+import { assessFailure } from './impact-assessment.ts'
+import { formatSelection, selectFailure } from './impact-selection.ts'
 
 /** For each result, with `detail`. */
 const MAX_LISTED_PAIRS = 2000
@@ -40,6 +39,7 @@ const MAX_LISTED_PAIRS = 2000
 const OUTCOMES: Readonly<Record<ImpactResult, { readonly exit: number; readonly headline: string }>> = {
   survives: { exit: EXIT_STATUS.success, headline: 'Safe: traffic survives on installed next hops' },
   reconvergence: { exit: EXIT_STATUS.negative, headline: 'Not safe: traffic needs reconvergence' },
+  degraded: { exit: EXIT_STATUS.negative, headline: 'Not safe: traffic takes an overloaded or faulty path' },
   cut: { exit: EXIT_STATUS.negative, headline: 'Not safe: traffic is cut' },
   unknown: { exit: EXIT_STATUS.indeterminate, headline: 'Unknown: netq cannot tell what is lost' },
 }
@@ -80,13 +80,11 @@ const SCHEMA = {
     safe: { ...booleanSchema, description: 'True only if `result` is `survives`' },
     result: { ...resultSchema, description: 'The worst result' },
     headline: stringSchema,
-    pairCounts: createObjectSchema(
-      Object.fromEntries(IMPACT_RESULTS.map((result) => [result, numberSchema])),
-    ),
+    pairCounts: createObjectSchema(Object.fromEntries(PAIR_RESULTS.map((result) => [result, numberSchema]))),
     pairs: {
       ...createListSchema(
         {
-          result: resultSchema,
+          result: createEnumSchema(...PAIR_RESULTS),
           from: stringSchema,
           source: stringSchema,
           to: stringSchema,
@@ -97,6 +95,17 @@ const SCHEMA = {
       description: `Only with \`detail\`: at most ${MAX_LISTED_PAIRS} pairs for each result`,
     },
   },
+}
+
+class PairListing {
+  readonly byResult = new Map(PAIR_RESULTS.map((result) => [result, [] as Record<string, string>[]]))
+  isTruncated = false
+
+  readonly add: PairListener = (from, to, result) => {
+    const pairs = this.byResult.get(result)!
+    if (pairs.length === MAX_LISTED_PAIRS) this.isTruncated = true
+    else pairs.push({ result, from: from.hostname, source: from.ip, to: to.hostname, destination: to.ip })
+  }
 }
 
 /** Handles `show impact`. The selected nodes and links fail together. */
@@ -117,27 +126,25 @@ export const impactHandler: QueryHandler = {
       ),
     ]
     const selection = selectFailure(params, agents)
-    const listed = new Map(IMPACT_RESULTS.map((result) => [result, [] as Record<string, string>[]]))
-    let isTruncated = false
-    const listPair: PairListener = (from, to, result) => {
-      const pairs = listed.get(result)!
-      if (pairs.length === MAX_LISTED_PAIRS) isTruncated = true
-      else pairs.push({ result, from: from.hostname, source: from.ip, to: to.hostname, destination: to.ip })
+    let listing = new PairListing()
+    const createPairListener = () => {
+      listing = new PairListing()
+      return args.detail ? listing.add : undefined
     }
     const problems = isReplicaStale(health, at) ? [STALE_SERVER] : selection.problems
-    const impact =
+    const { impact, warnings: gaps } =
       problems.length > 0
-        ? summarizeImpact(problems)
-        : assess(
-            await loadReachability(sources, at, [bgpPrefixesTable]),
-            selection,
-            args.detail ? listPair : undefined,
+        ? { impact: summarizeImpact(problems), warnings: [] }
+        : await assessFailure(
+            { selection, at, isPast: health.past !== undefined, createPairListener },
+            sources,
           )
+    warnings.push(...gaps)
     const { result, counts, findings } = impact
     const { exit } = OUTCOMES[result]
     const subject = formatSelection(selection)
     const headline = toPrintable(`${OUTCOMES[result].headline}${subject && ` without ${subject}`}.`)
-    const pairs = [...listed.values()].flat()
+    const [pairs, { isTruncated }] = [[...listing.byResult.values()].flat(), listing]
     if (args.json !== true)
       return { text: formatImpact(headline, impact, pairs, isTruncated), warnings, exit }
     const content = {
@@ -154,20 +161,6 @@ export const impactHandler: QueryHandler = {
     }
     return { json: buildResultJson(content, { isTruncated }, warnings, { health, at }), warnings, exit }
   },
-}
-
-function assess(
-  snapshot: NetworkState,
-  selection: FailureSelection,
-  onPair: PairListener | undefined,
-): Impact {
-  const failure = resolveFailure(snapshot, selection)
-  if (Array.isArray(failure)) return summarizeImpact(failure)
-  const steps = assessImpact(snapshot, failure, onPair)
-  for (;;) {
-    const step = steps.next()
-    if (step.done) return step.value
-  }
 }
 
 function formatImpact(

@@ -1,4 +1,5 @@
 import type { ChangeLogEntry } from '../../../src/contracts/protocol/batch.ts'
+import { findPaths } from '../../../src/network/graph/path-model.ts'
 import { loadReachability } from '../../../src/query/checks/baseline-handler.ts'
 import type { QueryDataSources } from '../../../src/query/core/handler.ts'
 import { LiveModel } from '../../../src/validation/monitor/live-model.ts'
@@ -32,13 +33,13 @@ export class SharedModel {
     }
   }
 
-  /** Stands for a poll of the monitor: it brings the model up to date with a table of these hosts. */
+  /** Stands for a poll of the monitor: it brings the model and its graph up to date with a table of these hosts. */
   poll(table: string, ...hosts: string[]) {
     for (const host of hosts) {
       // The model reads a host's table again after a change with a key that it does not hold.
       const text = `D\t${table}\tunknown`
       this.entries.push({ id: '1-0', host, prev: 1, seq: 2, changed: NOW, text, resent: false, before: [] })
     }
-    return this.run((sources) => loadReachability(sources, NOW))
+    return this.run(async (sources) => void findPaths(await loadReachability(sources, NOW)))
   }
 }

@@ -16,6 +16,7 @@ import { buildUrl, navigate, type UrlParams, useLocation } from '../../lib/route
 const RESULTS = {
   survives: { level: 'good', title: 'Survives' },
   reconvergence: { level: 'warning', title: 'Needs reconvergence' },
+  degraded: { level: 'warning', title: 'Degraded' },
   cut: { level: 'bad', title: 'Cut' },
   unknown: { level: 'unknown', title: 'Unknown' },
 } as const
@@ -35,7 +36,7 @@ interface Finding {
 interface ImpactResponse extends ApiResponse {
   readonly result: Result
   readonly headline: string
-  readonly pairCounts: Readonly<Record<Result, number>>
+  readonly pairCounts: Readonly<Partial<Record<Result, number>>>
   readonly impact: readonly Finding[]
 }
 
@@ -107,7 +108,7 @@ export function ImpactPage() {
 
 function ImpactReport({ response }: { readonly response: ImpactResponse }) {
   const { result, headline, pairCounts, impact } = response
-  const counts = (Object.keys(RESULTS) as Result[]).filter((name) => pairCounts[name] > 0)
+  const counts = (Object.keys(RESULTS) as Result[]).filter((name) => pairCounts[name])
   return (
     <>
       <WarningBanner messages={getResponseWarnings(response)} />
@@ -116,7 +117,7 @@ function ImpactReport({ response }: { readonly response: ImpactResponse }) {
           <strong>{headline}</strong>
         </StatusBadge>
         <p class="muted">
-          {counts.map((name) => `${RESULTS[name].title}: ${pluralize(pairCounts[name], 'pair')}.`).join(' ')}
+          {counts.map((name) => `${RESULTS[name].title}: ${pluralize(pairCounts[name]!, 'pair')}.`).join(' ')}
         </p>
       </section>
       {impact.length > 0 && (
