@@ -41,18 +41,22 @@ const listLineCodes = (warnings: readonly QueryWarning[]) =>
 /** Runs queries against this server's local data. */
 export class QueryDispatcher {
   private readonly executor: QueryExecutor
+  private readonly keyIndex = new KeyIndex()
   private readonly runners: Readonly<Record<QueryQueueClass, QueryRunner>>
   /** A large scrape takes seconds, which no query should wait for. */
   private readonly scraper: QueryWorker
 
   constructor(paths: InstallPaths, address: string | undefined, log: Logger) {
     const location = { paths, address }
-    this.executor = new QueryExecutor(location, new KeyIndex())
+    this.executor = new QueryExecutor(location, this.keyIndex)
+    const sqlWorker = new QueryWorker(location, log)
+    sqlWorker.selectIndexed = (request) =>
+      this.executor.read((handle) => this.keyIndex.select(handle, request))
     this.runners = {
       now: this.executor,
       past: new QueryWorker(location, log),
       compared: new QueryWorker(location, log),
-      queried: new QueryWorker(location, log),
+      queried: sqlWorker,
       continuous: new QueryWorker(location, log, {
         ...DEFAULT_LIMITS,
         seconds: MAX_POLL_SECONDS,
@@ -103,7 +107,7 @@ export class QueryDispatcher {
 
   /** Does a slice of the index's background work. Returns the pause in ms, or rejects without the store. */
   maintainIndex(): Promise<number> {
-    return this.executor.maintainIndex()
+    return this.executor.read((handle) => this.keyIndex.maintain(handle))
   }
 
   /** Looks up a REST API token in the local replica. Rejects while the store is unavailable. */

@@ -22,7 +22,7 @@ import {
 } from '../../store/client/local-connection.ts'
 import { readCheckMembers } from '../../store/read/alerts.ts'
 import { readAuditLog } from '../../store/read/audit-log.ts'
-import type { KeyIndex } from '../../store/read/key-index.ts'
+import type { IndexSource } from '../../store/read/key-index.ts'
 import { readStoredLabels } from '../../store/read/labels.ts'
 import { readOutageState } from '../../store/read/outages.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
@@ -73,12 +73,12 @@ export class QueryExecutor {
   private readonly statistics: StatsStore
   private readonly servers: QueryDataSources['servers']
   private readonly historySocket: string
-  private readonly keyIndex: KeyIndex | undefined
+  private readonly keyIndex: IndexSource | undefined
   private readonly liveModel = new LiveModel(createChangeFeed(() => this.redis.get()))
   private readonly modelTurns = new ModelTurns()
   private readonly checkMonitor = new CheckMonitor(ALL_CHECKS, this.liveModel)
 
-  constructor({ paths, address }: ServerPathsAndAddress, keyIndex?: KeyIndex) {
+  constructor({ paths, address }: ServerPathsAndAddress, keyIndex?: IndexSource) {
     this.keyIndex = keyIndex
     this.redis = createReaderConnection({
       paths,
@@ -175,11 +175,6 @@ export class QueryExecutor {
       if (snapshot) times[name] = new Date(snapshot.time).toISOString()
     }
     return { ...rest, args: { ...args, ...times } }
-  }
-
-  /** Does a slice of the index's background work, and returns the pause before the next one in ms. */
-  maintainIndex(): Promise<number> {
-    return this.read((handle) => this.keyIndex!.maintain(handle))
   }
 
   /** Looks up a REST API token in the local replica. */

@@ -10,6 +10,7 @@ import { describeUnexpectedError, type Logger } from '../../platform/log.ts'
 import type { SerializedQueryResult } from '../core/handler.ts'
 import type { ScrapeRequest } from '../metrics/scrape.ts'
 import type { ServerPathsAndAddress, TimestampedQuery } from './executor.ts'
+import { type IndexSelector, serveIndexProxy } from './index-proxy.ts'
 import type { WorkerQueryResult, WorkerReply, WorkerScrapeResult, WorkerTask } from './worker.ts'
 
 /** Time limit per query, and heap limit in MiB. */
@@ -35,6 +36,8 @@ const MAX_STREAM_MS = 600_000
  * block live ones. The first query starts the thread, which costs 0.3 s of CPU.
  */
 export class QueryWorker {
+  /** Without it, the thread scans. */
+  selectIndexed: IndexSelector | undefined
   private readonly location: ServerPathsAndAddress
   private readonly log: Pick<Logger, 'error'>
   private readonly limits: typeof DEFAULT_LIMITS
@@ -136,6 +139,7 @@ export class QueryWorker {
         maxYoungGenerationSizeMb: YOUNG_HEAP_MIB,
       },
     })
+    serveIndexProxy(thread, this.selectIndexed)
     // A crash during a query fails that query. After one between queries, the next query starts a new thread.
     thread.on('error', (error) => {
       if (this.tasks.size === 0)

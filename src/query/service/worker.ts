@@ -9,6 +9,7 @@ import { describeUnexpectedError, errorMessage } from '../../platform/log.ts'
 import type { SerializedQueryResult } from '../core/handler.ts'
 import { type ScrapeRequest, scrapeStore } from '../metrics/scrape.ts'
 import { QueryExecutor, type ServerPathsAndAddress, type TimestampedQuery } from './executor.ts'
+import { createIndexProxy } from './index-proxy.ts'
 
 export type WorkerTask = TimestampedQuery | { readonly scrape: ScrapeRequest }
 
@@ -21,7 +22,7 @@ export interface WorkerScrapeResult {
   readonly metrics: Uint8Array
 }
 
-/** A result, an API error, the message of an outage, or a bug with its stack. It is sent with the task's ID. */
+/** A result, an API error, the message of an outage, or a bug with its stack. Sent with the task's ID. */
 export type WorkerReply =
   | WorkerQueryResult
   | WorkerScrapeResult
@@ -31,7 +32,7 @@ export type WorkerReply =
 
 /** Runs in the worker thread and executes the queries and scrapes that arrive on the port. */
 export function serveWorkerQueries(port: MessagePort, location: ServerPathsAndAddress): void {
-  const executor = new QueryExecutor(location)
+  const executor = new QueryExecutor(location, createIndexProxy(port))
   const handleTask = async (task: WorkerTask): Promise<WorkerReply> => {
     try {
       if ('scrape' in task)

@@ -62,6 +62,20 @@ test('a worker streams a large result between other queries, and fails it if the
   await expect(Array.fromAsync(second.chunks!)).rejects.toThrow('the query worker stopped')
 })
 
+test('a worker counts through the index of the main thread, and scans if that fails', async () => {
+  const { hosts, state } = buildStoreKeys(store.secrets.prefix)
+  await store.admin.hset(state('mac', 'leaf1'), 'a', '1 1 {}')
+  await store.admin.sadd(hosts, 'leaf1')
+  onTestFinished(async () => void (await store.admin.del(hosts)))
+  const worker = new QueryWorker(location, log)
+  onTestFinished(() => worker.close())
+  // A fake index, whose count differs from that of the store.
+  const selections = [new Map([['leaf1', { rowKeys: [], groups: [{ sample: {}, count: 7 }] }]])]
+  worker.selectIndexed = async () => selections.pop() ?? Promise.reject(new Error('no store'))
+  const query = buildQuery('query', { sql: 'select count(*) as n from mac', json: true })
+  for (const n of [7, 1]) expect(JSON.parse((await worker.execute(query)).body).query).toEqual([{ n }])
+})
+
 test('a delayed live query is evaluated as of when it runs', async () => {
   const worker = new QueryWorker(location, log)
   onTestFinished(() => worker.close())
