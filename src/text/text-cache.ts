@@ -29,3 +29,24 @@ export function memoizeText<T>(compute: (text: string) => T): (text: string) => 
     return result
   }
 }
+
+interface OrderedEntry<T> {
+  readonly text: string
+  readonly result: T
+  next?: OrderedEntry<T>
+}
+
+/**
+ * Like `memoizeText`, for texts that mostly recur in one order, as Redis lists the same keys of each node.
+ * Comparing a text with the expected one is cheaper than hashing it.
+ */
+export function memoizeOrderedText<T>(compute: (text: string) => T): (text: string) => T {
+  const find = memoizeText((text): OrderedEntry<T> => ({ text: copyText(text), result: compute(text) }))
+  let last: OrderedEntry<T> | undefined
+  return (text) => {
+    const entry = text === last?.next?.text ? last.next : find(text)
+    if (last) last.next = entry
+    last = entry
+    return entry.result
+  }
+}

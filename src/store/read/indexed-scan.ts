@@ -1,5 +1,5 @@
 import type { ScanOptions } from '../../contracts/queries/store-reader.ts'
-import { copyText, memoizeText } from '../../text/text-cache.ts'
+import { copyText, memoizeOrderedText } from '../../text/text-cache.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 import type { IndexSource } from './key-index.ts'
 import { createLookupFilter } from './lookup-filter.ts'
@@ -17,7 +17,7 @@ export async function* scanWithIndex(
   { lookup, onGroup, isWanted, ignoresKeys }: ScanOptions,
 ): AsyncGenerator<StoredPage> {
   const selection = await index.select(handle, { table, hostnames, lookup })
-  const mayHaveValue = lookup && memoizeText(createLookupFilter(table, lookup)!)
+  const mayHaveValue = lookup && memoizeOrderedText(createLookupFilter(table, lookup)!)
   const toKind = (hostname: string) => typeof selection.get(hostname)
   // Neighboring hosts of the same kind share round trips.
   for (let start = 0, end = 1; start < hostnames.length; end++) {

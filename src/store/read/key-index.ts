@@ -21,6 +21,8 @@ const VERIFY_ATTEMPTS = 3
 const MIN_BACKLOG_CHANGES = 100_000
 /** Background work runs for this long, and then pauses four times as long. */
 const [WORK_SLICE_MS, IDLE_TO_WORK_RATIO] = [100, 4]
+/** Leaves the thread to the lookup that found the index missing. */
+const HURRY_DELAY_MS = 3000
 const MAINTENANCE_INTERVAL_MS = 2000
 /** A table that exceeded the limits of an index is tried again after this time. */
 const RETRY_UNUSABLE_MS = 600_000
@@ -73,6 +75,8 @@ export class KeyIndex implements IndexSource {
   private follower: Promise<LogFollower> | undefined
   private lastRead: Promise<unknown> = Promise.resolve()
   private unprepared: SizedIndexedTable[] = []
+  /** From this performance.now() time, the background work does not pause, because lookups need it. */
+  private hurriedFrom = Infinity
   private previousRowCount = 0
   /** Shared by the builds of one table. The background work drops it when it has nothing to build. */
   private parser: (EntryParser & { readonly table: IndexedTable }) | undefined
@@ -96,6 +100,7 @@ export class KeyIndex implements IndexSource {
       else await this.build(handle, sized)
       if (isNew) allowedRows -= sized.rows
     }
+    if (results.size > 0) this.hurriedFrom = Math.min(this.hurriedFrom, performance.now() + HURRY_DELAY_MS)
     const values = new Map(lookup?.map((value) => [value, hashValue(value)]))
     for (let attempt = 0; attempt < VERIFY_ATTEMPTS; attempt++) {
       const isPending = (hostname: string) => !results.has(hostname) && entries.get(hostname)?.index.isUsable
@@ -122,10 +127,12 @@ export class KeyIndex implements IndexSource {
     const deadline = startedAt + WORK_SLICE_MS
     const isCurrent = await this.catchUp(handle, deadline)
     if (isCurrent && this.unprepared.length === 0) this.unprepared = await this.listUnprepared(handle)
-    while (isCurrent && this.unprepared.length > 0 && performance.now() < deadline)
+    while (isCurrent && this.unprepared.length > 0 && performance.now() < deadline) {
       await this.build(handle, this.unprepared.shift()!)
+      if (this.unprepared.length === 0) this.hurriedFrom = Infinity
+    }
     if (this.unprepared.length === 0) this.parser = undefined
-    const pauseMs = IDLE_TO_WORK_RATIO * (performance.now() - startedAt)
+    const pauseMs = startedAt > this.hurriedFrom ? 0 : IDLE_TO_WORK_RATIO * (performance.now() - startedAt)
     return isCurrent && this.unprepared.length === 0 ? Math.max(pauseMs, MAINTENANCE_INTERVAL_MS) : pauseMs
   }
 

@@ -2,7 +2,7 @@ import type { Row } from '../../tables/core/table.ts'
 import { findTable } from '../../tables/index.ts'
 import { routeTable } from '../../tables/l3/route.ts'
 import { linkTable } from '../../tables/link/link.ts'
-import { copyText, memoizeText } from '../../text/text-cache.ts'
+import { copyText, memoizeOrderedText, memoizeText } from '../../text/text-cache.ts'
 import { parseRow } from './stored-row.ts'
 
 type RowParser = (json: string) => Row | undefined
@@ -25,17 +25,9 @@ export function createRowParsers(): (table: string) => RowParser {
  * of a row and its other fields are parsed separately, each once per distinct text.
  */
 function createRouteParser(): RowParser {
-  const parseHead = memoizeText((text): RouteHead => ({ text: copyText(text), fields: parseRow(`${text}}`) }))
+  const findHead = memoizeOrderedText((text): RouteHead => ({ fields: parseRow(`${text}}`) }))
   const parseTail = memoizeText((text): RouteTail => ({ text: copyText(text), fields: parseRow(`{${text}`) }))
   let tail: RouteTail | undefined
-  let last: RouteHead | undefined
-  // Redis lists the same keys in nearly the same order for each node.
-  const findHead = (text: string) => {
-    const head = text === last?.next?.text ? last.next : parseHead(text)
-    if (last) last.next = head
-    last = head
-    return head
-  }
   return (json) => {
     const split = json.indexOf(',"type":')
     // After `{` alone the comma is a syntax error, which neither half would show.
@@ -59,9 +51,7 @@ interface RouteTail {
 
 /** A VRF and a prefix, with the last row that had them. */
 interface RouteHead {
-  readonly text: string
   readonly fields: Row | undefined
-  next?: RouteHead
   tail?: RouteTail
   row?: Row | undefined
 }
