@@ -4,9 +4,9 @@ import { lldpTable } from '../../tables/link/lldp.ts'
 import type { NetworkState } from './network-state.ts'
 
 interface SeenHost {
-  readonly agent: string
+  agent?: string
   /** The identity of each table's rows. */
-  readonly tables: readonly unknown[]
+  readonly tables: unknown[]
   /** The agents that its LLDP neighbors stand for. */
   peers: readonly (string | undefined)[]
 }
@@ -34,16 +34,21 @@ export class ChangeTracker {
     const isSameNetwork = seen.size === hostnames.length && hostnames.every((name) => seen.has(name))
     if (!isSameNetwork) seen.clear()
     const changes = new Map<string, Set<Table>>()
+    const held = tables.map((table) => snapshot.identifyHeldTable(table))
     for (const hostname of hostnames) {
-      const [before, agent] = [seen.get(hostname), snapshot.identifyAgent(hostname)]
-      const changed = tables.filter(
-        (table, i) =>
-          before?.agent !== agent || before.tables[i] !== snapshot.identifyHeldRows(table, hostname),
-      )
-      if (changed.length === 0) continue
-      changes.set(hostname, new Set(changed))
-      const identities = tables.map((table) => snapshot.identifyHeldRows(table, hostname))
-      seen.set(hostname, { agent, tables: identities, peers: before?.peers ?? [] })
+      const host =
+        seen.get(hostname) ??
+        seen.set(hostname, { tables: held.map(() => undefined), peers: [] }).get(hostname)!
+      const agent = snapshot.identifyAgent(hostname)
+      if (host.agent !== agent) changes.set(hostname, new Set(tables))
+      host.agent = agent
+      for (let i = 0; i < held.length; i++) {
+        // Most tables are empty on all hosts.
+        const rows = held[i]!.size > 0 ? held[i]!.get(hostname) : undefined
+        if (rows === host.tables[i]) continue
+        host.tables[i] = rows
+        changes.set(hostname, (changes.get(hostname) ?? new Set<Table>()).add(tables[i]!))
+      }
     }
     if (changes.values().some((changed) => changed.has(lldpTable) || changed.has(linkTable)))
       this.addCablingChanges(snapshot, changes)

@@ -30,7 +30,7 @@ import { PatchedRows } from './patched-rows.ts'
 import { type AgentPort, PeerResolver } from './peer-resolver.ts'
 import { completePolledLinks } from './polled-links.ts'
 import { addPolledTables } from './polled-tables.ts'
-import { indexRows } from './row-index.ts'
+import { findIndexedRows, indexRows, MAX_UNINDEXED_ROWS, type RowIndex } from './row-index.ts'
 import { listUnreadableTables, type UnreadableTable } from './unreadable-tables.ts'
 
 type ReadListener = (table: Table, hostname: string) => void
@@ -70,6 +70,7 @@ interface DerivedData {
   readonly tables: Map<Table, Map<string, CachedTable>>
   hosts?: HostResolver
   polled?: readonly string[]
+  doubtful?: readonly string[]
 }
 
 /** A row before and after a change. It lacks one of them if it was added or deleted. */
@@ -83,13 +84,13 @@ interface RowChange {
 /** One table of one host, with lazy indexes by field and then value. */
 interface CachedTable {
   readonly rows: readonly StoredRow[] | undefined
-  readonly indexes: Map<string, ReadonlyMap<FieldValue | undefined, readonly StoredRow[]>>
+  indexes: Map<string, RowIndex<FieldValue | undefined>> | undefined
 }
 
 /** Keyed by the held rows, so that the snapshots of one model share the indexes of unchanged tables. */
 const cachedTables = new WeakMap<object, CachedTable>()
 const agentTexts = new WeakMap<AgentRecord, string>()
-const UNKNOWN_TABLE: CachedTable = { rows: undefined, indexes: new Map() }
+const UNKNOWN_TABLE: CachedTable = { rows: undefined, indexes: undefined }
 const NO_HISTORY: AgentLiveness = { status: 'Waiting', reason: 'no history for that time' }
 const CHANGES_LOST: AgentLiveness = { status: 'Waiting', reason: 'its changes of that time were lost' }
 /**
@@ -98,6 +99,7 @@ const CHANGES_LOST: AgentLiveness = { status: 'Waiting', reason: 'its changes of
  */
 const USABLE_IN_PART: readonly string[] = ['link', 'bgp', 'ospf', 'sensors', 'neighbor', 'mac']
 
+const NO_HOSTS: ReadonlyMap<string, HostTable> = new Map()
 const NO_BASELINE: BaselineRows = new Map()
 
 /**
@@ -340,6 +342,25 @@ export class NetworkState {
     return this.data.tables.get(name)?.get(hostname) ?? NO_PAGES
   }
 
+  /** Returns the result of `identifyHeldRows` for each host that has rows. The model may change it later. */
+  identifyHeldTable({ name }: Table): ReadonlyMap<string, HostTable> {
+    return this.data.tables.get(name) ?? NO_HOSTS
+  }
+
+  /** Returns a test for the hosts whose rows in these tables are certainly current and complete. */
+  createCompletenessTest(tables: readonly Table[]): (hostname: string) => boolean {
+    const { agents, derived } = this.data
+    derived.doubtful ??= this.hostnames.filter((hostname) => {
+      const { unreadable, leftOut, notProvided } = agents.get(hostname)!.info
+      return unreadable || leftOut || notProvided || !this.isFresh(hostname)
+    })
+    const doubtful = new Set(derived.doubtful)
+    for (const table of tables)
+      for (const [hostname, pages] of this.identifyHeldTable(table))
+        if (pages === 'oversized') doubtful.add(hostname)
+    return (hostname) => agents.has(hostname) && !doubtful.has(hostname)
+  }
+
   /** Returns a text that changes with whatever a test can read about an agent, apart from times. */
   identifyAgent(hostname: string): string {
     const agent = this.data.agents.get(hostname)!
@@ -364,19 +385,21 @@ export class NetworkState {
     const known = tables.get(table)?.get(hostname)
     if (known) return known
     const pages = this.findCurrentPages(table, hostname)
-    const toRows = (held: readonly HeldRows[]) =>
-      table === linkTable && this.isPolled(hostname)
-        ? completePolledLinks(toStoredRows(held))
-        : table === addressTable && this.isPolled(hostname)
-          ? toStoredRows(held).filter((stored) => !isInternalAddress(stored))
-          : toStoredRows(held)
     const cached = pages
-      ? (cachedTables.get(pages) ?? { rows: toRows(pages), indexes: new Map() })
+      ? (cachedTables.get(pages) ?? this.unpackTable(table, hostname, pages))
       : UNKNOWN_TABLE
     if (table.isLarge) return cached
     if (pages) cachedTables.set(pages, cached)
     tables.set(table, (tables.get(table) ?? new Map()).set(hostname, cached))
     return cached
+  }
+
+  private unpackTable(table: Table, hostname: string, pages: readonly HeldRows[]): CachedTable {
+    let rows = toStoredRows(pages)
+    if (table === linkTable && this.isPolled(hostname)) rows = completePolledLinks(rows)
+    if (table === addressTable && this.isPolled(hostname))
+      rows = rows.filter((one) => !isInternalAddress(one))
+    return { rows, indexes: undefined }
   }
 
   /** Returns the rows of all hosts for which they are known. */
@@ -398,13 +421,16 @@ export class NetworkState {
   /** Returns the rows in which a field has a value. Indexed, and so meant for small tables. */
   findRows(table: Table, hostname: string, field: string, value?: FieldValue): readonly StoredRow[] {
     this.data.onRows?.(table, hostname, field, value)
-    const { rows = [], indexes } = this.readTable(table, hostname)
-    let index = indexes.get(field)
+    const cached = this.readTable(table, hostname)
+    const { rows = [] } = cached
+    if (rows.length <= MAX_UNINDEXED_ROWS) return rows.filter(({ row }) => row[field] === value)
+    cached.indexes ??= new Map()
+    let index = cached.indexes.get(field)
     if (!index) {
       index = indexRows(rows, (row) => row[field])
-      indexes.set(field, index)
+      cached.indexes.set(field, index)
     }
-    return index.get(value) ?? []
+    return findIndexedRows(index, value)
   }
 
   findLink(hostname: string, name?: FieldValue): Row | undefined {

@@ -1,24 +1,34 @@
 import type { Row, StoredRow } from '../../tables/core/table.ts'
 
+/** Most groups have one row, which is stored without a list. */
+export type RowIndex<K> = ReadonlyMap<K, StoredRow | readonly StoredRow[]>
+
+/** Searching this many rows is as fast as an index, which takes as much memory as they do. */
+export const MAX_UNINDEXED_ROWS = 8
+const NO_ROWS: readonly StoredRow[] = []
+
 /**
  * Returns a lookup by a computed key, which indexes each array of rows on first use. A host can report
  * 100,000 rows per table, so a search per row would be too slow.
  */
 export function createRowIndex<K>(toKey: (row: Row) => K) {
-  const indexes = new WeakMap<readonly StoredRow[], ReadonlyMap<K, readonly StoredRow[]>>()
-  return (rows: readonly StoredRow[] | undefined, key: K): readonly StoredRow[] => {
-    if (!rows?.length) return []
+  const indexes = new WeakMap<readonly StoredRow[], RowIndex<K>>()
+  return (rows: readonly StoredRow[] = NO_ROWS, key: K): readonly StoredRow[] => {
+    if (rows.length <= MAX_UNINDEXED_ROWS) return rows.filter(({ row }) => toKey(row) === key)
     if (!indexes.has(rows)) indexes.set(rows, indexRows(rows, toKey))
-    return indexes.get(rows)!.get(key) ?? []
+    return findIndexedRows(indexes.get(rows)!, key)
   }
 }
 
 /** Groups rows by a key. The groups are copied, because one that has grown has room for 16 more rows. */
-export function indexRows<K>(
-  rows: readonly StoredRow[],
-  toKey: (row: Row) => K,
-): ReadonlyMap<K, readonly StoredRow[]> {
-  const index = Map.groupBy(rows, ({ row }) => toKey(row))
-  for (const [key, group] of index) index.set(key, group.slice())
+export function indexRows<K>(rows: readonly StoredRow[], toKey: (row: Row) => K): RowIndex<K> {
+  const index: Map<K, StoredRow | StoredRow[]> = Map.groupBy(rows, ({ row }) => toKey(row))
+  for (const [key, group] of index as Map<K, StoredRow[]>)
+    index.set(key, group.length === 1 ? group[0]! : group.slice())
   return index
+}
+
+export function findIndexedRows<K>(index: RowIndex<K>, key: K): readonly StoredRow[] {
+  const found = index.get(key) ?? NO_ROWS
+  return Array.isArray(found) ? found : [found as StoredRow]
 }

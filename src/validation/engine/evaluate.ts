@@ -115,9 +115,9 @@ export function* evaluateTests(
   const undecided: CheckFinding[] = []
   const skippedHosts = new Set<string>()
   const selected = check.tests.filter((_, number) => isSelected(number))
-  for (const hostname of hostnames)
-    if (selected.length > 0 && selected.every(({ needs }) => !snapshot.provides(needs, hostname)))
-      skippedHosts.add(hostname)
+  const lacksAll = (hostname: string) => selected.every(({ needs }) => !snapshot.provides(needs, hostname))
+  if (selected.length > 0 && snapshot.polledHostnames.length > 0)
+    for (const hostname of hostnames.filter(lacksAll)) skippedHosts.add(hostname)
   let lacksInput = false
   const evaluateTest = (test: CheckTest, number: number, snapshot: NetworkState): TestResult => {
     const counts = { judged: 0, failed: 0, unknown: 0 }
@@ -129,7 +129,15 @@ export function* evaluateTests(
       ...(test.reads ?? []),
       ...(test.selectRows && check.listLimits ? LARGE_TABLES : []),
     ]
+    const isComplete = snapshot.createCompletenessTest(inputs)
+    for (const table of test.needs) snapshot.noteRead(table, '')
     for (const hostname of hostnames) {
+      // Each change runs dozens of tests over all hosts, nearly all of which end here.
+      const known = isComplete(hostname) ? evaluateHost(hostname) : undefined
+      if (known && isPlainPass(known)) {
+        counts.judged += known.checked
+        continue
+      }
       if (!snapshot.provides(test.needs, hostname)) {
         lacksInput = true
         continue
@@ -141,7 +149,7 @@ export function* evaluateTests(
         oversized && snapshot.isFresh(hostname) ? snapshot.explainUnknown([oversized], hostname) : undefined
       const outcome =
         reason === undefined
-          ? evaluateHost(hostname)
+          ? (known ?? evaluateHost(hostname))
           : toUnknownOutcome(limit ?? reason, limit ? 'limit' : undefined)
       lacksInput ||= outcome.notApplicable !== undefined
       for (const about of outcome.undecided ?? [])
@@ -214,9 +222,19 @@ function createCachingEvaluator(
   let evaluateHost: ((hostname: string) => HostTestOutcome) | undefined
   return snapshot.keep(ResultCache).createReader(test, snapshot, (hostname) => {
     evaluateHost ??= test.createEvaluator(snapshot)
-    return evaluateHost(hostname)
+    const outcome = evaluateHost(hostname)
+    return (isPlainPass(outcome) && SHARED_PASSES[outcome.checked]) || outcome
   })
 }
+
+const isPlainPass = ({ findings, notApplicable, undecided }: HostTestOutcome): boolean =>
+  findings.length === 0 && notApplicable === undefined && undecided === undefined
+
+/** The cache has an outcome for each test and host, and most are one of these. */
+const SHARED_PASSES = Array.from(
+  { length: 256 },
+  (_, checked): HostTestOutcome => ({ checked, findings: [] }),
+)
 
 export const isAdvisory = (finding: TestFinding): boolean => finding.isAdvisory === true
 

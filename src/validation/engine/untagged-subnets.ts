@@ -6,15 +6,21 @@ import { createRowIndex } from '../../network/state/row-index.ts'
 import type { FieldValue, Row } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { linkTable } from '../../tables/link/link.ts'
-import { type IpPrefix, isLinkLocal, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
+import {
+  containsSubnet,
+  type IpPrefix,
+  isLinkLocal,
+  parsePrefix,
+  toNetworkAddress,
+} from '../../text/net/ip.ts'
 
 const getFirstVlan = ({ vlans }: Row) => (Array.isArray(vlans) ? vlans[0] : undefined)
 
 const findByVlan = createRowIndex((row) => row.type === 'vlan' && getFirstVlan(row))
 
-/** A longer list is cached, since all ports of a VLAN share it, and is abridged in a reason. */
+/** A longer list is abridged in a reason. It is cached, as is that of a VLAN, which all its ports share. */
 const SHORT_LIST_LENGTH = 16
-const getLongLists = memoizeByHost([linkTable, addressTable], () => new Map<string, readonly string[]>())
+const getLists = memoizeByHost([linkTable, addressTable], () => new Map<string, readonly string[]>())
 
 /**
  * Returns the subnets of a port's untagged traffic: its own or, for a bridge port, those of the SVI of its
@@ -29,8 +35,8 @@ export function listUntaggedSubnets(
   const master = snapshot.findLink(hostname, port.master)
   const isBridged = master?.type === 'bridge'
   const key = `${version} ${isBridged ? `${master.interface} ${port.pvid}` : port.interface}`
-  const longLists = getLongLists(snapshot, hostname)
-  if (longLists.has(key)) return longLists.get(key)!
+  const lists = getLists(snapshot, hostname)
+  if (lists.has(key)) return lists.get(key)!
   const l3Interfaces = new Set<FieldValue | undefined>()
   if (!isBridged)
     l3Interfaces
@@ -47,10 +53,10 @@ export function listUntaggedSubnets(
   const subnets = addresses
     .map(({ row }) => String(row.address))
     .filter((text) => {
-      const prefix = parsePrefix(text)
-      return prefix?.version === version && !isHostPrefix(prefix) && !isLinkLocal(text)
+      const prefix = text.includes(':') === (version === 6) && !isLinkLocal(text) && parsePrefix(text)
+      return prefix && !isHostPrefix(prefix)
     })
-  if (l3Interfaces.size + addresses.length > SHORT_LIST_LENGTH) longLists.set(key, subnets)
+  if (isBridged || l3Interfaces.size + addresses.length > SHORT_LIST_LENGTH) lists.set(key, subnets)
   return subnets
 }
 
@@ -98,6 +104,12 @@ const indexes = new WeakMap<readonly string[], SubnetIndex>()
 export function compareSubnets(a: readonly string[], b: readonly string[]): SubnetRelation | undefined {
   const [shorter, longer] = a.length < b.length ? [a, b] : [b, a]
   if (shorter.length === 0) return undefined
+  // The usual case needs no index.
+  if (longer.length === 1) {
+    const [one, other] = [parsePrefix(a[0]!)!, parsePrefix(b[0]!)!]
+    if (!containsSubnet(one, other) && !containsSubnet(other, one)) return 'disjoint'
+    return one.length === other.length ? 'equal' : 'overlapping'
+  }
   if (!indexes.has(longer)) indexes.set(longer, new SubnetIndex(longer))
   return indexes.get(longer)!.compare(shorter)
 }

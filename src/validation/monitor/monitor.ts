@@ -113,6 +113,8 @@ export class CheckMonitor {
   private removalCount = 0
   /** A slow test gets a poll of its own, so that the results of the others do not wait for it. */
   private isSlowTurn = false
+  /** The learner, too, lets the results go out first, but only once. */
+  private isLearningTurn = false
 
   constructor(checks: readonly CheckDefinition[], live: LiveModel, clock = THREAD_CLOCK) {
     this.checks = checks
@@ -161,7 +163,10 @@ export class CheckMonitor {
     const wiring = isRewired ? this.wiring.describe(await getSnapshot(), now) : undefined
     const loadReachability = async () =>
       selectReachabilityRows(await getSnapshot(), model.createSelector(sources.store))
-    const isLearning = !hasQuick && this.baseline.isDue(now, this.context!.agents.length)
+    const wantsLearning = !hasQuick && this.baseline.isDue(now, this.context!.agents.length)
+    const mayDelayReports = reports.length > 0 && this.context!.agents.length > MAX_UNDEFERRED_AGENTS
+    const isLearning = wantsLearning && (!mayDelayReports || this.isLearningTurn)
+    this.isLearningTurn = wantsLearning && !isLearning
     const baselineEdit = isLearning ? this.baseline.learn(await loadReachability(), now) : undefined
     this.nextSequence = sequence + 1
     const results = [...this.results.values()].filter((result) => result !== undefined)
@@ -174,7 +179,7 @@ export class CheckMonitor {
       ...(baselineEdit && { baselineEdit }),
       ...(wiring && { wiring }),
       ...(coverage && { coverage }),
-      hasMore,
+      hasMore: hasMore || this.isLearningTurn,
     }
   }
 

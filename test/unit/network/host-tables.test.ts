@@ -2,8 +2,10 @@ import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { loadHostTables, toStoredRows } from '../../../src/network/state/host-tables.ts'
 import { RowPacker } from '../../../src/network/state/packed-rows.ts'
+import { createRowIndex } from '../../../src/network/state/row-index.ts'
 import { routeTable } from '../../../src/tables/l3/route.ts'
 import { linkTable } from '../../../src/tables/link/link.ts'
+import { listSides } from '../../support/limits.ts'
 import { FakeReader, stored } from '../../support/query/fake-reader.ts'
 
 const text = fc.constantFrom('a', 'b', '1', '["a"]', 'null')
@@ -50,4 +52,22 @@ it('drops only the largest table on overflow, even if it was read first', async 
   const loaded = await loadHostTables(reader, [linkTable, routeTable], ['rogue', 'leaf01'], {}, limits)
   expect(Object.fromEntries(loaded.get('link')!)).toEqual({ rogue: 'oversized', leaf01: [expect.anything()] })
   expect(loaded.get('route')!.get('rogue')).toHaveLength(1)
+})
+
+it.for(listSides('MAX_DICTIONARY_VALUES'))('finds the routes of each host among %i prefixes', (count) => {
+  const packer = new RowPacker()
+  const routes = Array.from({ length: count }, (_, i) => stored('leaf01', { prefix: String(i) }))
+  const pages = [routes.slice(0, -20), routes.slice(-20)].map((rows) =>
+    packer.pack(routeTable, 'leaf01', rows),
+  )
+  const find = (prefix: number) => pages.map((page) => page.findRows('prefix', String(prefix)))
+  expect(find(0)).toEqual([[routes[0]], []])
+  expect(find(count - 1)).toEqual([[], [routes.at(-1)]])
+  expect(pages[1]!.toRows()).toEqual(routes.slice(-20))
+})
+
+it.for(listSides('MAX_UNINDEXED_ROWS'))('finds none, one or several of %i rows', (count) => {
+  const rows = Array.from({ length: count }, (_, i) => stored('leaf01', { vlan: Math.min(i, 1) }))
+  const find = createRowIndex(({ vlan }) => vlan)
+  expect([0, 1, 2].map((vlan) => find(rows, vlan))).toEqual([[rows[0]], rows.slice(1), []])
 })

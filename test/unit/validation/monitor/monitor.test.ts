@@ -10,6 +10,7 @@ import { LocalHistory } from '../../../../src/query/core/time-range.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import type { ExpectedCable } from '../../../../src/text/net/expected-cable.ts'
 import { toUnknownOutcome } from '../../../../src/validation/engine/row-tests.ts'
+import { BaselineWatcher } from '../../../../src/validation/monitor/baseline-watcher.ts'
 import { CLASS_BY_TEST, KINDS_BY_CHECK } from '../../../../src/validation/monitor/classification.ts'
 import { LiveModel } from '../../../../src/validation/monitor/live-model.ts'
 import { CheckMonitor } from '../../../../src/validation/monitor/monitor.ts'
@@ -305,6 +306,17 @@ test.for(listSides('MAX_UNDEFERRED_AGENTS'))(
     expect(ran).toContain('redundancy\tLost Redundancy')
   },
 )
+
+test('in a large network, the results of the tests go out before the baseline is learned', async () => {
+  const network = new FakeNetwork()
+  for (let n = 0; n < listSides('MAX_UNDEFERRED_AGENTS')[1]; n++) network.node(`node${n}`)
+  const rig = new Rig(network)
+  using learn = vi.spyOn(BaselineWatcher.prototype, 'learn')
+  using update = vi.spyOn(rig.conditions, 'update')
+  await rig.run()
+  expect(update.mock.calls[0]![0].reports.map(({ id }) => id)).toContain('reachability\tForwarding Paths')
+  expect(learn.mock.invocationCallOrder[0]).toBeGreaterThan(update.mock.invocationCallOrder[0]!)
+})
 
 test('a port that cannot be verified is counted, and its check passes as in netq check', async () => {
   const network = createFabric().node('server')
