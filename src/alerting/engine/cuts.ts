@@ -133,15 +133,19 @@ export class CutFinder {
    * Returns a function that finds the failed edges, if every path that a node last used crosses one. A node
    * at which no loss begins is further upstream, and may have used any of the gap's hops.
    */
-  followLastPaths({ edges = [] }: RouteGap): (node: string) => Cut | undefined {
+  followLastPaths(gap: RouteGap): (node: string) => Cut | undefined {
+    const { edges = [] } = gap
     const hops = Map.groupBy(edges, ([from]) => from)
     const follow = (starts: Iterable<string>) => {
       const failed: FailedEdge[] = []
       for (const start of starts) {
         const reached = new Set([start])
         for (const node of reached) {
-          if (!hops.has(node)) return undefined
-          for (const [, next] of hops.get(node)!) {
+          // A node that has lost its own edge to the origin may still show its routes, until its next poll.
+          const beyond = hops.has(node) ? [] : this.findToOrigins(node, gap)?.edges
+          if (!beyond) return undefined
+          failed.push(...beyond)
+          for (const [, next] of hops.get(node) ?? []) {
             // A session across a bridge is an edge between the routers.
             const edge = this.findEdge(node, next) ?? this.findEdge(start, next)
             if (edge) failed.push(edge)

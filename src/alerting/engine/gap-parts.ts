@@ -44,7 +44,7 @@ export function splitGap(
     if (!isCutByCables && cuts.edges.some(({ id }) => id === cutBy)) return cutBy
     const cut = followLastPaths(node)
     if (!cut || !isExplainedBy(node, cut)) return undefined
-    // The cables leave a detour, which another fault may have broken. A silence must not hide that from users.
+    // The cables leave a detour, which another fault may have broken. A silence must not hide that.
     const mayBeQuiet = () =>
       cuts.graph.isIncidental({ ...loss, from: [node, ...otherSources] }) ||
       [[node], gap.origins].some((nodes) => nodes.length > 0 && nodes.every(context.isNodeSilenced))

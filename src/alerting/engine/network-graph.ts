@@ -57,7 +57,7 @@ export class NetworkGraph {
     ]
   }
 
-  /** Returns 0 for the same node, 1 for a node that it is attached to, 2 for a neighbor of those, or else 3. */
+  /** Returns 0 for the same node, 1 for one that it is attached to, 2 for a neighbor of those, or else 3. */
   rankDistance(hostname: string, other: string): number {
     const attachments = this.listAttachments(hostname)
     if (attachments.includes(other)) return other === hostname ? 0 : 1

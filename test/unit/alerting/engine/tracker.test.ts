@@ -436,6 +436,7 @@ describe('a loss that names the edges that it last used', () => {
     ['one of its two paths', cut('r1', 'r2'), gap(['r1'], 'r1 r2', 'r1 r5'), TWO_PAGES],
     ['the far side of a bridge', cut('r5', 'r4'), gap(['r1', 'r6'], 'r1 r5', 'r5 r4'), ONE_PAGE],
     ['the near side of a bridge', cut('r1', 'r5'), gap(['r1', 'r6'], 'r1 r5', 'r5 r4'), ONE_PAGE],
+    ['a path whose next node still shows its route', cut('r2', 'r3'), gap(['r1'], 'r1 r2'), ONE_PAGE],
     ['a path that netqd has not seen', cut('r1', 'r2'), gap(['r1']), TWO_PAGES],
     ['the only cable, which takes no memory', cut('r6', 'r1'), gap(['r6']), ONE_PAGE],
   ])('and a failed link on %s', async (_, fault, loss, outline) => {
