@@ -167,6 +167,32 @@ describe('overlapping faults', () => {
   })
 })
 
+describe('a loss although the cables leave a detour', () => {
+  test.each([
+    ['an older cut', 'cut leaf02 spine01', 'cut leaf01 spine02', 'leaf01 swp52 to spine02 swp1 is down'],
+    ['routing policy', 'ignore leaf01 spine01', 'cut leaf01 spine02', 'leaf01 swp52 to spine02 swp1 is down'],
+    [
+      'routing policy',
+      'drain spine01',
+      'session leaf01 spine02',
+      'leaf01 swp52: BGP session to spine02 is shut down',
+    ],
+  ])('after %s (%s) belongs to `%s`, also through a failover', async (_, first, second, summary) => {
+    const scenario = await (await Scenario.start()).keep(100, first)
+    expect((await scenario.keep(10, first, second)).pages.slice(1)).toEqual([`CRITICAL ${summary}`])
+    expect((await scenario.failOver().run(200)).pages).toHaveLength(2)
+  })
+
+  test('pages if the link is silenced', async () => {
+    const scenario = await (await Scenario.start()).keep(100, 'ignore leaf01 spine01')
+    scenario.silenced.add('spine02')
+    await scenario.keep(10, 'ignore leaf01 spine01', 'cut leaf01 spine02')
+    expect(scenario.pages.slice(1)).toEqual([
+      expect.stringMatching(/^CRITICAL the route .* missing on leaf01/),
+    ])
+  })
+})
+
 describe('a fault that gets worse', () => {
   const PARTLY = ['filter leaf01 leaf03', 'filter leaf02 leaf03']
   const PORTS = ['shut spine01 leaf01', 'shut spine01 leaf02']
