@@ -7,7 +7,7 @@ const [POINTER_BYTES, HEADER_BYTES, ROW_BYTES] = [8, 32, 120]
 /** These limits bound the pool to about 30 MB. */
 const MAX_POOLED_VALUES = 100_000
 const MAX_POOLED_CHARS = 100
-const MAX_DICTIONARY_VALUES = 2 ** 16
+const MAX_DICTIONARY_VALUES = 65_536
 const DICTIONARY_ENTRY_BYTES = 48
 /** Short lists gain little from pooling. Huge ones are not lists of VTEPs, and would flush the pool. */
 const isWorthPooling = ({ length }: readonly string[]) => length >= 8 && length <= 5000
