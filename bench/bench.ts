@@ -30,6 +30,7 @@ import { scale } from './scale.ts'
 import { shapes } from './shapes.ts'
 import { sites } from './sites.ts'
 import { runFakeSwitch, snmp } from './snmp.ts'
+import { stanford } from './stanford.ts'
 import { runThresholdSource, thresholds } from './thresholds.ts'
 import { tls } from './tls.ts'
 import { topology } from './topology.ts'
@@ -64,6 +65,7 @@ const benches: Record<string, Bench> = {
   alerts,
   shapes,
   impact,
+  stanford,
   thresholds,
   topology,
   'large-analysis': largeAnalysis,
@@ -133,7 +135,7 @@ function parseOptions(args: readonly string[]): BenchOptions | undefined {
     }
     const option = /^--(minutes|agents)$/.exec(args[i]!)?.[1] as 'minutes' | 'agents' | undefined
     const number = Number(option ? args[++i] : args[i])
-    if (Number.isNaN(number) && !option && /^[a-z]/.test(args[i]!)) options.parts.push(args[i]!)
+    if (Number.isNaN(number) && !option && /^[\w./]/.test(args[i]!)) options.parts.push(args[i]!)
     else if (!(number > 0)) return undefined
     else options[option ?? 'trials'] = number
   }
