@@ -99,24 +99,18 @@ export class RowPacker {
     const indexByValue = new Map<Cell, number>()
     const values: Cell[] = []
     const lists = new Map<string, readonly string[]>()
+    let previous: Cell
     for (let i = 0, index = -1; i < rows.length; i++) {
       const cell = getCell(rows[i]!)
-      const previous = index < 0 ? undefined : values[index]
-      if (index >= 0 && cell === previous) {
-        indexes[i] = index
-        continue
-      }
-      // Comparing is cheaper than pooling, and most routes of a leaf have the same next hops.
-      const value = !Array.isArray(cell)
-        ? cell
-        : isSameList(cell, previous)
-          ? previous
-          : this.shareList(cell, lists)
-      if (index < 0 || value !== values[index]) index = indexByValue.get(value) ?? -1
+      if (index < 0 || cell !== previous) index = indexByValue.get(cell) ?? -1
       if (index < 0) {
-        index = values.push(typeof value === 'string' ? this.shareString(value) : value) - 1
-        indexByValue.set(value, index)
+        // Equal lists are one value, even if they are not one object.
+        const value = Array.isArray(cell) ? this.shareList(cell, lists) : cell
+        index = value === cell ? -1 : (indexByValue.get(value) ?? -1)
+        if (index < 0) index = values.push(typeof value === 'string' ? this.shareString(value) : value) - 1
+        indexByValue.set(value, index).set(cell, index)
       }
+      previous = cell
       indexes[i] = index
     }
     const isImplied = values.length === 1 || values.length === rows.length

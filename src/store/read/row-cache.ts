@@ -25,8 +25,16 @@ export function createRowParsers(): (table: string) => RowParser {
  * of a row and its other fields are parsed separately, each once per distinct text.
  */
 function createRouteParser(): RowParser {
-  const findHead = memoizeOrderedText((text): RouteHead => ({ fields: parseRow(`${text}}`) }))
-  const parseTail = memoizeText((text): RouteTail => ({ text: copyText(text), fields: parseRow(`{${text}`) }))
+  const findHead = memoizeOrderedText((text): RouteHead => {
+    const fields = parseRow(`${text}}`)
+    return { fields: fields && Object.keys(fields).join() === 'vrf,prefix' ? fields : undefined }
+  })
+  const parseTail = memoizeText((text): RouteTail => {
+    const fields = parseRow(`{${text}`)
+    const isTail = fields && !('vrf' in fields || 'prefix' in fields)
+    // Copying one object is several times as fast as merging two.
+    return { text: copyText(text), template: isTail ? parseRow(`{"vrf":"","prefix":"",${text}`) : undefined }
+  })
   let tail: RouteTail | undefined
   return (json) => {
     const split = json.indexOf(',"type":')
@@ -39,14 +47,17 @@ function createRouteParser(): RowParser {
     if (text === head.tail?.text) return head.row
     if (text !== tail?.text) tail = parseTail(text)
     head.tail = tail
-    head.row = tail.fields ? { ...head.fields, ...tail.fields } : parseRow(json)
+    head.row = tail.template
+      ? { ...tail.template, vrf: head.fields.vrf!, prefix: head.fields.prefix! }
+      : parseRow(json)
     return head.row
   }
 }
 
 interface RouteTail {
   readonly text: string
-  readonly fields: Row | undefined
+  /** A row with these fields, and a blank VRF and prefix. */
+  readonly template: Row | undefined
 }
 
 /** A VRF and a prefix, with the last row that had them. */
