@@ -38,6 +38,8 @@ type ReadListener = (table: Table, hostname: string) => void
 /** Receives what a result depends on. */
 interface ReadObserver {
   readonly onRead: ReadListener
+  /** If true, a read of all hosts is reported once, without a hostname. */
+  readonly ignoresHosts?: boolean
   /** Called for the time, and for what changes with it, such as the age of a heartbeat. */
   onClock(): void
 }
@@ -51,6 +53,8 @@ interface SnapshotData {
   readonly matches: RowLoadOptions['matches']
   /** Called for every table and host that is read. */
   readonly onRead?: ReadListener
+  /** See `ReadObserver`. */
+  readonly ignoresHosts?: boolean
   /** Called when rows are handed out: those in which a field has a value, or else all. */
   readonly onRows?: (table: Table, hostname: string, field?: string, value?: FieldValue) => void
   /** What outlives the snapshot: see `keep`. */
@@ -214,8 +218,10 @@ export class NetworkState {
   }
 
   /** Returns a copy with data that does not come from tables, or with a read listener. */
-  with(extra: Pick<SnapshotData, 'servers' | 'loaded' | 'onRead' | 'onRows' | 'baseline'>): NetworkState {
-    return new NetworkState({ ...this.data, ...extra })
+  with(
+    extra: Pick<SnapshotData, 'servers' | 'loaded' | 'onRead' | 'ignoresHosts' | 'onRows' | 'baseline'>,
+  ): NetworkState {
+    return new NetworkState({ ...this.data, ...(extra.onRead && { ignoresHosts: false }), ...extra })
   }
 
   /**
@@ -241,7 +247,7 @@ export class NetworkState {
 
   /** A copy whose reads are not reported. */
   get unobserved(): NetworkState {
-    this.quietCopy ??= this.with({ onRead: () => {}, onRows: () => {} })
+    this.quietCopy ??= this.with({ onRead: () => {}, ignoresHosts: true, onRows: () => {} })
     return this.quietCopy
   }
 
@@ -253,7 +259,9 @@ export class NetworkState {
 
   /** Reports a read of these tables of all hosts. */
   noteReads(tables: readonly Table[]): void {
-    for (const table of tables) for (const hostname of this.hostnames) this.noteRead(table, hostname)
+    const needsHosts = [this.data, this.observer].some((one) => one?.onRead && !one.ignoresHosts)
+    for (const table of tables)
+      for (const hostname of needsHosts ? this.hostnames : ['']) this.noteRead(table, hostname)
   }
 
   /** Returns a key that the snapshots with the same agents, time and small or all tables share. */
@@ -575,6 +583,7 @@ export function indexOtherNames(agents: SnapshotData['agents']): ReadonlyMap<str
 }
 
 const combineObservers = (outer: ReadObserver, inner: ReadObserver): ReadObserver => ({
+  ignoresHosts: outer.ignoresHosts === true && inner.ignoresHosts === true,
   onRead(table, hostname) {
     outer.onRead(table, hostname)
     inner.onRead(table, hostname)

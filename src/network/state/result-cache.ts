@@ -68,6 +68,7 @@ export class ResultCache {
       const others = new Set<number>()
       isVolatile &&= !isLocal
       const observer = {
+        ignoresHosts: !isLocal,
         onRead: (table: Table, host: string) => {
           cached.tables.add(table)
           if (isLocal && host !== hostname) others.add(toNumber(host))

@@ -226,8 +226,16 @@ function createDuplicateTest(
         getRole(a) === 'hidden' ||
         getRole(b) === 'hidden' ||
         (getRole(a) === 'service' && getRole(b) === 'service')
+      const contested = new Set<string>()
+      // Comparing each owner of an anycast gateway with the others would be quadratic.
+      for (const [key, all] of owners) {
+        const { anycastKey = TUNNEL } = all[0]!
+        const isGateway = anycastKey !== TUNNEL && all.every((owner) => owner.anycastKey === anycastKey)
+        if (all.length > 1 && !isGateway) contested.add(key)
+      }
       const findProblem = (self: Owner) => {
         const { hostname, row, key, anycastKey } = self
+        if (!contested.has(key)) return undefined
         const isAnycast = (owner: Owner) =>
           anycastKey !== undefined &&
           owner.anycastKey === anycastKey &&

@@ -1,5 +1,6 @@
 import { checkSpecs } from '../../contracts/queries/check-specs.ts'
 import { dynamicBgpAdjacencies } from '../../network/expectations/routing-ports.ts'
+import { indexByHost } from '../../network/state/host-index.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { createRowIndex } from '../../network/state/row-index.ts'
 import type { Row, StoredRow, Table } from '../../tables/core/table.ts'
@@ -44,16 +45,21 @@ const findAddresses = createRowIndex(({ vrf, address }) => `${vrf} ${String(addr
 const LOCAL_FIELDS = ['routerId', 'localAddress']
 const REMOTE_FIELDS = ['peerRouterId', 'peerAddress']
 
+function toEndsKey(row: Row, fields: readonly string[]): string | undefined {
+  const names = fields.map((field) => row[field])
+  return names.every((name) => typeof name === 'string') ? names.join(' ') : undefined
+}
+
+const indexSessionEnds = indexByHost(
+  (snapshot, hostname) => snapshot.rows(bgpDetailsTable, hostname) ?? [],
+  ({ row }) => [toEndsKey(row, [...LOCAL_FIELDS, ...REMOTE_FIELDS]) ?? []].flat(),
+)
+
 /** Returns a lookup from a session to the row that its peer reports for it. */
 function indexRemoteEnds(snapshot: NetworkState): (row: Row) => StoredRow | undefined {
-  const toKey = (row: Row, fields: readonly string[]) => {
-    const names = fields.map((field) => row[field])
-    return names.every((name) => typeof name === 'string') ? names.join(' ') : undefined
-  }
-  const fields = [...LOCAL_FIELDS, ...REMOTE_FIELDS]
-  const byEndpoints = new Map(snapshot.allRows(bgpDetailsTable).map((end) => [toKey(end.row, fields), end]))
-  byEndpoints.delete(undefined)
-  return (row) => byEndpoints.get(toKey(row, [...REMOTE_FIELDS, ...LOCAL_FIELDS]))
+  snapshot.noteReads([bgpDetailsTable])
+  const [byEnds, fields] = [indexSessionEnds(snapshot), [...REMOTE_FIELDS, ...LOCAL_FIELDS]]
+  return (row) => byEnds.get(toEndsKey(row, fields) ?? '')?.at(-1)
 }
 
 /** Explains why the remote end is unknown although the peer has an agent. */

@@ -141,6 +141,7 @@ export class CheckMonitor {
       const [reads, costBefore] = [new Set<string>(), clock.cost()]
       snapshot = (await this.loadSnapshot(model, sources.store, at)).with({
         onRead: ({ name }) => reads.add(name),
+        ignoresHosts: true,
       })
       this.peers = new FindingLocator(snapshot)
       if (this.outcomes.size > 0) this.schedule.recordSharedCost(clock.cost() - costBefore)
@@ -335,6 +336,7 @@ export class CheckMonitor {
     let readsClock = test.usesHistory === true
     const observer = {
       onRead() {},
+      ignoresHosts: true,
       onClock() {
         readsClock = true
       },
