@@ -75,7 +75,8 @@ async function loadSelection(
   ]
   const prefixes = [...findSubnetOwners(small).keys(), ...Baseline.of(small.baseline).prefixes]
   const { maxPerNode, minPerNode, total } = WHOLE_ROUTES
-  const routed = await loadRows(small, routeTable, hostnames, {
+  const overflow = small.keep(RouteOverflow)
+  const held = await loadRows(small, routeTable, hostnames, {
     // The unspecified addresses select the default routes.
     terms: [
       ...ips,
@@ -92,9 +93,10 @@ async function loadSelection(
     whole: {
       maxRows: Math.max(minPerNode, Math.min(maxPerNode, total / hostnames.length)),
       isRelevant: (key) => !parseRouteKey(key).isHost,
-      overflow: small.keep(RouteOverflow),
+      overflow,
     },
   })
+  const routed = held.with({ unheldRoutes: overflow.listUnheld() })
   const network = viewLoadedNetwork(routed)
   const vteps = endpoints.routers.flatMap(({ ip, vnis }) => (vnis.length > 0 ? [ip, `::ffff:${ip}`] : []))
   const nextHops = routed.keep(NextHopLister).list(network, hostnames, ips, new Set(vteps))

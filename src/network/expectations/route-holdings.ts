@@ -23,8 +23,6 @@ export interface VrfPrefix {
 
 /** A node with more gets them from a list of bogons or of attack targets, which changes all the time. */
 export const MAX_DISCARDS_PER_NODE = 1000
-/** Sets of holders that no prefix has any more are dropped at this many. */
-const MAX_HOLDER_SETS = 5000
 
 export const isUsable = (action: RouteAction | undefined): boolean =>
   action?.type === 'unicast' || action?.type === 'local'
@@ -89,7 +87,9 @@ export class RouteHoldings {
       for (const memory of [this.candidates, this.holdings, this.discards, this.learners, this.finders])
         memory.clear()
     }
-    if (this.names.size > MAX_HOLDER_SETS) this.names = new SourceNames(hostnames)
+    // This drops the sets of holders that no prefix has any more.
+    if (this.names.size > 2 * registry.prefixes.length * this.holdings.size)
+      this.names = new SourceNames(hostnames)
     for (const [i, hostname] of hostnames.entries()) {
       const [before, tables] = [this.tables[i], network.getRoutes(hostname)]
       if (tables === before) continue

@@ -7,7 +7,7 @@ import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import type { RouteAction } from '../forwarding/route-registry.ts'
 import { findSubnetOwners } from '../graph/endpoints.ts'
 import type { NetworkState } from '../state/network-state.ts'
-import { MAX_OUTSIDE_PREFIXES, RouteOverflow } from '../state/route-overflow.ts'
+import { MAX_OUTSIDE_PREFIXES } from '../state/route-overflow.ts'
 import { type Baseline, NO_SOURCES, type TableSize } from './baseline.ts'
 import { type DestinationKey, toTableKey } from './baseline-keys.ts'
 import { isAbandoned, type Observations } from './baseline-learner.ts'
@@ -56,10 +56,9 @@ function measureTables(snapshot: NetworkState, network: ForwardingView, hostname
   }
   const { byKey } = heldCounts.get(tables)!
   const unheld = new Map(
-    (snapshot.keep(RouteOverflow).listUnheld().get(hostname) ?? []).map(({ vrf, version, count }) => [
-      toTableKey(hostname, vrf, version),
-      count,
-    ]),
+    snapshot
+      .listUnheldRoutes(hostname)
+      .map(({ vrf, version, count }) => [toTableKey(hostname, vrf, version), count]),
   )
   const measure = (key: TableKey) => {
     const { inside, learned, outside: held, actions } = byKey.get(key) ?? countNothing()

@@ -30,6 +30,7 @@ import { PatchedRows } from './patched-rows.ts'
 import { type AgentPort, PeerResolver } from './peer-resolver.ts'
 import { completePolledLinks } from './polled-links.ts'
 import { addPolledTables } from './polled-tables.ts'
+import type { UnheldRoutes } from './route-overflow.ts'
 import { findIndexedRows, indexRows, MAX_UNINDEXED_ROWS, type RowIndex } from './row-index.ts'
 import { listUnreadableTables, type UnreadableTable } from './unreadable-tables.ts'
 
@@ -63,6 +64,7 @@ interface SnapshotData {
   readonly hostnames: readonly string[]
   readonly derived: DerivedData
   readonly baseline?: BaselineRows
+  readonly unheldRoutes?: ReadonlyMap<string, readonly UnheldRoutes[]>
   readonly servers?: ClusterView
   /** The result of each test loader, keyed by the loader. */
   readonly loaded?: ReadonlyMap<unknown, unknown>
@@ -219,7 +221,10 @@ export class NetworkState {
 
   /** Returns a copy with data that does not come from tables, or with a read listener. */
   with(
-    extra: Pick<SnapshotData, 'servers' | 'loaded' | 'onRead' | 'ignoresHosts' | 'onRows' | 'baseline'>,
+    extra: Pick<
+      SnapshotData,
+      'servers' | 'loaded' | 'onRead' | 'ignoresHosts' | 'onRows' | 'baseline' | 'unheldRoutes'
+    >,
   ): NetworkState {
     return new NetworkState({ ...this.data, ...(extra.onRead && { ignoresHosts: false }), ...extra })
   }
@@ -271,6 +276,10 @@ export class NetworkState {
 
   get baseline(): BaselineRows {
     return this.data.baseline ?? NO_BASELINE
+  }
+
+  listUnheldRoutes(hostname: string): readonly UnheldRoutes[] {
+    return this.data.unheldRoutes?.get(hostname) ?? []
   }
 
   get servers(): ClusterView | undefined {

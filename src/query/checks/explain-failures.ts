@@ -13,6 +13,7 @@ import {
   toCheckFinding,
   toFindingKey,
 } from '../../validation/engine/evaluate.ts'
+import { listNamedNodes } from '../../validation/engine/row-tests.ts'
 import type { CheckDefinition, CheckTest } from '../../validation/engine/types.ts'
 import { type Cabling, formatPort } from '../changes/causes/failed-ports.ts'
 import { type CauseRow, foldCauses } from '../changes/causes/fold.ts'
@@ -85,7 +86,7 @@ export async function explainFailures(
         leads.push({
           ...onset,
           ...port,
-          hosts: listInvolvedHosts(failure, text, snapshot),
+          hosts: listInvolvedHosts(failure, snapshot),
           text,
           isHostLocal,
         })
@@ -243,14 +244,10 @@ function readIntactStart({ file, from, to }: AvailableHistoryRange, hosts: Set<s
 }
 
 /** Returns the failing host, its LLDP peer on the failing port, and the hosts that the finding names. */
-function listInvolvedHosts(
-  { hostname, about }: CheckFinding,
-  text: string,
-  snapshot: NetworkState,
-): string[] {
+function listInvolvedHosts(finding: CheckFinding, snapshot: NetworkState): string[] {
+  const { hostname, about } = finding
   const port = about.interface ?? about.peerName
   const neighbor = snapshot.rows(lldpTable, hostname)?.find(({ row }) => row.interface === port)
-  const names = [neighbor?.row.peerHostname, ...(text.match(/\w[\w.-]*/g) ?? [])]
-  const others = names.flatMap((name) => (typeof name === 'string' ? (snapshot.resolveHost(name) ?? []) : []))
-  return [hostname, ...others]
+  const cabled = neighbor && snapshot.resolveHost(String(neighbor.row.peerHostname))
+  return [hostname, ...(cabled ? [cabled] : []), ...listNamedNodes(finding, snapshot)]
 }

@@ -157,7 +157,7 @@ export async function runChecks(
       ? (checks[0]!.listWarnings?.(health, latest.snapshot, results[0]!.failed) ?? [])
       : []),
     ...(checks.length > 1 && checks.some((check, i) => check.listLimits && isApplicable(check, results[i]!))
-      ? listBaselineWarnings(Baseline.of(snapshot.baseline))
+      ? listBaselineWarnings(Baseline.of(snapshot.baseline), snapshot)
       : []),
     ...(checks.length === 1
       ? buildNotProvidedWarnings(

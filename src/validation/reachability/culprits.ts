@@ -21,6 +21,7 @@ import {
   isGap,
   isMissingRoute,
   listDistinct,
+  listStopNodes,
 } from './stop-diagnosis.ts'
 
 /** The sources that the baseline has for a destination. */
@@ -256,17 +257,13 @@ function toFinding(flows: readonly FailedFlow[], reason: string, key: string): T
   const memories = ['not-current', 'not-read'].includes(pathStop.code)
     ? []
     : flows.flatMap(({ memory }) => memory ?? [])
-  if (memories.length === 0) return { verdict, about, reason, pathStop, examplePath }
+  const stopped = isMissingRoute(end.stop) ? listDistinct(flows.map((flow) => flow.end.hostname)) : []
+  const namedNodes = listDistinct([...listStopNodes(end.stop), ...stopped.sort(naturalCompare)])
+  const finding = { verdict, about, reason, namedNodes, pathStop, examplePath } as const
+  if (memories.length === 0) return finding
   const listLosses = () =>
     memories.map((memory): Loss => [memory.key, memory.names.toNames(memory.remembered)])
-  return {
-    verdict,
-    about: { ...about, lossId: formatLossId(key, listLosses()) },
-    reason,
-    pathStop,
-    examplePath,
-    listLosses,
-  }
+  return { ...finding, about: { ...about, lossId: formatLossId(key, listLosses()) }, listLosses }
 }
 
 function findAffectedHost(flows: readonly FailedFlow[], selected: ReadonlySet<string>): string | undefined {

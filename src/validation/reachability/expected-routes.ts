@@ -21,6 +21,7 @@ import { toFinding, toUnknownOutcome } from '../engine/row-tests.ts'
 import type { CheckTest, TestFinding } from '../engine/types.ts'
 import { listTableFindings } from './lost-tables.ts'
 import { type RouteProblem, toRouteParts } from './route-parts.ts'
+import { listStopNodes } from './stop-diagnosis.ts'
 
 /** A node's first few prefixes are separate findings, so that an old one does not hide a new one. */
 export const MAX_LISTED_PREFIXES = 5
@@ -178,7 +179,7 @@ function groupProblems(
 }
 
 function toRouteFinding(problems: readonly RouteProblem[]): TestFinding {
-  const { code, vrf, prefix, nodes, reason } = problems[0]!
+  const { code, vrf, prefix, nodes, reason, stop } = problems[0]!
   const isPending = problems.some(({ stop }) => stop?.reason.code === 'not-sampled')
   const isSingle = problems.length === 1
   const to = getExampleAddress(prefix)
@@ -191,6 +192,7 @@ function toRouteFinding(problems: readonly RouteProblem[]): TestFinding {
     reason: isSingle
       ? reason
       : `${reason} (and ${pluralize(problems.length - 1, 'more prefix', 'more prefixes')})`,
+    namedNodes: [...listStopNodes(stop), ...nodes],
     examplePath: { from: nodes[0]!, to, vrf },
   }
   if (code === 'unknown') return { verdict: 'unknown', about, ...finding, ...(isPending && { isPending }) }

@@ -10,7 +10,7 @@ import { formatVrfSuffix } from '../../tables/core/event-builder.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { parsePrefix } from '../../text/net/ip.ts'
 import type { CheckTest, FindingPart, TestFinding } from '../engine/types.ts'
-import { diagnoseDrop, isGap, listDistinct } from './stop-diagnosis.ts'
+import { diagnoseDrop, isGap, listDistinct, listStopNodes } from './stop-diagnosis.ts'
 
 /** A rule that fails on more nodes has one finding for the rest, so that it cannot crowd out other rules. */
 const MAX_FINDINGS_PER_RULE = 5
@@ -174,6 +174,7 @@ function toRuleFinding(
     verdict,
     about,
     reason: `rule ${name}: ${claim}: ${reason}${more}`,
+    namedNodes: [...listStopNodes(stop), ...destination.attached.map(({ hostname }) => hostname)],
     examplePath: { from: source.hostname, to: destination.ip, vrf: source.vrf },
     ...(problems.some((one) => one.stop?.reason.code === 'not-sampled') && { isPending: true }),
     ...(problems.some((one) => one.isLimit) && { cutShortBy: 'limit' }),

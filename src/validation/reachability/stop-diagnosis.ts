@@ -16,6 +16,14 @@ const OBJECT_FACTS = ['vrf', 'prefix', 'chain', 'rule', 'version', 'vni', 'vlan'
 export const getFact = ({ reason }: PathStop, name: string): string =>
   String((reason.facts as Record<string, unknown>)[name] ?? '')
 
+const NODE_FACTS = ['hostname', 'peerHostname', 'peer', 'owner', 'nodes']
+
+/** Lists the nodes that the reason of a stop names. */
+export const listStopNodes = (stop: PathStop | undefined): string[] =>
+  NODE_FACTS.flatMap(
+    (name) => (stop?.reason.facts as Record<string, string | string[]> | undefined)?.[name] ?? [],
+  )
+
 /** VRFs usually end in an unreachable default route. */
 export const isMissingRoute = (stop: PathStop): boolean =>
   stop.reason.code === 'no-route' ||

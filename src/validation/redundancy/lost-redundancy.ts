@@ -64,6 +64,7 @@ function toFinding(snapshot: NetworkState, hostname: string, pairs: readonly Dep
       lossId: formatLossId(`redundancy ${hostname}`, losses),
     },
     reason,
+    namedNodes: [...listNodes(point), sources[0]!],
     listLosses: () => losses,
     listParts: () => [
       {

@@ -64,6 +64,7 @@ describe('the Probes test', () => {
         examplePath: { from: 'h1', to: '10.0.0.3', vrf: 'default' },
         about: { pairs: '6', example: '10.0.0.1 to 10.0.0.3' },
         reason: 'probes get no reply between this node and h1, h2, h4',
+        namedNodes: ['h1', 'h2', 'h4'],
       },
     ])
   })
