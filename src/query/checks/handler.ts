@@ -6,7 +6,12 @@ import { EPOCH_SECONDS_DESCRIPTION } from '../../contracts/protocol/console-api.
 import { formatAge } from '../../text/format/duration.ts'
 import { formatTable } from '../../text/format/table.ts'
 import type { AcceptedFailure, CheckFinding, SuppressedFailure } from '../../validation/engine/evaluate.ts'
-import type { CheckDefinition, CheckListing, CheckVerdict } from '../../validation/engine/types.ts'
+import type {
+  CheckDefinition,
+  CheckListing,
+  CheckVerdict,
+  ListedRows,
+} from '../../validation/engine/types.ts'
 import type { QueryContent, QueryHandler, QueryParams } from '../core/handler.ts'
 import {
   createEnumSchema,
@@ -71,7 +76,11 @@ export function createCheckHandler(declared: CheckDefinition): QueryHandler {
       const explanation = args.explain === true && result.failed.length > 0 ? await explain() : undefined
       const extraWarnings = [check.missingInput, explanation?.warnings, comparison?.warnings]
       const warnings = [...run.warnings, ...extraWarnings.flatMap((group) => group ?? [])]
-      const report = { check, result, snapshot, explanation, comparison }
+      const isListed = args.junit !== true && args.numbered !== true
+      const listed = isListed
+        ? await check.listing?.list(snapshot, result.hostnames, () => sources.lease?.giveWay())
+        : undefined
+      const report = { check, result, snapshot, explanation, comparison, listed }
       const exit = comparison?.exit ?? EXIT_STATUS_BY_VERDICT[result.verdict]
       if (args.junit !== true) return { ...renderReport(report, warnings, params), warnings, exit }
       const probableCause = explanation && formatProbableCause(explanation, at)
@@ -86,6 +95,7 @@ interface CheckReport extends PerTestReportInput {
   readonly explanation: FailureExplanation | undefined
   /** Set if `against` was given. */
   readonly comparison: CheckComparison | undefined
+  readonly listed: ListedRows | undefined
 }
 
 function renderReport(report: CheckReport, warnings: QueryWarning[], { args }: QueryParams): QueryContent {
@@ -98,7 +108,7 @@ function renderReport(report: CheckReport, warnings: QueryWarning[], { args }: Q
   }
 }
 
-function formatReport({ check, result, explanation, snapshot }: CheckReport): string {
+function formatReport({ check, result, explanation, snapshot, listed }: CheckReport): string {
   const { at } = snapshot
   const { counts, failed, suppressed, accepted, unknown, verdict, tests } = result
   const lastChanged = createLastChangedColumn(at)
@@ -113,7 +123,7 @@ function formatReport({ check, result, explanation, snapshot }: CheckReport): st
     sections.push(`Suppressed:\n${formatFindings(check, suppressed, SUPPRESSED_BY_COLUMN)}`)
   if (accepted.length > 0) sections.push(`Accepted:\n${formatFindings(check, accepted, ALERT_COLUMN)}`)
   if (unknown.length > 0) sections.push(`Not checked:\n${formatFindings(check, unknown, lastChanged)}`)
-  if (check.listing) sections.push(...formatListing(check.listing, snapshot, result.hostnames))
+  if (listed) sections.push(...formatListing(check.listing!, listed))
   const unknownLabel = isApplicable(check, result) ? 'unknown' : NOT_APPLICABLE
   const cells = tests.map((test) =>
     Object.values(test.verdict === 'unknown' ? { ...test, verdict: unknownLabel } : test).map(String),
@@ -122,11 +132,7 @@ function formatReport({ check, result, explanation, snapshot }: CheckReport): st
   return sections.join('\n')
 }
 
-function formatListing(
-  { title, columns, list }: CheckListing,
-  ...scope: Parameters<CheckListing['list']>
-): string[] {
-  const { rows, total } = list(...scope)
+function formatListing({ title, columns }: CheckListing, { rows, total }: ListedRows): string[] {
   const cells = rows.map((row) => Object.keys(columns).map((key) => row[key] ?? '-'))
   const share = rows.length < total ? ` (${rows.length} of ${total})` : ''
   return total > 0 ? [`${title}${share}:\n${formatTable(Object.values(columns), cells)}`] : []
@@ -182,8 +188,7 @@ const listFindingColumns = (subject: CheckDefinition['columns'], last: ResultCol
   last,
 ]
 
-function toReportJson({ check, result, explanation, comparison, snapshot }: CheckReport): object {
-  const listed = check.listing?.list(snapshot, result.hostnames)
+function toReportJson({ check, result, explanation, comparison, listed }: CheckReport): object {
   const toRecord = ({ hostname, about, reason, since, test }: CheckFinding) => {
     const subject = Object.fromEntries(Object.keys(check.columns).map((key) => [key, about[key] ?? null]))
     return { hostname, ...subject, reason, test, lastChanged: since === undefined ? null : since / 1000 }

@@ -28,7 +28,7 @@ const deviceListing: CheckListing = {
   title: 'Polled devices',
   columns: { hostname: 'Hostname', provided: 'Provided', notProvided: 'Not Provided' },
   isOptional: true,
-  list(snapshot, hostnames) {
+  async list(snapshot, hostnames) {
     const rows = hostnames
       .filter((hostname) => snapshot.isPolled(hostname))
       .map((hostname) => {

@@ -127,10 +127,17 @@ export interface CheckListing {
   readonly columns: Readonly<Record<string, string>>
   /** JSON omits it while it is empty. */
   readonly isOptional?: true
+  /** @param giveWay lets the checks behind alerts run in between */
   list(
     snapshot: NetworkState,
     hostnames: readonly string[],
-  ): { readonly rows: readonly Readonly<Record<string, string | null>>[]; readonly total: number }
+    giveWay: () => Promise<void> | undefined,
+  ): Promise<ListedRows>
+}
+
+export interface ListedRows {
+  readonly rows: readonly Readonly<Record<string, string | null>>[]
+  readonly total: number
 }
 
 export interface CheckDefinition {

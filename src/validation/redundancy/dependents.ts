@@ -8,25 +8,33 @@ export interface DependentPairs {
 
 /**
  * Groups pairs by the end that has more of them: a leaf with one uplink, and not all the leaves that send to
- * it. All pairs are counted, so that accepting one node's loss moves no pair between the others.
- * @param selectSources returns the dependent sources whose pairs are grouped
+ * it. All pairs are counted first, so that accepting one node's loss moves no pair between the others.
  */
+export class PairCounter {
+  private readonly counts = new Map<string, number>()
+
+  add({ dependent, owners }: Redundancy): void {
+    const { counts } = this
+    for (const source of dependent.keys()) counts.set(source, (counts.get(source) ?? 0) + 1)
+    for (const owner of owners) counts.set(owner, (counts.get(owner) ?? 0) + dependent.size)
+  }
+
+  group({ owners }: Redundancy, sources: Iterable<string>): Map<string, string[]> {
+    const { counts } = this
+    const [owner] = owners.toSorted((a, b) => counts.get(b)! - counts.get(a)!)
+    return Map.groupBy(sources, (one) => (owner && counts.get(owner)! > counts.get(one)! ? owner : one))
+  }
+}
+
+/** @param selectSources returns the dependent sources whose pairs are grouped */
 export function groupByDependent(
   destinations: readonly Redundancy[],
-  selectSources = ({ dependent }: Redundancy): string[] => [...dependent.keys()],
+  selectSources: (destination: Redundancy) => string[],
 ): Map<string, DependentPairs[]> {
-  const counts = new Map<string, number>()
-  const count = (hostname: string, pairs: number) => counts.set(hostname, (counts.get(hostname) ?? 0) + pairs)
-  for (const { dependent, owners } of destinations) {
-    for (const source of dependent.keys()) count(source, 1)
-    for (const owner of owners) count(owner, dependent.size)
-  }
-  const groups = new Map<string, DependentPairs[]>()
-  for (const destination of destinations) {
-    const [owner] = destination.owners.toSorted((a, b) => counts.get(b)! - counts.get(a)!)
-    const toEnd = (source: string) => (owner && counts.get(owner)! > counts.get(source)! ? owner : source)
-    for (const [hostname, own] of Map.groupBy(selectSources(destination), toEnd))
-      (groups.get(hostname) ?? groups.set(hostname, []).get(hostname)!).push({ destination, sources: own })
-  }
+  const [counter, groups] = [new PairCounter(), new Map<string, DependentPairs[]>()]
+  for (const destination of destinations) counter.add(destination)
+  for (const destination of destinations)
+    for (const [hostname, sources] of counter.group(destination, selectSources(destination)))
+      (groups.get(hostname) ?? groups.set(hostname, []).get(hostname)!).push({ destination, sources })
   return groups
 }

@@ -1,14 +1,13 @@
 import { CablingIslands } from '../../network/analysis/cabling-islands.ts'
 import { createFailure } from '../../network/analysis/failure.ts'
 import { formatPort, PortMap } from '../../network/analysis/port-map.ts'
-import { findRedundancy } from '../../network/analysis/redundancy.ts'
+import { findRedundancy, type Redundancy } from '../../network/analysis/redundancy.ts'
 import type { SinglePoint } from '../../network/analysis/single-points.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
-import type { NetworkState } from '../../network/state/network-state.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 import type { CheckListing } from '../engine/types.ts'
-import { type DependentPairs, groupByDependent } from './dependents.ts'
+import { type DependentPairs, PairCounter } from './dependents.ts'
 
 /** Each takes a search of the cabling. */
 const MAX_LISTED_POINTS = 500
@@ -23,9 +22,11 @@ export const singlePointList: CheckListing = {
     result: 'If It Fails',
     dependents: 'Dependents',
   },
-  list(snapshot, hostnames) {
+  async list(snapshot, hostnames, giveWay) {
     const [selected, ports] = [new Set<string | undefined>(hostnames), PortMap.of(snapshot)]
-    const points = [...collectPoints(snapshot)]
+    // A poll may move the graph on, so it is not read after giving way.
+    const islands = new CablingIslands(findPaths(snapshot), ports, snapshot.hostnames)
+    const points = [...(await collectPoints(findRedundancy(snapshot), giveWay))]
       .map(([point, byHost]) => {
         const port = typeof point === 'string' ? undefined : point
         return { port, hostname: port?.hostname ?? String(point), byHost }
@@ -39,9 +40,7 @@ export const singlePointList: CheckListing = {
           naturalCompare(a.hostname, b.hostname) ||
           naturalCompare(a.port?.interface ?? '', b.port?.interface ?? ''),
       )
-    let islands: CablingIslands | undefined
     const rows = points.slice(0, MAX_LISTED_POINTS).map(({ port, hostname, byHost }) => {
-      islands ??= new CablingIslands(findPaths(snapshot), ports, snapshot.hostnames)
       const findIsland = islands.split(
         port ? createFailure(ports, [], [port]) : createFailure(ports, [hostname]),
       )
@@ -63,14 +62,20 @@ export const singlePointList: CheckListing = {
 }
 
 /** Returns the nodes that depend on each point, each with one of its pairs. */
-function collectPoints(snapshot: NetworkState): Map<SinglePoint, Map<string, DependentPairs>> {
-  const points = new Map<SinglePoint, Map<string, DependentPairs>>()
-  for (const [hostname, groups] of groupByDependent(findRedundancy(snapshot)))
-    for (const { destination, sources } of groups)
+async function collectPoints(destinations: readonly Redundancy[], giveWay: () => Promise<void> | undefined) {
+  const [counter, points] = [new PairCounter(), new Map<SinglePoint, Map<string, DependentPairs>>()]
+  for (const destination of destinations) {
+    counter.add(destination)
+    await giveWay()
+  }
+  for (const destination of destinations) {
+    for (const [hostname, sources] of counter.group(destination, destination.dependent.keys()))
       for (const source of sources)
         for (const point of destination.dependent.get(source)!) {
           const byHost = points.get(point) ?? points.set(point, new Map()).get(point)!
           if (!byHost.has(hostname)) byHost.set(hostname, { destination, sources: [source] })
         }
+    await giveWay()
+  }
   return points
 }

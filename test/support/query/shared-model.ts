@@ -33,7 +33,7 @@ export class SharedModel {
     }
   }
 
-  /** Stands for a poll of the monitor: it brings the model and its graph up to date with a table of these hosts. */
+  /** A fake poll: it brings the model and its graph up to date with a table of these hosts. */
   poll(table: string, ...hosts: string[]) {
     for (const host of hosts) {
       // The model reads a host's table again after a change with a key that it does not hold.

@@ -120,7 +120,7 @@ describe('an open alert', () => {
 })
 
 describe('beside the polls of the monitor', () => {
-  /** Runs a poll each time that the assessment gives way. `change` returns the hosts whose routes it changed. */
+  /** Runs a poll whenever the assessment gives way. `change` returns the hosts whose routes it changed. */
   async function assessBesidePolls(
     change: (network: ReturnType<typeof leafSpine>, poll: number) => string[],
   ) {
