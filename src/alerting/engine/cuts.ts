@@ -134,7 +134,7 @@ export class CutFinder {
    * at which no loss begins is further upstream, and may have used any of the gap's hops.
    */
   followLastPaths(gap: RouteGap): (node: string) => Cut | undefined {
-    const { edges = [] } = gap
+    const [edges, users] = [gap.edges ?? [], new Set(gap.edgeUsers)]
     const hops = Map.groupBy(edges, ([from]) => from)
     const follow = (starts: Iterable<string>) => {
       const failed: FailedEdge[] = []
@@ -156,7 +156,7 @@ export class CutFinder {
       return failed.length > 0 ? toCut(failed) : undefined
     }
     const upstream = follow(new Set(hops.keys()).difference(new Set(edges.map(([, to]) => to))))
-    return (node) => (hops.has(node) ? follow([node]) : upstream)
+    return (node) => (hops.has(node) ? follow([node]) : users.has(node) ? upstream : undefined)
   }
 
   /** Finds what took a prefix from its own origins: the link between them, or one that leads outside. */

@@ -58,7 +58,7 @@ export function splitGap(
   return [...byEdge].map(([cutBy, nodes]) => {
     const others = new Set(gap.nodes).difference(new Set(nodes))
     const from = loss.from.filter((source) => !others.has(source))
-    const { edges: _, ...explained } = gap
+    const { edges: _, edgeUsers: __, ...explained } = gap
     const part = { ...(cutBy === undefined ? gap : explained), nodes }
     const title = describeGap(kind === 'host-gap' && from.length > 0 ? { ...gap, nodes: from } : part, kind)
     const single = nodes.length === 1 ? nodes[0] : undefined

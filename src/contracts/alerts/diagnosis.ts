@@ -57,6 +57,8 @@ export interface RouteGap {
    * ones that lead to a node which still delivers. Absent if netqd has not seen it work.
    */
   readonly edges?: readonly (readonly [from: string, to: string])[]
+  /** The nodes whose last paths `edges` covers. Any others have lacked it since before netqd started. */
+  readonly edgeUsers?: readonly string[]
   /** Set if the prefix is on an interface of a node, and so not learned from outside. */
   readonly isSubnet?: true
   /** Set for the address of a VTEP, which no VNI carries. */

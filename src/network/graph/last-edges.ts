@@ -3,17 +3,17 @@ import { type Destination, type FlowEnd, State } from './elements.ts'
 import type { GraphStore } from './graph-store.ts'
 
 /** Two nodes at the ends of a cable, in the direction of the packets. */
-export type NodeEdge = readonly [from: string, to: string]
+type NodeEdge = readonly [from: string, to: string]
 
 /**
- * Lists the cables at which a loss begins. Of the edges that some nodes last delivered over, they are those
+ * Finds the cables at which a loss begins. Of the edges that some nodes last delivered over, they are those
  * that lead to a node which still delivers. Returns none if the graph has never seen these nodes deliver.
  */
-export function listLastEdges(
+export function findLastEdges(
   graphs: GraphStore,
   { ip, isPrefix }: Destination,
   starts: readonly RoutingPoint[],
-): NodeEdge[] {
+): { readonly edges?: NodeEdge[]; readonly edgeUsers?: string[] } {
   const graph = graphs.getGraph(ip, isPrefix)
   const works = (to: State | FlowEnd) =>
     (to instanceof State ? graph.listRoutedEnds(to) : [to]).every(({ stop }) => stop?.verdict !== 'dropped')
@@ -29,6 +29,7 @@ export function listLastEdges(
       ),
     ),
   )
+  const edgeUsers = [...new Set(states.values().map(({ node }) => node.hostname))]
   for (const state of states)
     for (const { to, legs, vtep } of works(state)
       ? []
@@ -43,7 +44,7 @@ export function listLastEdges(
   for (const [vtep, senders] of tunnels)
     for (const edge of vtep === ip && !isPrefix
       ? []
-      : listLastEdges(graphs, { ip: vtep, isPrefix: false }, senders))
+      : (findLastEdges(graphs, { ip: vtep, isPrefix: false }, senders).edges ?? []))
       found.set(edge.join(' '), edge)
-  return [...found.values()]
+  return found.size > 0 ? { edges: [...found.values()], edgeUsers } : {}
 }

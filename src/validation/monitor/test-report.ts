@@ -209,7 +209,10 @@ function mergeLosses(a: Diagnosis, b: Diagnosis): Diagnosis {
         gap: {
           ...a.gap,
           nodes: unite(a.gap.nodes, b.gap.nodes),
-          ...(edges.size > 0 && { edges: [...edges.values()] }),
+          ...(edges.size > 0 && {
+            edges: [...edges.values()],
+            edgeUsers: unite(a.gap.edgeUsers ?? [], b.gap.edgeUsers ?? []),
+          }),
         },
       }),
   }

@@ -5,7 +5,7 @@ import type { PathStop } from '../../network/forwarding/path.ts'
 import { toUnknown, untraceableReasons } from '../../network/forwarding/path-outcomes.ts'
 import type { FlowStop } from '../../network/graph/elements.ts'
 import { type FlowEndpoint, findEndpoints } from '../../network/graph/endpoints.ts'
-import { listLastEdges } from '../../network/graph/last-edges.ts'
+import { findLastEdges } from '../../network/graph/last-edges.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
 import { type SourceNames, SourceSet } from '../../network/graph/source-set.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
@@ -155,13 +155,8 @@ export class CulpritTally {
     const targets = flows.map((flow) => this.findUnrouted(flow))
     const anycast = findEndpoints(this.snapshot).routers.filter(({ ip }) => ip === targets[0]!.ip)
     const starts = flows.map(({ end }) => ({ hostname: end.hostname, vrf: getFact(end.stop, 'vrf') }))
-    const edges = listLastEdges(
-      findPaths(this.snapshot).graphs,
-      { ip: targets[0]!.ip, isPrefix: false },
-      starts,
-    )
     const gap = {
-      ...(edges.length > 0 && { edges }),
+      ...findLastEdges(findPaths(this.snapshot).graphs, { ip: targets[0]!.ip, isPrefix: false }, starts),
       target: this.identifyPart(first),
       nodes: listDistinct(flows.map(({ end }) => end.hostname)),
       origins: listDistinct([...targets, ...anycast].map(({ hostname }) => hostname)),

@@ -5,7 +5,7 @@ import type { PathStop } from '../../network/forwarding/path.ts'
 import { toDrop } from '../../network/forwarding/path-outcomes.ts'
 import { DISCARD_TYPES } from '../../network/forwarding/policy-rules.ts'
 import { findSubnetOwners } from '../../network/graph/endpoints.ts'
-import { listLastEdges } from '../../network/graph/last-edges.ts'
+import { findLastEdges } from '../../network/graph/last-edges.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { formatVrfSuffix } from '../../tables/core/event-builder.ts'
@@ -58,13 +58,9 @@ export function toRouteParts(
     const [first, loss] = [some[0]!, toLoss(some)]
     const isSubnet = findSubnetOwners(snapshot).has(first.prefix.text)
     const destination = { ip: getExampleAddress(first.prefix), isPrefix: !first.prefix.isHost }
-    const edges = listLastEdges(
-      graphs,
-      destination,
-      first.nodes.map((hostname) => ({ hostname, vrf: first.vrf })),
-    )
+    const starts = first.nodes.map((hostname) => ({ hostname, vrf: first.vrf }))
     const gap = {
-      ...(edges.length > 0 && { edges }),
+      ...findLastEdges(graphs, destination, starts),
       target: formatTarget(first),
       nodes: loss.from,
       origins: loss.to,

@@ -10,7 +10,7 @@ const SEEDS = sample(
   countRuns(100),
 )
 /** A second fault meets a repair that is converging, mostly under a silence. */
-const REGRESSION_SEEDS = [1061, 1538, 1722, 2021, 2135]
+const REGRESSION_SEEDS = [1061, 1538, 1722, 2021, 2135, 2850]
 const ACTIONS_PER_SEQUENCE = 10
 const MAX_FAULTS = 3
 const DEADLINE_MS = 10_000

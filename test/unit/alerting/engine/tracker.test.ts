@@ -422,7 +422,7 @@ describe('a loss that names the edges that it last used', () => {
           target: '10.0.0.3',
           nodes,
           origins: ['r3'],
-          ...(hops.length > 0 && { edges: hops.map((text) => text.split(' ')) }),
+          ...(hops.length > 0 && { edges: hops.map((text) => text.split(' ')), edgeUsers: nodes }),
         },
       },
     })
