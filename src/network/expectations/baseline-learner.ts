@@ -7,7 +7,7 @@ import { SetAlgebra } from './set-algebra.ts'
 const LEARNING_TIME_MS = 120_000
 
 /** What works now for one destination. */
-export interface Observation extends Pick<Expectation, 'address' | 'size'> {
+interface Observation extends Pick<Expectation, 'address' | 'size'> {
   readonly working: ReadonlySet<BaselineSource>
   findOrigins(): readonly string[]
 }
@@ -35,7 +35,7 @@ interface Candidate {
   readonly since: number
 }
 
-/** A subnet can be on every leaf. Of more origins, one more than this is stored, to show that some are not. */
+/** A subnet can be on every leaf. A longer list is cut to one more than this, which marks it. */
 export const MAX_ORIGINS = 16
 
 function locate({ findOrigins, address, size }: Observation): Omit<Expectation, 'sources'> {

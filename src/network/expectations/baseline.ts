@@ -204,7 +204,7 @@ export class Baseline {
   }
 }
 
-/** Discard routes come first, because one that is left out would seem new. Default routes and tables are next. */
+/** Discard routes come first, because one that is left out would seem new. Defaults and tables are next. */
 function rankDestination(key: DestinationKey): number {
   if (key.kind === 'route' && parsePrefix(key.prefix)?.length === 0) return 1
   return { discard: 0, table: 1, router: 2, host: 3, route: 4, adjacency: 5, redundancy: 6 }[key.kind]

@@ -12,7 +12,7 @@ import { observeTables } from './table-sizes.ts'
 
 /**
  * Adds the routes that are worth remembering: the default routes, the subnets and loopbacks that routers
- * learn from each other, and the prefixes from outside, or of many their number. Other host routes are workloads.
+ * learn from each other, and the prefixes from outside or their number. Other host routes are workloads.
  */
 export function observeRoutes(
   snapshot: NetworkState,
