@@ -23,7 +23,7 @@ const IDLE_MS = 3000
 const MAX_IDLE_SHARE = 0.05
 /** A random pause keeps the measurements from falling in step with the polls and the churn. */
 const MAX_PAUSE_MS = 5000
-/** The module of `createCheckSource`, now and in 0.3.0. */
+/** The module of `CheckSource`, now and in 0.3.0. */
 const CHECK_SOURCE_PATHS = ['src/alerting/checks/check-source.ts', 'src/notifier/checks/check-source.ts']
 
 /** A server whose store holds a generated network. */
@@ -69,7 +69,8 @@ export async function withSeededServer(
 async function importCheckSource(checkout: string): Promise<typeof createCheckSource> {
   const path = CHECK_SOURCE_PATHS.map((one) => join(checkout, one)).find((one) => existsSync(one))
   if (!path) throw new Error('that commit has no continuous checks; use 0.3.0 or later')
-  return (await import(path)).createCheckSource
+  const module = await import(path)
+  return module.createCheckSource ?? ((...args) => new module.CheckSource(...args))
 }
 
 /** Has netqd build its key index now, not in the background, and waits until it is idle. */
