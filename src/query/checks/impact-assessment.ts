@@ -1,3 +1,4 @@
+import { isFlapping } from '../../contracts/alerts/resolution-wait.ts'
 import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
 import { MisreadDetector } from '../../contracts/protocol/misread-counters.ts'
 import { isSampleStale } from '../../contracts/protocol/samples.ts'
@@ -110,7 +111,7 @@ async function listOpenAlerts({ alerts }: AlertOverview, sources: QueryDataSourc
   return open.map(({ id, conditions, recurrence }) => ({
     id,
     conditions: [
-      ...conditions.filter(({ clearedAt }) => clearedAt === undefined || recurrence !== undefined),
+      ...conditions.filter(({ clearedAt }) => clearedAt === undefined || isFlapping(recurrence)),
       ...(membersByAlert.get(id) ?? []).map(({ condition }) => condition),
     ],
   }))

@@ -83,7 +83,7 @@ describe('an open alert', () => {
     ],
     ['a failed sensor', toAlert([{ hostname: 'spine02', scope: 'local' }])],
     ['probe loss', toAlert([PROBE_LOSS])],
-    ['a link between two flaps', toAlert([{ ...ERRORS, clearedAt: NOW }], { recurrence: { returns: 2 } })],
+    ['a link between two flaps', toAlert([{ ...ERRORS, clearedAt: NOW }], { recurrence: { returns: 5 } })],
     ['a fault of both spines', toAlert([{ ...ERRORS, hostname: 'spine01' }, ERRORS])],
   ])('is not safe for %s', async (_, alert) => {
     expect(await assess({ alerts: [alert] })).toMatchObject({
@@ -101,7 +101,7 @@ describe('an open alert', () => {
     ['a port off the path', toAlert([{ ...ERRORS, interface: 'swp9' }])],
     ['the cable of a server', toAlert([{ hostname: 'leaf02', interface: 'swp1' }])],
     ['the clock of a node', toAlert([{ hostname: 'spine02', scope: 'local', severity: 'WARNING' }])],
-    ['a fault that has ended', toAlert([{ ...ERRORS, clearedAt: NOW }])],
+    ['a fault that has ended', toAlert([{ ...ERRORS, clearedAt: NOW }], { recurrence: { returns: 0 } })],
     ['an accepted fault', toAlert([ERRORS], { state: 'resolved', isAccepted: true })],
   ])('does not count for %s', async (_, alert) => {
     expect(await assess({ alerts: [alert] })).toMatchObject({ result: 'survives', exit: 0 })
