@@ -8,6 +8,8 @@ import {
   type GraphNode,
   type HopLeg,
   State,
+  toEndDecision,
+  withEdges,
 } from '../graph/elements.ts'
 import { toUdpKind } from '../graph/flow-solver.ts'
 import type { Alteration, ForwardingGraph } from '../graph/forwarding-graph.ts'
@@ -47,6 +49,8 @@ const [LOST, STRANDED, MOVED, DOUBTFUL] = [FATE.lost, FATE.stranded, FATE.moved,
   toMarker,
 ) as [FlowEnd, FlowEnd, FlowEnd, FlowEnd]
 
+const NO_DECISION = toEndDecision({ hostname: '' })
+
 /** What becomes of an edge. A `diverted` one hands its packets to the others, and a `partial` one loses some. */
 type EdgeEffect = 'kept' | 'diverted' | 'lost' | 'partial' | 'doubtful'
 
@@ -64,6 +68,7 @@ export interface TrafficShift {
 export class FailedGraphs implements Alteration {
   /** The nodes that would lose a port. */
   readonly nodes: readonly GraphNode[]
+  readonly untouched: (Decision | undefined)[] = []
   private readonly paths: NetworkPaths
   private readonly ports: PortMap
   private readonly failure: Failure
@@ -104,6 +109,17 @@ export class FailedGraphs implements Alteration {
     return altered
   }
 
+  isHarmless(state: State, graph: ForwardingGraph): boolean {
+    const decision = graph.decide(state)
+    const { edges } = this.alter(state, decision)
+    // No edge that remains leads to a failed node.
+    if (edges === decision.edges || decision.isJunction || this.failure.nodes.has(state.node.hostname))
+      return true
+    const [only, other] = graph.findFate(state)
+    const isSafe = only !== undefined && !other && (only instanceof State || !only.stop)
+    return isSafe && edges.every(({ to }) => to instanceof State || to === MOVED || to === only)
+  }
+
   isAdjacent(hostname: string): boolean {
     return this.adjacent.has(hostname)
   }
@@ -142,14 +158,13 @@ export class FailedGraphs implements Alteration {
   *findDetour(): Generator<void, Set<Port>> {
     const decisions = new Set<Decision>()
     const starts = new Set(this.diverting.values())
-    for (const graph of starts.size > 0 ? this.graphs.values() : []) {
-      const states = new Set(
-        starts.values().filter((state) => this.diverting.has(graph.findDecision(state)!)),
-      )
+    for (const base of starts.size > 0 ? this.graphs.keys() : []) {
+      const decide = (state: State) => this.alter(state, base.findDecision(state) ?? NO_DECISION)
+      const states = new Set(starts.values().filter((state) => this.diverting.has(decide(state))))
       for (const state of states) {
-        const decision = graph.findDecision(state)
-        if (decision) decisions.add(decision)
-        for (const { to } of decision?.edges ?? []) if (to instanceof State) states.add(to)
+        const decision = decide(state)
+        decisions.add(decision)
+        for (const { to } of decision.edges) if (to instanceof State) states.add(to)
       }
       yield
     }
@@ -192,7 +207,7 @@ export class FailedGraphs implements Alteration {
       if (effects[i] === 'partial') return [edge, { ...edge, to: LOST }]
       return [{ ...edge, to: effects[i] === 'diverted' && hasOther ? MOVED : lost }]
     })
-    const altered = { ...decision, edges }
+    const altered = withEdges(decision, edges)
     if (edges.some(({ to }) => to === MOVED)) this.diverting.set(altered, state)
     return altered
   }

@@ -175,7 +175,7 @@ function toFates({ ends }: FlowOutcome, length: number): Uint8Array {
   for (const [end, sources] of ends) {
     // Whether the node would see the request is not known.
     const fate = end.needsRequest ? 0 : toFate(end)
-    for (const i of sources.list()) fates[i]! |= fate
+    sources.mark(fates, fate)
   }
   return fates
 }

@@ -7,7 +7,7 @@ import { UNKNOWN_ROUTES } from '../forwarding/polled-routes.ts'
 import type { RoutingTables } from '../forwarding/route-lookup.ts'
 import type { RoutePrefix } from '../forwarding/route-registry.ts'
 import { toBounds } from '../graph/address-index.ts'
-import { type Decision, type FlowEnd, State, toEndDecision } from '../graph/elements.ts'
+import { type Decision, type FlowEnd, State, toEndDecision, withEdges } from '../graph/elements.ts'
 import { ForwardingGraph } from '../graph/forwarding-graph.ts'
 import type { NetworkPaths } from '../graph/path-model.ts'
 import { findExactRoute, getFirstAddress, isUsable } from './route-holdings.ts'
@@ -62,7 +62,7 @@ export function createPrefixFateLookup(
     const edges = decision.edges.map((edge) =>
       edge.to instanceof State ? edge : { ...edge, to: toEnd(classifyStop(edge.to.stop!) ?? leaving) },
     )
-    return edges.length > 0 ? { ...decision, edges, isJunction: false } : toEndDecision(toEnd(leaving))
+    return withEdges({ ...decision, isJunction: false }, edges)
   }
   const graph = new ForwardingGraph(destination, { decide }, graphs.nodes.slots[prefix.version])
   return (at) => {

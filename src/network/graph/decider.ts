@@ -9,6 +9,7 @@ import {
   isGuarded,
   type State,
   toEndDecision,
+  withEdges,
 } from './elements.ts'
 import type { HopCache } from './hop-cache.ts'
 import type { NodeFacts, NodeIndex } from './node-index.ts'
@@ -16,6 +17,8 @@ import type { NodeFacts, NodeIndex } from './node-index.ts'
 /** What is kept of a state, for all destinations. */
 interface CompiledState {
   readonly facts: NodeFacts
+  readonly isBlocked: boolean
+  readonly hasVnis: boolean
   /** The decision for its own addresses or, if its data is not current, for all. */
   readonly final: Decision
   /** The tables that every packet is looked up in first. */
@@ -34,6 +37,7 @@ interface CompiledState {
 const BY_RULES: Decision = {
   kind: 'rules',
   edges: [],
+  slots: undefined,
   isJunction: true,
   isHostRoute: false,
   isLearned: false,
@@ -43,7 +47,8 @@ const BY_RULES: Decision = {
 export class Decider {
   private readonly nodes: NodeIndex
   private readonly hops: HopCache
-  private readonly compiled = new Map<State, CompiledState>()
+  /** By the ID of a state. */
+  private readonly compiled: (CompiledState | undefined)[] = []
   /** The decisions for routes through an L3 VNI, which all VTEPs share. Undefined if it has no exit. */
   private readonly vniDecisions = new Map<RouteAction, Map<number, Decision | undefined>>()
 
@@ -55,16 +60,19 @@ export class Decider {
   /** @param packet is needed only to resolve a decision of the kind `rules` */
   decide(state: State, destination: Destination, packet?: Packet): Decision {
     const compiled = this.compile(state)
-    const { facts, final } = compiled
-    if (facts.blocker) return final
+    const { final } = compiled
+    if (compiled.isBlocked) return final
     const { network } = this.nodes
     const { ip } = destination
     // An address and its local route are not reported at the same instant.
-    if (facts.addresses.get(ip)?.includes(state.at.vrf)) return final
+    if (
+      this.nodes.listOwners(ip).includes(state.node) &&
+      compiled.facts.addresses.get(ip)!.includes(state.at.vrf)
+    )
+      return final
     compiled.lookUp ??= network.getRoutes(state.node.hostname)!.createLookup(compiled.leadingTables)
     const code = compiled.lookUp(ip)
-    const mayCrossVni = destination.isPrefix && facts.routedVnis.size > 0
-    if (code === compiled.lastCode && !mayCrossVni) return compiled.last!
+    if (code === compiled.lastCode && !(destination.isPrefix && compiled.hasVnis)) return compiled.last!
     const action = network.routes.registry.actions[code >> 1]
     if (action?.type === 'unicast') return this.followCode(state, compiled, destination, action, code)
     if (compiled.dependsOnPacket && !packet) return BY_RULES
@@ -95,12 +103,12 @@ export class Decider {
   }
 
   forgetNode(node: GraphNode): void {
-    for (const state of node.states.values()) this.compiled.delete(state)
+    for (const state of node.states.values()) if (this.compiled[state.id]) this.compiled[state.id] = undefined
   }
 
   forgetRoutes(node: GraphNode): void {
     for (const state of node.states.values()) {
-      const compiled = this.compiled.get(state)
+      const compiled = this.compiled[state.id]
       if (compiled) compiled.lookUp = undefined
     }
   }
@@ -152,7 +160,7 @@ export class Decider {
   }
 
   private compile(state: State): CompiledState {
-    const known = this.compiled.get(state)
+    const known = this.compiled[state.id]
     if (known) return known
     const { node, at, version } = state
     const facts = this.nodes.getFacts(node)
@@ -163,6 +171,8 @@ export class Decider {
     const end = { hostname: node.hostname, ...(facts.blocker && { stop: facts.blocker }) }
     const compiled = {
       facts,
+      isBlocked: facts.blocker !== undefined,
+      hasVnis: facts.routedVnis.size > 0 || this.nodes.network.isPolled(node.hostname),
       final: toEndDecision(end, hasArrivalRules || (isReceived && hasHook('input'))),
       leadingTables: router?.listLeadingTables(at, version) ?? [],
       dependsOnPacket: router !== undefined && selectsOn(router.rules[version], ...PACKET_FIELDS),
@@ -173,7 +183,8 @@ export class Decider {
       lastCode: -1,
       last: undefined,
     }
-    this.compiled.set(state, compiled)
+    while (this.compiled.length < state.id) this.compiled.push(undefined)
+    this.compiled[state.id] = compiled
     return compiled
   }
 }
@@ -185,10 +196,7 @@ const toDecision = (
   edges: readonly Edge[],
   { isLearned }: RouteAction,
   isHostRoute: boolean,
-): Decision => ({
-  kind: 'forward',
-  edges,
-  isJunction: hasArrivalRules || hasDepartureRules || edges.some(isGuarded),
-  isHostRoute,
-  isLearned,
-})
+): Decision => {
+  const isJunction = hasArrivalRules || hasDepartureRules || edges.some(isGuarded)
+  return withEdges({ kind: 'forward', isJunction, isHostRoute, isLearned }, edges)
+}

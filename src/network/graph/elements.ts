@@ -43,6 +43,8 @@ export class GraphNode implements Dependency {
 
 /** One routing decision: a node, a VRF and an IP version and, only where it matters, the ingress. */
 export class State {
+  /** Counts from 0. */
+  readonly id: number
   readonly node: GraphNode
   readonly version: 4 | 6
   /** Tells it from the other states of its node. */
@@ -53,7 +55,8 @@ export class State {
   slot = -1
   readonly asFate: Fate = [this]
 
-  constructor(node: GraphNode, key: string, at: RoutingPoint, version: 4 | 6) {
+  constructor(id: number, node: GraphNode, key: string, at: RoutingPoint, version: 4 | 6) {
+    this.id = id
     this.node = node
     this.key = key
     this.at = at
@@ -94,6 +97,8 @@ export interface Edge {
 export interface Decision {
   readonly kind: 'forward' | 'deliver' | 'stop' | 'rules'
   readonly edges: readonly Edge[]
+  /** The slots of the states that the edges lead to, if they all have one. Fates are summed up from these. */
+  readonly slots: readonly number[] | undefined
   /** True if filters or rules here may treat some sources or protocols differently. */
   readonly isJunction: boolean
   readonly isHostRoute: boolean
@@ -114,7 +119,28 @@ export const NO_LEGS: readonly HopLeg[] = []
 
 export function toEndDecision(end: FlowEnd, isJunction = false): Decision {
   const edges = [{ nextHop: undefined, legs: NO_LEGS, to: end, arrival: undefined, vtep: undefined }]
-  return { kind: end.stop ? 'stop' : 'deliver', edges, isJunction, isHostRoute: false, isLearned: false }
+  return {
+    kind: end.stop ? 'stop' : 'deliver',
+    edges,
+    slots: undefined,
+    isJunction,
+    isHostRoute: false,
+    isLearned: false,
+  }
+}
+
+/** Returns a decision with other edges. */
+export function withEdges(decision: Omit<Decision, 'edges' | 'slots'>, edges: readonly Edge[]): Decision {
+  const slots = edges.map(({ to }) => (to instanceof State ? to.slot : -1))
+  const { kind, isJunction, isHostRoute, isLearned } = decision
+  return {
+    kind,
+    edges,
+    slots: slots.includes(-1) || slots.length === 0 ? undefined : slots,
+    isJunction,
+    isHostRoute,
+    isLearned,
+  }
 }
 
 export const isGuarded = ({ arrival }: Edge): boolean =>

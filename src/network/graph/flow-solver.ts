@@ -133,7 +133,11 @@ export class FlowSolver {
       lastSet!.add(index)
       if (isHostRoute) hostRouted.add(index)
     }
-    const follow = (state: State, index: number) => {
+    const follow = (index: number) => {
+      const slot = groups.slots[index]!
+      const known = slot < 0 ? undefined : graph.peekFate(slot)
+      if (known) return add(index, known, graph.hasHostRoute(slot))
+      const state = groups.starts[index]!
       const decision = graph.decide(state)
       if (state.slot >= 0 && !decision.isJunction)
         return add(index, graph.findFate(state), decision.isHostRoute)
@@ -158,7 +162,7 @@ export class FlowSolver {
       ) {
         const fate = graph.uniteFates(decision)
         for (const i of indexes) add(i, fate, decision.isHostRoute)
-      } else for (const i of indexes) if (!only || only.has(i)) follow(groups.starts[i]!, i)
+      } else for (const i of indexes) if (!only || only.has(i)) follow(i)
     }
     for (const [fate, sources] of byFate) flow.send(fate, sources)
     return { flow: flow.run(), hostRouted }

@@ -20,12 +20,17 @@ export interface DecisionSource {
 export interface Alteration {
   /** The nodes that it may treat unlike the hosts that otherwise forward as they do. */
   readonly nodes: readonly GraphNode[]
+  /** Returns the same decision, or one with some edges that lead to other ends. */
   alter(state: State, decision: Decision): Decision
+  /** True if it leaves the fate of a state as it is in this graph, or lets no packet get there. */
+  isHarmless(state: State, graph: ForwardingGraph): boolean
+  /** By slot, the last decision that it was found to leave alone. Most recur in the next graph. */
+  readonly untouched: (Decision | undefined)[]
 }
 
 /** An array for the states of routers, and a map for the few hosts that one graph visits. */
 class StateMap<T> {
-  private dense: (T | undefined)[] = []
+  dense: (T | undefined)[] = []
   private sparse: Map<State, T> | undefined
   private readonly slots: readonly State[]
 
@@ -45,6 +50,15 @@ class StateMap<T> {
     else this.sparse = (this.sparse ?? new Map()).set(state, value)
   }
 
+  listHosts(): State[] {
+    return [...(this.sparse?.keys() ?? [])]
+  }
+
+  copy({ dense, sparse }: StateMap<T>): void {
+    this.dense = dense.slice()
+    this.sparse = sparse && new Map(sparse)
+  }
+
   clear(): void {
     this.dense.fill(undefined)
     this.sparse = undefined
@@ -52,6 +66,13 @@ class StateMap<T> {
 }
 
 const NO_FATE: Fate = []
+const NO_FLAGS = new Uint8Array()
+const FLAGS = {
+  /** Another state's fate includes this one's. */
+  target: 1,
+  junction: 2,
+  hostRoute: 4,
+}
 
 /**
  * The decisions of all nodes for one destination. Each is made when it is first needed, and kept until
@@ -66,8 +87,8 @@ export class ForwardingGraph implements Dependency {
   private readonly decisions: StateMap<Decision>
   /** A number is the position of a state on `stack`. */
   private readonly fates: StateMap<Fate | number>
-  /** By slot: 0 if no other state's fate includes this one's. */
-  private isTarget: Uint8Array | undefined
+  /** By slot, the bits of `FLAGS`. They spare a million lookups the objects. */
+  private flags = NO_FLAGS
   private readonly stack: { readonly state: State; fate: Fate }[] = []
   /** The decisions with which the states that have since changed last worked. */
   private replaced: Map<State, Decision> | undefined
@@ -97,7 +118,21 @@ export class ForwardingGraph implements Dependency {
   derive(alteration: Alteration): ForwardingGraph {
     const decide = (state: State, _: Destination, packet?: Packet) =>
       alteration.alter(state, this.decide(state, packet))
-    return new ForwardingGraph(this.destination, { decide }, this.slots, alteration)
+    const derived = new ForwardingGraph(this.destination, { decide }, this.slots, alteration)
+    const altered = this.decisions.listHosts()
+    const { untouched } = alteration
+    for (let slot = 0; slot < this.decisions.dense.length; slot++) {
+      const decision = this.decisions.dense[slot]
+      if (!decision || decision === untouched[slot]) continue
+      if (alteration.alter(this.slots[slot]!, decision) === decision) untouched[slot] = decision
+      else altered.push(this.slots[slot]!)
+    }
+    // Usually the other paths do just what the removed ones did, and then only the decisions differ.
+    if (!this.isBusy && altered.every((state) => alteration.isHarmless(state, this))) {
+      derived.fates.copy(this.fates)
+      derived.flags = this.flags.slice()
+    }
+    return derived
   }
 
   /** @param packet resolves a decision of the kind `rules` */
@@ -146,6 +181,16 @@ export class ForwardingGraph implements Dependency {
     }
   }
 
+  /** Returns the fate of a router's state if it is known, and the same for all packets. */
+  peekFate(slot: number): Fate | undefined {
+    return this.flags[slot]! & FLAGS.junction ? undefined : (this.fates.dense[slot] as Fate | undefined)
+  }
+
+  /** Valid if `peekFate` has a result. */
+  hasHostRoute(slot: number): boolean {
+    return (this.flags[slot]! & FLAGS.hostRoute) !== 0
+  }
+
   /** Returns what all the edges of a decision lead to, were no packet filtered on them. */
   uniteFates({ edges }: Decision): Fate {
     let fate = NO_FATE
@@ -156,19 +201,24 @@ export class ForwardingGraph implements Dependency {
   /** Tarjan's algorithm: the states of a cycle share one fate, wherever the search enters it. */
   private visit(state: State): Fate | number {
     const { stack, fates } = this
+    const decision = this.decide(state)
+    const { isJunction, isHostRoute } = decision
+    if (state.slot < 0) this.decisions.set(state, decision)
+    else this.setFlags(state.slot, (isJunction ? FLAGS.junction : 0) | (isHostRoute ? FLAGS.hostRoute : 0))
+    const common = isJunction ? state.asFate : this.findCommonFate(decision)
+    if (common) {
+      fates.set(state, common)
+      return common
+    }
     const frame = { state, fate: NO_FATE }
     const position = stack.push(frame) - 1
-    const decision = this.decide(state)
-    this.decisions.set(state, decision)
     fates.set(state, position)
     let lowest = Infinity
-    if (decision.isJunction) frame.fate = state.asFate
-    else
-      for (const { to } of decision.edges) {
-        const next = to instanceof State ? this.enter(to) : [to]
-        if (typeof next === 'number') lowest = Math.min(lowest, next)
-        else frame.fate = unite(frame.fate, next)
-      }
+    for (const { to } of decision.edges) {
+      const next = to instanceof State ? this.enter(to) : [to]
+      if (typeof next === 'number') lowest = Math.min(lowest, next)
+      else frame.fate = unite(frame.fate, next)
+    }
     if (lowest < position) return lowest
     if (lowest === Infinity) {
       fates.set(state, stack.pop()!.fate)
@@ -184,32 +234,49 @@ export class ForwardingGraph implements Dependency {
   }
 
   private enter(state: State): Fate | number {
-    this.isTarget ??= new Uint8Array(this.slots.length)
-    if (state.slot >= 0) this.isTarget[state.slot] = 1
-    return this.fates.get(state) ?? this.visit(state)
+    const fate = this.fates.get(state) ?? this.visit(state)
+    if (state.slot >= 0) this.flags[state.slot]! |= FLAGS.target
+    return fate
+  }
+
+  /** In a healthy network, all next hops usually have one fate, which is known. */
+  private findCommonFate({ slots }: Decision): Fate | undefined {
+    const {
+      flags,
+      fates: { dense },
+    } = this
+    const fate = slots && dense[slots[0]!]
+    if (typeof fate !== 'object') return undefined
+    for (const slot of slots!) {
+      if (dense[slot] !== fate) return undefined
+      flags[slot]! |= FLAGS.target
+    }
+    return fate
+  }
+
+  private setFlags(slot: number, bits: number): void {
+    if (slot >= this.flags.length) {
+      const flags = new Uint8Array(this.slots.length)
+      flags.set(this.flags)
+      this.flags = flags
+    }
+    this.flags[slot] = (this.flags[slot]! & FLAGS.target) | bits
   }
 
   /** Drops the decisions of these states, and the fates that may follow from them. */
-  invalidate(states: Iterable<State>, now: number): void {
+  invalidate(states: readonly State[], now: number, isOutdated?: (decision: Decision) => boolean): void {
     let hasTarget = false
     for (const state of states) {
       const decision = this.decisions.get(state)
-      if (!decision) continue
+      if (!decision || isOutdated?.(decision) === false) continue
       if (this.changedAt < now) this.forgetRecovered()
       this.changedAt = now
       if (!this.replaced?.has(state)) this.replaced = (this.replaced ?? new Map()).set(state, decision)
       this.decisions.set(state, undefined)
       this.fates.set(state, undefined)
-      hasTarget ||= this.isTarget !== undefined && this.isTarget[state.slot] !== 0
+      hasTarget ||= state.slot < 0 || (this.flags[state.slot]! & FLAGS.target) !== 0
     }
     if (hasTarget) this.fates.clear()
-  }
-
-  /** Lists the routers' states whose decision has an edge to a gateway. */
-  listUsers(gateways: ReadonlySet<string | undefined>): State[] {
-    return this.slots.filter((state) =>
-      this.decisions.get(state)?.edges.some(({ nextHop }) => gateways.has(nextHop?.gateway)),
-    )
   }
 
   /** Returns the decision with which a state last worked; undefined if none has changed since. */

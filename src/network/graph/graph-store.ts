@@ -3,7 +3,7 @@ import { getIpVersion } from '../forwarding/packet.ts'
 import type { RoutePrefix } from '../forwarding/route-registry.ts'
 import { AddressIndex, toBits } from './address-index.ts'
 import { Decider } from './decider.ts'
-import type { GraphNode } from './elements.ts'
+import type { Decision, GraphNode } from './elements.ts'
 import type { Endpoints, FlowEndpoint } from './endpoints.ts'
 import { FilterGuards } from './filter-guards.ts'
 import { FlowSolver, type SolverContext } from './flow-solver.ts'
@@ -22,6 +22,7 @@ export const MAX_IDLE_UPDATES = { graph: 1000, solver: 100 }
 /** The graphs of an address: its own, and that of a prefix that it stands for. */
 interface AddressGraphs {
   readonly ip: string
+  readonly version: 4 | 6
   readonly bits: bigint
   readonly graphs: (ForwardingGraph | undefined)[]
   lastUpdate: number
@@ -69,9 +70,9 @@ export class GraphStore implements SolverContext {
   watch(ip: string): AddressGraphs {
     let entry = this.addresses.get(ip)
     if (!entry) {
-      entry = { ip, bits: toBits(ip), graphs: [], lastUpdate: 0 }
+      entry = { ip, version: getIpVersion(ip), bits: toBits(ip), graphs: [], lastUpdate: 0 }
       this.addresses.set(ip, entry)
-      delete this.indexes[getIpVersion(ip)]
+      delete this.indexes[entry.version]
     }
     entry.lastUpdate = this.updateCount
     return entry
@@ -115,16 +116,17 @@ export class GraphStore implements SolverContext {
     }
   }
 
-  /** Drops all decisions of these nodes. */
-  changeNodes(nodes: Iterable<GraphNode>): void {
+  /** Drops the decisions of these nodes: all, or those that are outdated. */
+  changeNodes(nodes: Iterable<GraphNode>, isOutdated?: (decision: Decision) => boolean): void {
     const states = [...nodes].flatMap((node) => {
       this.markChanged(node)
       this.decider.forgetNode(node)
       return [...node.states.values()]
     })
     const byVersion = Map.groupBy(states, ({ version }) => version)
-    for (const { ip, graphs } of states.length > 0 ? this.addresses.values() : [])
-      for (const graph of graphs) graph?.invalidate(byVersion.get(getIpVersion(ip)) ?? [], this.nodes.clock)
+    for (const { version, graphs } of states.length > 0 ? this.addresses.values() : [])
+      for (const graph of graphs)
+        graph?.invalidate(byVersion.get(version) ?? [], this.nodes.clock, isOutdated)
   }
 
   /** Drops the decisions for the addresses in each prefix, and adds the inputs of those addresses. */
@@ -134,7 +136,7 @@ export class GraphStore implements SolverContext {
       for (const node of nodes) this.decider.forgetRoutes(node)
       for (const node of nodes) if (!node.isRouter) node.changedAt = this.nodes.clock
       this.indexes[version] ??= new AddressIndex(
-        this.addresses.values().filter(({ ip }) => getIpVersion(ip) === version),
+        this.addresses.values().filter((entry) => entry.version === version),
         ({ bits }) => bits,
       )
       const covered = this.indexes[version].listWithin(prefix)
@@ -163,24 +165,22 @@ export class GraphStore implements SolverContext {
 
   private changeHops(hops: readonly HopQuery[]): void {
     const nodes = new Set(hops.flatMap(({ node, ip }) => (node && ip === undefined ? node : [])))
-    this.changeNodes(nodes)
+    this.changeNodes(nodes, createGatewayTest(hops.filter(({ node, ip }) => node && ip === undefined)))
     for (const { node, ip } of hops) {
       const entry = ip === undefined ? undefined : this.addresses.get(ip)
       if (entry) this.changeAddress(entry, [node!])
     }
-    const vteps = new Set(hops.flatMap(({ node, nextHop }) => (node ? [] : nextHop!.gateway)))
-    if (vteps.size === 0) return
+    const shared = hops.filter(({ node }) => !node)
+    if (shared.length === 0) return
     this.decider.forgetVnis()
     this.changedAt = this.nodes.clock
-    for (const {
-      graphs: [, graph],
-    } of this.addresses.values())
-      graph?.invalidate(graph.listUsers(vteps), this.nodes.clock)
+    const isOutdated = createGatewayTest(shared)
+    for (const { version, graphs } of this.addresses.values())
+      graphs[1]?.invalidate(this.nodes.slots[version], this.nodes.clock, isOutdated)
   }
 
   /** A graph does not keep the decisions of the hosts that only send, so it changes in any case. */
-  private changeAddress({ ip, graphs }: AddressGraphs, nodes: readonly GraphNode[]): void {
-    const version = getIpVersion(ip)
+  private changeAddress({ version, graphs }: AddressGraphs, nodes: readonly GraphNode[]): void {
     const states = nodes.flatMap((node) =>
       [...node.states.values()].filter((state) => state.version === version),
     )
@@ -206,5 +206,19 @@ export class GraphStore implements SolverContext {
       for (const graph of graphs) if (graph) graph.changedAt = Infinity
       return toRouteInput(ip)
     })
+  }
+}
+
+/** Returns a test of whether a decision may use one of these hops. */
+function createGatewayTest(hops: readonly HopQuery[]): (decision: Decision) => boolean {
+  const gateways = new Set(hops.map(({ nextHop }) => nextHop!.gateway))
+  const results = new Map<Decision, boolean>()
+  return (decision) => {
+    if (!results.has(decision))
+      results.set(
+        decision,
+        decision.kind === 'rules' || decision.edges.some(({ nextHop }) => gateways.has(nextHop?.gateway)),
+      )
+    return results.get(decision)!
   }
 }

@@ -180,7 +180,12 @@ export class HopCache {
         edges.push(toEdge(listLegs(path), this.nodes.getState(at, version), arrival))
       }
     }
-    return edges
+    // The copies of a flooded frame can all end without a verdict.
+    if (edges.length > 0) return edges
+    const stop = toUnknown(
+      untraceableReasons.create('not-followed', { hostname: from, way: `${nextHop?.interface}` }),
+    )
+    return [toEdge(NO_LEGS, { hostname: from, stop })]
   }
 
   private describeValidation(arrival: HopArrival | undefined): string {

@@ -44,6 +44,7 @@ export function readNodeFacts(network: ForwardingView, hostname: string): NodeFa
   }
 }
 
+const NO_OWNERS: readonly GraphNode[] = []
 const NO_FACTS = {
   ruleset: undefined,
   addresses: new Map(),
@@ -60,6 +61,8 @@ export class NodeIndex {
   readonly slots: Readonly<Record<4 | 6, State[]>> = { 4: [], 6: [] }
   private readonly nodes = new Map<string, GraphNode>()
   readonly facts = new Map<GraphNode, NodeFacts>()
+  private readonly owners = new Map<string, readonly GraphNode[]>()
+  private stateCount = 0
 
   constructor(network: ForwardingView) {
     this.network = network
@@ -79,13 +82,27 @@ export class NodeIndex {
     return this.facts.get(node) ?? readNodeFacts(this.network, node.hostname)
   }
 
+  setFacts(node: GraphNode, facts: NodeFacts): void {
+    for (const ip of this.facts.get(node)?.addresses.keys() ?? []) {
+      const others = this.listOwners(ip).filter((owner) => owner !== node)
+      if (others.length > 0) this.owners.set(ip, others)
+      else this.owners.delete(ip)
+    }
+    for (const ip of facts.addresses.keys()) this.owners.set(ip, [...this.listOwners(ip), node])
+    this.facts.set(node, facts)
+  }
+
+  listOwners(ip: string): readonly GraphNode[] {
+    return this.owners.get(ip) ?? NO_OWNERS
+  }
+
   getState({ hostname, vrf, ingress }: RoutingPoint, version: 4 | 6): State {
     const node = this.getNode(hostname)
     const entry = ingress === undefined ? '' : this.classifyIngress(node, { hostname, vrf, ingress }, version)
     const [key, at] = [`${vrf} ${version} ${entry}`, { hostname, vrf, ingress: entry ? ingress : undefined }]
     let state = node.states.get(key)
     if (!state) {
-      state = new State(node, key, at, version)
+      state = new State(this.stateCount++, node, key, at, version)
       node.states.set(key, state)
       if (node.isRouter) this.assignSlot(state)
     }

@@ -144,7 +144,7 @@ class PathModel {
     // Rules also see the ports beneath an interface, and NAT the subnets on it.
     const isRewired = facts.ruleset && (seen.links !== before?.links || seen.addresses !== before.addresses)
     if (isRewired || !areSame(facts, nodes.facts.get(node))) {
-      nodes.facts.set(node, facts)
+      nodes.setFacts(node, facts)
       changed.add(node)
     }
     if (!before) return
@@ -170,7 +170,7 @@ class PathModel {
           ;(byPrefix.get(prefix) ?? byPrefix.set(prefix, []).get(prefix)!).push(node)
         })
       else if (!isFirst || !changed.has(node)) {
-        nodes.facts.set(node, readNodeFacts(nodes.network, hostname))
+        nodes.setFacts(node, readNodeFacts(nodes.network, hostname))
         changed.add(node)
         inputs.add(hostname)
       }

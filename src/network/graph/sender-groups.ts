@@ -36,6 +36,8 @@ interface Habit {
 export class SenderGroups implements Dependency {
   changedAt = 0
   starts: readonly State[] = []
+  /** Those of `starts`. */
+  slots: readonly number[] = []
   all: readonly SenderGroup[] = []
   private readonly context: GroupContext
   private readonly sources: SourceList
@@ -64,6 +66,7 @@ export class SenderGroups implements Dependency {
     this.habits = this.starts.map((state, i) => (isCurrent(before[i]) ? before[i]! : this.describe(state, i)))
     if (this.habits.every((habit, i) => habit === before[i])) return
     if (this.habits.some(({ text }, i) => text !== before[i]?.text)) this.changedAt = nodes.clock
+    this.slots = this.starts.map(({ slot }) => slot)
     this.regroup()
   }
 

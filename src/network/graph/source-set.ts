@@ -37,6 +37,13 @@ export class SourceSet {
     return true
   }
 
+  /** Sets some bits in the element of each member. */
+  mark(elements: Uint8Array, bits: number): void {
+    const { words } = this
+    for (let i = 0; i < words.length; i++)
+      for (let word = words[i]!; word !== 0; word &= word - 1) elements[32 * i + findLowestBit(word)]! |= bits
+  }
+
   /** Lists the members in ascending order. */
   list(): number[] {
     const { words } = this
