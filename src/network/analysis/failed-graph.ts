@@ -51,7 +51,9 @@ const [LOST, STRANDED, MOVED, DOUBTFUL] = [FATE.lost, FATE.stranded, FATE.moved,
 
 const NO_DECISION = toEndDecision({ hostname: '' })
 
-/** What becomes of an edge. A `diverted` one hands its packets to the others, and a `partial` one loses some. */
+/**
+ * What becomes of an edge. A `diverted` one hands its packets to the others, and a `partial` one loses some.
+ */
 type EdgeEffect = 'kept' | 'diverted' | 'lost' | 'partial' | 'doubtful'
 
 /** Ports that lose their traffic, and the ports of the same node that take it. */

@@ -1,4 +1,3 @@
-import { hash } from 'node:crypto'
 import { type Row, toListItems } from '../../tables/core/table.ts'
 import { memoizeText } from '../../text/text-cache.ts'
 import { parseAddresses } from './fields.ts'
@@ -47,7 +46,7 @@ const UNREPORTED_RULES: readonly Rule[] = [
 ]
 
 /** Compiles a node's rows of the `ruleset` table. */
-export function compileRuleset(rows: readonly Row[]): Ruleset {
+export function compileRuleset(rows: readonly Row[], digest = ''): Ruleset {
   const bases: (BaseChain & { readonly hook: string })[] = []
   for (const table of Map.groupBy(rows, (row) => `${row.kind} ${row.family} ${row.tableName}`)) {
     const [prefix, members] = table
@@ -86,7 +85,7 @@ export function compileRuleset(rows: readonly Row[]): Ruleset {
   return {
     addressBounds,
     addressKey: addressBounds.join(),
-    digest: hash('sha256', JSON.stringify(rows)),
+    digest,
     listInterfaceMatches: createInterfaceMatcher(rows),
     hooks: Map.groupBy(active, ({ hook }) => hook),
     names: new Set(bases.map(({ name }) => name)),

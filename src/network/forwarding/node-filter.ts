@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import type { RuleRef } from '../filtering/chain-evaluator.ts'
@@ -36,10 +37,25 @@ export interface Egress {
 const MAX_RULE_CHARS = 200
 const rulesets = new WeakMap<object, Ruleset>()
 
-/** Compiles each version of a node's rows once. */
+const rulesetsByDigest = new Map<string, WeakRef<Ruleset>>()
+const collected = new FinalizationRegistry<string>((digest) => {
+  if (!rulesetsByDigest.get(digest)?.deref()) rulesetsByDigest.delete(digest)
+})
+
+/** Compiles each version of a node's rows once. Hosts with the same rules share the result. */
 export function readRuleset(rows: readonly StoredRow[]): Ruleset {
-  if (!rulesets.has(rows)) rulesets.set(rows, compileRuleset(rows.map(({ row }) => row)))
-  return rulesets.get(rows)!
+  const known = rulesets.get(rows)
+  if (known) return known
+  const plain = rows.map(({ row }) => row)
+  const digest = hash('sha256', JSON.stringify(plain), 'base64')
+  let ruleset = rulesetsByDigest.get(digest)?.deref()
+  if (!ruleset) {
+    ruleset = compileRuleset(plain, digest)
+    rulesetsByDigest.set(digest, new WeakRef(ruleset))
+    collected.register(ruleset, digest)
+  }
+  rulesets.set(rows, ruleset)
+  return ruleset
 }
 
 /** Takes a packet through the netfilter hooks of one node. An empty address stands for any. */

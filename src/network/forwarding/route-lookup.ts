@@ -148,15 +148,15 @@ export class RoutingTables {
    * that a million lookups allocate nothing, it returns twice the number of the action, plus 1 for a host
    * route.
    */
-  createLookup(tables: readonly string[]): (ip: string) => number {
+  createLookup(tables: readonly string[]): (ip: string, maxLength?: number) => number {
     const { registry } = this
     const indexes = tables.map((table) => this.tables.get(table)).filter((index) => index !== undefined)
-    return (ip) => {
+    return (ip, maxLength = Infinity) => {
       const prefixes = registry.listCovering(ip)
       for (const index of indexes)
         for (const prefix of prefixes) {
           const action = findNumber(index, prefix.id)
-          if (action !== 0) return 2 * action + Number(prefix.isHost)
+          if (action !== 0 && prefix.length <= maxLength) return 2 * action + Number(prefix.isHost)
         }
       return 0
     }

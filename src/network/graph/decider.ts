@@ -1,6 +1,7 @@
+import { containsSubnet, type IpPrefix, parsePrefix } from '../../text/net/ip.ts'
 import type { Packet } from '../forwarding/packet.ts'
 import { selectsOn } from '../forwarding/policy-rules.ts'
-import type { RouteAction } from '../forwarding/route-registry.ts'
+import type { RouteAction, RoutePrefix } from '../forwarding/route-registry.ts'
 import {
   type Decision,
   type Destination,
@@ -27,9 +28,10 @@ interface CompiledState {
   readonly hasArrivalRules: boolean
   readonly hasDepartureRules: boolean
   /** Returns the code of a route in the leading tables: see `RoutingTables.createLookup`. */
-  lookUp: ((ip: string) => number) | undefined
+  lookUp: ((ip: string, maxLength?: number) => number) | undefined
   /** By that code, for the routes to gateways. Consecutive addresses mostly take the same one. */
   readonly decisions: Map<number, Decision>
+  ownAddresses: readonly IpPrefix[] | undefined
   lastCode: number
   last: Decision | undefined
 }
@@ -63,15 +65,15 @@ export class Decider {
     const { final } = compiled
     if (compiled.isBlocked) return final
     const { network } = this.nodes
-    const { ip } = destination
+    const { ip, subnet } = destination
+    if (subnet) return this.decideForSubnet(state, compiled, destination, subnet)
     // An address and its local route are not reported at the same instant.
     if (
       this.nodes.listOwners(ip).includes(state.node) &&
       compiled.facts.addresses.get(ip)!.includes(state.at.vrf)
     )
       return final
-    compiled.lookUp ??= network.getRoutes(state.node.hostname)!.createLookup(compiled.leadingTables)
-    const code = compiled.lookUp(ip)
+    const code = this.lookUp(state, compiled, ip)
     if (code === compiled.lastCode && !(destination.isPrefix && compiled.hasVnis)) return compiled.last!
     const action = network.routes.registry.actions[code >> 1]
     if (action?.type === 'unicast') return this.followCode(state, compiled, destination, action, code)
@@ -98,6 +100,14 @@ export class Decider {
     )
   }
 
+  /** Returns the interface on which a state sends straight to an address, if it does. */
+  findDirectInterface(state: State, ip: string): string | undefined {
+    const compiled = this.compile(state)
+    const action = this.nodes.network.routes.registry.actions[this.lookUp(state, compiled, ip) >> 1]
+    const [hop, other] = action?.type === 'unicast' ? action.nextHops : []
+    return other || hop?.gateway !== undefined || hop?.encap !== undefined ? undefined : hop?.interface
+  }
+
   dependsOnPacket(state: State): boolean {
     return this.compile(state).dependsOnPacket
   }
@@ -115,6 +125,26 @@ export class Decider {
 
   forgetVnis(): void {
     this.vniDecisions.clear()
+  }
+
+  private lookUp({ node }: State, compiled: CompiledState, ip: string, maxLength?: number): number {
+    compiled.lookUp ??= this.nodes.network.getRoutes(node.hostname)!.createLookup(compiled.leadingTables)
+    return compiled.lookUp(ip, maxLength)
+  }
+
+  private decideForSubnet(
+    state: State,
+    compiled: CompiledState,
+    destination: Destination,
+    subnet: RoutePrefix,
+  ): Decision {
+    compiled.ownAddresses ??= [...compiled.facts.addresses.keys()].flatMap((ip) => parsePrefix(ip) ?? [])
+    if (compiled.ownAddresses.some((address) => containsSubnet(subnet, address))) return BY_RULES
+    const code = this.lookUp(state, compiled, destination.ip, subnet.length)
+    const action = this.nodes.network.routes.registry.actions[code >> 1]
+    const isFixed =
+      action?.type === 'unicast' && action.nextHops.every((hop) => this.hops.isFixed(state.node, hop))
+    return isFixed ? this.followCode(state, compiled, destination, action, code) : BY_RULES
   }
 
   private followCode(
@@ -180,6 +210,7 @@ export class Decider {
       hasDepartureRules: hasHook(isReceived ? 'forward' : 'output', 'postrouting', 'egress'),
       lookUp: undefined,
       decisions: new Map(),
+      ownAddresses: undefined,
       lastCode: -1,
       last: undefined,
     }

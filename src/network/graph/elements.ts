@@ -3,6 +3,7 @@ import type { SourceCheck } from '../forwarding/ip-tunnel.ts'
 import type { RoutingPoint } from '../forwarding/packet.ts'
 import type { PathStop } from '../forwarding/path.ts'
 import type { FilteredPort } from '../forwarding/port-filters.ts'
+import type { RoutePrefix } from '../forwarding/route-registry.ts'
 
 /** Something that a kept result depends on. Times are ticks of the graph's own clock. */
 export interface Dependency {
@@ -32,6 +33,8 @@ export class GraphNode implements Dependency {
   readonly hostname: string
   readonly states = new Map<string, State>()
   changedAt = 0
+  /** Any of its rows that paths read, apart from its routes. */
+  readonly rows: Dependency = { changedAt: 0 }
   /** Its routes to the sources, if `rp_filter` has read them. */
   reverseRoutes: Dependency | undefined
   isRouter = false
@@ -71,6 +74,7 @@ export interface HopLeg {
   /** Undefined if the frame leaves the monitored network. */
   readonly to: string | undefined
   readonly inPort: string | null
+  readonly inVlan: number | null
   /** Set if the step stands for all underlay paths of a VXLAN tunnel. */
   readonly tunnel: { readonly source: string | undefined; readonly destination: string } | undefined
 }
@@ -113,6 +117,11 @@ export interface Destination {
    * and of hosts verify: otherwise it would need a hop for each two VTEPs.
    */
   readonly isPrefix: boolean
+  /**
+   * Set for the graph that the hosts of a subnet share. A state that tells their addresses apart, such as
+   * their gateway, is a junction in it.
+   */
+  readonly subnet?: RoutePrefix
 }
 
 export const NO_LEGS: readonly HopLeg[] = []

@@ -105,7 +105,11 @@ class EndpointFinder {
     const nodes = new Map(snapshot.hostnames.map((hostname) => [hostname, readNode(snapshot, hostname)]))
     const isSame =
       nodes.size === this.nodes.size &&
-      nodes.entries().every(([name, node]) => isDeepStrictEqual(node, this.nodes.get(name)))
+      nodes
+        .entries()
+        .every(
+          ([name, node]) => node === this.nodes.get(name) || isDeepStrictEqual(node, this.nodes.get(name)),
+        )
     this.nodes = nodes
     if (!isSame || !this.found)
       this.found = combineNodes([...nodes.keys()].sort(naturalCompare).map((name) => nodes.get(name)!))

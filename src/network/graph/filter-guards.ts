@@ -1,7 +1,7 @@
 import type { FilterStep } from '../forwarding/node-filter.ts'
 import { getPacketSize, getTransport, type Packet } from '../forwarding/packet.ts'
 import type { PathStop } from '../forwarding/path.ts'
-import { countUpTo, toBits } from './address-index.ts'
+import { countUpTo } from './address-index.ts'
 import type { Edge, GraphNode, State } from './elements.ts'
 import type { NodeFacts, NodeIndex } from './node-index.ts'
 
@@ -122,8 +122,6 @@ function findPassing({ passing }: NodeMemory, state: State, kind: PacketKind, pl
 }
 
 const UNSEEN_REQUEST = { translations: [], alwaysTrackedBy: [], everTrackedBy: [] }
-
-export const toFlowAddress = (ip: string): FlowAddress => ({ ip, bits: toBits(ip) })
 
 /** @param hostname the node that looks at it, which has seen the request of a reply */
 export function toPacket(

@@ -1,19 +1,22 @@
 import type { Decider } from './decider.ts'
-import { type Dependency, describeEnd, type Fate, type FlowEnd, type State } from './elements.ts'
+import { type Dependency, describeEnd, type FlowEnd, State } from './elements.ts'
 import type { FlowEndpoint } from './endpoints.ts'
 import type { PacketKind } from './filter-guards.ts'
 import { Flow, type FlowContext } from './flow.ts'
 import type { ForwardingGraph } from './forwarding-graph.ts'
 import type { HopCache } from './hop-cache.ts'
-import { SenderGroups } from './sender-groups.ts'
+import { type SenderGroup, SenderGroups } from './sender-groups.ts'
 import { SourceList } from './source-list.ts'
 import type { SourceSet } from './source-set.ts'
+import { SourceSorter } from './source-sorter.ts'
 
 /** Where the packets of all sources to one destination end. With ECMP, a source can have several ends. */
 export interface FlowOutcome {
   readonly ends: ReadonlyMap<FlowEnd, SourceSet>
   /** The sources that have a route for exactly this address. */
   readonly hostRouted: SourceSet
+  /** Those of `ends` that come before the last hop, if the destination shares them with its subnet. */
+  readonly subnetEnds: ReadonlyMap<FlowEnd, SourceSet> | undefined
 }
 
 export const PING: PacketKind = {}
@@ -38,20 +41,34 @@ export interface SolverContext extends FlowContext {
   readonly hasFilters: boolean
 }
 
-interface KeptOutcome {
+/** What all addresses of a subnet have in common. */
+interface SubnetOutcome {
+  readonly ends: ReadonlyMap<FlowEnd, SourceSet>
+  /** The sources that arrive at each junction. */
+  readonly junctions: readonly (readonly [State, SourceSet])[]
+  /** The sources that treat the addresses differently from the start. */
+  readonly others: readonly SenderGroup[]
+  readonly dependencies: readonly Dependency[]
+}
+
+interface Kept<T> {
   readonly kind: PacketKind
-  readonly only: SourceSet | undefined
-  readonly outcome: FlowOutcome
+  only: SourceSet | undefined
+  readonly value: T
   readonly dependencies: readonly Dependency[]
   at: number
 }
+
+const RECENT_TICKS = 10
 
 /** Follows a fixed list of sources to any destination, and keeps the outcomes that no change has touched. */
 export class FlowSolver {
   readonly list: SourceList
   private readonly context: SolverContext
   private readonly groups = new Map<PacketKind, SenderGroups>()
-  private readonly outcomes = new WeakMap<ForwardingGraph, KeptOutcome[]>()
+  private readonly outcomes = new WeakMap<ForwardingGraph, Kept<FlowOutcome>[]>()
+  private readonly subnets = new WeakMap<ForwardingGraph, Kept<SubnetOutcome>[]>()
+  private readonly none: SourceSet
   private indexes: ReadonlyMap<string, number> | undefined
   private byHost: ReadonlyMap<string, readonly number[]> | undefined
 
@@ -59,6 +76,7 @@ export class FlowSolver {
   constructor(context: SolverContext, sources: readonly FlowEndpoint[], version: 4 | 6) {
     this.context = context
     this.list = new SourceList(context.nodes, sources, version)
+    this.none = this.list.createSet()
   }
 
   get sources(): readonly FlowEndpoint[] {
@@ -88,27 +106,12 @@ export class FlowSolver {
    */
   solve(destination: string | ForwardingGraph, only?: SourceSet, kind = PING): FlowOutcome {
     const graph = typeof destination === 'string' ? this.context.getGraph(destination) : destination
-    const { clock } = this.context.nodes
-    this.getGroups(kind)
-    const all = this.outcomes.get(graph) ?? []
-    const isCurrent = ({ at, dependencies }: KeptOutcome) =>
-      at === clock || dependencies.every(({ changedAt }) => changedAt <= at)
-    const kept = all.find(
-      (one) => one.kind === kind && (only && one.only ? only.equals(one.only) : only === one.only),
-    )
-    if (kept && isCurrent(kept)) {
-      kept.at = clock
-      return kept.outcome
-    }
-    const { flow, hostRouted } = this.explore(graph, only, kind)
-    const outcome = { ends: mergeEnds(flow.ends), hostRouted }
-    const entry = { kind, only, outcome, dependencies: [...flow.dependencies], at: clock }
-    // Another restriction that has not been asked for since the last change is probably outdated.
-    this.outcomes.set(graph, [
-      ...all.filter((one) => one !== kept && (one.kind !== kind || one.at >= clock - 1 || !one.only)),
-      entry,
-    ])
-    return outcome
+    return this.keep(this.outcomes, graph, only, kind, () => {
+      const { flow, hostRouted, subnetEnds } = this.explore(graph, only, kind)
+      const own = mergeEnds(flow.ends)
+      const ends = subnetEnds?.size ? new Map([...subnetEnds, ...own]) : own
+      return [{ ends, hostRouted, subnetEnds }, [...flow.dependencies]]
+    })
   }
 
   /** Like `solve`, for the replies to pings that the destination has sent. */
@@ -120,57 +123,70 @@ export class FlowSolver {
     return this.context.hasFilters ? PING_REPLY : PING
   }
 
-  /** Like `solve`, with the junctions that the sources cross. It keeps nothing. */
-  explore(graph: ForwardingGraph, only?: SourceSet, kind = PING): { flow: Flow; hostRouted: SourceSet } {
+  /** Like `solve`, with the junctions that the sources cross. The flow lacks the `subnetEnds`. */
+  explore(graph: ForwardingGraph, only?: SourceSet, kind = PING): Omit<FlowOutcome, 'ends'> & { flow: Flow } {
     const groups = this.getGroups(kind)
     const flow = new Flow(this.context, graph, this.list, kind)
-    const [hostRouted, byFate] = [this.createSet(), new Map<Fate, SourceSet>()]
-    let [lastFate, lastSet]: [Fate?, SourceSet?] = []
-    const add = (index: number, fate: Fate, isHostRoute: boolean) => {
-      if (only && !only.has(index)) return
-      if (fate !== lastFate) lastSet = byFate.get(fate) ?? byFate.set(fate, this.createSet()).get(fate)!
-      lastFate = fate
-      lastSet!.add(index)
-      if (isHostRoute) hostRouted.add(index)
-    }
-    const follow = (index: number) => {
-      const slot = groups.slots[index]!
-      const known = slot < 0 ? undefined : graph.peekFate(slot)
-      if (known) return add(index, known, graph.hasHostRoute(slot))
-      const state = groups.starts[index]!
-      const decision = graph.decide(state)
-      if (state.slot >= 0 && !decision.isJunction)
-        return add(index, graph.findFate(state), decision.isHostRoute)
-      flow.dependencies.add(state.node)
-      const fate = flow.passes(state, decision, index) ? graph.uniteFates(decision) : state.asFate
-      add(
-        index,
-        fate,
-        decision.kind === 'rules' ? this.hasHostRoute(graph, state, index) : decision.isHostRoute,
-      )
-    }
+    const [exceptions, subnetGraph] = [groups.listExceptions(graph), graph.findSubnetGraph()]
+    const found = subnetGraph && this.solveSubnet(subnetGraph, only, kind)
+    const subnet =
+      found && exceptions.values().every((group) => found.others.includes(group)) ? found : undefined
+    const sorter = new SourceSorter(graph, groups, this.list, only)
+    sorter.sort(subnet?.others ?? groups.all, exceptions, flow, this.context)
     flow.dependencies.add(groups)
-    const exceptions = groups.listExceptions(graph)
-    for (const group of groups.all) {
-      const { indexes } = group
-      if (only && !indexes.some((i) => only.has(i))) continue
-      const first = groups.starts[indexes[0]!]!
-      const decision = group.isUniform && !exceptions.has(group) ? graph.decide(first) : undefined
-      if (
-        decision?.kind === 'forward' &&
-        (!decision.isJunction || flow.passes(first, decision, indexes[0]!))
-      ) {
-        const fate = graph.uniteFates(decision)
-        for (const i of indexes) add(i, fate, decision.isHostRoute)
-      } else for (const i of indexes) if (!only || only.has(i)) follow(i)
-    }
-    for (const [fate, sources] of byFate) flow.send(fate, sources)
-    return { flow: flow.run(), hostRouted }
+    for (const dependency of subnet?.dependencies ?? []) flow.dependencies.add(dependency)
+    for (const [state, sources] of subnet?.junctions ?? []) flow.send(state.asFate, sources)
+    for (const [fate, sources] of sorter.byFate) flow.send(fate, sources)
+    return { flow: flow.run(), hostRouted: sorter.hostRouted ?? this.none, subnetEnds: subnet?.ends }
   }
 
-  private hasHostRoute(graph: ForwardingGraph, state: State, index: number): boolean {
-    return graph.decide(state, { source: this.sources[index]!.ip, destination: graph.destination.ip })
-      .isHostRoute
+  private solveSubnet(graph: ForwardingGraph, only: SourceSet | undefined, kind: PacketKind): SubnetOutcome {
+    const groups = this.getGroups(kind)
+    return this.keep(this.subnets, graph, only, kind, () => {
+      const [sorter, dependencies] = [
+        new SourceSorter(graph, groups, this.list, only),
+        [graph] as Dependency[],
+      ]
+      const others = sorter.sortForSubnet(({ node }) => dependencies.push(node))
+      const exits = new Map<State | FlowEnd, SourceSet>()
+      for (const [fate, sources] of sorter.byFate)
+        for (const exit of fate) exits.set(exit, exits.get(exit)?.addAll(sources) ?? sources.clone())
+      const ends = new Map(
+        [...exits].flatMap(([exit, sources]) => (exit instanceof State ? [] : [[exit, sources] as const])),
+      )
+      const junctions = [...exits].flatMap(([exit, sources]) =>
+        exit instanceof State ? [[exit, sources] as const] : [],
+      )
+      return [
+        { ends: mergeEnds(ends), junctions, others, dependencies },
+        [...dependencies, groups, groups.layout],
+      ]
+    })
+  }
+
+  private keep<T>(
+    memory: WeakMap<ForwardingGraph, Kept<T>[]>,
+    graph: ForwardingGraph,
+    only: SourceSet | undefined,
+    kind: PacketKind,
+    compute: () => [value: T, dependencies: readonly Dependency[]],
+  ): T {
+    const { clock } = this.context.nodes
+    this.getGroups(kind)
+    const all = memory.get(graph) ?? []
+    const kept = all.find(
+      (one) => one.kind === kind && (only === one.only || (only && one.only?.equals(only))),
+    )
+    if (kept && (kept.at === clock || kept.dependencies.every(({ changedAt }) => changedAt <= kept.at))) {
+      kept.at = clock
+      kept.only = only
+      return kept.value
+    }
+    const [value, dependencies] = compute()
+    // A restriction that was not asked for after the last few changes is probably outdated.
+    const others = all.filter((one) => one !== kept && (!one.only || one.at > clock - RECENT_TICKS))
+    memory.set(graph, [...others, { kind, only, value, dependencies, at: clock }])
+    return value
   }
 
   private getGroups(kind: PacketKind): SenderGroups {

@@ -8,7 +8,6 @@ import {
   type FilterStage,
   type FlowAddress,
   type PacketKind,
-  toFlowAddress,
   toPacket,
 } from './filter-guards.ts'
 import { type ForwardingGraph, toLoopEnd } from './forwarding-graph.ts'
@@ -63,7 +62,7 @@ export class Flow {
     this.sources = sources
     this.kind = kind
     this.origin = origin
-    this.destination = toFlowAddress(graph.destination.ip)
+    this.destination = { ip: graph.destination.ip, bits: graph.bits }
     this.dependencies = (origin?.flow.dependencies ?? new Set<Dependency>()).add(graph)
   }
 
@@ -233,7 +232,8 @@ export class Flow {
     return passing
   }
 
-  private findRejected({ arrival }: Edge): SourceSet | undefined {
+  /** Returns the sources that `rp_filter` rejects at the end of an edge, if any. */
+  findRejected({ arrival }: Edge): SourceSet | undefined {
     if (!arrival?.validatesSources) return undefined
     const node = this.context.nodes.getNode(arrival.hostname)
     const rejected = this.sources.findRejected(node, arrival)
@@ -278,7 +278,7 @@ export class Flow {
   private findGraph(ip: string): ForwardingGraph {
     if (ip === this.destination.ip) return this.graph
     const [graph, { alteration }] = [this.context.getGraph(ip), this.graph]
-    return alteration ? graph.derive(alteration) : graph
+    return alteration?.apply(graph) ?? graph
   }
 
   /** A node translates a packet at most twice, so a third time it has come back. */

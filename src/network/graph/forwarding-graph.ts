@@ -2,6 +2,7 @@ import { naturalCompare } from '../../text/format/natural-sort.ts'
 import type { Packet } from '../forwarding/packet.ts'
 import { toDrop } from '../forwarding/path-outcomes.ts'
 import { UNBOUND_SOURCE } from '../forwarding/policy-rules.ts'
+import { toBits } from './address-index.ts'
 import {
   type Decision,
   type Dependency,
@@ -14,12 +15,16 @@ import {
 
 export interface DecisionSource {
   decide(state: State, destination: Destination, packet?: Packet): Decision
+  /** Returns the graph that a host's address shares with its subnet, if no route tells it apart. */
+  findSubnetGraph?(): ForwardingGraph | undefined
 }
 
 /** Changes some decisions of any graph, such as those that lead into a failure. */
 export interface Alteration {
   /** The nodes that it may treat unlike the hosts that otherwise forward as they do. */
   readonly nodes: readonly GraphNode[]
+  /** Returns what `derive` makes of a graph. */
+  apply(graph: ForwardingGraph): ForwardingGraph
   /** Returns the same decision, or one with some edges that lead to other ends. */
   alter(state: State, decision: Decision): Decision
   /** True if it leaves the fate of a state as it is in this graph, or lets no packet get there. */
@@ -32,25 +37,26 @@ export interface Alteration {
 class StateMap<T> {
   dense: (T | undefined)[] = []
   private sparse: Map<State, T> | undefined
-  private readonly slots: readonly State[]
+  private readonly slots: readonly State[] | undefined
 
-  constructor(slots: readonly State[]) {
+  /** @param slots undefined to do without the array */
+  constructor(slots: readonly State[] | undefined) {
     this.slots = slots
   }
 
   get(state: State): T | undefined {
-    return state.slot >= 0 ? this.dense[state.slot] : this.sparse?.get(state)
+    return this.slots && state.slot >= 0 ? this.dense[state.slot] : this.sparse?.get(state)
   }
 
   set(state: State, value: T | undefined): void {
-    if (state.slot >= this.dense.length)
+    if (this.slots && state.slot >= this.dense.length)
       this.dense = this.dense.concat(new Array(this.slots.length - this.dense.length).fill(undefined))
-    if (state.slot >= 0) this.dense[state.slot] = value
+    if (this.slots && state.slot >= 0) this.dense[state.slot] = value
     else if (value === undefined) this.sparse?.delete(state)
     else this.sparse = (this.sparse ?? new Map()).set(state, value)
   }
 
-  listHosts(): State[] {
+  listUnindexed(): State[] {
     return [...(this.sparse?.keys() ?? [])]
   }
 
@@ -80,6 +86,8 @@ const FLAGS = {
  */
 export class ForwardingGraph implements Dependency {
   readonly destination: Destination
+  /** Those of the destination's address. */
+  readonly bits: bigint
   readonly alteration: Alteration | undefined
   changedAt = 0
   private readonly source: DecisionSource
@@ -102,11 +110,18 @@ export class ForwardingGraph implements Dependency {
     alteration?: Alteration,
   ) {
     this.destination = destination
+    this.bits = toBits(destination.ip)
     this.source = source
     this.slots = slots
     this.alteration = alteration
-    this.decisions = new StateMap(slots)
-    this.fates = new StateMap(slots)
+    // The graph of its subnet has most of the states.
+    const indexed = this.findSubnetGraph() ? undefined : slots
+    this.decisions = new StateMap(indexed)
+    this.fates = new StateMap(indexed)
+  }
+
+  findSubnetGraph(): ForwardingGraph | undefined {
+    return this.source.findSubnetGraph?.()
   }
 
   /** True while a fate is being computed. A tunnel on the way must then not ask this graph. */
@@ -118,8 +133,12 @@ export class ForwardingGraph implements Dependency {
   derive(alteration: Alteration): ForwardingGraph {
     const decide = (state: State, _: Destination, packet?: Packet) =>
       alteration.alter(state, this.decide(state, packet))
-    const derived = new ForwardingGraph(this.destination, { decide }, this.slots, alteration)
-    const altered = this.decisions.listHosts()
+    const findSubnetGraph = () => {
+      const subnet = this.findSubnetGraph()
+      return subnet && alteration.apply(subnet)
+    }
+    const derived = new ForwardingGraph(this.destination, { decide, findSubnetGraph }, this.slots, alteration)
+    const altered = this.decisions.listUnindexed()
     const { untouched } = alteration
     for (let slot = 0; slot < this.decisions.dense.length; slot++) {
       const decision = this.decisions.dense[slot]
@@ -281,7 +300,8 @@ export class ForwardingGraph implements Dependency {
 
   /** Returns the decision with which a state last worked; undefined if none has changed since. */
   findReplaced(state: State): Decision | undefined {
-    return this.replaced?.get(state)
+    const replaced = this.replaced?.get(state) ?? this.findSubnetGraph()?.findReplaced(state)
+    return replaced?.kind === 'rules' ? undefined : replaced
   }
 
   /** Uses only what is kept, because the network has already changed again. */

@@ -1,6 +1,7 @@
+import { formatIp, toNetworkAddress } from '../../text/net/ip.ts'
 import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import { getIpVersion } from '../forwarding/packet.ts'
-import type { RoutePrefix } from '../forwarding/route-registry.ts'
+import type { RouteAction, RoutePrefix } from '../forwarding/route-registry.ts'
 import { AddressIndex, toBits } from './address-index.ts'
 import { Decider } from './decider.ts'
 import type { Decision, GraphNode } from './elements.ts'
@@ -17,7 +18,7 @@ import { TunnelUnderlay } from './tunnel-underlay.ts'
 export const toRouteInput = (ip: string): string => `>${ip}`
 
 /** A graph or a solver that nothing has asked for in this many updates is dropped. */
-export const MAX_IDLE_UPDATES = { graph: 1000, solver: 100 }
+const MAX_IDLE_UPDATES = { graph: 1000, solver: 100 }
 
 /** The graphs of an address: its own, and that of a prefix that it stands for. */
 interface AddressGraphs {
@@ -41,6 +42,7 @@ export class GraphStore implements SolverContext {
   changedAt = 0
   private readonly underlay: TunnelUnderlay
   private readonly addresses = new Map<string, AddressGraphs>()
+  private readonly hostRoutes = new Set<RoutePrefix>()
   private indexes: Partial<Record<4 | 6, AddressIndex<AddressGraphs>>> = {}
   /** By list of sources. */
   private readonly solvers = new Map<string, { readonly solver: FlowSolver; lastUpdate: number }>()
@@ -57,21 +59,47 @@ export class GraphStore implements SolverContext {
   }
 
   getGraph(ip: string, isPrefix = false): ForwardingGraph {
-    const { graphs } = this.watch(ip)
-    graphs[Number(isPrefix)] ??= new ForwardingGraph(
-      { ip, isPrefix },
-      this.decider,
-      this.nodes.slots[getIpVersion(ip)],
-    )
+    const { graphs, version } = this.watch(ip)
+    if (!graphs[Number(isPrefix)]) {
+      const source = isPrefix
+        ? this.decider
+        : { decide: this.decide, findSubnetGraph: () => this.findSubnetGraph(ip) }
+      graphs[Number(isPrefix)] = new ForwardingGraph({ ip, isPrefix }, source, this.nodes.slots[version])
+    }
     return graphs[Number(isPrefix)]!
   }
 
-  /** Makes sure that a change of the routes to an address is noticed. */
-  watch(ip: string): AddressGraphs {
-    let entry = this.addresses.get(ip)
+  private readonly decide: Decider['decide'] = (state, destination, packet) =>
+    this.decider.decide(state, destination, packet)
+
+  /** The class of an address is the longest prefix that covers it, apart from its owner's local route. */
+  private findSubnetGraph(ip: string): ForwardingGraph | undefined {
+    const covering = this.nodes.network.routes.registry.listCovering(ip)
+    const subnet = covering.find((prefix) => !prefix.isHost || this.hostRoutes.has(prefix))
+    if (!subnet || subnet.isHost) return undefined
+    const { graphs, version, ip: first } = this.watch(subnet.text, subnet)
+    graphs[0] ??= new ForwardingGraph(
+      { ip: first, isPrefix: false, subnet },
+      this.decider,
+      this.nodes.slots[version],
+    )
+    return graphs[0]
+  }
+
+  /** Notes a route for a single address, unless it is the local one of a node that has the address. */
+  noteRoute(node: GraphNode, prefix: RoutePrefix, action: RouteAction | undefined): void {
+    if (!prefix.isHost || !action || this.hostRoutes.has(prefix)) return
+    if (action.type !== 'local' || !this.nodes.getFacts(node).addresses.has(formatIp(prefix)))
+      this.hostRoutes.add(prefix)
+  }
+
+  /** Makes sure that a change of the routes to an address or a subnet is noticed. */
+  watch(key: string, subnet?: RoutePrefix): AddressGraphs {
+    let entry = this.addresses.get(key)
     if (!entry) {
+      const ip = subnet ? formatIp({ ...subnet, bits: toNetworkAddress(subnet) }) : key
       entry = { ip, version: getIpVersion(ip), bits: toBits(ip), graphs: [], lastUpdate: 0 }
-      this.addresses.set(ip, entry)
+      this.addresses.set(key, entry)
       delete this.indexes[entry.version]
     }
     entry.lastUpdate = this.updateCount
@@ -198,11 +226,12 @@ export class GraphStore implements SolverContext {
   /** Returns the inputs that stood for their routes, which are no longer watched. */
   private dropIdleGraphs(): string[] {
     if (this.updateCount % MAX_IDLE_UPDATES.graph !== 0) return []
-    return [...this.addresses.values()].flatMap(({ ip, graphs, lastUpdate }) => {
-      if (this.updateCount - lastUpdate < MAX_IDLE_UPDATES.graph) return []
-      this.addresses.delete(ip)
+    return [...this.addresses].flatMap(([key, { ip, graphs, lastUpdate }]) => {
+      // The addresses of a subnet use its graph without asking for it.
+      if (this.updateCount - lastUpdate < MAX_IDLE_UPDATES.graph || key !== ip) return []
+      this.addresses.delete(key)
       this.indexes = {}
-      this.hops.forget(ip)
+      this.hops.forget(key)
       for (const graph of graphs) if (graph) graph.changedAt = Infinity
       return toRouteInput(ip)
     })

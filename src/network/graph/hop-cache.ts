@@ -21,10 +21,10 @@ import { listVniExits } from './routed-vnis.ts'
 import { type InputRecorder, TrackedCache } from './tracked-cache.ts'
 
 /** A node can report bridges and tunnels that multiply the paths of one hop without bound. */
-export const MAX_STEPS_PER_HOP = 20_000
+const MAX_STEPS_PER_HOP = 20_000
 
 /** The input of the hops that are resolved for one address only. */
-export const toDirectInput = (ip: string): string => `=${ip}`
+const toDirectInput = (ip: string): string => `=${ip}`
 
 export interface HopQuery {
   /** Undefined for the hop through an L3 VNI that all VTEPs share. */
@@ -84,6 +84,7 @@ export class HopCache {
   /** Lists the distinct places where a next hop ends. */
   resolve({ hostname }: RoutingPoint, nextHop: Nexthop, ip: string): (HopArrival | FlowStop)[] {
     const edges = this.listEdges(this.nodes.getNode(hostname), nextHop, ip)
+    if (edges.length === 1) return [edges[0]!.arrival ?? (edges[0]!.to as FlowStop)]
     return [
       ...new Map(edges.map((edge) => [describeTarget(edge), edge.arrival ?? (edge.to as FlowStop)])).values(),
     ]
@@ -204,7 +205,14 @@ function listLegs({ hops, tunnels }: PartialPath): HopLeg[] {
     if (outPort === null && (!next || next.hostname === from)) return []
     const found = outPort === null ? tunnels.find(({ hopIndex }) => hopIndex === i) : undefined
     const tunnel = found && { source: found.source, destination: found.destination }
-    return { from, outPort, to: next?.hostname, inPort: next?.inPort ?? null, tunnel }
+    return {
+      from,
+      outPort,
+      to: next?.hostname,
+      inPort: next?.inPort ?? null,
+      inVlan: next?.inVlan ?? null,
+      tunnel,
+    }
   })
 }
 

@@ -148,6 +148,7 @@ class PathModel {
       changed.add(node)
     }
     if (!before) return
+    node.rows.changedAt = nodes.clock
     inputs.add(hostname).add(SEARCH_INPUT)
     for (const { addresses, links } of [before, seen]) {
       for (const { row } of addresses) inputs.add(toOwnerInput(String(row.address).split('/')[0]!))
@@ -165,11 +166,11 @@ class PathModel {
       const node = nodes.getNode(hostname)
       const isFirst = !this.routes.has(hostname)
       this.routes.set(hostname, tables)
-      if (tables && before)
-        tables.forEachDifference(before, (_, prefix) => {
-          ;(byPrefix.get(prefix) ?? byPrefix.set(prefix, []).get(prefix)!).push(node)
-        })
-      else if (!isFirst || !changed.has(node)) {
+      tables?.forEachDifference(before, (_, prefix, action) => {
+        this.graphs!.noteRoute(node, prefix, action)
+        if (!isFirst) (byPrefix.get(prefix) ?? byPrefix.set(prefix, []).get(prefix)!).push(node)
+      })
+      if (!(tables && before) && (!isFirst || !changed.has(node))) {
         nodes.setFacts(node, readNodeFacts(nodes.network, hostname))
         changed.add(node)
         inputs.add(hostname)

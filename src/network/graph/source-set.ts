@@ -1,9 +1,10 @@
 /** A set of source numbers, as a bit mask. All sets of one solver have the same size. */
 export class SourceSet {
-  private readonly words: Int32Array
+  /** Not a typed array, which takes ten times as long to allocate. */
+  private readonly words: number[]
 
-  constructor(capacity: number) {
-    this.words = new Int32Array(Math.ceil(capacity / 32))
+  constructor(capacity: number, words: number[] = new Array(Math.ceil(capacity / 32)).fill(0)) {
+    this.words = words
   }
 
   static of<T>(sources: readonly T[], isMember: (source: T, index: number) => boolean): SourceSet {
@@ -29,6 +30,12 @@ export class SourceSet {
 
   get isEmpty(): boolean {
     return this.findFirst() === undefined
+  }
+
+  isSubsetOf({ words: other }: SourceSet): boolean {
+    const { words } = this
+    for (let i = 0; i < words.length; i++) if (words[i]! & ~other[i]!) return false
+    return true
   }
 
   equals({ words: other }: SourceSet): boolean {
@@ -62,7 +69,7 @@ export class SourceSet {
   }
 
   clone(): SourceSet {
-    return this.intersect(this)
+    return new SourceSet(0, this.words.slice())
   }
 
   get size(): number {
@@ -88,9 +95,9 @@ export class SourceSet {
   }
 
   private combine({ words: other }: SourceSet, inversion: number): SourceSet {
-    const result = new SourceSet(32 * other.length)
-    for (let i = 0; i < other.length; i++) result.words[i] = this.words[i]! & (other[i]! ^ inversion)
-    return result
+    const words = this.words.slice()
+    for (let i = 0; i < words.length; i++) words[i]! &= other[i]! ^ inversion
+    return new SourceSet(0, words)
   }
 }
 

@@ -2,7 +2,7 @@ import { formatLossId, type Loss } from '../../network/expectations/baseline.ts'
 import type { BaselineSource, DestinationKey } from '../../network/expectations/baseline-keys.ts'
 import type { LagJudge } from '../../network/forwarding/lag-judge.ts'
 import type { PathStop } from '../../network/forwarding/path.ts'
-import { toUnknown, untraceableReasons } from '../../network/forwarding/path-outcomes.ts'
+import { isMissingData, toUnknown, untraceableReasons } from '../../network/forwarding/path-outcomes.ts'
 import type { FlowStop } from '../../network/graph/elements.ts'
 import { type FlowEndpoint, findEndpoints } from '../../network/graph/endpoints.ts'
 import { findLastEdges } from '../../network/graph/last-edges.ts'
@@ -35,6 +35,8 @@ export interface PairMemory {
 export interface FailedFlow {
   readonly end: FlowStop
   readonly destination: FlowEndpoint
+  /** Further destinations of which the same is true. */
+  readonly peers?: readonly { readonly destination: FlowEndpoint; readonly key: DestinationKey }[]
   /** `members` are positions in `sources`. */
   readonly sources: readonly FlowEndpoint[]
   readonly members: SourceSet
@@ -42,6 +44,16 @@ export interface FailedFlow {
   readonly memory?: PairMemory
   /** Set if the requests arrive, and `end` is that of the replies. */
   readonly isReply?: true
+}
+
+const listDestinations = ({ destination, peers = [] }: FailedFlow) => [
+  destination,
+  ...peers.map((peer) => peer.destination),
+]
+
+export function listLosses({ memory, peers = [] }: FailedFlow): Loss[] {
+  const names = memory?.names.toNames(memory.remembered)
+  return names ? [memory!, ...peers].map(({ key }) => [key, names]) : []
 }
 
 /** Groups failed pairs by the node and the reason where their packets die. */
@@ -127,7 +139,10 @@ export class CulpritTally {
 
   /** Returns one finding per destination, as if it were the only one, and the nodes that it involves. */
   listByDestination(): { destination: FlowEndpoint; finding: TestFinding; nodes: readonly string[] }[] {
-    const groups = Map.groupBy(this.flows, ({ destination }) => `${destination.vrf} ${destination.ip}`)
+    const all = this.flows.flatMap((flow) =>
+      listDestinations(flow).map((destination) => ({ ...flow, destination, peers: [] })),
+    )
+    const groups = Map.groupBy(all, ({ destination }) => `${destination.vrf} ${destination.ip}`)
     return [...groups].map(([key, flows]) => ({
       destination: flows[0]!.destination,
       finding: toFinding(flows, describeStops(flows, this.snapshot), key),
@@ -146,7 +161,7 @@ export class CulpritTally {
     const { stop } = first.end
     const loss = {
       from: listSourceHosts(flows),
-      to: listDistinct(flows.map((flow) => flow.destination.hostname)),
+      to: listDistinct(flows.flatMap(listDestinations).map(({ hostname }) => hostname)),
     }
     if (!isGap(stop, this.snapshot)) {
       const drop = diagnoseDrop(stop)
@@ -205,7 +220,7 @@ export class CulpritTally {
 function listSourceHosts(flows: readonly FailedFlow[]): string[] {
   const all = [...Map.groupBy(flows, ({ sources }) => sources)].flatMap(([sources, [first, ...others]]) => {
     const members = others.reduce((union, flow) => union.addAll(flow.members), first!.members.clone())
-    return [sources[first!.members.findFirst()!]!, ...sources.filter((_, i) => members.has(i))]
+    return [sources[first!.members.findFirst()!]!, ...members.list().map((i) => sources[i]!)]
   })
   return listDistinct(all.map(({ hostname }) => hostname))
 }
@@ -232,8 +247,12 @@ function countPairs(flows: readonly FailedFlow[]): number {
   let pairs = 0
   // With ECMP, one pair can die at several ports of the same node.
   for (const bySources of Map.groupBy(flows, ({ sources }) => sources).values())
-    for (const [first, ...others] of Map.groupBy(bySources, ({ destination }) => destination.ip).values())
-      pairs += others.reduce((all, { members }) => all.addAll(members), first!.members.clone()).size
+    for (const [first, ...others] of Map.groupBy(bySources, ({ destination, peers }) =>
+      peers?.length ? peers : destination.ip,
+    ).values())
+      pairs +=
+        others.reduce((all, { members }) => all.addAll(members), first!.members.clone()).size *
+        (1 + (first!.peers?.length ?? 0))
   return pairs
 }
 
@@ -249,23 +268,19 @@ function toFinding(flows: readonly FailedFlow[], reason: string, key: string): T
   if (pathStop.code === 'not-sampled')
     return { verdict, about, reason, pathStop, examplePath, isPending: true }
   // Missing data is not a loss. Accepting it would remove pairs that may well work.
-  const memories = ['not-current', 'not-read'].includes(pathStop.code)
-    ? []
-    : flows.flatMap(({ memory }) => memory ?? [])
+  const losses = isMissingData(end.stop) ? [] : flows.flatMap(listLosses)
   const stopped = isMissingRoute(end.stop) ? listDistinct(flows.map((flow) => flow.end.hostname)) : []
   const namedNodes = listDistinct([...listStopNodes(end.stop), ...stopped.sort(naturalCompare)])
   const finding = { verdict, about, reason, namedNodes, pathStop, examplePath } as const
-  if (memories.length === 0) return finding
-  const listLosses = () =>
-    memories.map((memory): Loss => [memory.key, memory.names.toNames(memory.remembered)])
-  return { ...finding, about: { ...about, lossId: formatLossId(key, listLosses()) }, listLosses }
+  if (losses.length === 0) return finding
+  return { ...finding, about: { ...about, lossId: formatLossId(key, losses) }, listLosses: () => losses }
 }
 
 function findAffectedHost(flows: readonly FailedFlow[], selected: ReadonlySet<string>): string | undefined {
-  for (const { destination, sources, members } of flows) {
-    if (selected.has(destination.hostname)) return destination.hostname
-    const source = sources.find(({ hostname }, i) => members.has(i) && selected.has(hostname))
-    if (source) return source.hostname
+  for (const flow of flows) {
+    const ends = [...listDestinations(flow), ...flow.members.list().map((i) => flow.sources[i]!)]
+    const found = ends.find(({ hostname }) => selected.has(hostname))
+    if (found) return found.hostname
   }
   return undefined
 }

@@ -16,7 +16,7 @@ import type { PairContext } from './pair-context.ts'
 import { CONVERGENCE_TIME_MS, evaluateRouterPairs } from './router-pairs.ts'
 
 /** The result is then cut short, before the whole query is canceled. The next one goes on from there. */
-export const MAX_DURATION_MS = 15_000
+const MAX_DURATION_MS = 15_000
 
 /** Computes, both ways, whether loopbacks, VTEPs, gateways and hosts reach each other. */
 export const forwardingTest: CheckTest = {

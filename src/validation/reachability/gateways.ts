@@ -7,6 +7,7 @@ import { toListItems } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { type Nexthop, parseNexthop, routeTable } from '../../tables/l3/route.ts'
 import { wireguardTable } from '../../tables/l3/wireguard.ts'
+import { linkTable } from '../../tables/link/link.ts'
 import { containsSubnet, type IpPrefix, isLinkLocal, parsePrefix } from '../../text/net/ip.ts'
 import type { PairContext } from './pair-context.ts'
 
@@ -27,7 +28,7 @@ export const toEndpointKey = (host: HostEndpoint): DestinationKey<'host'> =>
  */
 export function evaluateGateways(context: PairContext, hosts: readonly HostEndpoint[]): AttachedHost[] {
   const { network } = context
-  const nextHops = new Map(hosts.map((host) => [host, listGatewayHops(context, host)]))
+  const nextHops = new Map(hosts.map((host) => [host, recallGatewayHops(context, host)]))
   const isMonitored = (ip: string) => network.findPortsByIp(ip).length > 0
   const usualGateways = new Map(
     hosts.flatMap((host) =>
@@ -42,11 +43,10 @@ export function evaluateGateways(context: PairContext, hosts: readonly HostEndpo
       .flatMap((hop) => evaluateGateway(context, host, hop, usualGateways.get(host.subnetText)))
     const owners = nextHops.get(host)!.flatMap(({ gateway = '' }) => network.findPortsByIp(gateway))
     const tenant = gateways[0]?.vrf ?? owners.map((port) => network.findInterface(port)?.vrf).find(Boolean)
-    const isCabled = network.cabling
-      .listPeersBelow(host)
-      .some(({ hostname }) => network.resolveHost(hostname))
-    const hasWorked = context.baseline.getSources(toEndpointKey(host)).size > 0
-    return tenant !== undefined || isCabled || hasWorked ? { ...host, gateways, tenant } : []
+    const isCabled = () =>
+      network.cabling.listPeersBelow(host).some(({ hostname }) => network.resolveHost(hostname))
+    const hasWorked = () => context.baseline.getSources(toEndpointKey(host)).size > 0
+    return tenant !== undefined || isCabled() || hasWorked() ? { ...host, gateways, tenant } : []
   })
 }
 
@@ -57,6 +57,16 @@ const listBestRoutes = memoizeByHost([routeTable], (snapshot, hostname) => {
     rivals.reduce((a, b) => (Number(b.row.metric) < Number(a.row.metric) ? b : a)),
   )
 })
+
+const getGatewayMemory = memoizeByHost(
+  [routeTable, addressTable, linkTable, wireguardTable],
+  () => new WeakMap<HostEndpoint, Nexthop[]>(),
+)
+
+function recallGatewayHops(context: PairContext, host: HostEndpoint): Nexthop[] {
+  const memory = getGatewayMemory(context.snapshot, host.hostname)
+  return memory.get(host) ?? memory.set(host, listGatewayHops(context, host)).get(host)!
+}
 
 function listGatewayHops({ snapshot }: PairContext, host: HostEndpoint): Nexthop[] {
   // WireGuard ignores the gateway, and its subnet is not one segment.

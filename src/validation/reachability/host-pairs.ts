@@ -1,13 +1,15 @@
-import type { BaselineSource } from '../../network/expectations/baseline-keys.ts'
+import type { BaselineSource, DestinationKey } from '../../network/expectations/baseline-keys.ts'
+import { getIpVersion } from '../../network/forwarding/packet.ts'
 import type { PathStop } from '../../network/forwarding/path.ts'
 import { isFilterDrop } from '../../network/forwarding/path-outcomes.ts'
 import type { FlowEndpoint } from '../../network/graph/endpoints.ts'
-import { collectDelivered } from '../../network/graph/flow-solver.ts'
+import { collectDelivered, type FlowOutcome, type FlowSolver } from '../../network/graph/flow-solver.ts'
 import { SourceNames, SourceSet } from '../../network/graph/source-set.ts'
 import { isLinkLocal } from '../../text/net/ip.ts'
 import { type AttachedHost, toEndpointKey } from './gateways.ts'
 import { judgeFlow, type PairContext } from './pair-context.ts'
 import { checkReplies, type SolvedTarget } from './replies.ts'
+import { isGap } from './stop-diagnosis.ts'
 
 /** The drops with which networks are kept apart on purpose. Between default routes, that ends in a loop. */
 const ISOLATING_CODES: readonly string[] = [
@@ -32,14 +34,11 @@ export function evaluateHostPairs(
   hosts: readonly AttachedHost[],
   version: 4 | 6,
 ): void {
-  const gateways = hosts.flatMap((host) => host.gateways).filter(({ ip }) => !isLinkLocal(ip))
-  const sources: readonly FlowEndpoint[] = [
-    ...hosts,
-    ...new Map(gateways.map((one) => [toKey(one), one])).values(),
-  ]
+  const sources: readonly FlowEndpoint[] = [...hosts, ...listGateways(context, hosts, version)]
   const indexes = new Map(sources.map((source, i) => [toKey(source), i]))
   const solver = context.graphs.getSolver(sources, version)
-  const names = new SourceNames<BaselineSource>(sources.map((_, i) => hosts[i] && toEndpointKey(hosts[i])))
+  const keys = hosts.map(toEndpointKey)
+  const names = new SourceNames<BaselineSource>(sources.map((_, i) => keys[i]))
   const tenantBySubnet = new Map(
     hosts.flatMap(({ subnetText, tenant }) => (tenant ? [[subnetText, tenant] as const] : [])),
   )
@@ -51,60 +50,182 @@ export function evaluateHostPairs(
       (groups.get(toGroup(host)) ?? groups.set(toGroup(host), solver.createSet()).get(toGroup(host))!).add(i)
     return (host: AttachedHost) => groups.get(toGroup(host))!
   }
-  const isHost = SourceSet.of(sources, (_, i) => i < hosts.length)
   const [findSubnet, findTenant] = [groupHosts(toSubnetKey), groupHosts(({ tenant }) => tenant)]
   const strays = findStraySources(context, hosts, sources.length)
-  const [targets, attempts] = [[] as SolvedTarget[], [] as SourceSet[]]
+  const targets: SolvedTarget[] = []
   /** The hosts that expect the same sources. */
-  const expecting = new Map<SourceSet, SourceSet>()
-  for (const [index, host] of hosts.entries()) {
-    if (!context.hasTime()) break
-    const [key, own, stray] = [
-      toEndpointKey(host),
-      solver.listOwn(host.hostname).intersect(isHost),
-      strays.get(host.subnetText)!,
-    ]
-    const local = findSubnet(host).subtract(own)
-    for (const gateway of host.gateways) if (!isLinkLocal(gateway.ip)) local.add(indexes.get(toKey(gateway))!)
-    const expected = names.toSources(context.baseline.getSources(key))
-    expecting.set(expected, (expecting.get(expected) ?? solver.createSet()).add(index))
-    const remembered = expected.subtract(own)
-    const memory = { key, names, remembered }
-    const related = host.tenant === undefined ? findSubnet(host) : findTenant(host)
-    const attempted = related.subtract(own).addAll(local).addAll(remembered)
-    const outcome = solver.solve(host.ip, attempted)
-    const reported = solver.createSet()
-    targets.push({ outcome, memory, reported })
-    attempts.push(attempted)
-    const working = collectDelivered(outcome, own.intersect(related), true).subtract(stray)
-    const checked = working.subtract(own).addAll(local).addAll(remembered)
-    for (const [{ hostname, stop }, members] of outcome.ends) {
-      if (!stop) continue
-      const routed = isMalfunction(stop) ? attempted.subtract(stray).addAll(local) : local
-      // A firewall may also keep the hosts of one subnet apart.
-      const required = isFilterDrop(stop) ? solver.createSet() : routed
-      reported.addAll(
-        judgeFlow(
-          context,
-          { end: { hostname, stop }, destination: host, sources, members },
-          required,
-          memory,
-        ),
+  const expecting = Map.groupBy(hosts.keys(), (i) => names.toSources(context.baseline.getSources(keys[i]!)))
+  const scopes: PairScope[] = []
+  for (const [expected, all] of expecting)
+    for (const same of Map.groupBy(
+      all,
+      (i) => `${hosts[i]!.tenant} ${hosts[i]!.subnetText} ${hosts[i]!.gateways.map(toKey)}`,
+    ).values()) {
+      const host = hosts[same[0]!]!
+      const local = findSubnet(host).clone()
+      for (const gateway of host.gateways)
+        if (!isLinkLocal(gateway.ip)) local.add(indexes.get(toKey(gateway))!)
+      const related = host.tenant === undefined ? findSubnet(host) : findTenant(host)
+      const attempted = related.clone().addAll(local).addAll(expected)
+      const scope = {
+        solver,
+        names,
+        local,
+        related,
+        expected,
+        attempted,
+        stray: strays.get(host.subnetText)!,
+      }
+      const solved = same.flatMap((index) =>
+        context.hasTime()
+          ? {
+              index,
+              host: hosts[index]!,
+              key: keys[index]!,
+              outcome: solver.solve(hosts[index]!.ip, attempted),
+            }
+          : [],
       )
+      for (const batch of Map.groupBy(solved, ({ outcome }) => outcome.subnetEnds).values()) {
+        const reported = reportSubnet(context, scope, batch)
+        for (const one of batch) targets[one.index] = reportHost(context, scope, one, reported)
+      }
+      for (const index of same) scopes[index] = scope
     }
-    context.tally.countPairs(host.hostname, checked.addAll(reported).size)
-    context.observations?.set(memory.key, {
-      working: names.toNames(working),
-      findOrigins: () => [host.hostname],
-      address: host.ip,
-    })
-  }
-  const listRepliers = (source: number) => {
-    const repliers = attempts[source]!.clone()
-    for (const [expected, some] of expecting) if (expected.has(source)) repliers.addAll(some)
-    return repliers.subtract(solver.listOwn(sources[source]!.hostname))
-  }
+  const expectations = [...expecting].map(([expected, some]) => ({
+    expected,
+    hosts: some.reduce((set, i) => set.add(i), solver.createSet()),
+  }))
+  const listRepliers = (source: number) =>
+    expectations.reduce(
+      (repliers, { expected, hosts: some }) =>
+        expected.has(source) && !some.isSubsetOf(repliers) ? repliers.clone().addAll(some) : repliers,
+      scopes[source]!.attempted,
+    )
   checkReplies(context, { requests: solver, replies: solver, targets, listRepliers })
+}
+
+/** The gateways that have been sources stay so, because another list of sources is solved from the start. */
+const knownGateways = new WeakMap<object, Map<string, FlowEndpoint>>()
+
+function listGateways(
+  { endpoints }: PairContext,
+  hosts: readonly AttachedHost[],
+  version: 4 | 6,
+): FlowEndpoint[] {
+  const known = knownGateways.get(endpoints) ?? new Map<string, FlowEndpoint>()
+  knownGateways.set(endpoints, known)
+  for (const { gateways } of hosts)
+    for (const one of gateways) if (!isLinkLocal(one.ip)) known.set(toKey(one), one)
+  return [...known.keys()]
+    .sort()
+    .map((key) => known.get(key)!)
+    .filter(({ ip }) => getIpVersion(ip) === version)
+}
+
+/** Which sources count for the hosts of one subnet. The sets include those hosts themselves. */
+interface PairScope {
+  readonly solver: FlowSolver
+  readonly names: SourceNames<BaselineSource>
+  /** The subnet and its gateways. */
+  readonly local: SourceSet
+  /** The VRF. */
+  readonly related: SourceSet
+  readonly expected: SourceSet
+  readonly attempted: SourceSet
+  readonly stray: SourceSet
+}
+
+interface SolvedHost {
+  readonly index: number
+  readonly host: AttachedHost
+  readonly key: DestinationKey
+  readonly outcome: FlowOutcome
+}
+
+function listRequired({ solver, local, attempted, stray }: PairScope, stop: PathStop): SourceSet {
+  // A firewall may also keep the hosts of one subnet apart.
+  if (isFilterDrop(stop)) return solver.createSet()
+  return isMalfunction(stop) ? attempted.subtract(stray).addAll(local) : local
+}
+
+/** A gap is named by its address, and a polled device's verdict depends on that. */
+const isReportedOnce = ({ snapshot }: PairContext, stop: PathStop) =>
+  snapshot.polledHostnames.length === 0 && !isGap(stop, snapshot)
+
+/** Reports the ends that some hosts share once for them all, and returns the reported sources. */
+function reportSubnet(
+  context: PairContext,
+  scope: PairScope,
+  [first, ...others]: readonly SolvedHost[],
+): SourceSet {
+  const { solver, names, expected } = scope
+  const reported = solver.createSet()
+  const peers = others.map(({ host, key }) => ({ destination: host, key }))
+  for (const [{ hostname, stop }, members] of first!.outcome.subnetEnds ?? []) {
+    if (!stop || !isReportedOnce(context, stop)) continue
+    const flow = {
+      end: { hostname, stop },
+      destination: first!.host,
+      peers,
+      sources: solver.sources,
+      members,
+    }
+    reported.addAll(
+      judgeFlow(context, flow, listRequired(scope, stop), { key: first!.key, names, remembered: expected }),
+    )
+  }
+  return reported
+}
+
+/** The outcomes in which no packet stops, with their numbers of pairs. Most outlast a change. */
+const cleanOutcomes = new WeakMap<
+  FlowOutcome,
+  Pick<PairContext, 'baseline' | 'endpoints'> & { readonly pairs: number }
+>()
+
+/** @param shared the sources that are already reported */
+function reportHost(
+  context: PairContext,
+  scope: PairScope,
+  { host, key, outcome }: SolvedHost,
+  shared: SourceSet,
+): SolvedTarget {
+  const { baseline, endpoints, tally, observations } = context
+  const { solver, names, local, related, expected, stray } = scope
+  const clean = observations ? undefined : cleanOutcomes.get(outcome)
+  if (clean?.baseline === baseline && clean.endpoints === endpoints) {
+    tally.countPairs(host.hostname, clean.pairs)
+    return { outcome, memory: { key, names, remembered: expected }, reported: undefined }
+  }
+  const own = solver.listOwn(host.hostname)
+  const memory = { key, names, remembered: expected }
+  let [reported, isClean] = [shared, true]
+  for (const [end, all] of outcome.ends) {
+    const { hostname, stop } = end
+    isClean &&= !stop
+    if (!stop || (outcome.subnetEnds?.has(end) && isReportedOnce(context, stop))) continue
+    const flow = {
+      end: { hostname, stop },
+      destination: host,
+      sources: solver.sources,
+      members: all.subtract(own),
+    }
+    reported = judgeFlow(context, flow, listRequired(scope, stop), memory).clone().addAll(reported)
+  }
+  const working = collectDelivered(outcome, solver.createSet(), true)
+    .subtract(own)
+    .addAll(own.intersect(related))
+    .subtract(stray)
+  const pairs = working.clone().addAll(local).addAll(expected).addAll(reported).subtract(own).size
+  tally.countPairs(host.hostname, pairs)
+  if (isClean) cleanOutcomes.set(outcome, { baseline, endpoints, pairs })
+  observations?.set(key, {
+    working: names.toNames(working),
+    findOrigins: () => [host.hostname],
+    address: host.ip,
+  })
+  return { outcome, memory, reported }
 }
 
 /**

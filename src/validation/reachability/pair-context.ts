@@ -5,7 +5,7 @@ import type { NetworkPaths } from '../../network/graph/path-model.ts'
 import type { SourceSet } from '../../network/graph/source-set.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { hasOldAgent } from '../engine/old-agents.ts'
-import type { CulpritTally, FailedFlow, PairMemory } from './culprits.ts'
+import { type CulpritTally, type FailedFlow, listLosses, type PairMemory } from './culprits.ts'
 
 /** What the checking of router pairs and of host pairs share. */
 export interface PairContext extends NetworkPaths {
@@ -38,7 +38,8 @@ export function judgeFlow(
   const isRevealed =
     isFilterDrop(stop) && baseline.oldAgents.has(hostname) && !hasOldAgent(snapshot, hostname)
   const wrong = memory && isRevealed ? flow.members.intersect(memory.remembered) : undefined
-  if (memory && wrong?.size) mislearned?.push([memory.key, memory.names.toNames(wrong)])
+  if (memory && wrong?.size)
+    mislearned?.push(...listLosses({ ...flow, memory: { ...memory, remembered: wrong } }))
   // A pair that a limit has kept from being followed may be one that must work.
   const expected = stop.reason.code === 'not-read' ? flow.members : memory?.remembered
   const members = flow.members.intersect(

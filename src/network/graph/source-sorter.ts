@@ -1,0 +1,171 @@
+import { type Fate, State } from './elements.ts'
+import type { Flow } from './flow.ts'
+import type { ForwardingGraph } from './forwarding-graph.ts'
+import type { GroupContext, SenderGroup, SenderGroups } from './sender-groups.ts'
+import type { SourceList } from './source-list.ts'
+import type { SourceSet } from './source-set.ts'
+
+/** Sorts sources by the fate of their first decision in one graph. */
+export class SourceSorter {
+  readonly byFate = new Map<Fate, SourceSet>()
+  /** The sources that have a route for exactly this address; undefined if none has. */
+  hostRouted: SourceSet | undefined
+  private readonly graph: ForwardingGraph
+  private readonly groups: SenderGroups
+  private readonly sources: SourceList
+  private readonly only: SourceSet | undefined
+  private lastFate: Fate | undefined
+  private lastSet: SourceSet | undefined
+
+  constructor(
+    graph: ForwardingGraph,
+    groups: SenderGroups,
+    sources: SourceList,
+    only: SourceSet | undefined,
+  ) {
+    this.graph = graph
+    this.groups = groups
+    this.sources = sources
+    this.only = only
+  }
+
+  /**
+   * Sorts the sources in the graph of a subnet, as far as they treat all its addresses alike.
+   * @param onSender is called for each host whose own decision is used
+   * @returns the others
+   */
+  sortForSubnet(onSender: (state: State) => void): SenderGroup[] {
+    const { graph, groups } = this
+    const exceptions = groups.listExceptions(graph)
+    /** Returns false if the source depends on the address. */
+    const sort = (first: number, indexes: readonly number[]) => {
+      const state = groups.starts[first]!
+      const decision = graph.decide(state)
+      if (decision.isJunction && (decision.kind !== 'forward' || !groups.profiles[first]!.isUnfiltered))
+        return false
+      this.addAll(indexes, graph.uniteFates(decision), false)
+      return true
+    }
+    return groups.all.flatMap((group) => {
+      const { indexes, isUniform } = group
+      if (exceptions.has(group)) return group
+      if (isUniform) return !this.hasWanted(indexes) || sort(indexes[0]!, indexes) ? [] : group
+      const wanted = indexes.filter((i) => this.only?.has(i) !== false)
+      for (const i of wanted) if (groups.slots[i]! < 0) onSender(groups.starts[i]!)
+      return { ...group, indexes: wanted.filter((i) => !sort(i, [i])) }
+    })
+  }
+
+  /** Sorts the sources of some groups in the graph of an address. */
+  sort(
+    all: readonly SenderGroup[],
+    exceptions: ReadonlySet<SenderGroup>,
+    flow: Flow,
+    context: GroupContext,
+  ): void {
+    for (const group of all) {
+      const { indexes } = group
+      if (!this.hasWanted(indexes)) continue
+      const rest = !group.isUniform
+        ? indexes
+        : exceptions.has(group)
+          ? this.sortNeighbors(group, flow, context)
+          : this.share(indexes, flow)
+            ? []
+            : indexes
+      for (const i of rest) if (this.only?.has(i) !== false) this.follow(i, flow)
+    }
+  }
+
+  /** Gives sources the fate of the first, unless something on an edge stops it. */
+  private share(indexes: readonly number[], flow: Flow): boolean {
+    const state = this.groups.starts[indexes[0]!]!
+    const decision = this.graph.decide(state)
+    if (decision.kind !== 'forward' || (decision.isJunction && !flow.passes(state, decision, indexes[0]!)))
+      return false
+    this.addAll(indexes, this.graph.uniteFates(decision), decision.isHostRoute)
+    return true
+  }
+
+  /**
+   * Hosts on like ports of one bridge reach a neighbor alike, if they have the same MAC address for it.
+   * @returns the sources that have to be followed one by one
+   */
+  private sortNeighbors(
+    { indexes, members }: SenderGroup,
+    flow: Flow,
+    { nodes, decider }: GroupContext,
+  ): number[] {
+    const { graph, groups } = this
+    const { ip } = graph.destination
+    flow.dependencies.add(members)
+    const [owners, subnet] = [nodes.listOwners(ip), graph.findSubnetGraph()?.destination]
+    const byEntry = Map.groupBy(indexes, (i) => {
+      const [state, profile] = [groups.starts[i]!, groups.profiles[i]!]
+      if (owners.includes(state.node) || graph.alteration?.nodes.includes(state.node)) return undefined
+      // All addresses of a subnet take one route.
+      if (!subnet || profile.direct?.subnet !== subnet) {
+        const name = decider.findDirectInterface(state, ip)
+        profile.direct = { subnet, name: profile.bridged.has(name!) ? name : undefined }
+      }
+      const [{ name }, entries] = [profile.direct, profile.neighbors.get(ip)]
+      return name && entries ? `${name} ${entries}` : name
+    })
+    return [...byEntry].flatMap(([entry, same]) => {
+      const state = groups.starts[same[0]!]!
+      const edges = entry === undefined || same.length < 2 ? [] : graph.decide(state).edges
+      if (edges.length === 0 || edges.some((edge) => !(edge.to instanceof State) || flow.findRejected(edge)))
+        return same
+      // A bridge does not send a frame back through the port that it came in by.
+      const onward = edges.flatMap(({ legs }) => legs.slice(1))
+      const isOnWay = (i: number) =>
+        groups.profiles[i]!.bridged.get(edges[0]!.nextHop!.interface)!.some(({ from }) =>
+          onward.some(({ to }) => to === from),
+        )
+      return !same.some(isOnWay) && this.share(same, flow) ? [] : same
+    })
+  }
+
+  private follow(index: number, flow: Flow): void {
+    const { graph, groups } = this
+    const slot = groups.slots[index]!
+    const known = slot < 0 ? undefined : graph.peekFate(slot)
+    if (known) {
+      this.add(index, known, graph.hasHostRoute(slot))
+      return
+    }
+    const state = groups.starts[index]!
+    const decision = graph.decide(state)
+    if (slot >= 0 && !decision.isJunction) {
+      this.add(index, graph.findFate(state), decision.isHostRoute)
+      return
+    }
+    flow.dependencies.add(state.node)
+    const packet = { source: this.sources.items[index]!.ip, destination: graph.destination.ip }
+    const { isHostRoute } = decision.kind === 'rules' ? graph.decide(state, packet) : decision
+    this.add(
+      index,
+      flow.passes(state, decision, index) ? graph.uniteFates(decision) : state.asFate,
+      isHostRoute,
+    )
+  }
+
+  private hasWanted(indexes: readonly number[]): boolean {
+    const { only } = this
+    return !only || indexes.some((i) => only.has(i))
+  }
+
+  private addAll(indexes: readonly number[], fate: Fate, isHostRoute: boolean): void {
+    for (const i of indexes) if (this.only?.has(i) !== false) this.add(i, fate, isHostRoute)
+  }
+
+  private add(index: number, fate: Fate, isHostRoute: boolean): void {
+    if (fate !== this.lastFate) {
+      this.lastFate = fate
+      this.lastSet = this.byFate.get(fate) ?? this.sources.createSet()
+      this.byFate.set(fate, this.lastSet)
+    }
+    this.lastSet!.add(index)
+    if (isHostRoute) this.hostRouted = (this.hostRouted ?? this.sources.createSet()).add(index)
+  }
+}
