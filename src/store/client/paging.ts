@@ -50,8 +50,15 @@ export async function* scanHash(redis: Redis, key: string): AsyncGenerator<HashE
 
 type HashEntry = readonly [field: string, value: string]
 
-/** Like `scanHash`, but yields whole pages. */
-export async function* scanHashPages(redis: Redis, key: string): AsyncGenerator<readonly HashEntry[]> {
+/**
+ * Like `scanHash`, but yields whole pages.
+ * @param mayRepeat saves hashing every field, for a caller to which a repeated one does no harm
+ */
+export async function* scanHashPages(
+  redis: Redis,
+  key: string,
+  mayRepeat = false,
+): AsyncGenerator<readonly HashEntry[]> {
   const pageSize = new AdaptivePageSize(MAX_SCAN_COUNT, INITIAL_SCAN_COUNT)
   // HSCAN may return a field twice if the hash is resized during the scan.
   const seen = new Set<string>()
@@ -67,6 +74,6 @@ export async function* scanHashPages(redis: Redis, key: string): AsyncGenerator<
     // Redis serves the next page while the caller works on this one. The caller may never ask for it.
     pending = cursor === '0' ? undefined : readPage()
     pending?.catch(() => {})
-    yield entries.filter(([field]) => seen.size < seen.add(field).size)
+    yield mayRepeat ? entries : entries.filter(([field]) => seen.size < seen.add(field).size)
   }
 }

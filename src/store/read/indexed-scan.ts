@@ -32,8 +32,8 @@ export async function* scanWithIndex(
     if (first === undefined) yield* scanTables(handle, run, isWanted, ignoresKeys)
     else if (first !== 'deferred') yield* fetchRows(handle, run)
     else {
-      const isListed: typeof isWanted = (key, ...place) =>
-        mayHaveValue!(key) && isWanted?.(key, ...place) !== false
+      const isListed: typeof isWanted = (key, _, hostname) =>
+        mayHaveValue!(key) && isWanted?.(key, table, hostname) !== false
       // A listed key is a slice of a whole reply, which the caller would keep alive.
       for await (const page of scanTables(handle, run, isListed, true))
         yield { ...page, entries: page.entries.map(([key, stored]) => [copyText(key), stored]) }

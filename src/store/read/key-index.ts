@@ -12,7 +12,7 @@ import { hashValue } from './value-set.ts'
 /** A query indexes a table from this many rows. Smaller ones are read faster than they are indexed. */
 const MIN_QUERIED_ROWS = 100
 /** A lookup indexes about this many rows. Listing the keys of the other tables is ten times as fast. */
-const MAX_ROWS_INDEXED_PER_LOOKUP = 30_000
+const MAX_ROWS_INDEXED_PER_LOOKUP = 10_000
 /** Tables of this size are indexed before a query needs them. */
 const MIN_PREPARED_ROWS = 1000
 /** A table that changes during every attempt to verify its index is scanned instead. */
@@ -165,9 +165,10 @@ export class KeyIndex implements IndexSource {
     const scan = async () => {
       // The position in the log must precede the scan.
       await this.startFollower(handle)
-      for await (const page of scanHashPages(handle.redis, handle.keys.state(table.name, hostname))) {
+      for await (const page of scanHashPages(handle.redis, handle.keys.state(table.name, hostname), true)) {
         for (const [key, text] of page)
-          if (!changedKeys.has(key)) index.put(key, parseStoredRowText(text).row, parser)
+          if (changedKeys.size === 0 || !changedKeys.has(key))
+            index.put(key, parseStoredRowText(text).row, parser)
         if (!index.isUsable) break
       }
       // The scan may include changes that the follower has not read, and it would miss a resync undoing them.

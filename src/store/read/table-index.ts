@@ -1,6 +1,6 @@
 import type { RowGroup } from '../../contracts/queries/store-reader.ts'
 import { type FieldValue, getFieldType, type IndexedTable, type Row } from '../../tables/core/table.ts'
-import { copyText, memoizeText } from '../../text/text-cache.ts'
+import { copyText, memoizeOrderedText } from '../../text/text-cache.ts'
 import { createRowParsers } from './row-cache.ts'
 import { parseRow } from './stored-row.ts'
 import { hashValue, type ValueHash, ValueSet } from './value-set.ts'
@@ -33,7 +33,7 @@ export interface EntryParser {
 /** Returns a parser for the rows of many hosts, which mostly have the same keys. */
 export function createCachingParser(table: IndexedTable): EntryParser {
   return {
-    parseKey: memoizeText((key) => parseKey(table, copyText(key))),
+    parseKey: memoizeOrderedText((key) => parseKey(table, copyText(key))),
     parseRow: createRowParsers()(table.name),
   }
 }

@@ -262,7 +262,7 @@ test('scans a table whose row count differs from its index, or that has too many
 })
 
 test('a first lookup finds its rows without waiting for every table to be indexed', async () => {
-  const hosts = Array.from({ length: 9 }, (_, i) => `cold${i}`)
+  const hosts = Array.from({ length: 4 }, (_, i) => `cold${i}`)
   const odd = { ...buildRoute(7, 'odd'), prefix: '10.0.7.9/24' }
   for (const host of hosts) {
     for (let i = 0; i < 4; i++) await push(host, putRoutes(1000 * i, 1000))
@@ -272,7 +272,7 @@ test('a first lookup finds its rows without waiting for every table to be indexe
   const index = new KeyIndex()
   using hscan = vi.spyOn(handle.redis, 'hscan')
   const found = await query(request, index)
-  expect(hscan.mock.calls.map(([key]) => key)).not.toContain(handle.keys.state('route', 'cold8'))
+  expect(hscan.mock.calls.map(([key]) => key)).not.toContain(handle.keys.state('route', 'cold3'))
   expect(found.route).toHaveLength(2 * hosts.length)
   expect(found).toEqual(await query(request))
 })
