@@ -102,7 +102,10 @@ export class HostResolver {
 
 /** Reads a name or ID as a MAC address. Without separators it is a name, such as a container's hostname. */
 export function parseMacAddress(text: unknown): string | undefined {
-  return typeof text === 'string' && /\w\W\w/.test(text) ? parseTypedMac(text) : undefined
+  if (typeof text !== 'string') return undefined
+  // The checks parse a port ID for each link, and it is mostly canonical.
+  if (/^[\da-f]{2}(?::[\da-f]{2}){5}$/.test(text)) return text
+  return /\w\W\w/.test(text) ? parseTypedMac(text) : undefined
 }
 
 /** Splits `Gi0/1` into `gi` and `0/1`. The number is empty if the text is not shaped like a port name. */
