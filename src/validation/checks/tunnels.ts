@@ -119,10 +119,18 @@ const allowedAddressTest: CheckTest = {
     )
     if (byInterface.size === 0) return { checked: 0, findings: [] }
     const routes = snapshot.rows(routeTable, hostname)
+    const routesByInterface = Map.groupBy(
+      (routes ?? []).flatMap(({ row }) =>
+        toListItems(row.nexthops).map((text) => ({ row, name: parseNexthop(text)?.interface })),
+      ),
+      ({ name }) => name,
+    )
     const findings = [...byInterface].flatMap(([name, peers]) => {
       const about = { interface: name, peer: '-' }
       if (!routes) return toFinding({ unknown: 'the routes are not known' }, about)
-      const refused = routes.flatMap(({ row }) => (isRefused(row, name, peers) ? String(row.prefix) : []))
+      const refused = (routesByInterface.get(name) ?? []).flatMap(({ row }) =>
+        isRefused(row, peers) ? String(row.prefix) : [],
+      )
       const list = formatShortList([...new Set(refused)].sort(naturalCompare))
       return refused.length === 0
         ? []
@@ -133,9 +141,8 @@ const allowedAddressTest: CheckTest = {
 }
 
 /** A connected subnet may be there only for the interface's own address. */
-function isRefused(route: Row, name: string, peers: readonly Row[]): boolean {
+function isRefused(route: Row, peers: readonly Row[]): boolean {
   if (route.type !== 'unicast' || route.origin === true) return false
-  if (!toListItems(route.nexthops).some((text) => parseNexthop(text)?.interface === name)) return false
   const prefix = parsePrefix(String(route.prefix))
   if (!prefix || isLinkLocal(String(route.prefix))) return false
   return !peers.some((peer) =>
