@@ -8,6 +8,8 @@ export class SetAlgebra {
   >()
 
   apply<T>(operation: SetOperation, a: ReadonlySet<T>, b: ReadonlySet<T>): ReadonlySet<T> {
+    if (b.size === 0) return operation === 'intersection' ? b : a
+    if (a === b && operation !== 'difference') return a
     const byOther = this.results.get(a) ?? this.results.set(a, new Map()).get(a)!
     const results = byOther.get(b) ?? byOther.set(b, {}).get(b)!
     if (!results[operation]) {
