@@ -157,10 +157,10 @@ export class FailedGraphs implements Alteration {
   }
 
   /** Returns the ports on the paths that the diverted packets would take. */
-  *findDetour(): Generator<void, Set<Port>> {
+  *findDetour(isFollowed: boolean): Generator<void, Set<Port>> {
     const decisions = new Set<Decision>()
     const starts = new Set(this.diverting.values())
-    for (const base of starts.size > 0 ? this.graphs.keys() : []) {
+    for (const base of isFollowed && starts.size > 0 ? this.graphs.keys() : []) {
       const decide = (state: State) => this.alter(state, base.findDecision(state) ?? NO_DECISION)
       const states = new Set(starts.values().filter((state) => this.diverting.has(decide(state))))
       for (const state of states) {

@@ -41,11 +41,13 @@ export interface Impact {
 /**
  * Yields between units of work. It must not be resumed once the revision of the paths has changed.
  * @param snapshot has the rows of `selectReachabilityRows`
+ * @param followsDetour false if only the first cables of the detour are needed
  */
 export function* assessImpact(
   snapshot: NetworkState,
   failure: Failure,
   onPair?: PairListener,
+  followsDetour = true,
 ): Generator<void, Impact> {
   const [paths, ports] = [findPaths(snapshot), PortMap.of(snapshot)]
   const failed = new FailedGraphs(paths, ports, failure)
@@ -65,7 +67,7 @@ export function* assessImpact(
   return {
     ...summarizeImpact(findings, pairs.counts),
     shifts: failed.listShifts(),
-    detour: yield* failed.findDetour(),
+    detour: yield* failed.findDetour(followsDetour),
   }
 }
 

@@ -18,6 +18,7 @@ type PairCode = keyof typeof OUTCOMES
 
 /** What a failure does to the packets of one source. The first three bits are those of `FATE`, for now. */
 export const CHANGE = { lost: 8, avoided: 16, doubtful: 32, cut: 64 } as const
+const SAFE = FATE.delivered | CHANGE.avoided
 const MAY_ARRIVE = FATE.delivered | FATE.unknown
 
 export type PairListener = (source: FlowEndpoint, destination: FlowEndpoint, result: PairResult) => void
@@ -37,6 +38,8 @@ interface End {
   /** The changes for the requests and the replies to it, by source. */
   requests: Uint8Array
   replies: Uint8Array
+  /** By source: 1 if its replies to that source are anything but `SAFE`. */
+  hasOddReply?: Uint8Array
   /** The number of its pairs that do not survive. */
   losses: number
 }
@@ -55,11 +58,25 @@ export function* assessPairs(context: ImpactContext, onPair?: PairListener): Gen
   const counts = { cut: 0, reconvergence: 0, unknown: 0, survives: 0 }
   const losses: { readonly to: End; readonly code: PairCode; readonly sources: End[] }[] = []
   for (const version of [4, 6] as const) {
-    const { sources, destinations } = yield* solveEnds(context, version)
+    const { sources, destinations, hostIds } = yield* solveEnds(context, version)
+    const indexes = sources.map(({ index }) => index)
     for (const owners of destinations) {
       const to = owners[0]!
       const byCode = new Map<PairCode, End[]>()
-      for (const from of sources) {
+      const isPlain = owners.length === 1 && !to.isFailed && !onPair
+      for (let i = 0; i < sources.length; i++) {
+        const index = indexes[i]!
+        // Nearly all pairs end here, without a look at their objects.
+        if (
+          isPlain &&
+          to.requests[index] === SAFE &&
+          !to.hasOddReply?.[index] &&
+          hostIds[index] !== hostIds[to.index]
+        ) {
+          counts.survives++
+          continue
+        }
+        const from = sources[i]!
         const code = assessPair(context, from, owners)
         if (code === undefined) continue
         onPair?.(from.endpoint, to.endpoint, code === 'survives' ? code : OUTCOMES[code].result)
@@ -129,7 +146,7 @@ function assessPair(
 function* solveEnds(
   context: ImpactContext,
   version: 4 | 6,
-): Generator<void, { sources: End[]; destinations: End[][] }> {
+): Generator<void, { sources: End[]; destinations: End[][]; hostIds: number[] }> {
   const { graphs, failure } = context
   const solver = graphs.getSolver(listAssessedEndpoints(context, version), version)
   const none = new Uint8Array()
@@ -144,6 +161,12 @@ function* solveEnds(
     const replies =
       solver.replyKind === PING ? requests : listChanges(context, solver, graph, solver.replyKind)
     for (const owner of owners) Object.assign(owner, { requests, replies })
+    for (let i = 0; i < replies.length; i++) {
+      if (replies[i] === SAFE) continue
+      const replier = ends[i]!
+      replier.hasOddReply ??= new Uint8Array(ends.length)
+      for (const { index } of owners) replier.hasOddReply[index] = 1
+    }
     yield
   }
   const secondary = new Set<FlowEndpoint>(
@@ -153,7 +176,8 @@ function* solveEnds(
   const sources = ends.filter(
     ({ endpoint, isFailed }) => !isFailed && !names.has(`${endpoint.hostname} ${endpoint.ip}`),
   )
-  return { sources, destinations }
+  const ids = new Map(ends.map(({ endpoint, index }) => [endpoint.hostname, index]))
+  return { sources, destinations, hostIds: ends.map(({ endpoint }) => ids.get(endpoint.hostname)!) }
 }
 
 /** Returns the bits of `CHANGE` for each source of a solver. */

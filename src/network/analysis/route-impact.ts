@@ -38,9 +38,9 @@ export function* assessRoutes(
 }
 
 /** A node's routes to a gateway, without those through an L3 VNI, of which a leaf has a thousand. */
-const directActions = new WeakMap<
+const directRoutes = new WeakMap<
   RoutingTables,
-  { readonly facts: object; readonly actions: RouteAction[] }
+  { readonly state: State; readonly at: number; readonly decisions: ReadonlyMap<RouteAction, Decision> }
 >()
 
 class RouteAssessor {
@@ -75,9 +75,7 @@ class RouteAssessor {
     const getState = (version: 4 | 6) => graphs.nodes.getState({ hostname, vrf: 'default' }, version)
     const follow = (action: RouteAction, version: 4 | 6) =>
       graphs.decider.follow(getState(version), { ip: ANY_ADDRESSES[version], isPrefix: false }, action)
-    const direct = new Map(
-      this.listDirectActions(hostname, tables).map((action) => [action, follow(action, 4)]),
-    )
+    const direct = this.listDirectRoutes(getState(4), tables)
     const touched = new Set(
       direct.keys().filter((action) => failed.alter(getState(4), direct.get(action)!) !== direct.get(action)),
     )
@@ -162,20 +160,20 @@ class RouteAssessor {
   }
 
   /** The pairs of VTEPs stand for the routes through an L3 VNI. */
-  private listDirectActions(hostname: string, tables: RoutingTables): readonly RouteAction[] {
+  private listDirectRoutes(state: State, tables: RoutingTables): ReadonlyMap<RouteAction, Decision> {
     const { nodes, hops, decider } = this.context.graphs
-    const state = nodes.getState({ hostname, vrf: 'default' }, 4)
-    const facts = nodes.getFacts(state.node)
-    if (directActions.get(tables)?.facts !== facts) {
-      const actions = tables
-        .listGatewayActions()
-        .filter(
-          (action) =>
-            !decider.crossVni(state, action) && action.nextHops.some((hop) => hops.isFixed(state.node, hop)),
-        )
-      directActions.set(tables, { facts, actions })
-    }
-    return directActions.get(tables)!.actions
+    const known = directRoutes.get(tables)
+    if (known?.state === state && known.at >= state.node.changedAt) return known.decisions
+    const actions = tables
+      .listGatewayActions()
+      .filter(
+        (action) =>
+          !decider.crossVni(state, action) && action.nextHops.some((hop) => hops.isFixed(state.node, hop)),
+      )
+    const destination = { ip: ANY_ADDRESSES[4], isPrefix: false }
+    const decisions = new Map(actions.map((action) => [action, decider.follow(state, destination, action)]))
+    directRoutes.set(tables, { state, at: nodes.clock, decisions })
+    return decisions
   }
 
   /** Returns an address of a prefix; undefined if its loss needs no report. */

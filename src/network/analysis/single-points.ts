@@ -5,6 +5,7 @@ import type { FlowSolver } from '../graph/flow-solver.ts'
 import type { ForwardingGraph } from '../graph/forwarding-graph.ts'
 import type { NetworkPaths } from '../graph/path-model.ts'
 import { partition } from '../graph/source-set.ts'
+import { StateMap } from '../graph/state-map.ts'
 import { formatPort, type Port, type PortMap } from './port-map.ts'
 
 /** A node by its hostname, or a cable by the first of its ends. */
@@ -26,6 +27,7 @@ interface PointWay {
 }
 
 const NONE: readonly SinglePoint[] = []
+const NO_CROSSINGS: Flow['crossings'] = new Map()
 const NO_NODES: ReadonlySet<string> = new Set()
 const hasPoints = (result: Dependence) => typeof result !== 'string' && result.length > 0
 
@@ -35,6 +37,9 @@ export class SinglePointFinder {
   private readonly paths: NetworkPaths
   private readonly hidingNodes: ReadonlySet<string>
   private readonly ways = new Map<Decision, readonly PointWay[]>()
+  /** By the ID of a state, which takes the same route to most destinations. */
+  private readonly lastDecisions: (Decision | undefined)[] = []
+  private readonly lastWays: (readonly PointWay[] | undefined)[] = []
 
   /** @param hidingNodes those that may have more next hops than they show */
   constructor(paths: NetworkPaths, ports: PortMap, hidingNodes: ReadonlySet<string>) {
@@ -50,17 +55,20 @@ export class SinglePointFinder {
     sources: readonly PointSource[],
     owner?: string,
   ): Dependence[] {
-    const { flow } = solver.explore(graph)
+    const crossings = solver.solve(graph).hasJunctions ? solver.explore(graph).flow.crossings : NO_CROSSINGS
     // The sources that the same edges stop have the same graph.
-    const stopped = [...flow.crossings].flatMap(([state, { arrived, passed }]) =>
-      listEdges(graph, flow, state).map((edge) => arrived.subtract(passed.get(edge) ?? solver.createSet())),
+    const stopped = [...crossings].flatMap(([state, { arrived, passed }]) =>
+      listEdges(graph, crossings, state).map((edge) =>
+        arrived.subtract(passed.get(edge) ?? solver.createSet()),
+      ),
     )
     const groups = partition(stopped.filter(({ isEmpty }) => !isEmpty))
-    const finders = new Map<number | undefined, (state: State) => Dependence>()
+    const findUnstopped = this.createFinder(graph, crossings, undefined, owner)
+    const finders = groups.map((group) => this.createFinder(graph, crossings, group.findFirst(), owner))
     return sources.map(({ state, index }) => {
-      const sample = groups.find((group) => index !== undefined && group.has(index))?.findFirst()
-      if (!finders.has(sample)) finders.set(sample, this.createFinder(graph, flow, sample, owner))
-      return finders.get(sample)!(state)
+      const position =
+        index === undefined || groups.length === 0 ? -1 : groups.findIndex((group) => group.has(index))
+      return (position < 0 ? findUnstopped : finders[position]!)(state)
     })
   }
 
@@ -70,26 +78,38 @@ export class SinglePointFinder {
     return hasPoints(result) && this.hidingNodes.has(state.node.hostname) ? 'unknown' : result
   }
 
-  private createFinder(graph: ForwardingGraph, flow: Flow, sample: number | undefined, owner?: string) {
+  private createFinder(
+    graph: ForwardingGraph,
+    crossings: Flow['crossings'],
+    sample: number | undefined,
+    owner?: string,
+  ) {
     const listOpenWays = (state: State) => {
-      const [decision, crossing] = [graph.decide(state), flow.crossings.get(state)]
+      const decision = graph.decide(state)
+      const crossing = crossings.size > 0 ? crossings.get(state) : undefined
       const isAffected = decision.kind === 'rules' || (sample !== undefined && crossing?.arrived.has(sample))
       if (!crossing || !isAffected) return this.listWays(state, decision)
       const isOpen = (edge: Edge) => sample === undefined || crossing.passed.get(edge)?.has(sample)
-      return listEdges(graph, flow, state)
+      return listEdges(graph, crossings, state)
         .filter(isOpen)
         .map((edge) => this.toWay(state, edge))
     }
     /** @param redundantNodes those from which on nothing counts as a single point */
     const createVisitor = (redundantNodes: ReadonlySet<string>) => {
-      const known = new Map<State, Dependence>()
+      // Neighboring routers often send to one VTEP with the same decision.
+      let [lastWays, lastResult]: [(readonly PointWay[])?, Dependence?] = []
+      const known = new StateMap<Dependence>(graph.slots)
       return function visit(state: State): Dependence {
         const found = known.get(state)
         if (found) return found
         // A packet that comes back here is in a loop.
         known.set(state, 'dropped')
-        const all = intersectWays(listOpenWays(state), visit, owner)
-        const result = hasPoints(all) && redundantNodes.has(state.node.hostname) ? NONE : all
+        const ways = listOpenWays(state)
+        const all = ways === lastWays ? lastResult! : intersectWays(ways, visit, owner)
+        lastWays = ways
+        lastResult = all
+        const result =
+          redundantNodes.size > 0 && hasPoints(all) && redundantNodes.has(state.node.hostname) ? NONE : all
         known.set(state, result)
         return result
       }
@@ -104,12 +124,16 @@ export class SinglePointFinder {
   }
 
   private listWays(state: State, decision: Decision): readonly PointWay[] {
+    if (this.lastDecisions[state.id] === decision) return this.lastWays[state.id]!
     if (decision.kind === 'rules') return [{ points: NONE, to: 'unknown' }]
     let ways = this.ways.get(decision)
     if (!ways) {
       ways = decision.edges.map((edge) => this.toWay(state, edge))
       this.ways.set(decision, ways)
     }
+    while (this.lastWays.length < state.id) this.lastDecisions[this.lastWays.push(undefined) - 1] = undefined
+    this.lastDecisions[state.id] = decision
+    this.lastWays[state.id] = ways
     return ways
   }
 
@@ -150,7 +174,7 @@ export class SinglePointFinder {
 }
 
 /** A decision by rules has the edges that the sources took. */
-function listEdges(graph: ForwardingGraph, { crossings }: Flow, state: State): Edge[] {
+function listEdges(graph: ForwardingGraph, crossings: Flow['crossings'], state: State): Edge[] {
   return [...new Set([...graph.decide(state).edges, ...crossings.get(state)!.passed.keys()])]
 }
 

@@ -32,6 +32,8 @@ interface CompiledState {
   /** By that code, for the routes to gateways. Consecutive addresses mostly take the same one. */
   readonly decisions: Map<number, Decision>
   ownAddresses: readonly IpPrefix[] | undefined
+  lastInterface: string | undefined
+  lastInterfaceVni: number | undefined
   lastCode: number
   last: Decision | undefined
 }
@@ -53,6 +55,7 @@ export class Decider {
   private readonly compiled: (CompiledState | undefined)[] = []
   /** The decisions for routes through an L3 VNI, which all VTEPs share. Undefined if it has no exit. */
   private readonly vniDecisions = new Map<RouteAction, Map<number, Decision | undefined>>()
+  private lastVni: { action: RouteAction; key: number; decision: Decision | undefined } | undefined
 
   constructor(nodes: NodeIndex, hops: HopCache) {
     this.nodes = nodes
@@ -125,6 +128,7 @@ export class Decider {
 
   forgetVnis(): void {
     this.vniDecisions.clear()
+    this.lastVni = undefined
   }
 
   private lookUp({ node }: State, compiled: CompiledState, ip: string, maxLength?: number): number {
@@ -170,23 +174,26 @@ export class Decider {
   /** Returns the decision of a route through an L3 VNI; undefined for any other route. */
   crossVni(state: State, action: RouteAction, compiled = this.compile(state)): Decision | undefined {
     const { version } = state
-    const { routedVnis } = compiled.facts
     let vni: number | undefined
     for (const hop of action.nextHops) {
-      const own = hop?.gateway === undefined ? undefined : (hop.overlay?.vni ?? routedVnis.get(hop.interface))
+      const own =
+        hop?.gateway === undefined ? undefined : (hop.overlay?.vni ?? findVni(compiled, hop.interface))
       if (own === undefined || own !== (vni ?? own)) return undefined
       vni = own
     }
     if (vni === undefined) return undefined
     const hasRules = compiled.hasArrivalRules || compiled.hasDepartureRules
     const key = 4 * vni + 2 * Number(version === 6) + Number(hasRules)
+    // All VTEPs are asked for the same route in a row.
+    if (this.lastVni?.action === action && this.lastVni.key === key) return this.lastVni.decision
     const known = this.vniDecisions.get(action) ?? this.vniDecisions.set(action, new Map()).get(action)!
     if (!known.has(key)) {
       const byHop = action.nextHops.map((hop) => this.hops.listVniEdges(hop!, vni, version))
       const isComplete = byHop.every(({ length }) => length > 0)
       known.set(key, isComplete ? toDecision(compiled, byHop.flat(), action, false) : undefined)
     }
-    return known.get(key)
+    this.lastVni = { action, key, decision: known.get(key) }
+    return this.lastVni.decision
   }
 
   private compile(state: State): CompiledState {
@@ -211,6 +218,8 @@ export class Decider {
       lookUp: undefined,
       decisions: new Map(),
       ownAddresses: undefined,
+      lastInterface: undefined,
+      lastInterfaceVni: undefined,
       lastCode: -1,
       last: undefined,
     }
@@ -218,6 +227,12 @@ export class Decider {
     this.compiled[state.id] = compiled
     return compiled
   }
+}
+
+function findVni(compiled: CompiledState, name: string): number | undefined {
+  if (compiled.lastInterface !== name) compiled.lastInterfaceVni = compiled.facts.routedVnis.get(name)
+  compiled.lastInterface = name
+  return compiled.lastInterfaceVni
 }
 
 const PACKET_FIELDS = ['from', 'ipproto', 'sport', 'dport']

@@ -15,6 +15,8 @@ export interface FlowOutcome {
   readonly ends: ReadonlyMap<FlowEnd, SourceSet>
   /** The sources that have a route for exactly this address. */
   readonly hostRouted: SourceSet
+  /** False if no rule looks at any of the packets. */
+  readonly hasJunctions: boolean
   /** Those of `ends` that come before the last hop, if the destination shares them with its subnet. */
   readonly subnetEnds: ReadonlyMap<FlowEnd, SourceSet> | undefined
 }
@@ -70,6 +72,7 @@ export class FlowSolver {
   private readonly subnets = new WeakMap<ForwardingGraph, Kept<SubnetOutcome>[]>()
   private readonly none: SourceSet
   private indexes: ReadonlyMap<string, number> | undefined
+  private lastOwn: { readonly hostname: string; readonly own: SourceSet } | undefined
   private byHost: ReadonlyMap<string, readonly number[]> | undefined
 
   /** @param sources all of this IP version */
@@ -92,12 +95,14 @@ export class FlowSolver {
     return this.indexes.get(`${hostname} ${ip}`)
   }
 
-  /** Returns the sources on a node. */
+  /** Returns the sources on a node. The caller must not change them. */
   listOwn(hostname: string): SourceSet {
     this.byHost ??= Map.groupBy(this.sources.keys(), (i) => this.sources[i]!.hostname)
-    const own = this.createSet()
-    for (const i of this.byHost.get(hostname) ?? []) own.add(i)
-    return own
+    if (this.lastOwn?.hostname !== hostname) {
+      const own = (this.byHost.get(hostname) ?? []).reduce((set, i) => set.add(i), this.createSet())
+      this.lastOwn = { hostname, own }
+    }
+    return this.lastOwn.own
   }
 
   /**
@@ -110,7 +115,7 @@ export class FlowSolver {
       const { flow, hostRouted, subnetEnds } = this.explore(graph, only, kind)
       const own = mergeEnds(flow.ends)
       const ends = subnetEnds?.size ? new Map([...subnetEnds, ...own]) : own
-      return [{ ends, hostRouted, subnetEnds }, [...flow.dependencies]]
+      return [{ ends, hostRouted, subnetEnds, hasJunctions: flow.crossings.size > 0 }, [...flow.dependencies]]
     })
   }
 
@@ -124,7 +129,11 @@ export class FlowSolver {
   }
 
   /** Like `solve`, with the junctions that the sources cross. The flow lacks the `subnetEnds`. */
-  explore(graph: ForwardingGraph, only?: SourceSet, kind = PING): Omit<FlowOutcome, 'ends'> & { flow: Flow } {
+  explore(
+    graph: ForwardingGraph,
+    only?: SourceSet,
+    kind = PING,
+  ): Pick<FlowOutcome, 'hostRouted' | 'subnetEnds'> & { flow: Flow } {
     const groups = this.getGroups(kind)
     const flow = new Flow(this.context, graph, this.list, kind)
     const [exceptions, subnetGraph] = [groups.listExceptions(graph), graph.findSubnetGraph()]

@@ -12,6 +12,7 @@ import {
   type GraphNode,
   State,
 } from './elements.ts'
+import { StateMap } from './state-map.ts'
 
 export interface DecisionSource {
   decide(state: State, destination: Destination, packet?: Packet): Decision
@@ -31,44 +32,6 @@ export interface Alteration {
   isHarmless(state: State, graph: ForwardingGraph): boolean
   /** By slot, the last decision that it was found to leave alone. Most recur in the next graph. */
   readonly untouched: (Decision | undefined)[]
-}
-
-/** An array for the states of routers, and a map for the few hosts that one graph visits. */
-class StateMap<T> {
-  dense: (T | undefined)[] = []
-  private sparse: Map<State, T> | undefined
-  private readonly slots: readonly State[] | undefined
-
-  /** @param slots undefined to do without the array */
-  constructor(slots: readonly State[] | undefined) {
-    this.slots = slots
-  }
-
-  get(state: State): T | undefined {
-    return this.slots && state.slot >= 0 ? this.dense[state.slot] : this.sparse?.get(state)
-  }
-
-  set(state: State, value: T | undefined): void {
-    if (this.slots && state.slot >= this.dense.length)
-      this.dense = this.dense.concat(new Array(this.slots.length - this.dense.length).fill(undefined))
-    if (this.slots && state.slot >= 0) this.dense[state.slot] = value
-    else if (value === undefined) this.sparse?.delete(state)
-    else this.sparse = (this.sparse ?? new Map()).set(state, value)
-  }
-
-  listUnindexed(): State[] {
-    return [...(this.sparse?.keys() ?? [])]
-  }
-
-  copy({ dense, sparse }: StateMap<T>): void {
-    this.dense = dense.slice()
-    this.sparse = sparse && new Map(sparse)
-  }
-
-  clear(): void {
-    this.dense.fill(undefined)
-    this.sparse = undefined
-  }
 }
 
 const NO_FATE: Fate = []
@@ -91,7 +54,7 @@ export class ForwardingGraph implements Dependency {
   readonly alteration: Alteration | undefined
   changedAt = 0
   private readonly source: DecisionSource
-  private readonly slots: readonly State[]
+  readonly slots: readonly State[]
   private readonly decisions: StateMap<Decision>
   /** A number is the position of a state on `stack`. */
   private readonly fates: StateMap<Fate | number>

@@ -9,6 +9,7 @@ import type { ForwardingGraph } from './forwarding-graph.ts'
 import type { HopCache } from './hop-cache.ts'
 import type { NodeIndex } from './node-index.ts'
 import type { SourceList } from './source-list.ts'
+import type { SourceSet } from './source-set.ts'
 
 export interface GroupContext {
   readonly nodes: NodeIndex
@@ -22,6 +23,8 @@ export interface SenderGroup {
   readonly indexes: readonly number[]
   /** False if each member has to be followed, whatever the destination. */
   readonly isUniform: boolean
+  /** Set if they are many addresses of one router, and so start at one state. */
+  readonly set?: SourceSet | undefined
   /** Stands for the rows of its members. */
   readonly members: Dependency
 }
@@ -114,6 +117,7 @@ export class SenderGroups implements Dependency {
       isUniform: text !== undefined,
       members: this.getMembers(text),
     }))
+    this.all = this.all.flatMap((group) => (group.isUniform ? group : this.splitByRouter(group)))
     this.layout.changedAt = this.context.nodes.clock
     this.byOwnPrefix = new Map()
     this.byNode = new Map()
@@ -126,6 +130,23 @@ export class SenderGroups implements Dependency {
         add(this.byNode, this.starts[i]!.node, group)
         for (const prefix of this.profiles[i]!.ownPrefixes) add(this.byOwnPrefix, prefix, group)
       }
+  }
+
+  private splitByRouter(group: SenderGroup): SenderGroup[] {
+    const bySlot = Map.groupBy(group.indexes, (i) => this.slots[i]!)
+    // Adding a set takes as long as adding one source for each of its words.
+    const large = [...bySlot].filter(
+      ([slot, { length }]) => slot >= 0 && length > Math.max(1, this.starts.length / 32),
+    )
+    const slots = new Set(large.map(([slot]) => slot))
+    return [
+      { ...group, indexes: group.indexes.filter((i) => !slots.has(this.slots[i]!)) },
+      ...large.map(([, indexes]) => ({
+        ...group,
+        indexes,
+        set: indexes.reduce((set, i) => set.add(i), this.sources.createSet()),
+      })),
+    ]
   }
 
   private describe(state: State, index: number): SenderProfile {

@@ -52,7 +52,7 @@ export class SourceSorter {
       if (isUniform) return !this.hasWanted(indexes) || sort(indexes[0]!, indexes) ? [] : group
       const wanted = indexes.filter((i) => this.only?.has(i) !== false)
       for (const i of wanted) if (groups.slots[i]! < 0) onSender(groups.starts[i]!)
-      return { ...group, indexes: wanted.filter((i) => !sort(i, [i])) }
+      return { ...group, set: undefined, indexes: wanted.filter((i) => !sort(i, [i])) }
     })
   }
 
@@ -65,7 +65,7 @@ export class SourceSorter {
   ): void {
     for (const group of all) {
       const { indexes } = group
-      if (!this.hasWanted(indexes)) continue
+      if (!this.hasWanted(indexes) || (group.set && this.addRouter(indexes[0]!, group.set))) continue
       const rest = !group.isUniform
         ? indexes
         : exceptions.has(group)
@@ -124,6 +124,17 @@ export class SourceSorter {
         )
       return !same.some(isOnWay) && this.share(same, flow) ? [] : same
     })
+  }
+
+  /** Returns false if the router may treat its addresses differently. */
+  private addRouter(first: number, all: SourceSet): boolean {
+    const state = this.groups.starts[first]!
+    const { isJunction, isHostRoute } = this.graph.decide(state)
+    if (isJunction) return false
+    const [fate, sources] = [this.graph.findFate(state), all.intersect(this.only ?? all)]
+    if (isHostRoute) this.hostRouted = this.hostRouted?.addAll(sources) ?? sources.clone()
+    this.byFate.set(fate, this.byFate.get(fate)?.addAll(sources) ?? sources)
+    return true
   }
 
   private follow(index: number, flow: Flow): void {

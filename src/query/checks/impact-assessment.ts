@@ -72,7 +72,7 @@ async function assessPaths(
     const failure = resolveFailure(snapshot, selection)
     const onPair = createPairListener()
     if (Array.isArray(failure)) return summarizeImpact(failure)
-    const [paths, steps] = [findPaths(snapshot), assessImpact(snapshot, failure, onPair)]
+    const [paths, steps] = [findPaths(snapshot), assessImpact(snapshot, failure, onPair, alerts.length > 0)]
     for (const { revision } = paths; paths.revision === revision; ) {
       const { done, value } = steps.next()
       if (done) {

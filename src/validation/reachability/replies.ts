@@ -45,7 +45,8 @@ export function checkReplies(context: PairContext, trips: RoundTrips): void {
     if (own === undefined || !targets[own] || !context.hasTime()) continue
     for (const [end, repliers] of replies.solveReplies(ip, trips.listRepliers(source)).ends)
       if (end.stop?.verdict === 'dropped')
-        for (const target of repliers.list()) checker.addDrop(source, target, end, targets[own])
+        for (const target of repliers.subtract(replies.listOwn(hostname)).list())
+          checker.addDrop(source, target, end, targets[own])
   }
   for (const target of targets.keys()) if (targets[target]) checker.conclude(target)
 }
