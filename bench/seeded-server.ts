@@ -114,11 +114,16 @@ export async function startChecks({ server, source, report }: SeededServer): Pro
 }
 
 /** As `netq config ts learn baseline`, instead of a wait of two minutes. */
-export async function learnBaseline({ server, writer, report }: SeededServer): Promise<void> {
+export async function learnBaseline(seeded: SeededServer, attempts = 3): Promise<void> {
+  const { server, writer, report } = seeded
   const startedAt = performance.now()
   const reply = await sendQuery(server, { question: EDIT_BASELINE_QUERY, args: { learn: true } })
   const { edit, destinations } = reply as unknown as BaselineEditReply
-  if (edit) await applyBaselineEdit(writer.store.redis, edit)
+  // The polls edit the baseline too.
+  if (edit && !(await applyBaselineEdit(writer.store.redis, edit))) {
+    if (attempts === 1) throw new Error('the baseline keeps changing while it is learned')
+    return learnBaseline(seeded, attempts - 1)
+  }
   const rows = edit?.rows ?? []
   const kilobytes = Math.round(sum(rows.map(([, text]) => text.length)) / 1000)
   const seconds = ((performance.now() - startedAt) / 1000).toFixed(1)
