@@ -114,8 +114,13 @@ export class FlowSolver {
     return this.keep(this.outcomes, graph, only, kind, () => {
       const { flow, hostRouted, subnetEnds } = this.explore(graph, only, kind)
       const own = mergeEnds(flow.ends)
-      const ends = subnetEnds?.size ? new Map([...subnetEnds, ...own]) : own
-      return [{ ends, hostRouted, subnetEnds, hasJunctions: flow.crossings.size > 0 }, [...flow.dependencies]]
+      const ends = subnetEnds?.size ? new Map(subnetEnds) : undefined
+      // Other sources can come to the same end past a junction. They must not replace those of the subnet.
+      for (const [end, sources] of own) ends?.set(ends.has(end) ? { ...end } : end, sources)
+      return [
+        { ends: ends ?? own, hostRouted, subnetEnds, hasJunctions: flow.crossings.size > 0 },
+        [...flow.dependencies],
+      ]
     })
   }
 

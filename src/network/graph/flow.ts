@@ -236,7 +236,7 @@ export class Flow {
   findRejected({ arrival }: Edge): SourceSet | undefined {
     if (!arrival?.validatesSources) return undefined
     const node = this.context.nodes.getNode(arrival.hostname)
-    const rejected = this.sources.findRejected(node, arrival)
+    const rejected = this.sources.findRejected(node, arrival, this.destination)
     this.dependencies.add(node).add(node.reverseRoutes!)
     return rejected
   }

@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto'
 import { neighborTable } from '../../tables/l3/neighbor.ts'
+import { selectsOn } from '../forwarding/policy-rules.ts'
 import type { RoutePrefix } from '../forwarding/route-registry.ts'
 import { countUpTo } from './address-index.ts'
 import type { Decider } from './decider.ts'
@@ -213,9 +214,11 @@ export class SenderGroups implements Dependency {
     if (arrival?.ports || arrival?.checkSource) return undefined
     if (arrival?.validatesSources) {
       const node = this.context.nodes.getNode(arrival.hostname)
-      const rejected = this.sources.findRejected(node, arrival)
+      const rejected = this.sources.findRejected(node, arrival, ANY_ADDRESS)
       dependencies.add(node).add(node.reverseRoutes!)
-      if (rejected?.has(index)) return undefined
+      // In the reverse lookup, a `from` rule selects on the destination.
+      const { rules } = this.context.nodes.network.getRouter(node.hostname)
+      if (rejected?.has(index) || selectsOn(rules[4], 'from')) return undefined
     }
     if (this.context.guards.passesAll(state, edge, this.kind, this.sources.items[index]!.ip)) return ''
     const { addressBounds, digest } = this.context.nodes.getFacts(state.node).ruleset!
@@ -243,6 +246,7 @@ export class SenderGroups implements Dependency {
   }
 }
 
+const ANY_ADDRESS = { ip: '0.0.0.0', bits: 0n }
 const UNIQUE_PROFILE = {
   text: undefined,
   isUnfiltered: false,

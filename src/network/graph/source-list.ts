@@ -1,9 +1,10 @@
 import type { SourceCheck } from '../forwarding/ip-tunnel.ts'
 import type { RoutePrefix } from '../forwarding/route-registry.ts'
 import type { ReverseRoute, Router } from '../forwarding/router.ts'
-import { AddressIndex, toBits, toBounds } from './address-index.ts'
+import { AddressIndex, countUpTo, toBits, toBounds } from './address-index.ts'
 import type { GraphNode, HopArrival } from './elements.ts'
 import type { FlowEndpoint } from './endpoints.ts'
+import type { FlowAddress } from './filter-guards.ts'
 import type { NodeIndex } from './node-index.ts'
 import { SourceSet } from './source-set.ts'
 
@@ -13,7 +14,10 @@ type Range = readonly [from: number, to: number]
 interface ReverseRoutes {
   readonly at: number
   readonly byVrf: Map<string, ReadonlyMap<ReverseRoute, readonly Range[]>>
-  readonly rejected: WeakMap<HopArrival, SourceSet | undefined>
+  /** The bounds of its `from` rules, which see the destination of a packet in the reverse lookup. */
+  readonly bounds: readonly bigint[]
+  /** By the position of the destination among those. */
+  readonly rejected: WeakMap<HopArrival, SourceSet | undefined>[]
 }
 
 /** The sources of one IP version, and the classes into which rules and routes divide their addresses. */
@@ -66,26 +70,30 @@ export class SourceList {
   }
 
   /** Returns the sources that `rp_filter` rejects on arrival at a node; undefined if there are none. */
-  findRejected(node: GraphNode, arrival: HopArrival): SourceSet | undefined {
+  findRejected(node: GraphNode, arrival: HopArrival, destination: FlowAddress): SourceSet | undefined {
     node.reverseRoutes ??= { changedAt: 0 }
+    const getRouter = () => this.nodes.network.getRouter(node.hostname)
     let known = this.reverseRoutes.get(node)
     if (!known || known.at < Math.max(node.changedAt, node.reverseRoutes.changedAt)) {
-      known = { at: this.nodes.clock, byVrf: new Map(), rejected: new WeakMap() }
+      const bounds = listRuleBounds(getRouter(), this.version, 'from').sort((a, b) => Number(a - b))
+      known = { at: this.nodes.clock, byVrf: new Map(), bounds, rejected: [] }
       this.reverseRoutes.set(node, known)
     }
-    if (known.rejected.has(arrival)) return known.rejected.get(arrival)
-    const router = this.nodes.network.getRouter(node.hostname)
-    if (!known.byVrf.has(arrival.vrf)) known.byVrf.set(arrival.vrf, this.groupByReverseRoute(router, arrival))
-    const ranges = [...known.byVrf.get(arrival.vrf)!].flatMap(([route, some]) =>
+    const position = countUpTo(known.bounds, destination.bits)
+    known.rejected[position] ??= new WeakMap()
+    if (known.rejected[position].has(arrival)) return known.rejected[position].get(arrival)
+    const [router, key] = [getRouter(), `${arrival.vrf} ${position}`]
+    if (!known.byVrf.has(key)) known.byVrf.set(key, this.groupByReverseRoute(router, arrival, destination.ip))
+    const ranges = [...known.byVrf.get(key)!].flatMap(([route, some]) =>
       router.acceptsReverseRoute(arrival, route) ? [] : some,
     )
     const rejected = ranges.length > 0 ? this.toSet(ranges) : undefined
-    known.rejected.set(arrival, rejected)
+    known.rejected[position].set(arrival, rejected)
     return rejected
   }
 
   /** One lookup serves all the sources between two bounds of the node's prefixes. */
-  private groupByReverseRoute(router: Router, at: HopArrival): Map<ReverseRoute, Range[]> {
+  private groupByReverseRoute(router: Router, at: HopArrival, ip: string): Map<ReverseRoute, Range[]> {
     const locate = (bound: bigint) => this.byAddress.findPosition(bound)
     const positions = listRuleBounds(router, this.version, 'to').map(locate)
     this.nodes.network.getRoutes(at.hostname)!.forEachDifference(undefined, (_, prefix) => {
@@ -94,7 +102,7 @@ export class SourceList {
       positions.push(...this.ranges.get(prefix)!)
     })
     return Map.groupBy(this.split(positions), ([from]) =>
-      router.findReverseRoute(at, this.items[this.byAddress.items[from]!]!.ip, undefined),
+      router.findReverseRoute(at, this.items[this.byAddress.items[from]!]!.ip, ip),
     )
   }
 
