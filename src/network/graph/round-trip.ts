@@ -2,15 +2,20 @@ import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import { L3Forwarder } from '../forwarding/l3-forwarding.ts'
 import type { Packet } from '../forwarding/packet.ts'
 import { getLastHop, startPath, type TracePath } from '../forwarding/path.ts'
+import { toUnknown, untraceableReasons } from '../forwarding/path-outcomes.ts'
 import { listReplies } from '../forwarding/replies.ts'
 import type { FlowStop } from './elements.ts'
 import type { FlowEndpoint } from './endpoints.ts'
+import type { FlowOutcome, FlowSolver } from './flow-solver.ts'
+import type { ForwardingGraph } from './forwarding-graph.ts'
+import type { SourceSet } from './source-set.ts'
 
-/** The paths beyond this many steps are not followed. */
+/** Bounds the paths of a ping and its replies, which ECMP multiplies. */
 const MAX_TRACE_STEPS = 20_000
 
 /**
- * Traces a ping, and returns where its reply stops. A ping that is not delivered has none.
+ * Traces a ping, and returns where its reply stops: a drop if there is one, and `not-read` at the limit. A
+ * ping that is not delivered has no reply.
  * @param isJudged selects the paths of the ping whose replies are followed
  */
 export function findReplyStop(
@@ -19,17 +24,56 @@ export function findReplyStop(
   target: FlowEndpoint,
   isJudged: (request: TracePath) => boolean = () => true,
 ): FlowStop | undefined {
-  const trace = (hostname: string, vrf: string, packet: Packet): TracePath[] =>
-    [...new L3Forwarder(network).route(vrf, packet, startPath(hostname)).take(MAX_TRACE_STEPS)].filter(
-      (path) => path !== undefined,
-    )
+  let steps = 0
+  const trace = (hostname: string, vrf: string, packet: Packet): TracePath[] => {
+    const all = [
+      ...new L3Forwarder(network).route(vrf, packet, startPath(hostname)).take(MAX_TRACE_STEPS + 1),
+    ]
+    steps += all.length
+    return all.filter((path) => path !== undefined)
+  }
   const requests = trace(source.hostname, source.vrf, { source: source.ip, destination: target.ip })
+  let unknown: FlowStop | undefined
   for (const { from = target.ip, to = source.ip, packet, paths } of listReplies({}, requests, source.ip)) {
-    if (!paths.some(isJudged)) continue
+    if (steps > MAX_TRACE_STEPS || !paths.some(isJudged)) continue
     const { hostname, inVrf } = getLastHop(paths[0]!)
     const vrf = hostname === target.hostname ? target.vrf : (inVrf ?? 'default')
-    for (const path of trace(hostname, vrf, { ...packet, source: from, destination: to }))
-      if (path.end.verdict !== 'delivered') return { hostname: getLastHop(path).hostname, stop: path.end }
+    for (const path of trace(hostname, vrf, { ...packet, source: from, destination: to })) {
+      if (path.end.verdict === 'delivered') continue
+      const found = { hostname: getLastHop(path).hostname, stop: path.end }
+      if (path.end.verdict === 'dropped') return found
+      unknown ??= found
+    }
   }
-  return undefined
+  if (steps <= MAX_TRACE_STEPS) return unknown
+  const { hostname } = target
+  return { hostname, stop: toUnknown(untraceableReasons.create('not-read', { hostname })) }
+}
+
+/** The sources whose requests cross each node with rules. */
+const crossedNodes = new WeakMap<FlowOutcome, ReadonlyMap<string, SourceSet>>()
+
+/**
+ * True if the request of a source may pass a node's connection tracking.
+ * @param outcome that of the requests in the graph
+ */
+export function mayTrackRequest(
+  solver: FlowSolver,
+  graph: ForwardingGraph,
+  outcome: FlowOutcome,
+  hostname: string,
+  source: number,
+): boolean {
+  if (!crossedNodes.has(outcome)) {
+    const byHost = new Map<string, SourceSet>()
+    for (const [{ node }, { arrived }] of solver.explore(graph).flow.crossings)
+      byHost.set(node.hostname, byHost.get(node.hostname)?.addAll(arrived) ?? arrived)
+    crossedNodes.set(outcome, byHost)
+  }
+  // A request that the model loses sight of may come back anywhere.
+  const mayEndThere = outcome.ends
+    .entries()
+    .some(([end, sources]) => (end.stop || end.hostname === hostname) && sources.has(source))
+  const isSender = solver.sources[source]!.hostname === hostname
+  return isSender || mayEndThere || crossedNodes.get(outcome)!.get(hostname)?.has(source) === true
 }

@@ -4,7 +4,7 @@ import { isFilterDrop } from '../../network/forwarding/path-outcomes.ts'
 import type { FlowEnd, FlowStop } from '../../network/graph/elements.ts'
 import type { FlowEndpoint, HostEndpoint } from '../../network/graph/endpoints.ts'
 import type { FlowOutcome, FlowSolver } from '../../network/graph/flow-solver.ts'
-import { findReplyStop } from '../../network/graph/round-trip.ts'
+import { findReplyStop, mayTrackRequest } from '../../network/graph/round-trip.ts'
 import type { SourceSet } from '../../network/graph/source-set.ts'
 import { rulesetTable } from '../../tables/l3/ruleset.ts'
 import type { PairMemory } from './culprits.ts'
@@ -36,6 +36,8 @@ interface Unanswered {
   readonly sources: SourceSet
 }
 
+const isCutShort = ({ stop }: FlowStop) => stop.reason.code === 'not-read'
+
 /** A pair works only if its reply passes too. Otherwise it is not learned, and fails if it was. */
 export function checkReplies(context: PairContext, trips: RoundTrips): void {
   const { requests, replies, targets } = trips
@@ -55,6 +57,8 @@ class ReplyChecker {
   private readonly context: PairContext
   private readonly trips: RoundTrips
   private readonly hasNat: boolean
+  /** By source. */
+  private readonly classes: (string | undefined)[] = []
   /** By target. */
   private readonly delivered: (SourceSet | undefined)[] = []
   private readonly unanswered: (SourceSet | undefined)[] = []
@@ -71,9 +75,10 @@ class ReplyChecker {
   addDrop(source: number, target: number, end: FlowEnd, opposite: SolvedTarget): void {
     const { requests, replies, targets } = this.trips
     if (!targets[target] || !this.listDelivered(target).has(source)) return
-    if (end.needsRequest && this.hasSeen(end.hostname, source, target)) return
-    this.unanswered[target] = (this.unanswered[target] ?? requests.createSet()).add(source)
     const { hostname, ip } = replies.sources[target]!
+    const graph = end.needsRequest && this.context.graphs.getGraph(ip)
+    if (graph && mayTrackRequest(requests, graph, targets[target].outcome, end.hostname, source)) return
+    this.unanswered[target] = (this.unanswered[target] ?? requests.createSet()).add(source)
     const asSource = requests === replies ? target : requests.findSource(hostname, ip)
     // One fault is one finding.
     if (asSource !== undefined && opposite.reported?.has(asSource)) {
@@ -92,15 +97,14 @@ class ReplyChecker {
     this.traceTranslated(target)
     for (const { end, sources } of this.unreported[target]?.values() ?? []) {
       const learned = sources.intersect(memory.remembered)
-      if (!context.baseline.includesReplies)
+      if (!context.baseline.includesReplies && !isCutShort(end)) {
         context.mislearned?.push([memory.key, memory.names.toNames(learned)])
-      else if (learned.isEmpty || this.isCertain(end, requests.sources[learned.findFirst()!]!, destination))
-        judgeFlow(
-          context,
-          { end, destination, sources: requests.sources, members: sources, isReply: true },
-          requests.createSet(),
-          memory,
-        )
+        continue
+      }
+      const first = learned.findFirst()
+      const confirmed = first === undefined ? end : this.confirm(end, requests.sources[first]!, destination)
+      const flow = { destination, sources: requests.sources, members: sources, isReply: true } as const
+      if (confirmed) judgeFlow(context, { ...flow, end: confirmed }, requests.createSet(), memory)
     }
     const [unanswered, observed] = [this.unanswered[target], context.observations?.get(memory.key)]
     if (!unanswered || !observed) return
@@ -108,7 +112,7 @@ class ReplyChecker {
     context.observations!.set(memory.key, { ...observed, working })
   }
 
-  /** The reply to a translated request is traced, for one source of each subnet. */
+  /** The reply to a translated request is traced, for one source of each class. */
   private traceTranslated(target: number): void {
     const { context } = this
     const { requests, replies, targets } = this.trips
@@ -116,12 +120,11 @@ class ReplyChecker {
     for (const [end, all] of this.hasNat ? outcome.ends : []) {
       if (!end.isTranslated) continue
       const wanted = context.observations ? all : all.intersect(memory.remembered)
-      const toSubnet = (i: number) => (requests.sources[i] as Partial<HostEndpoint>).subnetText ?? i
-      for (const sources of Map.groupBy(wanted.list(), toSubnet).values()) {
+      for (const sources of Map.groupBy(wanted.list(), (i) => this.classify(i)).values()) {
         const stop = context.hasTime()
           ? findReplyStop(context.network, requests.sources[sources[0]!]!, replies.sources[target]!)
           : undefined
-        if (stop?.stop.verdict !== 'dropped') continue
+        if (!stop || (stop.stop.verdict !== 'dropped' && !isCutShort(stop))) continue
         for (const source of sources) {
           this.unanswered[target] = (this.unanswered[target] ?? requests.createSet()).add(source)
           this.addUnreported(target, stop).add(source)
@@ -130,14 +133,27 @@ class ReplyChecker {
     }
   }
 
+  /** Returns one text for the hosts of a subnet to which the same plain replies stop in the same places. */
+  private classify(source: number): string {
+    const { requests, replies, listRepliers } = this.trips
+    const { ip, subnetText } = requests.sources[source] as FlowEndpoint & Partial<HostEndpoint>
+    if (subnetText === undefined) return String(source)
+    this.classes[source] ??= `${subnetText} ${[
+      ...replies.solveReplies(ip, listRepliers(source)).ends,
+    ].flatMap(([{ hostname, stop }, { size }]) => (stop ? `${hostname} ${stop.reason.code} ${size}` : []))}`
+    return this.classes[source]
+  }
+
   /** A rule that cannot be evaluated, or is not reported, may give the request a source that has a route. */
-  private isCertain({ stop }: FlowStop, source: FlowEndpoint, target: FlowEndpoint): boolean {
+  private confirm(end: FlowStop, source: FlowEndpoint, target: FlowEndpoint): FlowStop | undefined {
     const { snapshot, network, hasTime } = this.context
-    if (isFilterDrop(stop) && !this.hasNat) return true
+    if (isCutShort(end) || (isFilterDrop(end.stop) && !this.hasNat)) return end
     // Only a node that routes the request on can translate its source.
     const hasKnownRules = ({ hops }: TracePath) =>
       hops.every(({ hostname, outRouterIf }) => outRouterIf === null || snapshot.rows(rulesetTable, hostname))
-    return hasTime() && findReplyStop(network, source, target, hasKnownRules)?.stop.verdict === 'dropped'
+    const traced = hasTime() ? findReplyStop(network, source, target, hasKnownRules) : undefined
+    if (traced && isCutShort(traced)) return traced
+    return traced?.stop.verdict === 'dropped' ? end : undefined
   }
 
   private addUnreported(target: number, end: FlowStop): SourceSet {
@@ -159,26 +175,4 @@ class ReplyChecker {
     this.delivered[target] = delivered.subtract(requests.listOwn(hostname))
     return this.delivered[target]
   }
-
-  /** True if a request may pass a node's connection tracking. */
-  private hasSeen(hostname: string, source: number, target: number): boolean {
-    const { requests, replies, targets } = this.trips
-    const { outcome } = targets[target]!
-    if (!crossedNodes.has(outcome)) {
-      const graph = this.context.graphs.getGraph(replies.sources[target]!.ip)
-      const byHost = new Map<string, SourceSet>()
-      for (const [{ node }, { arrived }] of requests.explore(graph).flow.crossings)
-        byHost.set(node.hostname, byHost.get(node.hostname)?.addAll(arrived) ?? arrived)
-      crossedNodes.set(outcome, byHost)
-    }
-    const isEnd = [requests.sources[source]!, replies.sources[target]!].some(
-      (end) => end.hostname === hostname,
-    )
-    // A request that the model loses sight of may come back anywhere.
-    const isUnfollowed = outcome.ends.entries().some(([{ stop }, sources]) => stop && sources.has(source))
-    return isEnd || isUnfollowed || crossedNodes.get(outcome)!.get(hostname)?.has(source) === true
-  }
 }
-
-/** The sources whose requests cross each node with rules. */
-const crossedNodes = new WeakMap<FlowOutcome, ReadonlyMap<string, SourceSet>>()

@@ -6,9 +6,9 @@ import { type PathStop, startPath } from '../../forwarding/path.ts'
 import { findUnverifiedWarning, isFilterDrop } from '../../forwarding/path-outcomes.ts'
 import type { FlowEnd, FlowStop } from '../../graph/elements.ts'
 import type { FlowEndpoint } from '../../graph/endpoints.ts'
-import type { FlowSolver } from '../../graph/flow-solver.ts'
+import type { FlowOutcome, FlowSolver } from '../../graph/flow-solver.ts'
 import type { NetworkPaths } from '../../graph/path-model.ts'
-import { findReplyStop } from '../../graph/round-trip.ts'
+import { findReplyStop, mayTrackRequest } from '../../graph/round-trip.ts'
 import type { SourceSet } from '../../graph/source-set.ts'
 import type { NetworkState } from '../../state/network-state.ts'
 import type { RuleDestination, RulePlan, RuleSource } from './rule-plan.ts'
@@ -64,9 +64,13 @@ class SenderGroup {
     this.solver = paths.graphs.getSolver(this.senders, version)
   }
 
+  findIndex(sender: RuleSource): number {
+    return this.indexes.get(toKey(sender))!
+  }
+
   toSet(senders: readonly RuleSource[]): SourceSet {
     const set = this.solver.createSet()
-    for (const sender of senders) set.add(this.indexes.get(toKey(sender))!)
+    for (const sender of senders) set.add(this.findIndex(sender))
     return set
   }
 
@@ -205,18 +209,31 @@ export class RuleJudge {
     )
     const owners = [...nodes.values()].map(({ owner }) => owner!)
     const [repliers, byHost] = [group.toSet(owners), Map.groupBy(owners, ({ hostname }) => hostname)]
+    const [{ solver }, senders] = [group, group.toSet(sources)]
+    const requests = new Map<RuleDestination, FlowOutcome>()
+    const solveRequests = (target: RuleDestination) =>
+      requests.get(target) ?? requests.set(target, solver.solve(target.ip, senders)).get(target)!
     for (const source of owners.length > 0 ? sources : []) {
       if (performance.now() > this.deadlineMs) {
         result.skipped = result.skipped.concat([...nodes.values()])
         return
       }
-      for (const [{ hostname, stop }, ended] of group.solver.solve(source.ip, repliers).ends) {
+      const index = group.findIndex(source)
+      const isTranslated = (target: RuleDestination) =>
+        solveRequests(target)
+          .ends.entries()
+          .some(([end, members]) => end.isTranslated && members.has(index))
+      const traced = new Set(this.hasTranslations ? nodes.values().filter(isTranslated) : [])
+      for (const [{ hostname, stop, needsRequest }, ended] of solver.solveReplies(source.ip, repliers).ends) {
         const members = stop && ended.subtract(group.toSet(byHost.get(source.hostname) ?? []))
         const first = members?.findFirst()
         if (!stop || !members || first === undefined) continue
         if (isFilterDrop(stop) || this.hasTranslations) {
-          const targets = group.list(members).map((owner) => nodes.get(toKey(owner))!)
-          result.problems.push(...targets.flatMap((target) => this.traceReply(source, target, result)))
+          for (const target of group.list(members).map((owner) => nodes.get(toKey(owner))!)) {
+            const graph = needsRequest && this.paths.graphs.getGraph(target.ip)
+            if (!graph || !mayTrackRequest(solver, graph, solveRequests(target), hostname, index))
+              traced.add(target)
+          }
           continue
         }
         result.problems.push({
@@ -230,12 +247,13 @@ export class RuleJudge {
           listDestinations: () => group.list(members).map((owner) => nodes.get(toKey(owner))!),
         })
       }
+      for (const target of traced)
+        if (target.owner!.hostname !== source.hostname)
+          result.problems.push(...this.traceReply(source, target, result))
     }
   }
 
-  /**
-   * The solver sends new connections. A reply passes a stateful firewall, and NAT gives it another address.
-   */
+  /** Only a trace knows which firewalls have seen the request, and the addresses that NAT gives a reply. */
   private traceReply(
     source: RuleSource,
     destination: RuleDestination,
