@@ -145,8 +145,8 @@ export class RoutingTables {
 
   /**
    * Returns a function that looks in these tables in order, and finds the first route, even a `throw`. So
-   * that a million lookups allocate nothing, it returns twice the number of the action, plus 1 for a host
-   * route.
+   * that a million lookups allocate nothing, it returns four times the number of the action, plus 1 for a
+   * host route and 2 for a default route.
    */
   createLookup(tables: readonly string[]): (ip: string, maxLength?: number) => number {
     const { registry } = this
@@ -156,7 +156,8 @@ export class RoutingTables {
       for (const index of indexes)
         for (const prefix of prefixes) {
           const action = findNumber(index, prefix.id)
-          if (action !== 0 && prefix.length <= maxLength) return 2 * action + Number(prefix.isHost)
+          if (action !== 0 && prefix.length <= maxLength)
+            return 4 * action + (prefix.length === 0 ? 2 : Number(prefix.isHost))
         }
       return 0
     }

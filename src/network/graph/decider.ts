@@ -38,12 +38,15 @@ interface CompiledState {
   last: Decision | undefined
 }
 
+type RouteScope = Pick<Decision, 'isHostRoute' | 'isDefaultRoute'>
+
+const OTHER_ROUTE: RouteScope = { isHostRoute: false, isDefaultRoute: false }
 const BY_RULES: Decision = {
   kind: 'rules',
   edges: [],
   slots: undefined,
   isJunction: true,
-  isHostRoute: false,
+  ...OTHER_ROUTE,
   isLearned: false,
 }
 
@@ -78,7 +81,7 @@ export class Decider {
       return final
     const code = this.lookUp(state, compiled, ip)
     if (code === compiled.lastCode && !(destination.isPrefix && compiled.hasVnis)) return compiled.last!
-    const action = network.routes.registry.actions[code >> 1]
+    const action = network.routes.registry.actions[code >> 2]
     if (action?.type === 'unicast') return this.followCode(state, compiled, destination, action, code)
     if (compiled.dependsOnPacket && !packet) return BY_RULES
     const router = network.getRouter(state.node.hostname)
@@ -86,11 +89,15 @@ export class Decider {
     if (!('action' in route))
       return toEndDecision({ hostname: state.node.hostname, stop: route }, compiled.hasArrivalRules)
     if (route.action.type === 'local') return final
-    return this.follow(state, destination, route.action, route.prefix.isHost)
+    const { isHost, length } = route.prefix
+    return this.follow(state, destination, route.action, {
+      isHostRoute: isHost,
+      isDefaultRoute: length === 0,
+    })
   }
 
   /** Returns the decision of a unicast route, whether or not the state would select it. */
-  follow(state: State, destination: Destination, action: RouteAction, isHostRoute = false): Decision {
+  follow(state: State, destination: Destination, action: RouteAction, scope = OTHER_ROUTE): Decision {
     const compiled = this.compile(state)
     return (
       (destination.isPrefix ? this.crossVni(state, action, compiled) : undefined) ??
@@ -98,7 +105,7 @@ export class Decider {
         compiled,
         action.nextHops.flatMap((hop) => this.hops.listEdges(state.node, hop, destination.ip)),
         action,
-        isHostRoute,
+        scope,
       )
     )
   }
@@ -106,7 +113,7 @@ export class Decider {
   /** Returns the interface on which a state sends straight to an address, if it does. */
   findDirectInterface(state: State, ip: string): string | undefined {
     const compiled = this.compile(state)
-    const action = this.nodes.network.routes.registry.actions[this.lookUp(state, compiled, ip) >> 1]
+    const action = this.nodes.network.routes.registry.actions[this.lookUp(state, compiled, ip) >> 2]
     const [hop, other] = action?.type === 'unicast' ? action.nextHops : []
     return other || hop?.gateway !== undefined || hop?.encap !== undefined ? undefined : hop?.interface
   }
@@ -145,7 +152,7 @@ export class Decider {
     compiled.ownAddresses ??= [...compiled.facts.addresses.keys()].flatMap((ip) => parsePrefix(ip) ?? [])
     if (compiled.ownAddresses.some((address) => containsSubnet(subnet, address))) return BY_RULES
     const code = this.lookUp(state, compiled, destination.ip, subnet.length)
-    const action = this.nodes.network.routes.registry.actions[code >> 1]
+    const action = this.nodes.network.routes.registry.actions[code >> 2]
     const isFixed =
       action?.type === 'unicast' && action.nextHops.every((hop) => this.hops.isFixed(state.node, hop))
     return isFixed ? this.followCode(state, compiled, destination, action, code) : BY_RULES
@@ -162,7 +169,8 @@ export class Decider {
     if (shared) return shared
     let decision = compiled.decisions.get(code)
     if (!decision) {
-      decision = this.follow(state, { ip: destination.ip, isPrefix: false }, action, (code & 1) === 1)
+      const scope = { isHostRoute: (code & 1) !== 0, isDefaultRoute: (code & 2) !== 0 }
+      decision = this.follow(state, { ip: destination.ip, isPrefix: false }, action, scope)
       if (!action.nextHops.every((hop) => this.hops.isFixed(state.node, hop))) return decision
       compiled.decisions.set(code, decision)
     }
@@ -190,7 +198,7 @@ export class Decider {
     if (!known.has(key)) {
       const byHop = action.nextHops.map((hop) => this.hops.listVniEdges(hop!, vni, version))
       const isComplete = byHop.every(({ length }) => length > 0)
-      known.set(key, isComplete ? toDecision(compiled, byHop.flat(), action, false) : undefined)
+      known.set(key, isComplete ? toDecision(compiled, byHop.flat(), action, OTHER_ROUTE) : undefined)
     }
     this.lastVni = { action, key, decision: known.get(key) }
     return this.lastVni.decision
@@ -241,8 +249,8 @@ const toDecision = (
   { hasArrivalRules, hasDepartureRules }: CompiledState,
   edges: readonly Edge[],
   { isLearned }: RouteAction,
-  isHostRoute: boolean,
+  scope: RouteScope,
 ): Decision => {
   const isJunction = hasArrivalRules || hasDepartureRules || edges.some(isGuarded)
-  return withEdges({ kind: 'forward', isJunction, isHostRoute, isLearned }, edges)
+  return withEdges({ kind: 'forward', isJunction, ...scope, isLearned }, edges)
 }

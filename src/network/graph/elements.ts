@@ -106,6 +106,7 @@ export interface Decision {
   /** True if filters or rules here may treat some sources or protocols differently. */
   readonly isJunction: boolean
   readonly isHostRoute: boolean
+  readonly isDefaultRoute: boolean
   readonly isLearned: boolean
 }
 
@@ -134,6 +135,7 @@ export function toEndDecision(end: FlowEnd, isJunction = false): Decision {
     slots: undefined,
     isJunction,
     isHostRoute: false,
+    isDefaultRoute: false,
     isLearned: false,
   }
 }
@@ -141,13 +143,14 @@ export function toEndDecision(end: FlowEnd, isJunction = false): Decision {
 /** Returns a decision with other edges. */
 export function withEdges(decision: Omit<Decision, 'edges' | 'slots'>, edges: readonly Edge[]): Decision {
   const slots = edges.map(({ to }) => (to instanceof State ? to.slot : -1))
-  const { kind, isJunction, isHostRoute, isLearned } = decision
+  const { kind, isJunction, isHostRoute, isDefaultRoute, isLearned } = decision
   return {
     kind,
     edges,
     slots: slots.includes(-1) || slots.length === 0 ? undefined : slots,
     isJunction,
     isHostRoute,
+    isDefaultRoute,
     isLearned,
   }
 }

@@ -267,11 +267,18 @@ export class ForwardingGraph implements Dependency {
     return replaced?.kind === 'rules' ? undefined : replaced
   }
 
+  /** True if a state has lost its route, and now takes the default route. */
+  hasFallenBack(state: State, decision = this.decisions.get(state)): boolean {
+    return decision?.isDefaultRoute === true && this.findReplaced(state)?.isDefaultRoute === false
+  }
+
   /** Uses only what is kept, because the network has already changed again. */
   private forgetRecovered(): void {
+    // A default route takes a lost destination out of the network, which is no recovery.
+    const mustArrive = this.replaced?.keys().some((state) => this.hasFallenBack(state))
     const known = new Map<State, boolean>()
     const works = (to: State | FlowEnd): boolean => {
-      if (!(to instanceof State)) return to.stop?.verdict !== 'dropped'
+      if (!(to instanceof State)) return mustArrive ? !to.stop : to.stop?.verdict !== 'dropped'
       if (known.has(to)) return known.get(to)!
       known.set(to, false)
       const [fate, decision] = [this.fates.get(to) as Fate | undefined, this.decisions.get(to)]

@@ -15,8 +15,21 @@ export function findLastEdges(
   starts: readonly RoutingPoint[],
 ): { readonly edges?: NodeEdge[]; readonly edgeUsers?: string[] } {
   const graph = graphs.getGraph(ip, isPrefix)
+  const fallbacks = new Map<State, boolean>()
+  const fallsBack = (state: State): boolean => {
+    if (fallbacks.has(state)) return fallbacks.get(state)!
+    fallbacks.set(state, false)
+    const decision = graph.decide(state)
+    const isFallback =
+      graph.hasFallenBack(state, decision) ||
+      decision.edges.some(({ to }) => to instanceof State && fallsBack(to))
+    return fallbacks.set(state, isFallback).get(state)!
+  }
+  // What a default route takes out of the network, in place of a lost route, is not delivered.
   const works = (to: State | FlowEnd) =>
-    (to instanceof State ? graph.listRoutedEnds(to) : [to]).every(({ stop }) => stop?.verdict !== 'dropped')
+    to instanceof State
+      ? graph.listRoutedEnds(to).every(({ stop }) => !stop || (stop.verdict !== 'dropped' && !fallsBack(to)))
+      : to.stop?.verdict !== 'dropped'
   const found = new Map<string, NodeEdge>()
   const tunnels = new Map<string, RoutingPoint[]>()
   const enterTunnel = (vtep: string, hostname: string) =>
