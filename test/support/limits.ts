@@ -7,7 +7,6 @@ import { NOW, show } from './query/fake-reader.ts'
 const SOURCE = resolve(import.meta.dirname, '../../src')
 
 export interface Limit {
-  readonly path: string
   /** Without its directory and extension. */
   readonly file: string
   readonly name: string
@@ -21,7 +20,6 @@ export const LIMITS: readonly Limit[] = ['network', 'validation']
   .flatMap(({ parentPath, name: file }) =>
     [...readFileSync(join(parentPath, file), 'utf8').matchAll(/\bconst (MAX_\w+) =\s(.*)/g)].map(
       ([, name, text]) => ({
-        path: join(parentPath, file),
         file: file.slice(0, -3),
         name: name!,
         value: Number(text!.replaceAll('_', '')),

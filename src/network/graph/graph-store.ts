@@ -18,7 +18,8 @@ import { TunnelUnderlay } from './tunnel-underlay.ts'
 export const toRouteInput = (ip: string): string => `>${ip}`
 
 /** A graph or a solver that nothing has asked for in this many updates is dropped. */
-const MAX_IDLE_UPDATES = { graph: 1000, solver: 100 }
+const MAX_IDLE_GRAPH_UPDATES = 1000
+const MAX_IDLE_SOLVER_UPDATES = 100
 
 /** The graphs of an address: its own, and that of a prefix that it stands for. */
 interface AddressGraphs {
@@ -129,7 +130,7 @@ export class GraphStore implements SolverContext {
     this.updateCount++
     this.vtepSolvers = {}
     for (const [text, { lastUpdate }] of this.solvers)
-      if (this.updateCount - lastUpdate > MAX_IDLE_UPDATES.solver) this.solvers.delete(text)
+      if (this.updateCount - lastUpdate > MAX_IDLE_SOLVER_UPDATES) this.solvers.delete(text)
   }
 
   setEndpoints({ routers, routerNames }: Endpoints): void {
@@ -225,10 +226,10 @@ export class GraphStore implements SolverContext {
 
   /** Returns the inputs that stood for their routes, which are no longer watched. */
   private dropIdleGraphs(): string[] {
-    if (this.updateCount % MAX_IDLE_UPDATES.graph !== 0) return []
+    if (this.updateCount % MAX_IDLE_GRAPH_UPDATES !== 0) return []
     return [...this.addresses].flatMap(([key, { ip, graphs, lastUpdate }]) => {
       // The addresses of a subnet use its graph without asking for it.
-      if (this.updateCount - lastUpdate < MAX_IDLE_UPDATES.graph || key !== ip) return []
+      if (this.updateCount - lastUpdate < MAX_IDLE_GRAPH_UPDATES || key !== ip) return []
       this.addresses.delete(key)
       this.indexes = {}
       this.hops.forget(key)

@@ -1,11 +1,30 @@
-import type { ChangeLogEntry } from '../../../src/contracts/protocol/batch.ts'
+import { batchLineEncoders, type ChangeLogEntry } from '../../../src/contracts/protocol/batch.ts'
 import { findPaths } from '../../../src/network/graph/path-model.ts'
 import { loadReachability } from '../../../src/query/checks/baseline-handler.ts'
 import type { QueryDataSources } from '../../../src/query/core/handler.ts'
+import { formatRowKey, type Row } from '../../../src/tables/core/table.ts'
+import { findTable } from '../../../src/tables/index.ts'
 import { LiveModel } from '../../../src/validation/monitor/live-model.ts'
 import { ModelLease, ModelTurns } from '../../../src/validation/monitor/model-turns.ts'
 import type { FakeNetwork } from './fake-network.ts'
-import { NOW } from './fake-reader.ts'
+import { HOUR, NOW } from './fake-reader.ts'
+
+/** A row to store in place of the one with its key, or to delete. */
+export type RowChange = readonly [table: string, hostname: string, row: Row, isDeleted?: boolean]
+
+export function applyChange(network: FakeNetwork, [table, hostname, row, isDeleted]: RowChange): void {
+  const toKey = (one: Row) => formatRowKey(findTable(table)!, one)
+  network.drop(table, (one) => one.hostname === hostname && toKey(one.row) === toKey(row))
+  if (!isDeleted) network.put(table, hostname, row)
+}
+
+export function toLogEntry([table, host, row, isDeleted]: RowChange): ChangeLogEntry {
+  const key = formatRowKey(findTable(table)!, row)
+  const text = isDeleted
+    ? batchLineEncoders.delete(table, key)
+    : batchLineEncoders.put(table, key, JSON.stringify(row))
+  return { id: `${NOW}-0`, host, prev: 1, seq: 2, changed: NOW - HOUR, text, resent: false, before: [] }
+}
 
 /** The live model of a fake network, with a fake change log. A query gives way after every step. */
 export class SharedModel {
@@ -31,6 +50,12 @@ export class SharedModel {
     } finally {
       lease.release()
     }
+  }
+
+  /** Changes the network, and logs that for the next task. */
+  write(changes: readonly RowChange[]): void {
+    for (const change of changes) applyChange(this.network, change)
+    this.entries.push(...changes.map(toLogEntry))
   }
 
   /** A fake poll: it brings the model and its graph up to date with a table of these hosts. */
