@@ -217,9 +217,10 @@ export class Flow {
     }
     for (const port of arrival.ports ?? []) {
       const node = nodes.getNode(port.hostname)
-      const { addressBounds, addressKey } = nodes.network.getFilter(port.hostname)!.ruleset
+      // During an update, a tunnel may be followed over edges that are about to be replaced.
+      const ruleset = nodes.network.getFilter(port.hostname)?.ruleset
       this.dependencies.add(node)
-      for (const all of this.sources.classify(addressBounds, addressKey))
+      for (const all of ruleset ? this.sources.classify(ruleset.addressBounds, ruleset.addressKey) : [])
         stop(
           port.hostname,
           all,
@@ -236,6 +237,7 @@ export class Flow {
   findRejected({ arrival }: Edge): SourceSet | undefined {
     if (!arrival?.validatesSources) return undefined
     const node = this.context.nodes.getNode(arrival.hostname)
+    if (this.context.nodes.getFacts(node).blocker) return undefined
     const rejected = this.sources.findRejected(node, arrival, this.destination)
     this.dependencies.add(node).add(node.reverseRoutes!)
     return rejected

@@ -6,9 +6,9 @@ import { loadReachability } from '../../../src/query/checks/baseline-handler.ts'
 import { runCheck } from '../../support/limits.ts'
 import { type FakeNetwork, linkLocal } from '../../support/query/fake-network.ts'
 import { NOW, show } from '../../support/query/fake-reader.ts'
-import { putChain } from '../../support/query/fake-rulesets.ts'
+import { putChain, toChainRow } from '../../support/query/fake-rulesets.ts'
 import { SharedModel } from '../../support/query/shared-model.ts'
-import { leafSpine } from '../query/trace/helpers.ts'
+import { getMac, leafSpine, overlay } from '../query/trace/helpers.ts'
 
 const via = (peer: string, peerPort: string, port: string) => `${linkLocal(peer, peerPort)}: ${port}`
 const STATEFUL = ['ct state established,related accept', 'ct state invalid drop']
@@ -54,6 +54,50 @@ describe('sources', () => {
     expect((await checkIntent(network)).reasons).toContainEqual(
       expect.stringContaining('rp_filter on leaf01'),
     )
+  })
+})
+
+describe('a tunnel is followed again while its underlay changes', () => {
+  const PORT_CHAIN = toChainRow('ingress', ['ip saddr 10.9.9.9 drop'], 'filter', ['swp1'])
+
+  it.each([
+    [
+      'a node with rp_filter loses its links',
+      (network) => network.silent('spine01', { link: { since: 1, why: 'broken' } }),
+      'delivered,unknown',
+    ],
+    [
+      'a port loses its filter',
+      (_, model) => model.write([['ruleset', 'spine01', PORT_CHAIN, true]]),
+      'delivered',
+    ],
+  ])('when %s', async (_, change, expected) => {
+    const network = overlay()
+      .settings('spine01', 'swp1', { rpFilter: 1 })
+      .put('ruleset', 'spine01', PORT_CHAIN)
+    // The chain then belongs to a port beneath the routed interface.
+    network.change('spine01', 'swp1', { master: 'bond1' }).settings('spine01', 'bond1', { rpFilter: 1 })
+    const bond = {
+      type: 'bond',
+      members: ['swp1'],
+      active: ['swp1'],
+      macAddress: getMac(network, 'spine01', 'swp1'),
+    }
+    network.link('spine01', 'bond1', bond)
+    network.drop('route', ({ hostname, row }) => hostname === 'spine01' && row.prefix === '10.0.0.11/32')
+    network.route('spine01', '10.0.0.11/32', [via('leaf01', 'swp51', 'bond1')])
+    const model = new SharedModel(network)
+    const listVerdicts = () =>
+      model.run(async (sources) => {
+        const { graphs } = findPaths(await loadReachability(sources, NOW))
+        const source = { hostname: 'server01', vrf: 'default', ip: '172.16.10.101' }
+        const { ends } = graphs.getSolver([source], 4).solve('172.16.10.102')
+        return `${[...ends.keys()].map(({ stop }) => stop?.verdict ?? 'delivered').sort()}`
+      })
+    expect(await listVerdicts()).toBe('delivered')
+    change(network, model)
+    model.write([['forwarding', 'server01', { interface: 'eth1', rpFilter: 0 }]])
+    expect(await listVerdicts()).toBe(expected)
   })
 })
 
