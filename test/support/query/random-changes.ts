@@ -1,6 +1,6 @@
 import { expect } from 'vitest'
 import { Random } from '../../../lab/faults/random.ts'
-import { batchLineEncoders, type ChangeLogEntry } from '../../../src/contracts/protocol/batch.ts'
+import type { ChangeLogEntry } from '../../../src/contracts/protocol/batch.ts'
 import { ALL_CHECKS } from '../../../src/query/checks/index.ts'
 import { runChecks } from '../../../src/query/checks/run.ts'
 import type { QueryDataSources } from '../../../src/query/core/handler.ts'
@@ -12,6 +12,7 @@ import { type FakeNetwork, linkLocal } from './fake-network.ts'
 import { agent, FakeReader, HOUR, NOW } from './fake-reader.ts'
 import { toChainRow } from './fake-rulesets.ts'
 import { poll } from './polled-network.ts'
+import { type RowChange, toLogEntry } from './shared-model.ts'
 import { twoSites } from './tunnel-network.ts'
 
 const TABLES = [
@@ -90,22 +91,39 @@ function createNetwork(isOverlay: boolean): FakeNetwork {
   return network
 }
 
-/**
- * Changes a fake network at random. After each change, it compares all checks of a model that follows the log
- * with those of a model that starts from nothing.
- * @returns the distinct reasons of the findings of `check reachability`
- */
-export async function compareAfterRandomChanges(
+/** Runs `compareOnNetwork` on a small fabric, or on two sites with tunnels. */
+export function compareAfterRandomChanges(
   seed: number,
   count: number,
   hasTunnels = false,
   polledHosts: readonly string[] = [],
 ): Promise<Set<string>> {
-  const random = new Random(seed)
   const network = hasTunnels
     ? twoSites(seed % 2 === 0 ? 'wireguard' : 'gre', seed % 3 > 0)
     : createNetwork(seed % 2 === 0)
   for (const hostname of polledHosts) poll(network, hostname)
+  return compareOnNetwork(network, seed, count, { hasTunnels, polledHosts })
+}
+
+interface ChangeOptions {
+  readonly hasTunnels?: boolean
+  readonly polledHosts?: readonly string[]
+  /** Supplies half of the changes, and all rules and chains, which name the parts of a network. */
+  readonly pickChange?: () => readonly RowChange[]
+}
+
+/**
+ * Changes a fake network at random. After each change, it compares all checks of a model that follows the log
+ * with those of a model that starts from nothing.
+ * @returns the distinct reasons of the findings of `check reachability`
+ */
+export async function compareOnNetwork(
+  network: FakeNetwork,
+  seed: number,
+  count: number,
+  { hasTunnels = false, polledHosts = [], pickChange }: ChangeOptions,
+): Promise<Set<string>> {
+  const random = new Random(seed)
   await network.learn()
   // On a polled device, this test depends on what the model has seen before.
   const checks = CHECKS.map((check) => ({
@@ -113,6 +131,8 @@ export async function compareAfterRandomChanges(
     tests: check.tests.filter(({ name }) => polledHosts.length === 0 || name !== 'Carrier'),
   }))
   const tables = hasTunnels ? TUNNEL_TABLES : [...TABLES, 'vrrp']
+  // The model remembers a router whose only session is gone.
+  const changing = tables.filter((table) => !pickChange || table !== 'bgp')
   const toKey = (table: string, hostname: string, row: Row) =>
     `${hostname}\t${formatRowKey(findTable(table)!, row)}`
   const state = new Map(
@@ -133,26 +153,19 @@ export async function compareAfterRandomChanges(
     const before = rows.get(key)?.row
     if (row) rows.set(key, { hostname: host, row, agentTime: NOW - HOUR, serverTime: NOW })
     else rows.delete(key)
-    const rowKey = key.split('\t')[1]!
-    const text = row
-      ? batchLineEncoders.put(table, rowKey, JSON.stringify(row))
-      : batchLineEncoders.delete(table, rowKey)
-    entries.push({
-      id: `${NOW}-0`,
-      host,
-      prev: 1,
-      seq: 2,
-      changed: NOW - HOUR,
-      text,
-      resent: false,
-      before: [],
-    })
+    entries.push(toLogEntry([table, host, row ?? old, !row]))
     return () => write(table, host, old, before)
   }
   const hostnames = [...network.agents.keys()]
   const pickRow = (table: string): StoredRow | undefined => random.pick([...state.get(table)!.values()])
   const injectFault = (): (() => unknown) => {
     const [kind, node] = [random.between(0, 19), random.pick(hostnames)]
+    if (pickChange && (kind === 2 || kind >= 11)) {
+      const undos = pickChange().map(([table, host, row, isDeleted]) =>
+        write(table, host, row, isDeleted ? undefined : row),
+      )
+      return () => undos.toReversed().map((undo) => undo())
+    }
     if (kind < 5 && polledHosts.includes(node)) {
       const before = network.agents.get(node)!
       const notProvided = [...before.info.notProvided!, random.pick(TABLES)]
@@ -175,7 +188,7 @@ export async function compareAfterRandomChanges(
       const chain = random.pick(CHAINS)
       return write('ruleset', node, chain, chain)
     }
-    const table = kind < 9 ? 'route' : random.pick(tables)
+    const table = kind < 9 ? 'route' : random.pick(changing)
     const [picked, other] = [pickRow(table), pickRow(table)]
     if (!picked) return () => {}
     const { hostname, row } = picked
@@ -188,6 +201,9 @@ export async function compareAfterRandomChanges(
     return write(table, hostname, changed, changed)
   }
 
+  // Which pair is the example depends on whether an address has ever had a host route.
+  const formatAbout = (about: object) =>
+    JSON.stringify({ ...about, ...(pickChange && { example: undefined }) })
   const evaluate = async (model?: QueryDataSources['model']) => {
     const rows = Object.fromEntries(
       [...state].map(([table, byKey]) => [table, [...byKey].sort().map(([, one]) => one)]),
@@ -204,7 +220,7 @@ export async function compareAfterRandomChanges(
     return results.map(({ tests, failed, unknown }) => ({
       tests,
       findings: [...failed, ...unknown]
-        .map((one) => `${one.hostname} ${JSON.stringify(one.about)} ${one.reason}`)
+        .map((one) => `${one.hostname} ${formatAbout(one.about)} ${one.reason}`)
         .sort(),
     }))
   }

@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest'
-import { compareAfterRandomChanges } from '../../support/query/random-changes.ts'
+import { pickChange } from '../../support/query/generated-faults.ts'
+import { GeneratedNetwork, listSeeds } from '../../support/query/generated-network.ts'
+import { compareAfterRandomChanges, compareOnNetwork } from '../../support/query/random-changes.ts'
 import { selectCases } from '../../support/thorough.ts'
 
 // test/system/network/incremental.test.ts makes 10,000 changes.
@@ -17,4 +19,10 @@ test.for(selectCases([1, 2, 6]))('they also agree with tunnels, with seed %i', a
 test.for(selectCases([3, 4]))('they also agree with polled devices, with seed %i', async (seed) => {
   const polledHosts = seed % 2 === 0 ? ['spine01', 'spine02'] : ['spine01', 'leaf02']
   expect((await compareAfterRandomChanges(seed, 40, false, polledHosts)).size).toBeGreaterThan(0)
+})
+
+test.for(listSeeds(4))('they also agree on a generated network, with seed %i', async (seed) => {
+  const network = new GeneratedNetwork(seed)
+  const reasons = await compareOnNetwork(network, seed, 20, { pickChange: () => pickChange(network) })
+  expect(reasons.size).toBeGreaterThan(0)
 })
