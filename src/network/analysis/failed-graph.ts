@@ -1,5 +1,6 @@
 import { toListItems } from '../../tables/core/table.ts'
-import { parseNexthop, routeTable } from '../../tables/l3/route.ts'
+import { type Nexthop, parseNexthop, routeTable } from '../../tables/l3/route.ts'
+import { vrrpTable } from '../../tables/routing/vrrp.ts'
 import { getIpVersion, VXLAN_UDP_PORT } from '../forwarding/packet.ts'
 import {
   type Decision,
@@ -191,17 +192,15 @@ export class FailedGraphs implements Alteration {
       decision.edges.keys(),
       (i) => `${decision.edges[i]!.nextHop?.gateway} ${decision.edges[i]!.nextHop?.interface}`,
     )
-    let isStranded = !state.node.isRouter
     for (const indexes of byHop.values()) {
       const { nextHop, vtep } = decision.edges[indexes[0]!]!
       const isDown = !vtep && nextHop !== undefined && this.losesCarrier(hostname, nextHop.interface)
-      isStranded &&= isDown
       if (!isDown && !indexes.every((i) => effects[i] === 'diverted')) continue
       // The kernel keeps using the next hop of a static route that has no carrier.
       for (const i of indexes) effects[i] = isDown && decision.isLearned ? 'diverted' : 'lost'
     }
     if (effects.every((effect) => effect === 'kept')) return decision
-    const lost = isStranded && !this.hasOtherGateway(hostname) ? STRANDED : LOST
+    const lost = this.isStranded(state, decision) ? STRANDED : LOST
     const hasOther = effects.some((effect) => effect !== 'diverted')
     const edges = decision.edges.flatMap((edge, i): Edge[] => {
       if (effects[i] === 'kept') return [edge]
@@ -222,13 +221,26 @@ export class FailedGraphs implements Alteration {
     return carriers.length > 0 && carriers.every((port) => this.failure.ports.has(port))
   }
 
-  /** Reads the rows, because they also have the routes with a worse metric. */
-  private hasOtherGateway(hostname: string): boolean {
+  /** True if a node without a routing protocol loses these next hops, and every other gateway. */
+  private isStranded({ node: { hostname, isRouter } }: State, { edges }: Decision): boolean {
+    const isGone = (hop: Nexthop | undefined) =>
+      hop !== undefined && (this.losesCarrier(hostname, hop.interface) || this.losesAddress(hop.gateway))
+    if (isRouter || !edges.every(({ nextHop }) => isGone(nextHop))) return false
+    // The rows also have the routes with a worse metric.
     const rows = this.paths.network.rowsIfKnown(routeTable, hostname).filter(({ vrf }) => vrf !== 'mgmt')
     const hops = rows.flatMap(({ nexthops }) => toListItems(nexthops).map(parseNexthop))
-    return hops.some(
-      (hop) => !hop || (hop.gateway !== undefined && !this.losesCarrier(hostname, hop.interface)),
-    )
+    return hops.every((hop) => isGone(hop) || (hop !== undefined && hop.gateway === undefined))
+  }
+
+  /** True if only failed nodes have an address, and none of them hands it over with VRRP. */
+  private losesAddress(ip: string | undefined): boolean {
+    const { network } = this.paths
+    const owners = ip === undefined ? [] : network.findPortsByIp(ip)
+    const keepsIt = (hostname: string) =>
+      !this.failure.nodes.has(hostname) ||
+      network.isPolled(hostname) ||
+      network.rowsIfKnown(vrrpTable, hostname).length > 0
+    return owners.length > 0 && !owners.some(({ hostname }) => keepsIt(hostname))
   }
 
   private findEffect({ legs, vtep }: Edge): EdgeEffect {

@@ -124,14 +124,14 @@ describe.each([
 
   it('claims neither a cut nor safety if neither LLDP nor a session shows the cables', async () => {
     const network = design().drop('lldp', () => true)
-    for (const node of ['spine01', 'leaf01'])
-      expect((await showImpact(network, node)).result).toMatch(/reconvergence|unknown/)
+    expect((await showImpact(network, 'spine01')).result).toMatch(/reconvergence|unknown/)
+    expect((await assess(network, 'leaf01')).join()).not.toContain('no-cabling')
   })
 
   it('knows the cables of unnumbered sessions without LLDP', async () => {
     const network = create().drop('lldp', () => true)
     expect((await showImpact(network, 'spine01')).result).toBe('survives')
-    expect((await showImpact(network, 'leaf01')).result).toMatch(/reconvergence|unknown/)
+    expect((await showImpact(network, 'leaf01')).safe).toBe(false)
   })
 })
 
@@ -300,6 +300,19 @@ describe('show impact', () => {
     const network = withBgp(leafSpine()).put('wireguard', 'spine01', { interface: 'wg0' })
     network.link('spine01', 'wg0', { type: 'wireguard', macAddress: null })
     expect(await assess(network, 'spine01')).toEqual(['unknown not-modeled spine01'])
+  })
+
+  it('cuts off a server that loses its only gateway, unless VRRP or another route takes over', async () => {
+    const create = () => withBgp(leafSpine()).drop('lldp', () => true)
+    expect((await assess(create(), 'leaf01'))[0]).toBe('cut no-path server01')
+    const virtual = create().put('vrrp', 'leaf01', {
+      interface: 'swp1',
+      state: 'master',
+      addresses: ['10.1.1.1'],
+    })
+    const backup = create().route('server01', '0.0.0.0/0', ['10.1.1.2: eth1'], { metric: 100 })
+    for (const network of [virtual, backup])
+      expect((await showImpact(network, 'leaf01')).result).toBe('reconvergence')
   })
 
   it('needs a new master for VRRP', async () => {
