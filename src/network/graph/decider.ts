@@ -1,7 +1,7 @@
-import { containsSubnet, type IpPrefix, parsePrefix } from '../../text/net/ip.ts'
-import type { Packet } from '../forwarding/packet.ts'
+import { getIpVersion, type Packet } from '../forwarding/packet.ts'
 import { selectsOn } from '../forwarding/policy-rules.ts'
 import type { RouteAction, RoutePrefix } from '../forwarding/route-registry.ts'
+import { toBits, toBounds } from './address-index.ts'
 import {
   type Decision,
   type Destination,
@@ -31,7 +31,7 @@ interface CompiledState {
   lookUp: ((ip: string, maxLength?: number) => number) | undefined
   /** By that code, for the routes to gateways. Consecutive addresses mostly take the same one. */
   readonly decisions: Map<number, Decision>
-  ownAddresses: readonly IpPrefix[] | undefined
+  ownAddresses: readonly bigint[] | undefined
   lastInterface: string | undefined
   lastInterfaceVni: number | undefined
   lastCode: number
@@ -58,6 +58,7 @@ export class Decider {
   private readonly compiled: (CompiledState | undefined)[] = []
   /** The decisions for routes through an L3 VNI, which all VTEPs share. Undefined if it has no exit. */
   private readonly vniDecisions = new Map<RouteAction, Map<number, Decision | undefined>>()
+  private lastSubnet: { subnet: RoutePrefix; bounds: readonly [bigint, bigint] } | undefined
   private lastVni: { action: RouteAction; key: number; decision: Decision | undefined } | undefined
 
   constructor(nodes: NodeIndex, hops: HopCache) {
@@ -149,8 +150,12 @@ export class Decider {
     destination: Destination,
     subnet: RoutePrefix,
   ): Decision {
-    compiled.ownAddresses ??= [...compiled.facts.addresses.keys()].flatMap((ip) => parsePrefix(ip) ?? [])
-    if (compiled.ownAddresses.some((address) => containsSubnet(subnet, address))) return BY_RULES
+    compiled.ownAddresses ??= [...compiled.facts.addresses.keys()].flatMap((ip) =>
+      getIpVersion(ip) === state.version ? toBits(ip) : [],
+    )
+    if (this.lastSubnet?.subnet !== subnet) this.lastSubnet = { subnet, bounds: toBounds(subnet) }
+    const [from, to] = this.lastSubnet.bounds
+    if (compiled.ownAddresses.some((bits) => bits >= from && bits < to)) return BY_RULES
     const code = this.lookUp(state, compiled, destination.ip, subnet.length)
     const action = this.nodes.network.routes.registry.actions[code >> 2]
     const isFixed =

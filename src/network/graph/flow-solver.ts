@@ -5,10 +5,11 @@ import type { PacketKind } from './filter-guards.ts'
 import { Flow, type FlowContext } from './flow.ts'
 import type { ForwardingGraph } from './forwarding-graph.ts'
 import type { HopCache } from './hop-cache.ts'
-import { type SenderGroup, SenderGroups } from './sender-groups.ts'
+import { SenderGroups } from './sender-groups.ts'
 import { SourceList } from './source-list.ts'
 import type { SourceSet } from './source-set.ts'
 import { SourceSorter } from './source-sorter.ts'
+import { findAbsentSources, type SubnetOutcome } from './subnet-outcome.ts'
 
 /** Where the packets of all sources to one destination end. With ECMP, a source can have several ends. */
 export interface FlowOutcome {
@@ -19,6 +20,8 @@ export interface FlowOutcome {
   readonly hasJunctions: boolean
   /** Those of `ends` that come before the last hop, if the destination shares them with its subnet. */
   readonly subnetEnds: ReadonlyMap<FlowEnd, SourceSet> | undefined
+  /** The others. */
+  readonly ownEnds: ReadonlyMap<FlowEnd, SourceSet>
 }
 
 export const PING: PacketKind = {}
@@ -30,7 +33,11 @@ export const toUdpKind = (udpPort: number): PacketKind =>
   udpKinds.get(udpPort) ?? udpKinds.set(udpPort, { udpPort }).get(udpPort)!
 
 /** Returns `base` plus the sources that have a delivered path or, if `isStrict`, only such paths. */
-export function collectDelivered({ ends }: FlowOutcome, base: SourceSet, isStrict = false): SourceSet {
+export function collectDelivered(
+  { ends }: Pick<FlowOutcome, 'ends'>,
+  base: SourceSet,
+  isStrict = false,
+): SourceSet {
   const [delivered, stopped] = [base.clone(), base.subtract(base)]
   for (const [{ stop }, sources] of ends) (stop ? stopped : delivered).addAll(sources)
   return isStrict ? delivered.subtract(stopped).addAll(base) : delivered
@@ -43,14 +50,35 @@ export interface SolverContext extends FlowContext {
   readonly hasFilters: boolean
 }
 
-/** What all addresses of a subnet have in common. */
-interface SubnetOutcome {
-  readonly ends: ReadonlyMap<FlowEnd, SourceSet>
-  /** The sources that arrive at each junction. */
-  readonly junctions: readonly (readonly [State, SourceSet])[]
-  /** The sources that treat the addresses differently from the start. */
-  readonly others: readonly SenderGroup[]
+/** The flow to one address, past what it shares with its subnet. */
+interface OwnOutcome extends Pick<FlowOutcome, 'ownEnds' | 'hostRouted' | 'hasJunctions'> {
+  readonly subnet: SubnetOutcome | undefined
   readonly dependencies: readonly Dependency[]
+  readonly at: number
+}
+
+class KeptOutcome implements FlowOutcome {
+  readonly own: OwnOutcome
+  readonly ownEnds: ReadonlyMap<FlowEnd, SourceSet>
+  readonly subnetEnds: ReadonlyMap<FlowEnd, SourceSet> | undefined
+  readonly hostRouted: SourceSet
+  readonly hasJunctions: boolean
+
+  constructor(own: OwnOutcome, ownEnds: FlowOutcome['ends'], subnetEnds: FlowOutcome['subnetEnds']) {
+    this.own = own
+    this.ownEnds = ownEnds
+    this.subnetEnds = subnetEnds
+    this.hostRouted = own.hostRouted
+    this.hasJunctions = own.hasJunctions
+  }
+
+  get ends(): ReadonlyMap<FlowEnd, SourceSet> {
+    if (!this.subnetEnds?.size) return this.ownEnds
+    const ends = new Map(this.subnetEnds)
+    // Other sources can come to the same end past a junction. They must not replace those of the subnet.
+    for (const [end, sources] of this.ownEnds) ends.set(ends.has(end) ? { ...end } : end, sources)
+    return ends
+  }
 }
 
 interface Kept<T> {
@@ -68,7 +96,7 @@ export class FlowSolver {
   readonly list: SourceList
   private readonly context: SolverContext
   private readonly groups = new Map<PacketKind, SenderGroups>()
-  private readonly outcomes = new WeakMap<ForwardingGraph, Kept<FlowOutcome>[]>()
+  private readonly outcomes = new WeakMap<ForwardingGraph, Kept<KeptOutcome>[]>()
   private readonly subnets = new WeakMap<ForwardingGraph, Kept<SubnetOutcome>[]>()
   private readonly none: SourceSet
   private indexes: ReadonlyMap<string, number> | undefined
@@ -111,17 +139,37 @@ export class FlowSolver {
    */
   solve(destination: string | ForwardingGraph, only?: SourceSet, kind = PING): FlowOutcome {
     const graph = typeof destination === 'string' ? this.context.getGraph(destination) : destination
-    return this.keep(this.outcomes, graph, only, kind, () => {
-      const { flow, hostRouted, subnetEnds } = this.explore(graph, only, kind)
-      const own = mergeEnds(flow.ends)
-      const ends = subnetEnds?.size ? new Map(subnetEnds) : undefined
-      // Other sources can come to the same end past a junction. They must not replace those of the subnet.
-      for (const [end, sources] of own) ends?.set(ends.has(end) ? { ...end } : end, sources)
-      return [
-        { ends: ends ?? own, hostRouted, subnetEnds, hasJunctions: flow.crossings.size > 0 },
-        [...flow.dependencies],
-      ]
+    return this.keep(this.outcomes, graph, only, kind, (outdated) => {
+      const subnet = this.solveSubnet(graph, only, kind)
+      const absent = outdated && subnet && this.findAbsent(outdated.own, subnet)
+      const own = absent ? outdated.own : this.solveOwn(graph, only, kind)
+      const ends = absent?.isEmpty === false ? subtractSources(own.ownEnds, absent) : own.ownEnds
+      const dependencies = [...own.dependencies, this.getGroups(kind), ...(subnet?.dependencies ?? [])]
+      return [new KeptOutcome(own, ends, subnet?.ends), dependencies]
     })
+  }
+
+  private solveOwn(graph: ForwardingGraph, only: SourceSet | undefined, kind: PacketKind): OwnOutcome {
+    const { flow, hostRouted, subnet } = this.explore(graph, only, kind)
+    const [ownEnds, dependencies] = [mergeEnds(flow.ends), [...flow.dependencies]]
+    return {
+      ownEnds,
+      hostRouted,
+      hasJunctions: flow.crossings.size > 0,
+      subnet,
+      dependencies,
+      at: this.context.nodes.clock,
+    }
+  }
+
+  /** The reason of a stop can name one of its sources, so only a flow without stops is used again. */
+  private findAbsent(
+    { subnet, ownEnds, dependencies, at }: OwnOutcome,
+    now: SubnetOutcome,
+  ): SourceSet | undefined {
+    const isCurrent = dependencies.every(({ changedAt }) => changedAt <= at)
+    if (!subnet || !isCurrent || ownEnds.keys().some(({ stop }) => stop)) return undefined
+    return findAbsentSources(subnet, now, this.none)
   }
 
   /** Like `solve`, for the replies to pings that the destination has sent. */
@@ -138,23 +186,36 @@ export class FlowSolver {
     graph: ForwardingGraph,
     only?: SourceSet,
     kind = PING,
-  ): Pick<FlowOutcome, 'hostRouted' | 'subnetEnds'> & { flow: Flow } {
+  ): { flow: Flow; hostRouted: SourceSet; subnet: SubnetOutcome | undefined } {
     const groups = this.getGroups(kind)
     const flow = new Flow(this.context, graph, this.list, kind)
-    const [exceptions, subnetGraph] = [groups.listExceptions(graph), graph.findSubnetGraph()]
-    const found = subnetGraph && this.solveSubnet(subnetGraph, only, kind)
-    const subnet =
-      found && exceptions.values().every((group) => found.others.includes(group)) ? found : undefined
-    const sorter = new SourceSorter(graph, groups, this.list, only)
-    sorter.sort(subnet?.others ?? groups.all, exceptions, flow, this.context)
-    flow.dependencies.add(groups)
-    for (const dependency of subnet?.dependencies ?? []) flow.dependencies.add(dependency)
+    const [subnet, sorter] = [
+      this.solveSubnet(graph, only, kind),
+      new SourceSorter(graph, groups, this.list, only),
+    ]
+    sorter.sort(subnet?.others ?? groups.all, groups.listExceptions(graph), flow, this.context)
     for (const [state, sources] of subnet?.junctions ?? []) flow.send(state.asFate, sources)
     for (const [fate, sources] of sorter.byFate) flow.send(fate, sources)
-    return { flow: flow.run(), hostRouted: sorter.hostRouted ?? this.none, subnetEnds: subnet?.ends }
+    return { flow: flow.run(), hostRouted: sorter.hostRouted ?? this.none, subnet }
   }
 
-  private solveSubnet(graph: ForwardingGraph, only: SourceSet | undefined, kind: PacketKind): SubnetOutcome {
+  /** Returns undefined unless an address fares like the rest of its subnet. */
+  private solveSubnet(
+    graph: ForwardingGraph,
+    only: SourceSet | undefined,
+    kind: PacketKind,
+  ): SubnetOutcome | undefined {
+    const subnetGraph = graph.findSubnetGraph()
+    const subnet = subnetGraph && this.sortForSubnet(subnetGraph, only, kind)
+    const exceptions = subnet && this.getGroups(kind).listExceptions(graph)
+    return exceptions?.values().every((group) => subnet!.others.includes(group)) ? subnet : undefined
+  }
+
+  private sortForSubnet(
+    graph: ForwardingGraph,
+    only: SourceSet | undefined,
+    kind: PacketKind,
+  ): SubnetOutcome {
     const groups = this.getGroups(kind)
     return this.keep(this.subnets, graph, only, kind, () => {
       const [sorter, dependencies] = [
@@ -168,8 +229,8 @@ export class FlowSolver {
       const ends = new Map(
         [...exits].flatMap(([exit, sources]) => (exit instanceof State ? [] : [[exit, sources] as const])),
       )
-      const junctions = [...exits].flatMap(([exit, sources]) =>
-        exit instanceof State ? [[exit, sources] as const] : [],
+      const junctions = new Map(
+        [...exits].flatMap(([exit, sources]) => (exit instanceof State ? [[exit, sources] as const] : [])),
       )
       return [
         { ends: mergeEnds(ends), junctions, others, dependencies },
@@ -183,7 +244,7 @@ export class FlowSolver {
     graph: ForwardingGraph,
     only: SourceSet | undefined,
     kind: PacketKind,
-    compute: () => [value: T, dependencies: readonly Dependency[]],
+    compute: (outdated: T | undefined) => [value: T, dependencies: readonly Dependency[]],
   ): T {
     const { clock } = this.context.nodes
     this.getGroups(kind)
@@ -196,7 +257,7 @@ export class FlowSolver {
       kept.only = only
       return kept.value
     }
-    const [value, dependencies] = compute()
+    const [value, dependencies] = compute(kept?.value)
     // A restriction that was not asked for after the last few changes is probably outdated.
     const others = all.filter((one) => one !== kept && (!one.only || one.at > clock - RECENT_TICKS))
     memory.set(graph, [...others, { kind, only, value, dependencies, at: clock }])
@@ -210,6 +271,11 @@ export class FlowSolver {
     groups.refresh()
     return groups
   }
+}
+
+function subtractSources(ends: FlowOutcome['ends'], absent: SourceSet): FlowOutcome['ends'] {
+  const rest = [...ends].map(([end, sources]) => [end, sources.subtract(absent)] as const)
+  return new Map(rest.filter(([, sources]) => !sources.isEmpty))
 }
 
 /** Merges the ends that mean the same, and orders them in a way that no earlier evaluation affects. */

@@ -28,6 +28,12 @@ export class SourceSet {
     return this
   }
 
+  removeAll({ words: other }: SourceSet): this {
+    const { words } = this
+    for (let i = 0; i < words.length; i++) words[i]! &= ~other[i]!
+    return this
+  }
+
   get isEmpty(): boolean {
     return this.findFirst() === undefined
   }

@@ -1,4 +1,4 @@
-import type { Table } from '../../tables/core/table.ts'
+import type { Row, Table } from '../../tables/core/table.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import type { NetworkState } from './network-state.ts'
@@ -7,8 +7,8 @@ interface SeenHost {
   agent?: string
   /** The identity of each table's rows. */
   readonly tables: unknown[]
-  /** The agents that its LLDP neighbors stand for. */
-  peers: readonly (string | undefined)[]
+  /** The agent that each of its LLDP neighbors stands for. */
+  peers: ReadonlyMap<Row, string | undefined>
 }
 
 /** The changed tables by host. A change of an agent's status counts as a change of all its tables. */
@@ -34,13 +34,17 @@ export class ChangeTracker {
     const isSameNetwork = seen.size === hostnames.length && hostnames.every((name) => seen.has(name))
     if (!isSameNetwork) seen.clear()
     const changes = new Map<string, Set<Table>>()
+    const restated = new Set<string>()
     const held = tables.map((table) => snapshot.identifyHeldTable(table))
     for (const hostname of hostnames) {
       const host =
         seen.get(hostname) ??
-        seen.set(hostname, { tables: held.map(() => undefined), peers: [] }).get(hostname)!
+        seen.set(hostname, { tables: held.map(() => undefined), peers: new Map() }).get(hostname)!
       const agent = snapshot.identifyAgent(hostname)
-      if (host.agent !== agent) changes.set(hostname, new Set(tables))
+      if (host.agent !== agent) {
+        changes.set(hostname, new Set(tables))
+        restated.add(hostname)
+      }
       host.agent = agent
       for (let i = 0; i < held.length; i++) {
         // Most tables are empty on all hosts.
@@ -51,22 +55,39 @@ export class ChangeTracker {
       }
     }
     if (changes.values().some((changed) => changed.has(lldpTable) || changed.has(linkTable)))
-      this.addCablingChanges(snapshot, changes)
+      this.addCablingChanges(snapshot, changes, restated)
     return isSameNetwork ? changes : undefined
   }
 
-  /** A cable concerns both ends, and an ambiguous name can resolve differently after a change elsewhere. */
-  private addCablingChanges(snapshot: NetworkState, changes: Map<string, Set<Table>>): void {
+  /**
+   * A cable concerns both ends, and an ambiguous name can resolve differently after a change elsewhere.
+   * @param restated the hosts whose agents have changed their status
+   */
+  private addCablingChanges(
+    snapshot: NetworkState,
+    changes: Map<string, Set<Table>>,
+    restated: Set<string>,
+  ): void {
     const recabled = new Set<string | undefined>()
     const unobserved = snapshot.unobserved
     for (const [hostname, host] of this.seen) {
       const neighbors = unobserved.getLastKnownRows(lldpTable, hostname)
-      const peers = neighbors.map(({ row }) => unobserved.peers.resolveHost(row))
-      if (changes.get(hostname)?.has(lldpTable) || peers.some((peer, i) => peer !== host.peers[i]))
-        for (const name of [hostname, ...peers, ...host.peers]) recabled.add(name)
-      host.peers = peers
+      const [before, now] = [
+        host.peers,
+        new Map(neighbors.map(({ row }) => [row, unobserved.peers.resolveHost(row)])),
+      ]
+      host.peers = now
+      const ports = new Set([...listRecabledPorts(before, now), ...listRecabledPorts(now, before)])
+      if (ports.size === 0 && !restated.has(hostname)) continue
+      recabled.add(hostname)
+      for (const [row, peer] of [...before, ...now])
+        if (restated.has(hostname) || ports.has(row.interface)) recabled.add(peer)
     }
     for (const name of recabled)
       if (name !== undefined) changes.set(name, (changes.get(name) ?? new Set<Table>()).add(lldpTable))
   }
+}
+
+function* listRecabledPorts(peers: SeenHost['peers'], others: SeenHost['peers']): Generator<unknown> {
+  for (const [row, peer] of peers) if (!others.has(row) || others.get(row) !== peer) yield row.interface
 }

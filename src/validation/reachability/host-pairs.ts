@@ -2,8 +2,9 @@ import type { BaselineSource, DestinationKey } from '../../network/expectations/
 import { getIpVersion } from '../../network/forwarding/packet.ts'
 import type { PathStop } from '../../network/forwarding/path.ts'
 import { isFilterDrop } from '../../network/forwarding/path-outcomes.ts'
+import type { FlowEnd } from '../../network/graph/elements.ts'
 import type { FlowEndpoint } from '../../network/graph/endpoints.ts'
-import { collectDelivered, type FlowOutcome, type FlowSolver } from '../../network/graph/flow-solver.ts'
+import type { FlowOutcome, FlowSolver } from '../../network/graph/flow-solver.ts'
 import { SourceNames, SourceSet } from '../../network/graph/source-set.ts'
 import { isLinkLocal } from '../../text/net/ip.ts'
 import { type AttachedHost, toEndpointKey } from './gateways.ts'
@@ -87,8 +88,8 @@ export function evaluateHostPairs(
           : [],
       )
       for (const batch of Map.groupBy(solved, ({ outcome }) => outcome.subnetEnds).values()) {
-        const reported = reportSubnet(context, scope, batch)
-        for (const one of batch) targets[one.index] = reportHost(context, scope, one, reported)
+        const shared = reportSubnet(context, scope, batch)
+        for (const one of batch) targets[one.index] = reportHost(context, scope, one, shared)
       }
       for (const index of same) scopes[index] = scope
     }
@@ -153,17 +154,33 @@ function listRequired({ solver, local, attempted, stray }: PairScope, stop: Path
 const isReportedOnce = ({ snapshot }: PairContext, stop: PathStop) =>
   snapshot.polledHostnames.length === 0 && !isGap(stop, snapshot)
 
-/** Reports the ends that some hosts share once for them all, and returns the reported sources. */
+/** What is left to do for each host of the ends that some share. */
+interface SharedEnds {
+  readonly reported: SourceSet
+  readonly stopped: SourceSet
+  readonly unreported: readonly (readonly [FlowEnd, SourceSet])[]
+}
+
+/** Reports the ends that some hosts share once for them all. */
 function reportSubnet(
   context: PairContext,
   scope: PairScope,
   [first, ...others]: readonly SolvedHost[],
-): SourceSet {
+): SharedEnds {
   const { solver, names, expected } = scope
-  const reported = solver.createSet()
+  const [reported, stopped, unreported] = [
+    solver.createSet(),
+    solver.createSet(),
+    [] as [FlowEnd, SourceSet][],
+  ]
   const peers = others.map(({ host, key }) => ({ destination: host, key }))
-  for (const [{ hostname, stop }, members] of first!.outcome.subnetEnds ?? []) {
-    if (!stop || !isReportedOnce(context, stop)) continue
+  for (const [end, members] of first!.outcome.subnetEnds ?? []) {
+    const { hostname, stop } = end
+    if (!stop || !isReportedOnce(context, stop)) {
+      unreported.push([end, members])
+      continue
+    }
+    stopped.addAll(members)
     const flow = {
       end: { hostname, stop },
       destination: first!.host,
@@ -175,7 +192,7 @@ function reportSubnet(
       judgeFlow(context, flow, listRequired(scope, stop), { key: first!.key, names, remembered: expected }),
     )
   }
-  return reported
+  return { reported, stopped, unreported }
 }
 
 /** The outcomes in which no packet stops, with their numbers of pairs. Most outlast a change. */
@@ -184,12 +201,11 @@ const cleanOutcomes = new WeakMap<
   Pick<PairContext, 'baseline' | 'endpoints'> & { readonly pairs: number }
 >()
 
-/** @param shared the sources that are already reported */
 function reportHost(
   context: PairContext,
   scope: PairScope,
   { host, key, outcome }: SolvedHost,
-  shared: SourceSet,
+  shared: SharedEnds,
 ): SolvedTarget {
   const { baseline, endpoints, tally, observations } = context
   const { solver, names, local, related, expected, stray } = scope
@@ -200,11 +216,13 @@ function reportHost(
   }
   const own = solver.listOwn(host.hostname)
   const memory = { key, names, remembered: expected }
-  let [reported, isClean] = [shared, true]
-  for (const [end, all] of outcome.ends) {
-    const { hostname, stop } = end
-    isClean &&= !stop
-    if (!stop || (outcome.subnetEnds?.has(end) && isReportedOnce(context, stop))) continue
+  const [ends, delivered] = [[...shared.unreported, ...outcome.ownEnds], solver.createSet()]
+  let { reported } = shared
+  for (const [{ hostname, stop }, all] of ends) {
+    if (!stop) {
+      delivered.addAll(all)
+      continue
+    }
     const flow = {
       end: { hostname, stop },
       destination: host,
@@ -213,15 +231,14 @@ function reportHost(
     }
     reported = judgeFlow(context, flow, listRequired(scope, stop), memory).clone().addAll(reported)
   }
-  const working = collectDelivered(outcome, solver.createSet(), true)
-    .subtract(own)
-    .addAll(own.intersect(related))
-    .subtract(stray)
-  const pairs = working.clone().addAll(local).addAll(expected).addAll(reported).subtract(own).size
+  const stopped = ends.flatMap(([{ stop }, sources]) => (stop ? [sources] : []))
+  for (const sources of [...stopped, shared.stopped, own, stray]) delivered.removeAll(sources)
+  const pairs = delivered.clone().addAll(local).addAll(expected).addAll(reported).removeAll(own).size
   tally.countPairs(host.hostname, pairs)
-  if (isClean) cleanOutcomes.set(outcome, { baseline, endpoints, pairs })
+  if (stopped.length === 0 && shared.stopped.isEmpty)
+    cleanOutcomes.set(outcome, { baseline, endpoints, pairs })
   observations?.set(key, {
-    working: names.toNames(working),
+    working: names.toNames(delivered.addAll(own.intersect(related).subtract(stray))),
     findOrigins: () => [host.hostname],
     address: host.ip,
   })

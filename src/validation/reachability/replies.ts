@@ -45,10 +45,10 @@ export function checkReplies(context: PairContext, trips: RoundTrips): void {
   for (const [source, { hostname, ip }] of requests.sources.entries()) {
     const own = replies.findSource(hostname, ip)
     if (own === undefined || !targets[own] || !context.hasTime()) continue
-    for (const [end, repliers] of replies.solveReplies(ip, trips.listRepliers(source)).ends)
-      if (end.stop?.verdict === 'dropped')
-        for (const target of repliers.subtract(replies.listOwn(hostname)).list())
-          checker.addDrop(source, target, end, targets[own])
+    const { subnetEnds, ownEnds } = replies.solveReplies(ip, trips.listRepliers(source))
+    for (const [end, repliers] of [...checker.listDrops(subnetEnds), ...checker.listDrops(ownEnds)])
+      for (const target of repliers.subtract(replies.listOwn(hostname)).list())
+        checker.addDrop(source, target, end, targets[own])
   }
   for (const target of targets.keys()) if (targets[target]) checker.conclude(target)
 }
@@ -57,6 +57,7 @@ class ReplyChecker {
   private readonly context: PairContext
   private readonly trips: RoundTrips
   private readonly hasNat: boolean
+  private readonly drops = new WeakMap<object, readonly (readonly [FlowEnd, SourceSet])[]>()
   /** By source. */
   private readonly classes: (string | undefined)[] = []
   /** By target. */
@@ -69,6 +70,20 @@ class ReplyChecker {
     this.trips = trips
     const { facts } = context.graphs.nodes
     this.hasNat = context.graphs.hasFilters && facts.values().some(({ ruleset }) => ruleset?.hasNat)
+  }
+
+  /** Lists the drops of the replies from the targets that any request reaches. A subnet's hosts share some. */
+  listDrops(ends: FlowOutcome['subnetEnds']): readonly (readonly [FlowEnd, SourceSet])[] {
+    if (!ends?.keys().some(({ stop }) => stop?.verdict === 'dropped')) return []
+    const isReached = (target: number) => this.trips.targets[target] && !this.listDelivered(target).isEmpty
+    if (!this.drops.has(ends))
+      this.drops.set(
+        ends,
+        [...ends].filter(
+          ([{ stop }, repliers]) => stop?.verdict === 'dropped' && repliers.list().some(isReached),
+        ),
+      )
+    return this.drops.get(ends)!
   }
 
   /** @param opposite the requests to the source */
