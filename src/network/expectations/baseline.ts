@@ -214,17 +214,22 @@ export const NO_SOURCES: ReadonlySet<never> = new Set()
 
 const digest = (text: string) => createHash('sha256').update(text).digest('hex').slice(0, 16)
 
+/** Many destinations and findings share one set of sources. */
+const sourceDigests = new WeakMap<object, string>()
+
+function digestSources(sources: Loss[1]): string {
+  if (!sourceDigests.has(sources))
+    sourceDigests.set(sources, digest([...sources].map(formatSource).sort().join('\t')))
+  return sourceDigests.get(sources)!
+}
+
 /**
  * Returns the ID with which an operator accepts a finding. It must cover every lost pair, or it could accept
  * one that the operator has not seen.
  * @param losses the pairs that `subject` does not name, in any order
  */
 export function formatLossId(subject: string, losses: readonly Loss[] = []): string {
-  // Many destinations share one set of sources.
-  const lines = [...Map.groupBy(losses, ([, sources]) => sources)].flatMap(([sources, shared]) => {
-    const names = digest([...sources].map(formatSource).sort().join('\t'))
-    return shared.map(([key]) => `${key.text}\t${names}`)
-  })
+  const lines = losses.map(([key, sources]) => `${key.text}\t${digestSources(sources)}`)
   return digest([subject, ...[...new Set(lines)].sort()].join('\n')).slice(0, 6)
 }
 
