@@ -229,8 +229,15 @@ function digestSources(sources: Loss[1]): string {
  * @param losses the pairs that `subject` does not name, in any order
  */
 export function formatLossId(subject: string, losses: readonly Loss[] = []): string {
-  const lines = losses.map(([key, sources]) => `${key.text}\t${digestSources(sources)}`)
-  return digest([subject, ...[...new Set(lines)].sort()].join('\n')).slice(0, 6)
+  // The ID does not depend on how the sources of a destination are divided among the losses.
+  const unions = new Map<string, string>()
+  const lines = [...Map.groupBy(losses, ([key]) => key.text)].map(([text, parts]) => {
+    const id = parts.map(([, sources]) => digestSources(sources)).join()
+    if (parts.length > 1 && !unions.has(id))
+      unions.set(id, digestSources(new Set(parts.flatMap(([, sources]) => [...sources]))))
+    return `${text}\t${unions.get(id) ?? id}`
+  })
+  return digest([subject, ...lines.sort()].join('\n')).slice(0, 6)
 }
 
 function parseJson<T>(schema: z.ZodType<T>, text: string): T | undefined {

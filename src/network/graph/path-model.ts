@@ -28,6 +28,7 @@ const SEARCH_INPUT = '*search'
 const toOwnerInput = (address: string) => `@${address}`
 
 interface SeenNode {
+  readonly agent: string
   readonly addresses: readonly StoredRow[]
   readonly links: readonly StoredRow[]
 }
@@ -137,13 +138,18 @@ class PathModel {
     const readRows = (table: Table) => snapshot.rows(table, hostname) ?? []
     const [before, seen] = [
       this.seen.get(hostname),
-      { addresses: readRows(addressTable), links: readRows(linkTable) },
+      {
+        agent: snapshot.identifyAgent(hostname),
+        addresses: readRows(addressTable),
+        links: readRows(linkTable),
+      },
     ]
     const [node, facts] = [nodes.getNode(hostname), readNodeFacts(nodes.network, hostname)]
     this.seen.set(hostname, seen)
     // Rules also see the ports beneath an interface, and NAT the subnets on it.
     const isRewired = facts.ruleset && (seen.links !== before?.links || seen.addresses !== before.addresses)
-    if (isRewired || !areSame(facts, nodes.facts.get(node))) {
+    const hasNewReason = facts.blocker && seen.agent !== before?.agent
+    if (isRewired || hasNewReason || !areSame(facts, nodes.facts.get(node))) {
       nodes.setFacts(node, facts)
       changed.add(node)
     }

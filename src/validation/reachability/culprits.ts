@@ -246,13 +246,14 @@ function describeStops(flows: readonly FailedFlow[], snapshot: NetworkState): st
 function countPairs(flows: readonly FailedFlow[]): number {
   let pairs = 0
   // With ECMP, one pair can die at several ports of the same node.
-  for (const bySources of Map.groupBy(flows, ({ sources }) => sources).values())
-    for (const [first, ...others] of Map.groupBy(bySources, ({ destination, peers }) =>
-      peers?.length ? peers : destination.ip,
-    ).values())
-      pairs +=
-        others.reduce((all, { members }) => all.addAll(members), first!.members.clone()).size *
-        (1 + (first!.peers?.length ?? 0))
+  for (const bySources of Map.groupBy(flows, ({ sources }) => sources).values()) {
+    const byAddress = new Map<string, SourceSet>()
+    for (const flow of bySources)
+      for (const { ip } of listDestinations(flow))
+        byAddress.set(ip, byAddress.get(ip)?.clone().addAll(flow.members) ?? flow.members)
+    const sizes = Map.groupBy(byAddress.values(), (members) => members)
+    for (const [members, { length }] of sizes) pairs += members.size * length
+  }
   return pairs
 }
 

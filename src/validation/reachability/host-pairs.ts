@@ -174,9 +174,12 @@ function reportSubnet(
     [] as [FlowEnd, SourceSet][],
   ]
   const peers = others.map(({ host, key }) => ({ destination: host, key }))
+  // A host is no source for its own address.
+  const hasDestination = (members: SourceSet) =>
+    [first!, ...others].some(({ host }) => members.findFirst(solver.listOwn(host.hostname)) !== undefined)
   for (const [end, members] of first!.outcome.subnetEnds ?? []) {
     const { hostname, stop } = end
-    if (!stop || !isReportedOnce(context, stop)) {
+    if (!stop || !isReportedOnce(context, stop) || hasDestination(members)) {
       unreported.push([end, members])
       continue
     }

@@ -72,7 +72,7 @@ class ReplyChecker {
     this.hasNat = context.graphs.hasFilters && facts.values().some(({ ruleset }) => ruleset?.hasNat)
   }
 
-  /** Lists the drops of the replies from the targets that any request reaches. A subnet's hosts share some. */
+  /** Lists the drops of the replies from the targets that any request reaches. */
   listDrops(ends: FlowOutcome['subnetEnds']): readonly (readonly [FlowEnd, SourceSet])[] {
     if (!ends?.keys().some(({ stop }) => stop?.verdict === 'dropped')) return []
     const isReached = (target: number) => this.trips.targets[target] && !this.listDelivered(target).isEmpty

@@ -68,7 +68,7 @@ export function evaluateRouterPairs(context: PairContext, version: 4 | 6): void 
           isMissingRoute(stop) || isFilterDrop(stop) || isWithdrawal
             ? certain
             : offered.clone().addAll(certain)
-        const flow = { end: { hostname, stop }, destination, sources, members: ended }
+        const flow = { end: { hostname, stop }, destination, sources: solver.sources, members: ended }
         reported.addAll(judgeFlow(context, flow, required, learned))
       }
     }
