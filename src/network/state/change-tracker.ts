@@ -1,4 +1,4 @@
-import type { Row, Table } from '../../tables/core/table.ts'
+import type { Row, StoredRow, Table } from '../../tables/core/table.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import type { NetworkState } from './network-state.ts'
@@ -72,13 +72,13 @@ export class ChangeTracker {
     const unobserved = snapshot.unobserved
     for (const [hostname, host] of this.seen) {
       const neighbors = unobserved.getLastKnownRows(lldpTable, hostname)
-      const [before, now] = [
-        host.peers,
-        new Map(neighbors.map(({ row }) => [row, unobserved.peers.resolveHost(row)])),
-      ]
+      const before = host.peers
+      const isKnown = ({ row }: StoredRow) =>
+        before.has(row) && before.get(row) === unobserved.peers.resolveHost(row)
+      if (!restated.has(hostname) && neighbors.length === before.size && neighbors.every(isKnown)) continue
+      const now = new Map(neighbors.map(({ row }) => [row, unobserved.peers.resolveHost(row)]))
       host.peers = now
       const ports = new Set([...listRecabledPorts(before, now), ...listRecabledPorts(now, before)])
-      if (ports.size === 0 && !restated.has(hostname)) continue
       recabled.add(hostname)
       for (const [row, peer] of [...before, ...now])
         if (restated.has(hostname) || ports.has(row.interface)) recabled.add(peer)
