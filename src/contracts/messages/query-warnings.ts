@@ -239,7 +239,7 @@ export const queryWarnings = defineCatalog({
   'discard-feed': defineMessage(
     { nodes: safeTextSchema },
     (f) =>
-      `NOTE: the discard routes on ${f.nodes} are so many that they count as a feed. A new one is a loss only if it is static and within a monitored subnet.`,
+      `NOTE: the discard routes on ${f.nodes} count as a feed because of their number. A new one is a loss only if it is static and within a monitored subnet.`,
   ),
   losses: defineMessage(
     { losses: numberFactSchema },

@@ -31,7 +31,7 @@ interface AssessmentRequest {
   readonly selection: FailureSelection
   readonly at: number
   readonly isPast: boolean
-  /** Called at the start of each attempt, which reports its pairs anew. */
+  /** Called at the start of each attempt, which reports its pairs again. */
   createPairListener(): PairListener | undefined
 }
 
