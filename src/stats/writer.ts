@@ -74,11 +74,12 @@ export class StatsWriter {
     const page = await stream.readAfter(previous.id)
     // Expiry comes before the write, which fails while the disk is full.
     await this.expireSamples()
-    const { replid, oldestRetainedId: oldest } = page
-    const gap = oldest !== undefined && isEntryBefore(previous.id, oldest) ? oldest : undefined
-    const masterChanged = previous.replid !== '' && previous.replid !== replid
+    const masterChanged = previous.replid !== '' && previous.replid !== page.replid
     if (masterChanged) log.info('the master changed; rewriting the last ten minutes of the statistics stream')
-    const { entries, isLastPage } = masterChanged ? await stream.readAfter(rewind(previous.id)) : page
+    // The gap must come from the same read as the entries: a replica that catches up trims its stream.
+    const read = masterChanged ? await stream.readAfter(rewind(previous.id)) : page
+    const { replid, entries, isLastPage, oldestRetainedId: oldest } = read
+    const gap = oldest !== undefined && isEntryBefore(previous.id, oldest) ? oldest : undefined
     const last = entries.at(-1)
     if (last)
       this.rejections.report(await store.writeEntries(entries.map((entry) => this.limiter.limit(entry))))

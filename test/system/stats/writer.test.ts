@@ -184,6 +184,24 @@ describe('netq-stats-pushd', () => {
     expect(await database.listGaps()).toEqual([])
   })
 
+  it('records a gap when the stream is trimmed while the writer rewinds', async () => {
+    await influx.start()
+    const now = Date.now() - 100_000
+    await add(`${now}-0`, now)
+    await createWriter().step()
+    await store.admin.call('REPLICAOF', '127.0.0.1', '1')
+    await store.admin.call('REPLICAOF', 'NO', 'ONE')
+    const readAfter = stream.readAfter.bind(stream)
+    vi.spyOn(stream, 'readAfter').mockImplementationOnce(async (id) => {
+      const page = await readAfter(id)
+      for (let i = 10; i < 20; i++) await add(`${now + i}-0`, now + i)
+      await store.admin.xtrim(key(), 'MAXLEN', 2)
+      return page
+    })
+    await createWriter().step()
+    expect(await database.listGaps()).toEqual([now + 18])
+  })
+
   it('deletes samples older than the retention, but not by a clock that has just jumped', async () => {
     await influx.start()
     const client = new InfluxClient(influx.place)
