@@ -1,5 +1,5 @@
 import { appendFileSync } from 'node:fs'
-import { test } from 'vitest'
+import { onTestFinished, test } from 'vitest'
 
 /** `NETQ_TEST_THOROUGH=1 npm test` runs long loops in full. The figures in docs/ come from such runs. */
 export const thorough = process.env.NETQ_TEST_THOROUGH === '1'
@@ -17,6 +17,15 @@ export const selectCases = <T>(all: readonly T[]): T[] => pickEvenly(all, countR
 /** Declares a test that needs seconds of CPU for the size of its input. Plain `npm test` leaves it out. */
 export function testAtScale(name: string, run: () => unknown, timeoutMs?: number): void {
   if (!quick) test(name, run, timeoutMs)
+}
+
+/** Stops the clock of the checks' deadlines until the test ends, so the machine's speed decides no verdict. */
+export function suspendDeadlines(): void {
+  const [{ now }, frozenMs] = [performance, performance.now()]
+  performance.now = () => frozenMs
+  onTestFinished(() => {
+    performance.now = now
+  })
 }
 
 const pickEvenly = <T>(all: readonly T[], count: number): T[] =>

@@ -14,7 +14,7 @@ import { FakeNetwork, linkLocal } from '../../../support/query/fake-network.ts'
 import { healthy, NOW } from '../../../support/query/fake-reader.ts'
 import { putChain } from '../../../support/query/fake-rulesets.ts'
 import { SharedModel } from '../../../support/query/shared-model.ts'
-import { testAtScale } from '../../../support/thorough.ts'
+import { suspendDeadlines, testAtScale } from '../../../support/thorough.ts'
 import { leafSpine, overlay } from '../../query/trace/helpers.ts'
 
 const ROUTERS = ['leaf01', 'leaf02', 'spine01', 'spine02']
@@ -46,6 +46,7 @@ describe('a limit of the graph', () => {
   const countStages = (...limit: Parameters<typeof readLimit>) => Math.ceil(Math.log2(readLimit(...limit)))
 
   testAtScale('cuts the check short if a translated ping takes more than MAX_TRACE_STEPS', async () => {
+    suspendDeadlines()
     const checkStages = async (stages: number) => {
       const network = putChain(
         createRouters(),
@@ -61,6 +62,7 @@ describe('a limit of the graph', () => {
   })
 
   testAtScale('cuts the check short if one hop takes more than MAX_STEPS_PER_HOP', async () => {
+    suspendDeadlines()
     const checkStages = async (stages: number) => {
       // A tunnel with a low TTL is traced path by path.
       const network = createRouters(overlay()).settings('leaf01', 'vni10', { ttl: 8 })
@@ -110,6 +112,7 @@ describe('a limit of the graph', () => {
   })
 
   testAtScale('forgets only former neighbors past MAX_CHURN_TERMS', async () => {
+    suspendDeadlines()
     const countTerms = async (churn: number) => {
       const lister = new BridgedMacLister()
       const list = async (count: number) => {
@@ -175,6 +178,7 @@ describe('at any size, check reachability', () => {
   })
 
   testAtScale('pages for a blackhole among more than 1,500,000 pairs of routers', async () => {
+    suspendDeadlines()
     const network = new FakeNetwork().node('hub', '10.9.0.1').put('bgp', 'hub', SESSION)
     const toIp = (n: number) => `10.0.${n >> 7}.${1 + (n & 127)}`
     for (const n of listNumbers(1230)) {

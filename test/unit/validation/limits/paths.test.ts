@@ -5,7 +5,7 @@ import { listNumbers, listSides, readLimit, runCheck } from '../../../support/li
 import { FakeNetwork, linkLocal } from '../../../support/query/fake-network.ts'
 import { putChain, toChainRow } from '../../../support/query/fake-rulesets.ts'
 import { poll } from '../../../support/query/polled-network.ts'
-import { testAtScale } from '../../../support/thorough.ts'
+import { suspendDeadlines, testAtScale } from '../../../support/thorough.ts'
 import { leafSpine, traceJson } from '../../query/trace/helpers.ts'
 
 /** Lists the distinct ends of the paths from server01 to server02. */
@@ -104,6 +104,7 @@ describe('intent', () => {
     runCheck(network, 'reachability', { tests: '3' }, [{ name: 'r', kind, sources: [source], targets }])
 
   testAtScale('is cut short past MAX_DESTINATIONS', async () => {
+    suspendDeadlines()
     const check = async (count: number) => {
       // A rule without sources uses up the limit at little cost.
       const filler = listNumbers(count - 1).map((n) => `11.0.${n >> 8}.${n & 255}`)
@@ -119,6 +120,7 @@ describe('intent', () => {
   })
 
   testAtScale('is cut short if the paths to a filter take more than MAX_TRACE_STEPS', async () => {
+    suspendDeadlines()
     const check = async (stages: number) => {
       const network = new FakeNetwork().node('r0', '10.0.0.1')
       for (const n of listNumbers(stages)) {

@@ -5,7 +5,7 @@ import { LiveModel } from '../../../../src/validation/monitor/live-model.ts'
 import { CheckMonitor } from '../../../../src/validation/monitor/monitor.ts'
 import { FakeNetwork, linkLocal } from '../../../support/query/fake-network.ts'
 import { NOW, show } from '../../../support/query/fake-reader.ts'
-import { testAtScale } from '../../../support/thorough.ts'
+import { suspendDeadlines, testAtScale } from '../../../support/thorough.ts'
 import { leafSpine, overlay } from '../../query/trace/helpers.ts'
 
 const parseRules = async (text: string) => (await parseIntentFile('intent.yml', text)).rules
@@ -243,6 +243,7 @@ describe('the learned intent', () => {
   })
 
   testAtScale('is short for 1,000 nodes', async () => {
+    suspendDeadlines()
     const network = new FakeNetwork().node('spine1', '10.255.0.1')
     for (let i = 1; i < 1000; i++) {
       const [leaf, port, ip] = [`leaf${i}`, `swp${i}`, `10.0.${i >> 8}.${i & 255}`]
