@@ -44,6 +44,7 @@ const testClientPrograms = [
  */
 const neededForFilters = [
   ['iptables-nft-restore', 'iptables'],
+  ['ipset', 'ipset'],
   ['python3', 'python3'],
 ]
 

@@ -26,6 +26,8 @@ const details: Column = { header: 'Details', cell: ({ row }) => listForwardingDe
 /**
  * The settings of each interface that decide whether packets pass. A field is null where it does not apply,
  * or if the agent cannot read it. The sysctls are the effective values, with `all` taken into account.
+ * `bridgeNetfilter` lists the frames that a bridge passes to the IP and ARP chains: `ip`, `ip6`, `arp`, and
+ * `vlan` if that includes tagged ones.
  */
 export const forwardingTable: Table = {
   name: 'forwarding',
@@ -33,15 +35,17 @@ export const forwardingTable: Table = {
     ...['interface', 'ipv4Forwarding', 'ipv6Forwarding', 'ipv6Disabled', 'rpFilter'],
     ...['arp', 'arpIgnore', 'proxyArp'],
     ...['portState', 'isolated', 'locked', 'hairpin', 'portLearning', 'flood', 'broadcastFlood'],
-    ...['neighborSuppression', 'udpPort', 'ttl', 'underlay'],
+    ...['neighborSuppression', 'udpPort', 'ttl', 'underlay', 'bridgeNetfilter', 'srcValidMark'],
   ],
   types: {
     integer: ['rpFilter', 'arpIgnore', 'udpPort', 'ttl'],
     boolean: [
       ...['ipv4Forwarding', 'ipv6Forwarding', 'ipv6Disabled', 'arp', 'proxyArp', 'isolated', 'locked'],
-      ...['hairpin', 'portLearning', 'flood', 'broadcastFlood', 'neighborSuppression'],
+      ...['hairpin', 'portLearning', 'flood', 'broadcastFlood', 'neighborSuppression', 'srcValidMark'],
     ],
+    list: ['bridgeNetfilter'],
   },
+  omittedFromSql: ['bridgeNetfilter', 'srcValidMark'],
   keys: ['interface'],
   shows: [
     {

@@ -3,6 +3,7 @@ import type { Row } from '../../../tables/core/table.ts'
 import { rulesetTable } from '../../../tables/l3/ruleset.ts'
 import { maskFilterRule } from '../config/secrets.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
+import { ipsetSource, parseIpsets } from './ipset.ts'
 import {
   formatChainName,
   legacyIptablesSource,
@@ -43,14 +44,14 @@ esac`,
 )
 
 export const linuxRulesetTable = defineLinuxTable(rulesetTable, {
-  sources: [rulesetSource, legacyIptablesSource],
-  parse([output = '', legacy]) {
+  sources: [rulesetSource, legacyIptablesSource, ipsetSource],
+  parse([output = '', legacy, ipsets = '']) {
     const [full = '', terse] = output.split(/^# terse\n/m)
     const [listing = '', ...saved] = (terse ?? full).split(/^(?=# ip6?tables-nft-save$)/m)
     const chains = [
       ...preferSavedRules(parseNetfilterChains(listing), parseNetfilterChains(saved.join(''))),
       ...parseNetfilterChains(legacy),
-    ].filter(({ family, isDormant }) => !isDormant && family !== 'arp' && family !== 'bridge')
+    ].filter(({ isDormant }) => !isDormant)
     // Tables that do nothing, such as those that a mere `iptables -L` loads, have no rows.
     const toTable = ({ kind, family, table }: NetfilterChain) => `${kind} ${family} ${table}`
     // An emptied NAT chain stays, because checks look for lost translations only where there is one.
@@ -61,7 +62,11 @@ export const linuxRulesetTable = defineLinuxTable(rulesetTable, {
       ...chains.filter((chain) => used.has(toTable(chain))).map(toChainRow),
       ...parseSets(listing, terse !== undefined),
     ]
-    return applyLimits(rows.filter((row) => used.has(`${row.kind} ${row.family} ${row.tableName}`)))
+    const rules = chains.flatMap((chain) => chain.rules.map(({ text }) => text))
+    return applyLimits([
+      ...rows.filter((row) => used.has(`${row.kind} ${row.family} ${row.tableName}`)),
+      ...parseIpsets(ipsets, rules),
+    ])
   },
 })
 
@@ -77,19 +82,21 @@ function preferSavedRules(chains: NetfilterChain[], saved: readonly NetfilterCha
 const PRIORITIES = new Map(
   Object.entries({ raw: -300, mangle: -150, dstnat: -100, nat: 0, filter: 0, security: 50, srcnat: 100 }),
 )
+const BRIDGE_PRIORITIES = new Map(Object.entries({ dstnat: -300, filter: -200, out: 100, srcnat: 300 }))
 
 function toChainRow(chain: NetfilterChain): Row {
   const { kind, family, table, name, hook, declaration = '' } = chain
   const [, type = table === 'nat' ? 'nat' : 'filter', base = table, offset = '0'] =
     /^type (\S+) .* priority (-?\w+)(?: ([+-] \d+))?;/.exec(declaration) ?? []
-  const priority = (PRIORITIES.get(base) ?? Number(base)) + Number(offset.replace(' ', ''))
+  const names = family === 'bridge' ? BRIDGE_PRIORITIES : PRIORITIES
+  const priority = (names.get(base) ?? Number(base)) + Number(offset.replace(' ', ''))
   return {
     kind,
     family,
     tableName: table,
     type: hook === undefined ? 'chain' : type,
     name,
-    hook: hook ?? null,
+    hook: hook && (family === 'arp' || family === 'bridge') ? `${family}-${hook}` : (hook ?? null),
     priority: hook !== undefined && Number.isInteger(priority) ? priority : null,
     devices: chain.devices ?? null,
     policy: hook === undefined ? null : chain.hasDropPolicy ? 'drop' : 'accept',

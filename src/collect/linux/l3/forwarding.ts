@@ -6,9 +6,19 @@ import { defineLinuxTable } from '../core/linux-table.ts'
 import { parseSysctls } from '../core/sysctl.ts'
 import { interfaceSource, type LinuxLink, parseInterfaces } from '../link/interface-source.ts'
 
+/** They exist only while br_netfilter is loaded. */
+const BRIDGE_SYSCTLS = {
+  ip: 'net/bridge/bridge-nf-call-iptables',
+  ip6: 'net/bridge/bridge-nf-call-ip6tables',
+  arp: 'net/bridge/bridge-nf-call-arptables',
+  vlan: 'net/bridge/bridge-nf-filter-vlan-tagged',
+}
 const FORWARDING_SYSCTLS: readonly string[] = [
-  ...['forwarding', 'rp_filter', 'arp_ignore', 'proxy_arp'].map((name) => `net/ipv4/conf/*/${name}`),
+  ...['forwarding', 'rp_filter', 'arp_ignore', 'proxy_arp', 'src_valid_mark'].map(
+    (name) => `net/ipv4/conf/*/${name}`,
+  ),
   ...['all/forwarding', '*/force_forwarding', '*/disable_ipv6'].map((name) => `net/ipv6/conf/${name}`),
+  ...Object.values(BRIDGE_SYSCTLS),
 ]
 
 /** The kernel does not announce `arp_ignore`, and `disable_ipv6` only by removing addresses. */
@@ -55,7 +65,15 @@ function toForwardingRow(link: LinuxLink, sysctls: ReadonlyMap<string, number>):
     udpPort: getNumber(vxlan, 'port') ?? null,
     ttl: getNumber(vxlan, 'ttl') || null,
     underlay: getString(vxlan, 'link') ?? null,
+    bridgeNetfilter: link.kind === 'bridge' ? listFilteredFrames(link, sysctls) : null,
+    srcValidMark: toFlag(readWithAll('src_valid_mark')),
   }
 }
+
+/** A bridge's own option enables what the sysctl does not. */
+const listFilteredFrames = ({ data }: LinuxLink, sysctls: ReadonlyMap<string, number>): string[] =>
+  Object.entries(BRIDGE_SYSCTLS).flatMap(([name, path]) =>
+    sysctls.has(path) && (sysctls.get(path) || getNumber(data, `nf_call_${name}tables`)) ? name : [],
+  )
 
 const toFlag = (value: number | null): boolean | null => (value === null ? null : value !== 0)

@@ -1,0 +1,41 @@
+import { defineScriptSource, type ExecSource } from '../../../tables/core/source-definitions.ts'
+import type { Row } from '../../../tables/core/table.ts'
+
+/** More do not fit in a row. */
+const MAX_ELEMENTS = 4000
+
+/** Prints the ipsets that rules use, without the large ones. The kernel announces no changes. */
+export const ipsetSource: ExecSource = {
+  ...defineScriptSource(
+    'ipset',
+    `ipset -t list | awk '/^Name:/ { name = $2 } /^References:/ { uses = $2 }
+  /^Number of entries:/ && uses > 0 && $4 <= ${MAX_ELEMENTS} { print "save", name }' | ipset restore`,
+    { triggers: ['nftables'] },
+  ),
+  requiresProgram: 'ipset',
+  isOptional: true,
+}
+
+/**
+ * Returns the rows of the `ruleset` table for the output of `ipsetSource`.
+ * @param rules those of iptables, some of which may fill a set
+ */
+export function parseIpsets(output: string, rules: readonly string[]): Row[] {
+  const filled = new Set(rules.map((rule) => /--(?:add|del)-set (\S+)/.exec(rule)?.[1]))
+  return output.split(/^(?=create )/m).flatMap((section) => {
+    const [, name, type = '', options = ''] = /^create (\S+) (\S+)(.*)/.exec(section) ?? []
+    if (name === undefined) return []
+    const length = / netmask (\d+)/.exec(options)?.[1]
+    const elements = [...section.matchAll(/^add \S+ (\S+)(.*)/gm)].map(([, element, flags]) => {
+      const exception = /^[^"]* nomatch/.test(flags!) ? ' nomatch' : ''
+      return `${length ? element!.replace(/^[^,]+/, `$&/${length}`) : element}${exception}`
+    })
+    const isUnknown = filled.has(name) || / bitmask /.test(options)
+    return {
+      ...{ kind: 'ipset', family: options.includes(' inet6') ? 'ip6' : 'ip', tableName: type, type: 'set' },
+      ...{ name, hook: null, priority: null, devices: null, policy: null },
+      // Elements with a timeout come and go all the time, as those of a ban list do.
+      entries: isUnknown || / timeout [1-9]/.test(section) ? null : elements.sort(),
+    }
+  })
+}
