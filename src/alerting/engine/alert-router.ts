@@ -117,7 +117,7 @@ export class AlertRouter {
 
   private matchSilences(condition: AlertCondition): boolean {
     const { source, name, peer, message, severity } = condition
-    const { kind, gap, peerInterface = '', remoteNodes = [] } = getDiagnosis(condition)
+    const { kind, gap, doubt, peerInterface = '', remoteNodes = [] } = getDiagnosis(condition)
     const matches = (location: Location, type?: string) =>
       findSilence(toEvent(location, severity, type), this.settings) !== undefined
     const matchesAll = (nodes: readonly string[]) =>
@@ -129,7 +129,7 @@ export class AlertRouter {
       peer === undefined || kind === 'drop' ? [] : [{ hostname: peer, interface: peerInterface, message }]
     return (
       [condition, ...listShutPort(condition), ...far].some((location) => matches(location)) ||
-      matchesAll(remoteNodes) ||
+      [remoteNodes, doubt?.from ?? [], doubt?.to ?? []].some(matchesAll) ||
       (source === 'event' && matches(condition, name))
     )
   }

@@ -294,14 +294,16 @@ export class CauseGrouper {
     if (member.isAccepted && !isOpen(member) && condition.scope !== 'node') return
     if (this.context.now - clearedAt > (condition.scope === 'node' ? BOOT_MS : CONVERGENCE_MS)) return
     const { breaks, impairs, suspects, twins } = relate(condition, this.context.cuts)
-    put('breaks', getKind(member) === 'silent' && !isOpen(member) ? [`boot ${condition.hostname}`] : breaks)
-    put('impairs', impairs)
+    const hasReturned = getKind(member) === 'silent' && !isOpen(member)
+    put('breaks', hasReturned ? [`boot ${condition.hostname}`] : breaks)
+    put('impairs', hasReturned ? [] : impairs)
     if (getKind(member) !== 'probe') put('losses', getLoss(member)?.to)
     if (!isOriginal) return
     put('twins', twins)
     if (placed.group.alertId !== undefined) put('paged', [''])
-    // A fault that follows the loss of redundancy may be the outage, and pages under its own name.
-    if (getKind(member) !== 'single-path') put('suspects', [...(suspects?.keys() ?? [])])
+    // A fault that follows one of these warnings may be the outage, and pages under its own name.
+    if (!['single-path', 'unverified'].includes(getKind(member)))
+      put('suspects', [...(suspects?.keys() ?? [])])
     if (isSymptom(getKind(member))) put('symptoms', [''])
   }
 

@@ -3,7 +3,7 @@ import type { AlertCondition } from '../../contracts/alerts/condition.ts'
 import { type Diagnosis, type FaultKind, LOGIN_OBJECT } from '../../contracts/alerts/diagnosis.ts'
 import type { CutFinder } from './cuts.ts'
 import { formatEdge } from './network-graph.ts'
-import { getDiagnosis } from './tracked-condition.ts'
+import { getDiagnosis, selectSmallerEnd } from './tracked-condition.ts'
 
 /** The rules by which one condition explains another. Conditions relate if they have a key in common. */
 export interface Relations {
@@ -137,7 +137,7 @@ const RULES: Readonly<Record<FaultKind, (facts: Facts, cuts: CutFinder) => Relat
     needs: [`boot ${hostname}`],
     impairs:
       isLldp || scope === 'local'
-        ? []
+        ? toKeys('lldp', isLldp ? [hostname] : [])
         : ['daemon', 'routing', 'overlay'].map((noun) => `${noun} ${hostname}`),
     twins: [`daemon ${hostname} ${isLldp}`],
     bursts: [`daemon ${object}`],
@@ -177,7 +177,7 @@ const RULES: Readonly<Record<FaultKind, (facts: Facts, cuts: CutFinder) => Relat
   }),
   drop: (facts) => {
     const { hostname, signatures = [], loss, vnis } = facts
-    const victims = [loss?.to ?? [], loss?.from ?? []].sort((a, b) => a.length - b.length)[0]!
+    const victims = loss ? selectSmallerEnd(loss) : []
     return {
       needs: toKeys('port', listPorts(facts)),
       impairs: [
@@ -276,8 +276,22 @@ const RULES: Readonly<Record<FaultKind, (facts: Facts, cuts: CutFinder) => Relat
   },
   silent: ({ hostname }, cuts) => ({
     needs: [`node ${hostname}`, ...cuts.listIsolating(hostname).map(({ id }) => id)],
+    impairs: [`agent ${hostname}`],
     bursts: ['silent'],
   }),
+  unverified: ({ hostname, namedNodes = [], doubt }, { graph }) => {
+    const ends = [hostname, ...namedNodes, ...(doubt ? selectSmallerEnd(doubt) : [])]
+    const nodes = [...new Set(ends.flatMap((node) => graph.listAttachments(node)))]
+    return {
+      needs: [`boot ${hostname}`],
+      suspects: new Map([
+        ...toSuspects(['links', 'sessions', 'routing', 'overlay', 'transport'], nodes),
+        // The owner of the next hop is known from a neighbor's rows.
+        ...toSuspects(['agent', 'lldp'], [...nodes, ...graph.listNeighbors(hostname)]),
+      ]),
+      bursts: ['unverified'],
+    }
+  },
   'single-path': ({ hostname, remoteNodes = [], signatures = [] }) => {
     const nodes = [hostname, ...remoteNodes]
     return {

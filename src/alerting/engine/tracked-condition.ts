@@ -1,5 +1,10 @@
 import type { AlertCondition, ConditionScope } from '../../contracts/alerts/condition.ts'
-import { type Diagnosis, FAULT_KINDS, type FaultKind } from '../../contracts/alerts/diagnosis.ts'
+import {
+  type Diagnosis,
+  FAULT_KINDS,
+  type FaultKind,
+  type TrafficLoss,
+} from '../../contracts/alerts/diagnosis.ts'
 import { POLL_INTERVALS_MS } from '../../contracts/devices/poll-status.ts'
 import { getSeverityRank } from '../../contracts/events/notifications.ts'
 
@@ -51,6 +56,9 @@ export const getDiagnosis = ({ diagnosis, scope }: AlertCondition): Diagnosis =>
 
 export const getKind = ({ condition }: TrackedCondition): FaultKind => getDiagnosis(condition).kind
 
+export const selectSmallerEnd = ({ from, to }: TrafficLoss): readonly string[] =>
+  from.length < to.length ? from : to
+
 /**
  * Causes rank lower than their effects. An interface ranks above those that it runs over, an
  * OSPF port above its neighbors, and a gap that a cut explains ranks below the others.
@@ -79,8 +87,8 @@ export function isWorse(current: AlertCondition, accepted: AlertCondition): bool
   const [now, then] = [getDiagnosis(current), getDiagnosis(accepted)]
   if (now.kind !== then.kind) return getCausalRank(current) < getCausalRank(accepted)
   if (current.scope === 'local') return getSeverityRank(current.severity) > getSeverityRank(accepted.severity)
-  const listVictims = ({ kind, loss, gap, cutBy }: Diagnosis) =>
-    new Set(kind === 'drop' ? loss?.to : cutBy === undefined ? gap?.nodes : [])
+  const listVictims = ({ kind, loss, doubt, gap, cutBy }: Diagnosis) =>
+    new Set(kind === 'drop' || doubt ? (loss ?? doubt)?.to : cutBy === undefined ? gap?.nodes : [])
   return !listVictims(now).isSubsetOf(listVictims(then))
 }
 

@@ -5,6 +5,8 @@ import { createRowId, expireRows } from './recent-rows.ts'
 /** Nodes share a row if they fell silent within the same period of this length. */
 const SHARED_START_MS = 60_000
 
+type GapKind = Pick<RecordingGap, 'reason' | 'isUnverified'>
+
 /** Records the times and the nodes for which outages are unknown. */
 export class GapRecorder {
   readonly rows: Map<string, RecordingGap>
@@ -17,7 +19,8 @@ export class GapRecorder {
     this.evaluatedUntil = recordedUntil
   }
 
-  step(coverage: PathCoverage | undefined, now: number): void {
+  /** @param unverified the ends of the expected paths that are unknown, each with the time since when */
+  step(coverage: PathCoverage | undefined, unverified: Map<string, number>, now: number): void {
     expireRows(this.rows, ({ end }) => end, now)
     if (!coverage) return
     const start = this.evaluatedUntil ?? 0
@@ -29,11 +32,13 @@ export class GapRecorder {
       const range = { start: Math.min(...starts), end: Math.max(...ends) }
       this.add({ ...range, reason, ...(nodes.count > 0 && { nodes: shortenNodes(nodes) }) }, now)
     }
-    this.followUnknownHosts(new Map(coverage.unknownHosts), now)
+    this.followUnknownHosts(new Map(coverage.unknownHosts), { reason: 'no-data' }, now)
+    this.followUnknownHosts(unverified, { reason: 'no-data', isUnverified: true }, now)
   }
 
-  private followUnknownHosts(unknown: Map<string, number>, now: number): void {
-    for (const [id, gap] of [...this.rows].filter(([, { end }]) => end === undefined)) {
+  private followUnknownHosts(unknown: Map<string, number>, kind: GapKind, now: number): void {
+    for (const [id, gap] of [...this.rows]) {
+      if (gap.end !== undefined || gap.isUnverified !== kind.isUnverified) continue
       const { nodes = toNodeList([]) } = gap
       const known = this.openNodes.get(id)
       const isMember = (name: string) =>
@@ -54,10 +59,7 @@ export class GapRecorder {
     for (const hosts of Map.groupBy(unknown, ([, since]) => Math.floor(since / SHARED_START_MS)).values()) {
       const names = hosts.map(([name]) => name)
       const start = Math.min(now, ...hosts.map(([, since]) => since))
-      this.openNodes.set(
-        this.add({ start, reason: 'no-data', nodes: shortenNodes(toNodeList(names)) }, now),
-        names,
-      )
+      this.openNodes.set(this.add({ start, ...kind, nodes: shortenNodes(toNodeList(names)) }, now), names)
     }
   }
 

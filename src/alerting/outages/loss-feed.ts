@@ -54,7 +54,8 @@ export class LossFeed {
 
   private follow(testId: string, { conditions, changedAt }: DatedLosses): void {
     const before = this.activeByTest.get(testId) ?? new Map<string, AlertCondition>()
-    const after = new Map(conditions.flatMap((one) => (one.diagnosis?.loss ? [[one.key, one] as const] : [])))
+    const paths = conditions.filter(({ diagnosis }) => diagnosis?.loss ?? diagnosis?.doubt)
+    const after = new Map(paths.map((one) => [one.key, one]))
     this.activeByTest.set(testId, after)
     for (const key of new Set([...before.keys(), ...after.keys()])) {
       if (isDeepStrictEqual(before.get(key)?.diagnosis, after.get(key)?.diagnosis)) continue

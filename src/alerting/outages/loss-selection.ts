@@ -1,6 +1,6 @@
 import type { AlertCondition } from '../../contracts/alerts/condition.ts'
 import type { TrafficLoss } from '../../contracts/alerts/diagnosis.ts'
-import type { Boundary } from '../../contracts/outages/outage.ts'
+import { type Boundary, MIN_OUTAGE_MS } from '../../contracts/outages/outage.ts'
 import { findUserLoss } from '../engine/impact.ts'
 import type { NetworkGraph } from '../engine/network-graph.ts'
 import {
@@ -8,6 +8,7 @@ import {
   getKind,
   isOpen,
   PROBE_RECOVERY_MS,
+  selectSmallerEnd,
   type TrackedCondition,
 } from '../engine/tracked-condition.ts'
 import type { TrackerState } from '../engine/tracker.ts'
@@ -62,6 +63,22 @@ export class LossSelector {
       return modeled.has(member.alertId) || (!isOwnAlert && isAnyRecent)
     }
     return losses.filter((one) => !isProbe(one) || !trailsModel(one))
+  }
+
+  /** Returns both ends of the expected paths that are unknown, each with the earliest time that may be so. */
+  selectUnverified({ conditions }: TrackerState, now: number): Map<string, number> {
+    const ends = new Map<string, number>()
+    for (const member of conditions.values()) {
+      const { doubt } = getDiagnosis(member.condition)
+      if (!doubt || !isOpen(member) || member.isAccepted) continue
+      const { time, uncertaintyMs = 0 } = this.findStart(member, now)
+      const since = Math.min(time, member.detectedAt)
+      // Two agents report one change at slightly different times.
+      if (now - since < MIN_OUTAGE_MS) continue
+      for (const name of [...selectSmallerEnd(doubt), ...doubt.from, ...doubt.to])
+        ends.set(name, Math.min(time - uncertaintyMs, ends.get(name) ?? now))
+    }
+    return ends
   }
 
   /** Call after the step, which may still request the end of a condition that has just been deleted. */

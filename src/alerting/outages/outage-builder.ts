@@ -94,6 +94,13 @@ export class OutageBuilder {
     this.seenAt = now
     if (alert.state === 'firing' && this.outage.alertId !== alert.id)
       this.outage = { ...this.outage, alertId: alert.id }
+    // A session is polled, and so may be reported well after its routes.
+    const timeoutMs = members.reduce(
+      (most, { isOriginal, condition }) =>
+        Math.max(most, (isOriginal && condition.diagnosis?.timeoutMs) || 0),
+      0,
+    )
+    if (timeoutMs > (this.outage.timeoutMs ?? 0)) this.outage = { ...this.outage, timeoutMs }
     const isOnset = this.isDraft || now - this.createdAt <= ONSET_MS
     if (!hasNews && !isOnset) return
     const { end: _, isSampled, ...outage } = this.outage

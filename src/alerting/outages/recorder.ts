@@ -31,6 +31,8 @@ export class OutageRecorder {
   private readonly builders: Set<OutageBuilder>
   private readonly rows: Map<string, Outage>
   private readonly writes = new WeakMap<OutageBuilder, { readonly outage: Outage; readonly time: number }>()
+  /** The start of the unknown paths that are too recent to have a row. */
+  private doubtedSince = Infinity
 
   constructor(state: OutageState, now: number) {
     this.gaps = new GapRecorder(state)
@@ -41,7 +43,7 @@ export class OutageRecorder {
   getState(): OutageState {
     const { rows, evaluatedUntil } = this.gaps
     const drafts = [...this.builders].flatMap(({ isDraft, outage }) => (isDraft ? outage.start.time : []))
-    const recordedUntil = evaluatedUntil && Math.min(evaluatedUntil, ...drafts)
+    const recordedUntil = evaluatedUntil && Math.min(evaluatedUntil, this.doubtedSince, ...drafts)
     return { outages: new Map(this.rows), gaps: new Map(rows), recordedUntil }
   }
 
@@ -57,8 +59,12 @@ export class OutageRecorder {
       if (!builder.isDraft && !this.rows.has(builder.outage.id)) this.builders.delete(builder)
       if (this.builders.has(builder)) this.publish(builder, context)
     }
+    this.gaps.step(coverage, this.selector.selectUnverified(state, now), now)
+    this.doubtedSince = state.conditions
+      .values()
+      .filter(({ condition, detectedAt }) => condition.diagnosis?.doubt && now - detectedAt < MIN_OUTAGE_MS)
+      .reduce((since, member) => Math.min(since, this.selector.findStart(member, now).time), Infinity)
     this.selector.expire(state, now)
-    this.gaps.step(coverage, now)
   }
 
   /**

@@ -26,6 +26,8 @@ export const FAULT_KINDS = [
   'redundancy',
   'probe',
   'silent',
+  /** An expected path, or a rule of the intent, has an unknown verdict. */
+  'unverified',
   /** Paths that were redundant now share a node or a cable. */
   'single-path',
   'other',
@@ -106,6 +108,10 @@ export interface Diagnosis {
   /** The other nodes that the finding is about. */
   readonly remoteNodes?: readonly string[]
   readonly loss?: TrafficLoss
+  /** The expected paths of which it is unknown whether they deliver. */
+  readonly doubt?: TrafficLoss
+  /** How long packets may have been lost before a timer expired and showed it. */
+  readonly timeoutMs?: number
   readonly gap?: RouteGap
   /** For a part of a gap: the key of the whole. */
   readonly partOf?: string

@@ -32,6 +32,8 @@ export interface LostPaths {
 export interface Outage {
   readonly id: string
   readonly start: Boundary
+  /** Set if a timer of this length had to expire before the loss showed, at `start`. */
+  readonly timeoutMs?: number
   readonly end?: Boundary
   /** Set if it ended because an operator accepted the loss. */
   readonly isAccepted?: true
@@ -60,6 +62,7 @@ export const GAP_REASONS = {
   'no-history': 'this server has no history',
   'too-many-changes': 'the network changed faster than its paths could be evaluated',
   'no-data': 'the agent was silent, or its data could not be evaluated',
+  unverified: 'expected paths between these nodes could not be verified',
   'agent-restart': 'the agent restarted',
   'late-data': 'changes were reported late',
   'lost-changes': 'changes were lost',
@@ -71,6 +74,8 @@ export interface RecordingGap {
   readonly start: number
   readonly end?: number
   readonly reason: keyof typeof GAP_REASONS
+  /** Stands for the reason `unverified`, which is stored as `no-data` so that release 0.3.0 can show it. */
+  readonly isUnverified?: true
   /** Only the paths through these nodes are unknown. Absent for the whole network. */
   readonly nodes?: NodeList
 }

@@ -44,7 +44,9 @@ function addGap({ range, scope, report }: GateContext, gap: RecordingGap): void 
   const detail = `${GAP_REASONS[reason]}${where}, for ${formatLength(end - start)} from ${formatIsoSeconds(start)}`
   const subject = { kind: 'gap', hostname: nodes?.count === 1 ? nodes.names[0]! : '', what: reason, detail }
   const isOld = nodes !== undefined && gap.start <= range.from - HEARTBEAT_MARGIN_MS
-  if (isOld && !mayIncludeNode(nodes, scope.isNamed))
+  // The checks tell whether more paths are unknown than before.
+  const wasUnverified = reason === 'unverified' && gap.end === undefined && gap.start < range.from
+  if (wasUnverified || (isOld && !mayIncludeNode(nodes, scope.isNamed)))
     report.add('outages', 'noted', subject, PREEXISTING_NOTE)
   else {
     // A node of the change may restart, but one that was never visible leaves the change unverified.

@@ -142,6 +142,9 @@ interface SearchLimit {
   readonly why: string
 }
 
+/** An alert also asks since when an expected path has been unknown. */
+const identify = (finding: CheckFinding) => `${finding.verdict} ${toFindingKey(finding)}`
+
 /** Adds the start times of one test's failures to `onsets`. */
 async function searchOnsets(
   check: CheckDefinition,
@@ -158,7 +161,7 @@ async function searchOnsets(
     const findings = hostnames.flatMap((hostname) =>
       evaluateHost(hostname).findings.map((finding) => toCheckFinding(check, test, hostname, finding)),
     )
-    return new Set(findings.filter(({ verdict }) => verdict === 'failed').map(toFindingKey))
+    return new Set(findings.map(identify))
   }
   // Only changes to the rows that the test reads can affect its result.
   const [tables, hosts] = [new Set<string>(), new Set<string>()]
@@ -196,7 +199,7 @@ async function searchOnsets(
       }
       const reverted = earlier.revert(step.flatMap(({ changes }) => changes))
       const stillFailing = findFailing(reverted)
-      const started = pending.filter((failure) => !stillFailing.has(toFindingKey(failure)))
+      const started = pending.filter((failure) => !stillFailing.has(identify(failure)))
       if (started.length > 0 && step.length > 1) {
         steps.push(step.slice(step.length >> 1), step.slice(0, step.length >> 1))
         continue

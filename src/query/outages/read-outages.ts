@@ -53,16 +53,26 @@ export async function readOutages(
   return {
     outages: outages
       .filter(({ start, end }) => !end || end.time - start.time >= MIN_OUTAGE_MS)
-      .filter(({ start, end }) => start.time <= to && (end?.time ?? to) >= from)
+      .filter(({ start, timeoutMs = 0, end }) => start.time - timeoutMs <= to && (end?.time ?? to) >= from)
       .map((outage) => ({
         ...outage,
-        start: widen(outage.start, outage.id),
+        start: backdateStart(outage, widen(outage.start, outage.id)),
         ...(outage.end && { end: widen(outage.end, outage.id) }),
       }))
       .sort((a, b) => b.start.time - a.start.time),
-    gaps: selectGaps(gaps, { from, to }, now),
+    gaps: selectGaps(gaps, { from, to }, now).map((gap) =>
+      gap.isUnverified ? { ...gap, reason: 'unverified' } : gap,
+    ),
     recordedUntil,
   }
+}
+
+/** A loss that a timer revealed began while the timer ran, and most likely with its cause. */
+function backdateStart({ timeoutMs, cause }: Outage, start: Boundary): Boundary {
+  if (timeoutMs === undefined || start.uncertaintyMs === undefined) return start
+  const [earliest, latest] = [start.time - start.uncertaintyMs - timeoutMs, start.time + start.uncertaintyMs]
+  const time = cause && cause.time >= earliest ? Math.min(cause.time, start.time) : start.time
+  return { time, uncertaintyMs: Math.max(time - earliest, latest - time) }
 }
 
 /** Returns true if every lost path begins or ends at one of these nodes. */

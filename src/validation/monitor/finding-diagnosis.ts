@@ -7,15 +7,21 @@ import {
 import type { NeighborMemory } from '../../network/cabling/neighbor-memory.ts'
 import { isSparePort } from '../../network/cabling/wiring.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
-import { type Row, toListItems } from '../../tables/core/table.ts'
+import { type Row, type Table, toListItems } from '../../tables/core/table.ts'
 import { vxlanTable } from '../../tables/l2/vxlan.ts'
 import { MAX_STACK_DEPTH } from '../../tables/link/link.ts'
-import { BGP_STATE_SHUT_DOWN, bgpTable } from '../../tables/routing/bgp.ts'
+import { BGP_STATE_SHUT_DOWN, bgpDetailsTable, bgpTable } from '../../tables/routing/bgp.ts'
+import { isisTable } from '../../tables/routing/isis.ts'
+import { ospfTable } from '../../tables/routing/ospf.ts'
 import type { CheckFinding } from '../engine/evaluate.ts'
 import { classifyKind, LABEL_BY_CHECK, toSubject } from './classification.ts'
 
 /** Bounds the size of a condition. The nodes only help to group it. */
 const MAX_REMOTE_NODES = 20
+/** FRR's default. */
+const ISIS_HELLO_MULTIPLIER = 10
+/** BIRD's, which does not report the configured one. */
+const DEFAULT_BGP_HOLD_TIME_MS = 240_000
 
 /** Diagnoses a finding that does not describe its own parts. */
 export function diagnoseFinding(check: string, finding: CheckFinding, snapshot: NetworkState): Diagnosis {
@@ -46,6 +52,24 @@ export function diagnoseFinding(check: string, finding: CheckFinding, snapshot: 
     ...(about.vni !== undefined && { vnis: [about.vni], signatures: [`${test} ${hostname}`] }),
     ...(vteps.size > 0 && { remoteNodes: snapshot.hostnames.filter(hasVtep) }),
   }
+}
+
+/** Returns for how long a session may have stayed up without hearing its neighbor, if it timed out. */
+export function findHoldTimeMs(
+  check: string,
+  { hostname, about }: CheckFinding,
+  snapshot: NetworkState,
+): number | undefined {
+  const findRow = (table: Table, key: string) =>
+    snapshot.unobserved
+      .getLastKnownRows(table, hostname)
+      .find(({ row }) => row[key] === about[key] && row.vrf === (about.vrf ?? row.vrf))?.row
+  const toMs = (seconds: unknown) => 1000 * Number(seconds) || undefined
+  if (check === 'ospf') return toMs(findRow(ospfTable, 'interface')?.deadInterval)
+  if (check === 'isis')
+    return toMs(ISIS_HELLO_MULTIPLIER * Number(findRow(isisTable, 'interface')?.helloInterval))
+  if (check !== 'bgp' || !/hold timer/i.test(String(findRow(bgpTable, 'peerName')?.reason))) return undefined
+  return toMs(findRow(bgpDetailsTable, 'peerName')?.configuredHoldTime) ?? DEFAULT_BGP_HOLD_TIME_MS
 }
 
 /** Describes the cable of an interface, and what is down beneath it. */

@@ -343,13 +343,22 @@ export class CheckMonitor {
     }
     const evaluate = (state: NetworkState, nodes: readonly string[]) =>
       evaluateCheck(check, state, nodes, (other) => other === number, findSuppression)
+    const toReport = (result: CheckResult, state: NetworkState) =>
+      buildTestReport(
+        name,
+        test.name,
+        result,
+        state,
+        this.peers!,
+        (one) => findSuppression(one, number) !== undefined,
+      )
     const journal = this.paths.summarize(id, snapshot.at)
     const missed = (journal?.missed ?? []).map(({ snapshot: state, changedAt }) => {
-      const earlier = buildTestReport(name, test.name, evaluate(state, state.hostnames), state, this.peers!)
+      const earlier = toReport(evaluate(state, state.hostnames), state)
       return { changedAt, conditions: earlier.report.conditions }
     })
     const result = snapshot.observe(observer, () => evaluate(snapshot, hostnames))
-    const { report, findings } = buildTestReport(name, test.name, result, snapshot, this.peers!)
+    const { report, findings } = toReport(result, snapshot)
     const unknownKeys = result.unknown.map((finding) => `${toFindingKey(finding)}\t${finding.reason}`)
     const isUndecided = !result.unknownByTest.every(isAdvisory)
     this.outcomes.set(id, {
@@ -364,7 +373,7 @@ export class CheckMonitor {
     const inputs = new Set(test.selectRows ? [...reads, 'baseline'].map(toInput) : reads)
     const isRepeated = test.usesHistory
       ? result.verdict !== 'passed'
-      : test.selectRows && result.failed.length > 0
+      : test.selectRows && result.failed.length + findings.size > 0
     const usualRefreshMs = isSql || report.isPartial ? SHORT_REFRESH_MS : REFRESH_MS
     const isPending = result.unknownByTest.some((finding) => finding.isPending)
     const refreshMs = isRepeated || isPending ? FAILING_REFRESH_MS : usualRefreshMs

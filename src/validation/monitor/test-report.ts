@@ -5,7 +5,7 @@ import {
   formatTestId,
   type TestReport,
 } from '../../contracts/alerts/continuous-checks.ts'
-import { type Diagnosis, LOGIN_OBJECT } from '../../contracts/alerts/diagnosis.ts'
+import { type Diagnosis, LOGIN_OBJECT, type TrafficLoss } from '../../contracts/alerts/diagnosis.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { selectListed } from '../../text/format/short-list.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
@@ -14,7 +14,7 @@ import { listNamedNodes } from '../engine/row-tests.ts'
 import type { FindingPart } from '../engine/types.ts'
 import { listDistinct } from '../reachability/stop-diagnosis.ts'
 import { classifyFailure, LABEL_BY_CHECK, toSubject } from './classification.ts'
-import { diagnoseFinding } from './finding-diagnosis.ts'
+import { diagnoseFinding, findHoldTimeMs } from './finding-diagnosis.ts'
 import type { FindingLocator } from './finding-locator.ts'
 
 /** The newest failures are kept, so that many old ones cannot hide a new one. */
@@ -39,6 +39,7 @@ export function buildTestReport(
   { failed, unknownByTest, undecided: doubtful }: CheckResult,
   snapshot: NetworkState,
   peers: FindingLocator,
+  isSuppressed: (finding: CheckFinding) => boolean = () => false,
 ): { report: TestReport; findings: ReadonlyMap<string, CheckFinding> } {
   const id = formatTestId(check, test)
   const toItem = (finding: CheckFinding) => identifyItem(check, finding)
@@ -47,7 +48,9 @@ export function buildTestReport(
   const undecided: Item[] = doubtful.map(toItem)
   const limits = unknownByTest.filter(isCutShort)
   let omitted: CheckFinding | undefined
-  for (const finding of failed.toSorted((a, b) => (b.since ?? 0) - (a.since ?? 0))) {
+  // An unknown finding has parts for the paths that ought to be verified.
+  const unverified = unknownByTest.filter((one) => one.listParts && !isCutShort(one) && !isSuppressed(one))
+  for (const finding of [...failed.toSorted((a, b) => (b.since ?? 0) - (a.since ?? 0)), ...unverified]) {
     const classification = classifyFailure(check, finding)
     if (!classification) continue
     // The history of a port may be older than this model, so its silence clears nothing.
@@ -63,6 +66,8 @@ export function buildTestReport(
       { ...toItem(finding), diagnosis: diagnoseFinding(check, finding, snapshot) },
     ]
     for (const part of parts) {
+      const isUnverified = part.diagnosis.kind === 'unverified'
+      if (finding.verdict === 'unknown' && !isUnverified) continue
       const { hostname, subject } = identifyItem(check, finding, part)
       const item = { testId: id, hostname, subject }
       const key = formatConditionKey(item)
@@ -77,6 +82,7 @@ export function buildTestReport(
           key,
           item,
           ...classification,
+          ...(isUnverified && { severity: 'WARNING' }),
           ...(part.diagnosis.object === LOGIN_OBJECT && { scope: 'local' }),
           ...describePart(check, finding, part, snapshot, peers),
         })
@@ -153,7 +159,7 @@ function describeLostCoverage(
 
 /** Returns what the key of a condition has besides its test. */
 export function identifyItem(check: string, finding: CheckFinding, part?: FindingPart): Item {
-  const hasNoHost = part?.diagnosis.gap || part?.diagnosis.kind === 'probe'
+  const hasNoHost = part?.diagnosis.gap || ['probe', 'unverified'].includes(part?.diagnosis.kind ?? '')
   const subject = part?.subject ?? toSubject(check, finding)
   // Long subjects that start alike must not share a condition.
   const digest = subject.length > MAX_SUBJECT_CHARS ? digestConditionKey(subject) : ''
@@ -174,6 +180,8 @@ function describePart(
   const { hostname, examplePath, since = snapshot.at } = finding
   const { facts, ...location } = peers.locate(finding, part.interface, snapshot)
   const { lossId } = whole.about
+  const isSilentLoss = part.diagnosis.kind === 'session-down' && !part.diagnosis.isShut
+  const timeoutMs = isSilentLoss && findHoldTimeMs(check, finding, snapshot)
   const named = [...listNamedNodes(finding, snapshot), ...selectListed(part.diagnosis.gap?.nodes ?? [])]
   return {
     source: 'check',
@@ -189,6 +197,7 @@ function describePart(
     diagnosis: {
       ...facts,
       ...part.diagnosis,
+      ...(timeoutMs && { timeoutMs }),
       ...(facts?.shutPort && part.diagnosis.kind === 'drop' && { kind: 'link-down' }),
     },
   }
@@ -197,13 +206,16 @@ function describePart(
 /** Several findings can have a part of one gap, or of the packets that one rule drops. */
 function mergeLosses(a: Diagnosis, b: Diagnosis): Diagnosis {
   const unite = (...lists: (readonly string[])[]) => listDistinct(lists.flat())
+  const merge = (x: TrafficLoss, y: TrafficLoss) => ({
+    ...x,
+    from: unite(x.from, y.from),
+    to: unite(x.to, y.to),
+  })
   const edges = new Map([a, b].flatMap(({ gap }) => gap?.edges ?? []).map((edge) => [edge.join(), edge]))
   return {
     ...a,
-    ...(a.loss &&
-      b.loss && {
-        loss: { ...a.loss, from: unite(a.loss.from, b.loss.from), to: unite(a.loss.to, b.loss.to) },
-      }),
+    ...(a.loss && b.loss && { loss: merge(a.loss, b.loss) }),
+    ...(b.doubt && { doubt: merge(a.doubt ?? b.doubt, b.doubt) }),
     ...(a.gap &&
       b.gap && {
         gap: {

@@ -23,6 +23,7 @@ import {
   listDistinct,
   listStopNodes,
 } from './stop-diagnosis.ts'
+import { isAwaitingData, toUnverifiedPart } from './unverified-paths.ts'
 
 /** The sources that the baseline has for a destination. */
 export interface PairMemory {
@@ -42,6 +43,8 @@ export interface FailedFlow {
   readonly members: SourceSet
   /** Set if some members are a failure only because they have worked. */
   readonly memory?: PairMemory
+  /** The members that are in the baseline. */
+  readonly verified?: SourceSet | undefined
   /** Set if the requests arrive, and `end` is that of the replies. */
   readonly isReply?: true
 }
@@ -123,7 +126,12 @@ export class CulpritTally {
         groupIntoParts(flows, (flow) => this.identifyPart(flow), `other ${culprit} ${code}`).map(
           ([subject, some]) => ({ ...this.diagnose(some), subject, finding: describe(some) }),
         )
-      return { hostname, finding: { ...describe(flows), listParts } }
+      const finding = describe(flows)
+      const listDoubts = () => this.listUnverifiedParts(flows, key)
+      return {
+        hostname,
+        finding: { ...finding, listParts: finding.verdict === 'failed' ? listParts : listDoubts },
+      }
     })
     const byHost = Map.groupBy(findings, ({ hostname }) => hostname)
     const untraced = Map.groupBy(this.untraced, ({ destination }) => destination.hostname)
@@ -150,6 +158,19 @@ export class CulpritTally {
     }))
   }
 
+  /** A pair that has never been verified may be unknown in a healthy network. */
+  private listUnverifiedParts(all: readonly FailedFlow[], key: string): FindingPart[] {
+    const flows = all.flatMap(({ verified, ...flow }) =>
+      verified?.size && !isAwaitingData(flow.end.stop) ? { ...flow, members: verified } : [],
+    )
+    if (flows.length === 0) return []
+    const [ends, reason] = [listEnds(flows), describeStops(flows, this.snapshot)]
+    const what = `${listSorted(ends.from)} to ${listSorted(ends.to)}: ${reason}`
+    return [
+      { ...toUnverifiedPart(key.replace('\t', ' '), what, ends), finding: toFinding(flows, reason, key) },
+    ]
+  }
+
   private identifyPart(flow: FailedFlow): string {
     const { stop } = flow.end
     const { ip, vrf } = this.findUnrouted(flow)
@@ -159,10 +180,7 @@ export class CulpritTally {
   private diagnose(flows: readonly FailedFlow[]): Pick<FindingPart, 'interface' | 'diagnosis'> {
     const first = flows[0]!
     const { stop } = first.end
-    const loss = {
-      from: listSourceHosts(flows),
-      to: listDistinct(flows.flatMap(listDestinations).map(({ hostname }) => hostname)),
-    }
+    const loss = listEnds(flows)
     if (!isGap(stop, this.snapshot)) {
       const drop = diagnoseDrop(stop)
       return { ...drop, diagnosis: { ...drop.diagnosis, loss } }
@@ -215,6 +233,11 @@ export class CulpritTally {
       isMissingRoute(flow.end.stop) && nodesByOwner.get(toOwner(flow))! > ownersByNode.get(toNode(flow))!
   }
 }
+
+const listEnds = (flows: readonly FailedFlow[]) => ({
+  from: listSourceHosts(flows),
+  to: listDistinct(flows.flatMap(listDestinations).map(({ hostname }) => hostname)),
+})
 
 /** The source of the first flow comes first. */
 function listSourceHosts(flows: readonly FailedFlow[]): string[] {

@@ -7,10 +7,13 @@ import { findPaths } from '../../network/graph/path-model.ts'
 import type { RowSelector } from '../../network/state/network-model.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { formatVrfSuffix } from '../../tables/core/event-builder.ts'
+import { addressTable } from '../../tables/l3/address.ts'
+import { linkTable } from '../../tables/link/link.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { parsePrefix } from '../../text/net/ip.ts'
 import type { CheckTest, FindingPart, TestFinding } from '../engine/types.ts'
 import { diagnoseDrop, isGap, listDistinct, listStopNodes } from './stop-diagnosis.ts'
+import { isAwaitingData, toUnverifiedPart } from './unverified-paths.ts'
 
 /** A rule that fails on more nodes has one finding for the rest, so that it cannot crowd out other rules. */
 const MAX_FINDINGS_PER_RULE = 5
@@ -148,7 +151,19 @@ function listFindings(
     about: { rule: rule.name },
     reason: `rule ${rule.name}: ${reason}`,
   } as const
-  return [...findings, [anchor, { ...unknown, ...(cutShortBy && { cutShortBy }) }]]
+  const listParts = () => listGapParts(judged, reason, snapshot)
+  return [...findings, [anchor, { ...unknown, listParts, ...(cutShortBy && { cutShortBy }) }]]
+}
+
+/** A node without current data has an alert of its own, and may have an address in any prefix. */
+function listGapParts({ rule, gaps }: RulePlan, reason: string, snapshot: NetworkState): FindingPart[] {
+  const isUnread = (name: string) =>
+    snapshot.hasAgent(name) && snapshot.explainUnknownPeer([linkTable, addressTable], name) !== undefined
+  const own = gaps.filter(({ item }) => !(parsePrefix(item) ? snapshot.hostnames : [item]).some(isUnread))
+  if (own.length === 0 && gaps.length > 0) return []
+  const from = own.flatMap(({ item }) => (snapshot.hasAgent(item) || parsePrefix(item) ? item : []))
+  const doubt = rule.kind === 'reach' && from.length > 0 ? { from, to: [] } : undefined
+  return [toUnverifiedPart(rule.name, `rule ${rule.name}: ${own[0]?.reason ?? reason}`, doubt)]
 }
 
 function toRuleFinding(
@@ -181,7 +196,8 @@ function toRuleFinding(
     ...(problems.some((one) => one.stop?.reason.code === 'not-read') && { cutShortBy: 'deadline' }),
     // Without it, an unknown finding keeps the rule's condition open.
     ...(stop && verdict === 'failed' && { pathStop: { code: stop.reason.code } }),
-    listParts: () => problems.map((problem) => toRulePart(rule, problem, snapshot)),
+    listParts: () =>
+      problems.flatMap((one) => (isAwaitingData(one.stop) ? [] : toRulePart(rule, one, snapshot))),
   }
 }
 
@@ -193,11 +209,15 @@ function toRulePart(rule: IntentRule, problem: RuleProblem, snapshot: NetworkSta
     subject: `${rule.name} ${target}`,
     finding: toRuleFinding(rule, [problem], snapshot),
   }
-  if (rule.kind === 'never' || !stop)
-    return { ...part, diagnosis: { kind: 'other', signatures: [rule.name] } }
   const to = listDistinct(problem.listDestinations().flatMap(({ owner }) => owner?.hostname ?? []))
   const from = listDistinct(problem.listSources().map((source) => source.hostname))
   const loss = { from, to, ...(to.length === 0 && { prefix: target }) }
+  if (problem.verdict === 'unknown') {
+    const doubt = rule.kind === 'reach' ? { from, to: to.length > 0 ? to : [target] } : undefined
+    return { ...part, ...toUnverifiedPart(rule.name, part.finding.reason, doubt) }
+  }
+  if (rule.kind === 'never' || !stop)
+    return { ...part, diagnosis: { kind: 'other', signatures: [rule.name] } }
   if (isGap(stop, snapshot))
     return { ...part, diagnosis: { kind: 'host-gap', loss, gap: { target, nodes: [hostname], origins: to } } }
   const drop = diagnoseDrop(stop)

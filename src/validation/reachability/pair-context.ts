@@ -47,7 +47,8 @@ export function judgeFlow(
   )
   const remembered = members.subtract(required)
   const isLoss = memory !== undefined && remembered.findFirst() !== undefined
-  tally.add({ ...flow, members, ...(isLoss && { memory: { ...memory, remembered } }) })
+  const verified = memory && members.intersect(memory.remembered)
+  tally.add({ ...flow, members, verified, ...(isLoss && { memory: { ...memory, remembered } }) })
   if (memory && stop.verdict === 'dropped')
     neverWorked?.add({ ...flow, members: flow.members.subtract(members) })
   return members

@@ -35,6 +35,8 @@ export class AlertPipeline {
   readonly events = []
   readonly silenced = new Set<string>()
   readonly accepted = new Set<string>()
+  /** The intent. */
+  rules = []
   /** The polled devices, each with the time until its links and sessions are read. Its tables take longer. */
   readonly pollDelaysMs = new Map<string, number>()
   /** What their pollers report about living devices, unless it is `ok`. */
@@ -199,7 +201,7 @@ export class AlertPipeline {
     const history = new LocalHistory('/nowhere', 'ts01')
     const settings = {
       suppressions: none,
-      intent: none,
+      intent: async () => this.rules,
       customChecks: none,
       blueprint: async () => undefined,
     }

@@ -210,3 +210,22 @@ describe('one outage', () => {
     expect(cause).toMatchObject({ text: expect.stringContaining('blackhole'), time: START })
   })
 })
+
+test('a loss that a timer revealed begins with its cause, and is found while the timer ran', async () => {
+  const cause = { hostname: 'spine01', text: 'filter: added', time: START - 170_000 }
+  addOutage('cause1', START, START + 5000, { timeoutMs: 180_000, cause })
+  addOutage('plain2', START, START + 5000, { timeoutMs: 180_000 })
+  const range = between(...[-100_000, -90_000].map((ms) => new Date(START + ms).toISOString()))
+  expect((await queryJson(range)).outages).toMatchObject([
+    { id: 'plain2', start: START / 1000, startUncertaintySeconds: 181 },
+    { id: 'cause1', start: cause.time / 1000, startUncertaintySeconds: 171 },
+  ])
+})
+
+test('the record is not complete while a path is unverified', async () => {
+  const nodes = toNodeList(['leaf01', 'leaf03'])
+  recent.gaps.set('a', { start: NOW - 60_000, reason: 'no-data', isUnverified: true, nodes })
+  const range = between('1h', 'now')
+  expect((await queryJson(range)).unknown).toMatchObject([{ code: 'unverified', hostnames: nodes.names }])
+  expect((await query(range, { hostname: 'leaf03' })).body).not.toContain('complete')
+})

@@ -248,3 +248,15 @@ test.each([...new Set([HANDOVER_SEED, ...sample('sequences of outages', SEEDS, c
     }
   },
 )
+
+test.each([
+  ['Hold Timer Expired', 240_000],
+  ['Peer closed the session', undefined],
+])('an outage may have begun earlier only if its sessions timed out: %s', async (reason, timeoutMs) => {
+  const faults = listPeers('leaf03').map((other) => ({ kind: 'session', node: 'leaf03', other }))
+  const network = new FakeFabric(faults).toNetwork()
+  for (const { row } of network.rows('bgp'))
+    if (row.state !== 'established') Object.assign(row, { state: 'failed', reason })
+  const scenario = await (await start()).report(network).run(10)
+  expect(listOutages(scenario).map((outage) => outage.timeoutMs)).toEqual([timeoutMs])
+})

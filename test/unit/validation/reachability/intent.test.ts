@@ -213,7 +213,7 @@ it('the monitor has a condition for each rule, and follows the intent and the la
   }
   const [a, b] = ['a: {from: server01, reach: server02}', 'b: {from: role=web, reach: server02}']
   expect(await listRules('')).toEqual([])
-  expect(await listRules(`${a}, ${b}`)).toEqual(['leaf01 a'])
+  expect(await listRules(`${a}, ${b}`)).toEqual(['leaf01 a', 'server02 unverified'])
   setRole(network, 'server01', 'web')
   expect(await listRules(`${a}, ${b}`)).toEqual(['leaf01 a', 'leaf01 b'])
   expect(await listRules(b)).toEqual(['leaf01 b'])

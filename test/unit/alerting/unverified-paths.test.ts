@@ -1,0 +1,80 @@
+import { expect, test } from 'vitest'
+import { FakeFabric, getLoopback, NODES } from '../../support/notifier/fake-fabric.ts'
+import { Scenario } from '../../support/notifier/scenario.ts'
+import { NOW } from '../../support/query/fake-reader.ts'
+
+/** leaf01 sends the packets for leaf03 into a device that the model cannot follow. */
+function divert(faults = []) {
+  const network = new FakeFabric(faults).toNetwork()
+  network.link('leaf01', 'tun0', { type: 'other', kind: 'tun', macAddress: null })
+  return network.route('leaf01', `${getLoopback('leaf03')}/32`, ['tun0'], { protocol: 'boot' })
+}
+
+/** The next change happens at second 10. */
+const start = async (rules = []) => Object.assign(await Scenario.start(), { isDated: true, rules }).run(8)
+const toSecond = (time) => (time === undefined ? 'now' : (time - NOW) / 1000)
+const listPeriods = ({ recorder }) =>
+  [...recorder.getState().gaps.values()]
+    .filter(({ isUnverified }) => isUnverified)
+    .map(({ start, end, nodes }) => `${toSecond(start)} to ${toSecond(end)} ${nodes.names.toSorted()}`)
+const PAGE = expect.stringMatching(/^WARNING cannot verify leaf01 to leaf03: .*tun0/)
+
+test('a path that turns unknown warns once, also through a failover, and is an unknown period', async () => {
+  const scenario = await (await start()).report(divert()).run(20)
+  expect(scenario.pages).toEqual([PAGE])
+  await scenario.failOver().run(20)
+  expect(listPeriods(scenario)).toEqual(['9 to now leaf01,leaf03'])
+  expect(await scenario.keep(12)).toMatchObject({ pages: [PAGE], open: [] })
+  expect(listPeriods(scenario)).toEqual(['9 to 50 leaf01,leaf03'])
+  expect(scenario.recorder.getState().outages.size).toBe(0)
+})
+
+test('a brief one is recorded without a page, and the record is never final over it', async () => {
+  const scenario = await (await start()).report(divert()).run(1)
+  expect(toSecond(scenario.recorder.getState().recordedUntil)).toBeLessThanOrEqual(10)
+  await (await scenario.run(3)).keep(20)
+  expect([scenario.pages, listPeriods(scenario)]).toEqual([[], ['9 to 14 leaf01,leaf03']])
+})
+
+test.each(['leaf01', 'leaf03'])('a silence of %s holds the page back, but not the record', async (node) => {
+  const scenario = await start()
+  scenario.silenced.add(node)
+  await scenario.report(divert()).run(25)
+  expect([scenario.pages, listPeriods(scenario)]).toEqual([[], ['9 to now leaf01,leaf03']])
+})
+
+test('it joins the alert of the fault that it begins with', async () => {
+  const cut = { kind: 'cut', node: 'leaf01', other: 'spine01' }
+  const { pages } = await (await start()).report(divert([cut])).run(25)
+  expect(pages).toEqual(['ERROR leaf01 swp51 to spine01 swp1 is down'])
+})
+
+test('a pair that was never verified is no alert', async () => {
+  const network = await divert().learn()
+  const scenario = await new Scenario(network).run(25)
+  expect([scenario.pages, listPeriods(scenario)]).toEqual([[], []])
+})
+
+const toRule = (kind, target) => ({ name: 'db', kind, sources: ['leaf01'], targets: [target] })
+
+test('a silent agent is one page, although its paths and rules are unknown', async () => {
+  const scenario = await start([toRule('reach', 'leaf03')])
+  await scenario.report(new FakeFabric([]).toNetwork(), ['leaf03']).run(130)
+  expect(scenario.pages).toEqual(['ERROR leaf03 is not responding'])
+  expect(listPeriods(scenario)).toEqual([])
+})
+
+test.each([
+  ['reach', 'leaf03', 1],
+  ['never', 'leaf03', 0],
+  ['reach', 'leaf99', 0],
+])('a rule that was never verified warns once: %s %s', async (kind, target, periods) => {
+  const scenario = Object.assign(new Scenario(await divert().learn()), { rules: [toRule(kind, target)] })
+  await scenario.run(20)
+  await scenario
+    .report(divert(), [NODES.at(-1)])
+    .failOver()
+    .run(20)
+  expect(scenario.pages).toEqual([expect.stringMatching(/^WARNING cannot verify rule db: /)])
+  expect([scenario.open.length, listPeriods(scenario).length]).toEqual([1, periods])
+})
