@@ -9,7 +9,8 @@ const keys = ['interface', 'vrid', 'family', 'daemon']
 /**
  * The virtual routers in which a node takes part. `daemon` is `vrrpd` or `keepalived`, and `family` is `ipv4`
  * or `ipv6`. `state` is `master`, `backup`, `fault` (it cannot take part), `stopped` (keepalived does not
- * run) or `shutdown` (by configuration). `addresses` have no prefix length. `interval` is in milliseconds.
+ * run), `shutdown` (by configuration) or `unknown` (keepalived runs it, and no address shows its role).
+ * `addresses` have no prefix length. `interval` is in milliseconds.
  */
 export const vrrpTable: Table = {
   name: 'vrrp',

@@ -1,4 +1,5 @@
 import { formatIp, parsePrefix } from '../../../text/net/ip.ts'
+import { reportSkippedEntry } from '../core/skipped-entries.ts'
 
 /** A `vrrp_instance` of keepalived.conf. */
 export interface KeepalivedInstance {
@@ -7,8 +8,9 @@ export interface KeepalivedInstance {
   readonly vrid: number
   readonly priority: number
   readonly intervalMs: number
-  /** In canonical form, without prefix lengths. */
-  readonly addresses: readonly string[]
+  readonly isIpv6: boolean
+  /** In canonical form, without prefix lengths. There are none if a script moves the address. */
+  readonly addresses: readonly { readonly ip: string; readonly device: string | undefined }[]
 }
 
 /** A line of the configuration, with the block that it opens. */
@@ -21,24 +23,50 @@ const DEFAULT_PRIORITY = 100
 const DEFAULT_INTERVAL_S = 1
 
 /**
- * Parses keepalived.conf, whose includes must be expanded. An instance is left out if its interface, its ID
- * or all its addresses are missing, or come from something other than a one-line `$NAME=value`.
+ * Parses keepalived.conf, whose includes must be expanded. An instance is reported as skipped if its interface
+ * or its ID is missing, or comes from something other than a one-line `$NAME=value`.
  * @param configId selects the lines that start with `@`; keepalived uses the short hostname
+ * @param findInterface returns the interface that has an address, for a unicast instance that names none
  */
-export function parseKeepalivedConfig(text: string, configId: string): KeepalivedInstance[] {
-  return parseStatements(preprocess(text, configId)).flatMap(({ words: [keyword, name], block }) => {
-    if (keyword !== 'vrrp_instance' || name === undefined) return []
+export function parseKeepalivedConfig(
+  text: string,
+  configId: string,
+  findInterface?: (ip: string) => string | undefined,
+): KeepalivedInstance[] {
+  return parseStatements(preprocess(text, configId)).flatMap(({ words, block }) => {
+    const name = words.includes('vrrp_instance') ? words[words.indexOf('vrrp_instance') + 1] : undefined
+    if (name === undefined) return []
     const getValue = (setting: string) => block.findLast(({ words }) => words[0] === setting)?.words[1]
-    const addresses = block
-      .filter(({ words }) => words[0] === 'virtual_ipaddress')
-      .flatMap((list) => list.block.flatMap(({ words }) => parsePrefix(words[0]!.split('/')[0]!) ?? []))
-      .map((address) => formatIp(address))
-    const [port, vrid] = [getValue('interface'), Number(getValue('virtual_router_id'))]
-    if (!port || port.includes('$') || !Number.isInteger(vrid) || addresses.length === 0) return []
+    const [source] = parseAddress(getValue('unicast_src_ip'))
+    const port = getValue('interface') ?? (source && findInterface?.(source))
+    const vrid = Number(getValue('virtual_router_id'))
+    if (!port || port.includes('$') || !Number.isInteger(vrid)) {
+      reportSkippedEntry(
+        new Error(`keepalived's instance ${name} has no plain interface or virtual_router_id`),
+      )
+      return []
+    }
+    const advertised = listAddresses(block, 'virtual_ipaddress')
+    const addresses = advertised.length > 0 ? advertised : listAddresses(block, 'virtual_ipaddress_excluded')
+    const isIpv6 =
+      (advertised[0]?.ip ?? source)?.includes(':') ?? block.some(({ words }) => words[0] === 'native_ipv6')
     const priority = Number.parseInt(getValue('priority') ?? '', 10) || DEFAULT_PRIORITY
     const intervalMs = Math.round(1000 * (Number(getValue('advert_int')) || DEFAULT_INTERVAL_S))
-    return { name, interface: port, vrid, priority, intervalMs, addresses }
+    return { name, interface: port, vrid, priority, intervalMs, isIpv6, addresses }
   })
+}
+
+function parseAddress(word = ''): string[] {
+  const address = parsePrefix(word.split('/')[0]!)
+  return address ? [formatIp(address)] : []
+}
+
+function listAddresses(instance: readonly Statement[], keyword: string): KeepalivedInstance['addresses'] {
+  return instance
+    .flatMap(({ words, block }) => (words[0] === keyword ? block : []))
+    .flatMap(({ words }) =>
+      parseAddress(words[0]).map((ip) => ({ ip, device: words.find((_, i) => words[i - 1] === 'dev') })),
+    )
 }
 
 /** Removes comments and the lines for other hosts, and substitutes parameters. */

@@ -5,7 +5,8 @@ import {
 } from '../../../tables/core/source-definitions.ts'
 import type { Row } from '../../../tables/core/table.ts'
 import { getString } from '../core/json-getters.ts'
-import { createInterfaceVrfLookup, parseInterfaces } from '../link/interface-source.ts'
+import { reportSkippedEntry } from '../core/skipped-entries.ts'
+import { createInterfaceVrfLookup, type LinuxLink, parseInterfaces } from '../link/interface-source.ts'
 import { parseKeepalivedConfig } from './keepalived-config.ts'
 
 const CONFIG_FILE = '/etc/keepalived/keepalived.conf'
@@ -57,11 +58,11 @@ else
     break
   done
 fi
-[ -f "$file" ] || exit 0
+[ -f "$file" ] || [ -n "$pid" ] || [ $status = running ] || exit 0
 read -r host < /proc/sys/kernel/hostname
 links=$(ip -d -j addr show) || exit
 printf '%s\\n' $status "\${host%%.*}" "$links"
-show "$file" 0`,
+[ ! -f "$file" ] || show "$file" 0`,
     {
       ...POLL_AFTER_LINK_CHANGE,
       follows: 'address',
@@ -71,37 +72,50 @@ show "$file" 0`,
   requiresAnyOf: [CONFIG_FILE, PID_FILE],
 }
 
+const isVirtual = ({ kind }: LinuxLink) => kind === 'macvlan' || kind === 'ipvlan'
+
 /** Derives the state of keepalived's instances from the kernel: a master has the virtual addresses. */
 export class KeepalivedParser {
   /** A configuration that is left over is no fault, unless the daemon has run or is enabled. */
   private hasRun = false
+  /** Stands in for a file that is gone, or that only the command line of a crashed daemon named. */
+  private lastConfig = ''
 
   /** Parses the output of `keepalivedSource`. */
   parse(output = ''): Row[] {
-    const [status, hostname = '', links = '', ...config] = output.split('\n')
+    const [status, hostname = '', links = '', ...lines] = output.split('\n')
     this.hasRun ||= status === 'running'
     if (output === '' || (status === 'unused' && !this.hasRun)) return []
     const interfaces = parseInterfaces(links)
     const getVrf = createInterfaceVrfLookup(interfaces)
-    const held = new Set(
-      interfaces.flatMap(({ name, addresses }) =>
-        addresses.map((item) => `${getVrf(name)} ${getString(item, 'local')}`),
-      ),
-    )
-    return parseKeepalivedConfig(config.join('\n'), hostname).map((instance) => {
+    const listHolders = (ip: string) =>
+      interfaces.filter(({ addresses }) => addresses.some((item) => getString(item, 'local') === ip))
+    const config = lines.join('\n').trim() || this.lastConfig
+    if (status === 'running') this.lastConfig = config
+    if (status === 'running' && config === '')
+      reportSkippedEntry(new Error('keepalived runs, but its configuration file was not found'))
+    return parseKeepalivedConfig(config, hostname, (ip) => listHolders(ip)[0]?.name).map((instance) => {
       const vrf = getVrf(instance.interface)
-      const isUp = interfaces.find(({ name }) => name === instance.interface)?.flags.includes('LOWER_UP')
-      const role = instance.addresses.some((ip) => held.has(`${vrf} ${ip}`)) ? 'master' : 'backup'
+      const own = interfaces.find(({ name }) => name === instance.interface)
+      const isUp = own?.flags.includes('LOWER_UP')
+      // `use_vmac` and `use_ipvlan` add an interface, beside the instance's if that is of the same kind.
+      const isOwn = (link: LinuxLink) =>
+        link === own || (isVirtual(link) && link.parent === (own && isVirtual(own) ? own.parent : own?.name))
+      // With direct routing, a backup that is also a real server has the address on `lo`.
+      const isMaster = instance.addresses.some(({ ip, device }) =>
+        listHolders(ip).some((link) => (device && device !== own?.name ? link.name === device : isOwn(link))),
+      )
+      const role = isMaster ? 'master' : instance.addresses.length > 0 ? 'backup' : 'unknown'
       return {
         interface: instance.interface,
         vrid: instance.vrid,
-        family: instance.addresses[0]!.includes(':') ? 'ipv6' : 'ipv4',
+        family: instance.isIpv6 ? 'ipv6' : 'ipv4',
         daemon: 'keepalived',
         vrf,
         name: instance.name,
         state: status !== 'running' ? 'stopped' : isUp ? role : 'fault',
         priority: instance.priority,
-        addresses: instance.addresses,
+        addresses: instance.addresses.map(({ ip }) => ip),
         interval: instance.intervalMs,
       }
     })

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest'
+import { trackSkippedEntries } from '../../../../src/collect/linux/core/skipped-entries.ts'
 import { parseKeepalivedConfig } from '../../../../src/collect/linux/routing/keepalived-config.ts'
 import { linuxOspfTable } from '../../../../src/collect/linux/routing/ospf.ts'
 import { createLinuxVrrpTable } from '../../../../src/collect/linux/routing/vrrp.ts'
@@ -27,9 +28,9 @@ vrrp_instance unresolved {
 }`
 
 it('parses keepalived.conf', () => {
-  const addresses = ['fd00::1', 'fd00::2']
+  const addresses = [{ ip: 'fd00::1', device: 'eth1' }, { ip: 'fd00::2' }]
   expect(parseKeepalivedConfig(CONFIG, 'gw1')).toEqual([
-    { name: 'lan', interface: 'eth1', vrid: 7, priority: 150, intervalMs: 500, addresses },
+    { name: 'lan', interface: 'eth1', vrid: 7, priority: 150, intervalMs: 500, isIpv6: true, addresses },
   ])
   expect(parseKeepalivedConfig(CONFIG, 'gw2')[0]!.priority).toBe(90)
   expect(parseKeepalivedConfig('} } { vrrp_instance {', 'gw1')).toEqual([])
@@ -47,6 +48,50 @@ it('derives the state of keepalived, and ignores a configuration that never ran'
   expect(read('running', ['LOWER_UP'], 'fd00::1')).toEqual(['master'])
   expect(read('running', [])).toEqual(['fault'])
   expect(read('unused')).toEqual(['stopped'])
+})
+
+const formatOutput = (status: string, settings: string | undefined, holder = 'lo') => {
+  const links = [
+    { ifname: 'lo' },
+    { ifname: 'eth1', flags: ['LOWER_UP'], addr_info: [{ local: '10.0.0.2' }] },
+    { ifname: 'eth2' },
+    { ifname: 'vrrp.7', link: 'eth1', linkinfo: { info_kind: 'macvlan' } },
+  ].map((link) => (link.ifname === holder ? { ...link, addr_info: [{ local: '10.0.0.1' }] } : link))
+  const config = settings === undefined ? '' : `vrrp_instance a {\nvirtual_router_id 7\n${settings}\n}`
+  return [status, 'gw1', JSON.stringify(links), config].join('\n')
+}
+const PLAIN = 'interface eth1\nvirtual_ipaddress { 10.0.0.1 }'
+
+it.each([
+  [PLAIN, 'lo', 'backup'],
+  [PLAIN, 'eth2', 'backup'],
+  [PLAIN, 'eth1', 'master'],
+  [PLAIN, 'vrrp.7', 'master'],
+  ['interface eth1\nvirtual_ipaddress { 10.0.0.1/24 dev eth2 }', 'eth2', 'master'],
+  ['interface eth1\nvirtual_ipaddress { 10.0.0.1/24 dev eth2 }', 'eth1', 'backup'],
+  ['interface eth1\nvirtual_ipaddress_excluded { 10.0.0.1 }', 'eth1', 'master'],
+  ['unicast_src_ip 10.0.0.2\nvirtual_ipaddress { 10.0.0.1 }', 'lo', 'backup'],
+  ['interface eth1\nnotify_master "/bin/true"', 'lo', 'unknown'],
+])('keepalived with %j and the address on %s is %s', (settings, holder, state) => {
+  const rows = createLinuxVrrpTable().parse([undefined, formatOutput('running', settings, holder)])
+  expect(rows).toMatchObject([{ interface: 'eth1', family: 'ipv4', state }])
+})
+
+it.each([
+  ['interface $OTHER', 'instance a has no plain interface'],
+  [undefined, 'configuration file was not found'],
+])('reports what it cannot follow of keepalived: %s', (settings, reason) => {
+  const skipped = new Set<string>()
+  trackSkippedEntries(skipped, () =>
+    createLinuxVrrpTable().parse([undefined, formatOutput('running', settings)]),
+  )
+  expect([...skipped]).toEqual([expect.stringContaining(reason)])
+})
+
+it('remembers the instances of a crashed keepalived whose file only its command line named', () => {
+  const table = createLinuxVrrpTable()
+  table.parse([undefined, formatOutput('running', PLAIN)])
+  expect(table.parse([undefined, formatOutput('stopped', undefined)])).toMatchObject([{ state: 'stopped' }])
 })
 
 it.each([
