@@ -1,9 +1,12 @@
+import { once } from 'node:events'
 import { readdir } from 'node:fs/promises'
 import { connect } from 'node:net'
 import { basename, join } from 'node:path'
 import { formatBirdHeader } from '../../collect/linux/core/bird.ts'
 import { errorMessage } from '../../platform/log.ts'
+import { loadPeerCredentialsReader } from '../../platform/native/ffi.ts'
 import type { BirdSource } from '../../tables/core/source-definitions.ts'
+import { compareStrings } from '../../text/format/natural-sort.ts'
 import type { SourceReadResult } from './exec.ts'
 
 /** Where Debian's and Red Hat's packages, Calico and a build from source put their control sockets. */
@@ -13,24 +16,32 @@ const MAX_RESPONSE_BYTES = 16 << 20
 /** Every other line of a reply starts with a space, or has a hyphen after its code. */
 const LAST_LINE_PATTERN = /^\d{4} /
 
+/** The control sockets on which a BIRD has answered since the agent started. */
+const answeredPaths = new Set<string>()
+let peerReader: ReturnType<typeof loadPeerCredentialsReader> | undefined
+
 /**
  * Sends the commands to every BIRD on the node, through its control socket. The output is empty if none runs,
- * and no process is started.
+ * and no process is started. BIRD removes its socket when it is stopped, so one that remains is from a crash.
  */
 export async function readBirdSource(
-  { commands }: BirdSource,
+  source: BirdSource,
   timeoutMs: number,
   signal: AbortSignal,
   runDirs = BIRD_RUN_DIRS,
 ): Promise<SourceReadResult> {
   let [text, socketPath] = ['', '']
+  let gap: string | undefined
+  const pids = new Set<number>()
   try {
     for (socketPath of (await Promise.all(runDirs.map(listControlSockets))).flat()) {
       const deadline = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)])
-      const response = await queryBird(socketPath, commands, deadline)
-      if (response !== undefined) text += formatBirdHeader(basename(socketPath, '.ctl')) + response
+      const response = await queryBird(socketPath, source, pids, deadline)
+      if (response) text += formatBirdHeader(basename(socketPath, '.ctl')) + response
+      if (response !== undefined) answeredPaths.add(socketPath)
+      else if (answeredPaths.has(socketPath)) gap = `BIRD has crashed; start it, or remove ${socketPath}`
     }
-    return { kind: 'output', text }
+    return { kind: 'output', text, ...(gap && { gap }) }
   } catch (error) {
     const isHung = (error as Error).name === 'AbortError'
     const reason = isHung ? `no response within ${timeoutMs / 1000} s` : errorMessage(error)
@@ -45,19 +56,31 @@ async function listControlSockets(dir: string): Promise<string[]> {
   })
   const isBird = (name: string) =>
     name.endsWith('.ctl') && (basename(dir) === 'bird' || name.startsWith('bird'))
+  // The first socket of a daemon names it, so `bird.ctl` precedes `bird-readonly.ctl`.
   return names
     .filter(isBird)
-    .sort()
+    .sort((a, b) => a.length - b.length || compareStrings(a, b))
     .map((name) => join(dir, name))
 }
 
-/** Returns the replies without their codes; undefined if nothing listens. */
-async function queryBird(path: string, commands: readonly string[], signal: AbortSignal) {
+/**
+ * Returns the replies without their codes; undefined if the socket refuses the connection.
+ * @param pids the daemons that were read. One can have several sockets, and the others return nothing.
+ */
+async function queryBird(path: string, source: BirdSource, pids: Set<number>, signal: AbortSignal) {
+  peerReader ??= loadPeerCredentialsReader()
+  const readPeer = await peerReader
   // `restrict` makes the connection read-only. BIRD speaks first, so each reply is answered with a command.
-  const pending = ['restrict', ...commands]
+  const pending = ['restrict', ...source.commands]
+  let { listFollowUps } = source
   const socket = connect({ path, signal }).setEncoding('utf8')
   let [text, rest] = ['', '']
   try {
+    await once(socket, 'connect')
+    // The PID is 0 for a daemon outside the agent's PID namespace.
+    const pid = readPeer(socket)?.pid
+    if (pid && pids.has(pid)) return ''
+    if (pid) pids.add(pid)
     for await (const chunk of socket) {
       if (socket.bytesRead > MAX_RESPONSE_BYTES)
         throw new Error(`the response exceeds ${MAX_RESPONSE_BYTES >> 20} MB`)
@@ -66,6 +89,10 @@ async function queryBird(path: string, commands: readonly string[], signal: Abor
       for (const line of lines) {
         text += `${line.replace(/^(\d{4}[ -]| )/, '')}\n`
         if (!LAST_LINE_PATTERN.test(line)) continue
+        if (pending.length === 0 && listFollowUps) {
+          pending.push(...listFollowUps(text))
+          listFollowUps = undefined
+        }
         if (pending.length === 0) return text
         socket.write(`${pending.shift()}\n`)
       }
@@ -73,7 +100,8 @@ async function queryBird(path: string, commands: readonly string[], signal: Abor
     throw new Error('the connection closed before the response was complete')
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException
-    if (code === 'ECONNREFUSED' || code === 'ENOENT') return undefined
+    if (code === 'ECONNREFUSED') return undefined
+    if (code === 'ENOENT') return ''
     throw error
   } finally {
     socket.destroy()

@@ -108,6 +108,8 @@ export interface BirdSource extends PollSchedule {
   readonly kind: 'bird'
   readonly name: string
   readonly commands: readonly string[]
+  /** Returns the commands to send next, given the replies to `commands`. */
+  readonly listFollowUps?: (replies: string) => readonly string[]
 }
 
 /** An HTTP request to a daemon. The output is empty while the daemon is stopped. */

@@ -10,7 +10,7 @@ import { parseEachEntry } from '../core/skipped-entries.ts'
 const WATCHED_UNITS = [
   ...['chrony', 'clagd', 'containerd', 'docker', 'frr', 'hsflowd', 'ledmgrd', 'lldpd', 'mstpd', 'neighmgrd'],
   ...['netq-agent', 'ntp', 'ntpsec', 'poed', 'ptmd', 'pwmd', 'rsyslog', 'smond', 'snmpd', 'ssh', 'switchd'],
-  ...['systemd-timesyncd', 'vxrd', 'vxsnd'],
+  ...['systemd-timesyncd', 'vxrd', 'vxsnd', 'bird', 'bird6'],
   // The RHEL names. If one is an alias of a unit above, systemd reports the primary name.
   ...['chronyd', 'ntpd', 'sshd'],
 ]

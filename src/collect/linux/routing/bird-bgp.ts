@@ -5,7 +5,8 @@ import {
 } from '../../../tables/core/source-definitions.ts'
 import type { Row } from '../../../tables/core/table.ts'
 import { BGP_PFX_RX_FAMILIES, BGP_STATE_SHUT_DOWN } from '../../../tables/routing/bgp.ts'
-import { splitBirdResponses } from '../core/bird.ts'
+import { containsSubnet, parsePrefix } from '../../../text/net/ip.ts'
+import { type BirdResponse, splitBirdResponses } from '../core/bird.ts'
 import { unexpectedOutputError } from '../core/json.ts'
 import { matchInteger } from '../core/text-fields.ts'
 
@@ -15,6 +16,8 @@ export const birdDetailsSource = defineBirdSource(['show status', 'show protocol
   follows: 'bgp',
   pollEvery: 4,
 })
+/** Likewise for `bgp-ranges`. Sources with the same commands would share their polls. */
+export const birdRangesSource = { ...birdDetailsSource, name: 'birdc show protocols all (ranges)' }
 
 /** Maps BIRD's channel names to FRR's address families, so that both ends of a session compare. */
 const FAMILIES = new Map(
@@ -48,18 +51,53 @@ function findField(text: string, label: string): string | null {
   return new RegExp(`^ +${label}: +(\\S.*)$`, 'm').exec(text)?.[1]?.trim() ?? null
 }
 
-/** A protocol with `neighbor range` has no address, and is no session: it starts a protocol for each. */
+/** A BGP protocol has either an address or a range. BIRD starts a protocol for each peer in a range. */
+function listProtocols({ text: all }: BirdResponse, source: BirdSource) {
+  if (!/^name +proto +table +state/im.test(all))
+    throw unexpectedOutputError(source, 'the list of protocols is missing')
+  return all.split(/^(?=\S)/m).flatMap((text) => {
+    const [, name, state] = /^(\S+) +BGP +(?:\S+ +(\S+))?/.exec(text) ?? []
+    if (!name) return []
+    // Options such as `onlink` may follow the neighbor.
+    const [address, range, peerAsn] = ['address', 'range', 'AS'].map(
+      (label) => findField(text, `Neighbor ${label}`)?.split(' ')[0],
+    )
+    return { name, state, vrf: findField(text, 'VRF') ?? 'default', address, range, peerAsn, text }
+  })
+}
+type BirdProtocol = ReturnType<typeof listProtocols>[number]
+
+const isOpenRange = ({ range, state }: BirdProtocol) => range !== undefined && state !== 'down'
+
+/**
+ * True for a session from a range that has ended. FRR forgets such a session, and BIRD keeps it without a
+ * mark. Its protocol is numbered, has an error, and has the range's AS again, which is 0 for `external`.
+ */
+function isEndedDynamic(session: BirdProtocol, earlierRanges: readonly BirdProtocol[]): boolean {
+  const { name, state, vrf, address = '', peerAsn, text } = session
+  if (state === 'up' || !/\d$/.test(name) || findField(text, 'Last error') === null) return false
+  const peer = parsePrefix(address.split('%')[0]!)
+  return earlierRanges.some((one) => {
+    const prefix = parsePrefix(one.range!)
+    return one.vrf === vrf && one.peerAsn === peerAsn && prefix && peer && containsSubnet(prefix, peer)
+  })
+}
+
+export function parseBirdRanges(output: string | undefined): Row[] {
+  return splitBirdResponses(output)
+    .flatMap((response) => listProtocols(response, birdRangesSource).filter(isOpenRange))
+    .map(({ vrf, range, name }) => ({ vrf, prefix: range!, peerGroup: name }))
+}
+
 function listSessions(output: string | undefined, source: BirdSource): BirdSession[] {
   const sessions = splitBirdResponses(output).flatMap((response) => {
-    if (!/^name +proto +table +state/im.test(response.text))
-      throw unexpectedOutputError(source, 'the list of protocols is missing')
-    return response.text.split(/^(?=\S)/m).flatMap((text) => {
-      const protocol = /^(\S+) +BGP /.exec(text)?.[1]
-      const address = protocol && findField(text, 'Neighbor address')
-      if (!address) return []
+    const ranges: BirdProtocol[] = []
+    return listProtocols(response, source).flatMap((protocol) => {
+      const { vrf, address, text } = protocol
+      if (isOpenRange(protocol)) ranges.push(protocol)
+      if (!address || isEndedDynamic(protocol, ranges)) return []
       const routerId = findField(text, 'Router ID') ?? response.routerId
-      const name = `${response.name}/${protocol}`
-      return { vrf: findField(text, 'VRF') ?? 'default', address, routerId, text, name }
+      return { vrf, address, routerId, text, name: `${response.name}/${protocol.name}` }
     })
   })
   // Several protocols can have the same neighbor, such as one per address family.

@@ -1,15 +1,22 @@
-import { defineBirdSource, POLL_AFTER_LINK_CHANGE } from '../../../tables/core/source-definitions.ts'
+import {
+  type BirdSource,
+  defineBirdSource,
+  POLL_AFTER_LINK_CHANGE,
+} from '../../../tables/core/source-definitions.ts'
 import type { Row } from '../../../tables/core/table.ts'
 import { type OspfNeighbor, toOspfRow } from '../../../tables/routing/ospf-row.ts'
 import { type BirdResponse, splitBirdResponses } from '../core/bird.ts'
-import { unexpectedOutputError } from '../core/json.ts'
 import { matchInteger } from '../core/text-fields.ts'
 
-/** A BIRD without OSPF answers the last two with an error, which has no section and so no rows. */
-export const birdOspfSource = defineBirdSource(
-  ['show status', 'show ospf interface', 'show ospf neighbors'],
-  POLL_AFTER_LINK_CHANGE,
-)
+/** Names each OSPF protocol, because BIRD up to 2.0.7 refuses the commands otherwise if it has several. */
+export const birdOspfSource: BirdSource = {
+  ...defineBirdSource(['show status', 'show protocols'], POLL_AFTER_LINK_CHANGE),
+  listFollowUps: (replies) =>
+    [...replies.matchAll(/^(\S+) +OSPF +\S+ +up /gm)].flatMap(([, name]) => [
+      `show ospf interface '${name}'`,
+      `show ospf neighbors '${name}'`,
+    ]),
+}
 
 const NETWORK_TYPES = new Map([
   ['ptp', 'Point-to-point'],
@@ -22,8 +29,6 @@ const NEIGHBOR_PATTERN = /^([\d.]+)\s+\d+\s+([\w-]+)\/\S+\s+\S+\s+(\S+)\s+(\S+)/
 
 export function parseBirdOspf(output: string | undefined): Row[] {
   return splitBirdResponses(output).flatMap((response) => {
-    if (/^There are multiple OSPF protocols/m.test(response.text))
-      throw unexpectedOutputError(birdOspfSource, 'BIRD 1 with several OSPF protocols is not supported')
     // Each protocol has one section of interfaces and one of neighbors.
     const sections = response.text.split(/^(?=\S+:$)/m).slice(1)
     const byProtocol = Map.groupBy(sections, (section) => section.split(':\n', 1)[0]!)
