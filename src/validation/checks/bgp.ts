@@ -5,6 +5,7 @@ import type { NetworkState } from '../../network/state/network-state.ts'
 import { createRowIndex } from '../../network/state/row-index.ts'
 import type { Row, StoredRow, Table } from '../../tables/core/table.ts'
 import { toListItems } from '../../tables/core/table.ts'
+import { servicesTable } from '../../tables/host/services.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import {
@@ -16,6 +17,7 @@ import {
 import { formatShortList } from '../../text/format/short-list.ts'
 import { containsSubnet, parsePrefix } from '../../text/net/ip.ts'
 import { subtractList } from '../../text/parse/subtract-list.ts'
+import { requireDaemons } from '../engine/crashed-daemons.ts'
 import {
   createRowTest,
   createUniquenessTest,
@@ -178,12 +180,12 @@ export const bgpLossTest = createLostAdjacencyTest(dynamicBgpAdjacencies, {
 
 export const bgpCheck: CheckDefinition = {
   line: checkSpecs.bgp,
-  reads: [table, bgpDetailsTable, bgpRangesTable, linkTable, addressTable],
+  reads: [table, bgpDetailsTable, bgpRangesTable, linkTable, addressTable, servicesTable],
   columns: { vrf: 'VRF', peerName: 'Peer Name', peerHostname: 'Peer Hostname', ...LOSS_ID_COLUMN },
   inventory: { table, toSubject, noun: 'session' },
   summary: SESSION_SUMMARY_COUNTERS,
   tests: [
-    establishmentTest,
+    requireDaemons(['bgpd', 'bird', 'bird6'], establishmentTest),
     // A family that only one side offers carries no routes, although the session is up.
     createRowTest(
       'Address Families',

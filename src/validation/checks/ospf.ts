@@ -4,7 +4,9 @@ import { listNeighborStates, ospfAdjacencies } from '../../network/expectations/
 import { createRowIndex } from '../../network/state/row-index.ts'
 import type { Row } from '../../tables/core/table.ts'
 import { toListItems } from '../../tables/core/table.ts'
+import { servicesTable } from '../../tables/host/services.ts'
 import { ospfTable as table } from '../../tables/routing/ospf.ts'
+import { requireDaemons } from '../engine/crashed-daemons.ts'
 import {
   compareLinkEndField,
   createLinkPairTest,
@@ -62,7 +64,7 @@ export const ospfLossTest = createLostAdjacencyTest(ospfAdjacencies, {
 
 export const ospfCheck: CheckDefinition = {
   line: checkSpecs.ospf,
-  reads: [table, ...ADJACENCY_TABLES],
+  reads: [table, ...ADJACENCY_TABLES, servicesTable],
   columns: { ...LINK_FAILURE_COLUMNS, ...LOSS_ID_COLUMN },
   inventory: { ...INTERFACES, noun: 'OSPF interface' },
   summary: [
@@ -87,7 +89,7 @@ export const ospfCheck: CheckDefinition = {
     createMatchTest('Area', 'area', areAdjacent),
     createMatchTest('Network type', 'type'),
     createMatchTest('MTU', 'mtu'),
-    ospfLossTest,
+    requireDaemons(['ospfd', 'ospf6d'], ospfLossTest),
   ],
   listWarnings: (_health, _snapshot, failed) => listLossWarnings(failed),
 }

@@ -2,12 +2,14 @@ import { isRecent } from '../../contracts/protocol/recency.ts'
 import { checkSpecs } from '../../contracts/queries/check-specs.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { type Row, type StoredRow, toListItems } from '../../tables/core/table.ts'
+import { servicesTable } from '../../tables/host/services.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { vrrpTable as table, VRRP_FAULTS } from '../../tables/routing/vrrp.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import { isLinkLocal, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
+import { requireDaemons } from '../engine/crashed-daemons.ts'
 import { createIndexedRowTest, createRowTest, type RowProblem, toLimitProblem } from '../engine/row-tests.ts'
 import { type CheckDefinition, NODE_SUMMARY_COUNTERS } from '../engine/types.ts'
 
@@ -88,6 +90,11 @@ const masterTest = createIndexedRowTest('Master', ROUTERS, (snapshot) => {
   const otherAddresses = new Set(
     others
       .flatMap((hostname) => snapshot.rows(addressTable, hostname) ?? [])
+      // With direct routing, each real server behind a balancer has the address, and is not a gateway.
+      .filter(
+        ({ hostname, row }) =>
+          !/^(loopback|dummy|ipip)$/.test(`${snapshot.findLink(hostname, row.interface)?.type}`),
+      )
       .map(({ row }) => String(row.address).split('/')[0]!)
       .filter((ip) => !isLinkLocal(ip)),
   )
@@ -100,15 +107,15 @@ const masterTest = createIndexedRowTest('Master', ROUTERS, (snapshot) => {
   return (row) => {
     if (typeof problems.get(row) !== 'string' && toListItems(row.addresses).length > MAX_ADDRESSES)
       return toLimitProblem(`only its first ${MAX_ADDRESSES} addresses were checked`)
-    return problems.has(row)
-      ? problems.get(row)
-      : { unknown: 'no subnet identifies its peers', isAdvisory: true }
+    if (problems.has(row)) return problems.get(row)
+    const missing = toListItems(row.addresses).length > 0 ? 'subnet' : 'virtual address'
+    return { unknown: `no ${missing} identifies its peers`, isAdvisory: true }
   }
 })
 
 export const vrrpCheck: CheckDefinition = {
   line: checkSpecs.vrrp,
-  reads: [table, linkTable, addressTable],
+  reads: [table, linkTable, addressTable, servicesTable],
   columns: { interface: 'Interface', vrid: 'VRID', address: 'Address' },
   inventory: { table, toSubject, noun: 'VRRP router' },
   summary: [
@@ -117,7 +124,10 @@ export const vrrpCheck: CheckDefinition = {
     ['Failed Routers', 'failedRouterCount', 'failedItems'],
   ],
   tests: [
-    createRowTest('Router State', ROUTERS, ({ state }) => VRRP_FAULTS.get(state)),
+    requireDaemons(
+      ['vrrpd'],
+      createRowTest('Router State', ROUTERS, ({ state }) => VRRP_FAULTS.get(state)),
+    ),
     { ...masterTest, settleMs: ELECTION_MS },
   ],
 }

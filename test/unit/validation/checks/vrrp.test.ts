@@ -103,3 +103,18 @@ it('does not fail the backups of a master whose agent does not report VRRP', asy
   network.address('gw0', 'eth1', '10.0.1.1/32')
   expect((await listFindings(network, 'vrrp')).join()).not.toContain('no master')
 })
+
+it('lists routers without a virtual address as not checked, and fails one that stops', async () => {
+  expect(
+    await listFindings(
+      createGateways('unknown stopped', () => ({ addresses: [] })),
+      'vrrp',
+    ),
+  ).toEqual(['gw1: keepalived is not running', ...onBoth('no virtual address identifies its peers', '? ')])
+})
+
+it('does not take a real server with the virtual address on its loopback for the master', async () => {
+  const network = createGateways('backup backup')
+  network.node('web').address('web', 'lo', `${VIRTUAL}/32`).link('web', 'lo', { type: 'loopback' })
+  expect(await listFindings(network, 'vrrp')).toEqual(onBoth('no master'))
+})
