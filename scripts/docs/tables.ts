@@ -69,7 +69,7 @@ const SECTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     ospf: `OSPF interfaces and their neighbors. \`daemon\` is \`ospfd\`, an instance such as \`ospfd-1\`, or
       \`ospf6d\` for OSPFv3. For BIRD, it is \`bird/<protocol>/ospfd\` or \`bird/<protocol>/ospf6d\`. \`state\` is the state of the neighbors, or the reason that there are none.
       Intervals are in seconds.`,
-    isis: `IS-IS interfaces and their adjacencies. \`area\` is the tag of \`router isis\`. \`state\` is the state of
+    isis: `IS-IS and OpenFabric interfaces. \`area\` is the tag of \`router isis\`. \`state\` is the state of
       the adjacencies, or the reason that there are none. The four neighbor lists are parallel, and on a LAN a
       neighbor has one entry per level.`,
     rip: `RIP and RIPng instances. \`interfaces\` are up and send updates. \`neighbors\` are the addresses from which
@@ -79,7 +79,7 @@ const SECTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
       \`peerDiagnostic\` are the local and remote reasons for going down. Intervals and \`detectionTime\` are in
       milliseconds.`,
     vrrp: `The VRRP routers of FRR's \`vrrpd\` and of \`keepalived\`. \`state\` is \`master\`, \`backup\`, \`fault\`,
-      \`stopped\` or \`shutdown\`. \`interval\` is in milliseconds. Only keepalived reports \`name\` and \`vrf\`.`,
+      \`stopped\`, \`shutdown\` or \`unknown\`. \`interval\` is in milliseconds. Only keepalived reports \`name\` and \`vrf\`.`,
     evpn: `EVPN layer 2 and layer 3 VNIs. \`inKernel\` is true if the kernel has an interface for the VNI.
       \`vtepIp\` is the local VTEP. \`duplicates\` lists the MAC and IP addresses flagged by duplicate address
       detection. \`state\` is \`up\` or \`down\` for a layer 3 VNI.`,

@@ -1,6 +1,15 @@
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { chmodSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { unpackPackages } from '../../lab/util/unpack-packages.ts'
@@ -41,6 +50,18 @@ export class RoutingLan {
     this.start(node, `env LD_LIBRARY_PATH=${libraries.join(':')} ${root}/usr/sbin/bird -f -c /run/config`)
   }
 
+  configure(node: string, daemon: string, config: string): void {
+    const commands = ['configure', ...config.split('\n')].flatMap((line) => ['-c', line])
+    execFileSync('vtysh', ['--vty_socket', join(this.dir, node, 'frr'), '-d', daemon, ...commands], {
+      stdio: 'pipe',
+    })
+  }
+
+  /** Fakes the second control socket of BIRD 2.16 with a link to the first. */
+  addBirdSocket(node: string, name: string): void {
+    symlinkSync('bird.ctl', join(this.dir, node, 'bird', name))
+  }
+
   /** Cuts a node off inside the switch, so that every link stays up. */
   isolate(node: string): void {
     ip('-n', this.toNamespace('switch'), 'link', 'set', `to-${node}`, 'nomaster')
@@ -61,7 +82,7 @@ export class RoutingLan {
       const result = await (source.kind === 'vty'
         ? readVtySource(source, READ_TIMEOUT_MS, signal, join(this.dir, node, 'frr'))
         : readBirdSource(source, READ_TIMEOUT_MS, signal, [join(this.dir, node, 'bird')]))
-      if (result.kind !== 'output') throw new Error(JSON.stringify(result))
+      if (result.kind !== 'output' || result.gap) throw new Error(JSON.stringify(result))
       return result.text
     })
     return table.parse(await Promise.all(outputs))

@@ -40,7 +40,7 @@ const SCOPE_BY_EVENT_TYPE: Readonly<Record<string, ConditionScope>> = {
 /** The services whose failure shows as failed links or sessions. */
 const NETWORK_SERVICES: ReadonlySet<string> = new Set([
   ...['frr', 'watchfrr', 'zebra', 'mgmtd', 'bgpd', 'ospfd', 'ospf6d', 'bfdd', 'staticd'],
-  ...['isisd', 'ripd', 'ripngd', 'bird', 'bird6'],
+  ...['isisd', 'fabricd', 'ripd', 'ripngd', 'bird', 'bird6'],
   ...['lldpd', 'clagd', 'switchd', 'mstpd', 'teamd', 'vrrpd'],
 ])
 

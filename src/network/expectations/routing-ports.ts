@@ -2,7 +2,7 @@ import { type Row, type Table, toListItems } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { bgpRangesTable, bgpTable } from '../../tables/routing/bgp.ts'
-import { isisTable, listIsisAdjacencies } from '../../tables/routing/isis.ts'
+import { isisTable, isOpenFabric, listIsisAdjacencies } from '../../tables/routing/isis.ts'
 import { ospfTable } from '../../tables/routing/ospf.ts'
 import { ripTable } from '../../tables/routing/rip.ts'
 import { containsSubnet, isLinkLocal, parsePrefix } from '../../text/net/ip.ts'
@@ -67,7 +67,7 @@ export const ospfAdjacencies: AdjacencySource = {
 
 export const isisAdjacencies: AdjacencySource = {
   table: isisTable,
-  protocols: ['IS-IS/L1', 'IS-IS/L2'],
+  protocols: ['IS-IS/L1', 'IS-IS/L2', 'OpenFabric'],
   listPorts: (snapshot, hostname) =>
     readRows(snapshot, isisTable, hostname)
       .filter(isActive)
@@ -77,7 +77,7 @@ export const isisAdjacencies: AdjacencySource = {
           .map((level) => {
             const up = listIsisAdjacencies(row).filter((entry) => entry.isUp && entry.level.includes(level))
             const neighbors = up.map(({ id }) => ({ id, address: id }))
-            return toPort(`IS-IS/${level}`, row, neighbors)
+            return toPort(isOpenFabric(row) ? 'OpenFabric' : `IS-IS/${level}`, row, neighbors)
           }),
       ),
 }
@@ -122,9 +122,14 @@ export const dynamicBgpAdjacencies: AdjacencySource = {
     )
     return [...byInterface].map(([name, addresses]) => {
       const { vrf } = addresses[0]!
-      const isAccepted = (peer: string) =>
-        addresses.some(({ address }) => covers(address, peer)) &&
-        ranges.some((range) => range.vrf === vrf && covers(range.prefix, peer))
+      const isAccepted = (peerName: string) => {
+        // BIRD appends the interface to a link-local address.
+        const peer = peerName.endsWith(`%${name}`) ? peerName.split('%')[0]! : peerName
+        return (
+          addresses.some(({ address }) => covers(address, peer)) &&
+          ranges.some((range) => range.vrf === vrf && covers(range.prefix, peer))
+        )
+      }
       const own = sessions.filter((session) => session.vrf === vrf)
       const peers = own.flatMap(({ state, peerName }) => (state === 'established' ? String(peerName) : []))
       return {

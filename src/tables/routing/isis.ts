@@ -8,6 +8,7 @@ const keys = ['interface', 'daemon']
 
 /**
  * IS-IS interfaces and their adjacencies. `area` is the tag of `router isis`. A level is L1, L2 or L1L2.
+ * OpenFabric is IS-IS with only L2 and point-to-point links, and its `daemon` is `fabricd`.
  * `state` is the adjacencies' state, or the reason that there are none. The four neighbor lists are parallel,
  * and on a LAN a neighbor has one entry per level.
  */
@@ -28,7 +29,7 @@ export const isisTable: Table = {
     {
       name: 'isis',
       usage: `show isis [<remote-interface>] ${COMMON_QUERY_USAGE}`,
-      summary: 'IS-IS interfaces, levels and adjacencies',
+      summary: 'IS-IS and OpenFabric interfaces, levels and adjacencies',
       columns: toColumns(
         ...['Hostname', 'Interface', 'Area', 'Type', 'Level', 'State'],
         {
@@ -36,13 +37,15 @@ export const isisTable: Table = {
           parts: ['neighbors', 'neighborLevels'],
           cell: ({ row }) => listIsisAdjacencies(row).map(formatAdjacency).join(', ') || '-',
         },
-        'Last Changed',
+        ...['Daemon', 'Last Changed'],
       ),
       filter: filterByName('remote-interface', 'interface'),
     },
   ],
   toEvent,
 }
+
+export const isOpenFabric = ({ daemon }: Row): boolean => String(daemon).endsWith('fabricd')
 
 export interface IsisAdjacency {
   /** The neighbor's hostname, or its system ID until that is known. */
@@ -83,7 +86,7 @@ function toEvent({ hostname, before, after }: TableChange): EventDraft | undefin
   if (name === undefined || daemon === undefined || !before) return undefined
   const event = createEventBuilder(
     'ISIS',
-    `IS-IS: ${truncatePrintable(hostname)} ${name}`,
+    `${isOpenFabric(before) ? 'OpenFabric' : 'IS-IS'}: ${truncatePrintable(hostname)} ${name}`,
     `${daemon} ${name}`,
   )
   if (!after)

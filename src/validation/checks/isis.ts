@@ -3,8 +3,10 @@ import { ADJACENCY_TABLES } from '../../network/expectations/adjacencies.ts'
 import { isisAdjacencies } from '../../network/expectations/routing-ports.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import type { Row } from '../../tables/core/table.ts'
+import { servicesTable } from '../../tables/host/services.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
-import { listIsisAdjacencies, isisTable as table } from '../../tables/routing/isis.ts'
+import { isOpenFabric, listIsisAdjacencies, isisTable as table } from '../../tables/routing/isis.ts'
+import { requireDaemons } from '../engine/crashed-daemons.ts'
 import { toInterfaceSubject } from '../engine/link-pairs.ts'
 import { listOldAgentWarnings } from '../engine/old-agents.ts'
 import { createRowTest } from '../engine/row-tests.ts'
@@ -19,11 +21,12 @@ const INTERFACES = { table, toSubject: toInterfaceSubject }
 const isActive = ({ type, passive }: Row) => type !== 'Loopback' && passive !== true
 
 /** Returns the IS-IS interface at the other end of a cable, if it looks for neighbors. */
-function findActiveFarEnd(snapshot: NetworkState, hostname: string, { interface: name }: Row) {
-  const [neighbor, another] = snapshot.findRows(lldpTable, hostname, 'interface', name)
+function findActiveFarEnd(snapshot: NetworkState, hostname: string, local: Row) {
+  const [neighbor, another] = snapshot.findRows(lldpTable, hostname, 'interface', local.interface)
   const port = neighbor && !another ? snapshot.resolvePeerPort(neighbor.row, hostname) : undefined
-  const row = port && snapshot.findRows(table, port.hostname, 'interface', port.interface)[0]?.row
-  return row && isActive(row) && row.state !== 'Down' ? { ...port, row } : undefined
+  const rows = port ? snapshot.findRows(table, port.hostname, 'interface', port.interface) : []
+  const row = (rows.find((far) => isOpenFabric(far.row) === isOpenFabric(local)) ?? rows[0])?.row
+  return port && row && isActive(row) && row.state !== 'Down' ? { ...port, row } : undefined
 }
 
 /**
@@ -53,7 +56,7 @@ export const isisLossTest = createLostAdjacencyTest(isisAdjacencies, {
 
 export const isisCheck: CheckDefinition = {
   line: checkSpecs.isis,
-  reads: [table, ...ADJACENCY_TABLES],
+  reads: [table, ...ADJACENCY_TABLES, servicesTable],
   columns: { interface: 'Interface', ...LOSS_ID_COLUMN },
   inventory: { ...INTERFACES, noun: 'IS-IS interface' },
   summary: [
@@ -61,6 +64,9 @@ export const isisCheck: CheckDefinition = {
     ['Total Interfaces', 'totalInterfaceCount', 'checkedItems'],
     ['Failed Adjacencies', 'failedSessionCount', 'failedItems'],
   ],
-  tests: [createRowTest('Adjacency', { ...INTERFACES, where: isActive }, findAdjacencyProblem), isisLossTest],
+  tests: [
+    createRowTest('Adjacency', { ...INTERFACES, where: isActive }, findAdjacencyProblem),
+    requireDaemons(['isisd', 'fabricd'], isisLossTest),
+  ],
   listWarnings: (_, snapshot, failed) => [...listOldAgentWarnings(snapshot), ...listLossWarnings(failed)],
 }

@@ -7,7 +7,7 @@ import { RoutingLan } from '../../support/routing-lan.ts'
 
 const POLL = { timeout: 90_000, interval: 500 }
 const TABLES = ['isis', 'rip', 'ospf', 'bgp', 'bgp-details', 'bgp-prefixes', 'bgp-ranges']
-const IGP_DAEMONS = ['isisd', 'ripd', 'ripngd', 'ospfd', 'ospf6d']
+const IGP_DAEMONS = ['isisd', 'fabricd', 'ripd', 'ripngd', 'ospfd', 'ospf6d']
 
 const formatFrrConfig = (n: number) => `hostname r${n}
 interface eth1
@@ -46,6 +46,14 @@ router bgp 65001
  address-family ipv4 unicast
   redistribute connected`
 
+/** fabricd 8.4 loses `ip router openfabric` if it reads that before it knows the interface. */
+const formatOpenFabricConfig = (n: number) => `router openfabric mesh
+ net 49.0020.0000.0000.000${n}.00
+interface eth1
+ ip router openfabric mesh
+ openfabric hello-interval 1
+ openfabric hello-multiplier 6`
+
 const OSPF_AREA =
   'area 0 { interface "eth1" { hello 1; dead 6; wait 2; priority 0; }; interface "lo" { stub; }; };'
 const BIRD2_CONFIG = `router id 1.1.1.3;
@@ -54,10 +62,14 @@ protocol ospf v2 four { ${OSPF_AREA} }
 protocol ospf v3 six { ${OSPF_AREA} }
 template bgp peer { local as 65003; connect delay time 1; connect retry time 1; error wait time 1, 1; ipv4 { import all; export none; }; }
 protocol bgp uplink from peer { neighbor 192.0.2.1 as 65001; }
-protocol bgp spare from peer { neighbor 192.0.2.9 as 65009; disabled; }`
+protocol bgp spare from peer { neighbor 192.0.2.9 as 65009; disabled; }
+protocol bgp hosts from peer { neighbor range 192.0.2.4/30 external; }`
 const BIRD1_CONFIG = `router id 1.1.1.4;
 protocol device { scan time 1; }
-protocol bgp Node_1 { local as 65004; neighbor 192.0.2.1 as 65001; connect delay time 1; connect retry time 1; error wait time 1, 1; }`
+protocol bgp Node_1 { local as 65004; neighbor 192.0.2.1 as 65001; connect delay time 1; connect retry time 1; error wait time 1, 1; }
+protocol bgp Node_3 { local as 65004; neighbor 192.0.2.3 as 65003; connect delay time 1; connect retry time 1; error wait time 1, 1; }
+protocol ospf one { area 0 { interface "eth1" { stub; }; }; }
+protocol ospf two { area 1 { interface "lo" { stub; }; }; }`
 
 it('reads FRR, BIRD 2 and BIRD 1, and finds the neighbors that a live LAN loses', {
   timeout: 300_000,
@@ -79,7 +91,18 @@ it('reads FRR, BIRD 2 and BIRD 1, and finds the neighbors that a live LAN loses'
     neighbors: expect.toSatisfy((list) => `${list.toSorted()}` === `${ids}`),
   })
 
+  for (const n of [1, 2]) {
+    await expectRows(`r${n}`, 'isis', [{ state: 'Up' }, {}])
+    lan.configure(`r${n}`, 'fabricd', formatOpenFabricConfig(n))
+  }
   await expectRows('r1', 'isis', [
+    {
+      daemon: 'fabricd',
+      area: 'mesh',
+      type: 'Point-to-point',
+      state: 'Up',
+      neighborAddresses: ['192.0.2.2'],
+    },
     {
       interface: 'eth1',
       state: 'Up',
@@ -99,11 +122,20 @@ it('reads FRR, BIRD 2 and BIRD 1, and finds the neighbors that a live LAN loses'
     { interface: 'lo', passive: true },
   ])
   const established = { peerName: '192.0.2.1', peerAsn: 65001, state: 'established' }
-  await expectRows('r3', 'bgp', [{ ...established, asn: 65003, peerHostname: 'r1' }, { state: 'shut down' }])
-  await expectRows('r4', 'bgp', [established])
-  await expectRows('r4', 'bgp-prefixes', [{ pfxRx: '2/-/-' }])
+  await expectRows('r3', 'bgp', [
+    { ...established, asn: 65003, peerHostname: 'r1' },
+    { peerName: '192.0.2.4', state: 'established' },
+    { state: 'shut down' },
+  ])
+  await expectRows('r3', 'bgp-ranges', [{ prefix: '192.0.2.4/30', peerGroup: 'hosts' }])
+  await expectRows('r4', 'bgp', [established, { state: 'established' }])
+  await expectRows('r4', 'bgp-prefixes', [{ pfxRx: '2/-/-' }, {}])
+  await expectRows('r4', 'ospf', [{ daemon: 'bird/one/ospfd' }, { daemon: 'bird/two/ospfd' }])
+  lan.addBirdSocket('r4', 'bird-readonly.ctl')
+  expect(await lan.readRows('r4', 'bgp')).toMatchObject([established, {}])
   await expectRows('r3', 'bgp-details', [
     { routerId: '1.1.1.3', holdTime: 180, receivedFamilies: ['ipv4Unicast'] },
+    {},
     {},
   ])
   await expectRows('r1', 'bgp', [{ state: 'established' }, { state: 'established' }])
@@ -128,12 +160,12 @@ it('reads FRR, BIRD 2 and BIRD 1, and finds the neighbors that a live LAN loses'
 
   lan.isolate('r2')
   await lan.stopDaemons('r4', 'SIGKILL')
-  expect(await lan.readRows('r4', 'bgp')).toEqual([])
+  await expect(lan.readRows('r4', 'bgp')).rejects.toThrow('BIRD has crashed')
   await expect
     .poll(async () => (await check()).sort(), POLL)
     .toEqual([
       'r1: lost the BGP neighbor 192.0.2.4',
-      'r1: lost the IS-IS/L1 and IS-IS/L2 neighbor 192.0.2.2',
+      'r1: lost the IS-IS/L1 and IS-IS/L2 and OpenFabric neighbor 192.0.2.2',
       'r1: lost the OSPF and OSPFv3 neighbor 1.1.1.2',
       'r1: lost the RIP neighbor 192.0.2.2',
       'r1: lost the RIPng neighbor fe80::',
@@ -142,5 +174,6 @@ it('reads FRR, BIRD 2 and BIRD 1, and finds the neighbors that a live LAN loses'
   await expect.poll(check, POLL).toEqual([])
 
   await lan.stopDaemons('r1', 'SIGKILL')
+  // The session from the range is gone, and the configured one has failed.
   await expectRows('r3', 'bgp', [{ state: 'failed', reason: expect.any(String) }, { state: 'shut down' }])
 })

@@ -12,7 +12,7 @@ const COMMANDS_WITH_SECRET = [
   /^(ip ospf|area \S+ virtual-link \S+) message-digest-key \d+ md5 /,
   /^ip rip authentication string /,
   /^ipv6 ospf6 authentication key-id \d+ hash-algo \S+ key /,
-  /^(isis password|area-password|domain-password) (clear|md5) /,
+  /^((isis|openfabric) password|area-password|domain-password) (clear|md5) /,
 ]
 /** The word after one of these is a name that the operator chose, such as that of the route map `PASS`. */
 const NAME_KEYWORDS: ReadonlySet<string> = new Set(

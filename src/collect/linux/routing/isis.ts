@@ -1,5 +1,6 @@
 import {
   defineLocalVtySource,
+  type FrrVtySource,
   POLL_AFTER_CONFIG_CHANGE,
   POLL_AFTER_LINK_CHANGE,
 } from '../../../tables/core/source-definitions.ts'
@@ -10,19 +11,21 @@ import { unexpectedOutputError } from '../core/json.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 import { matchInteger } from '../core/text-fields.ts'
 
-const schedule = {
-  ...POLL_AFTER_LINK_CHANGE,
-  ...POLL_AFTER_CONFIG_CHANGE,
-  frrWatch: {
-    daemon: 'isisd',
-    commands: ['show isis vrf all neighbor'],
-    significant: /^ \S+ +\S+ +\d +[A-Za-z]+/gm,
-  },
+/** Returns the sources of the interfaces and of the neighbors. */
+function defineSources(daemon: string, show: string): FrrVtySource[] {
+  const frrWatch = { daemon, commands: [`${show} neighbor`], significant: /^ \S+ +\S+ +\d +[A-Za-z]+/gm }
+  const schedule = { ...POLL_AFTER_LINK_CHANGE, ...POLL_AFTER_CONFIG_CHANGE, frrWatch }
+  // The text is parsed, because the JSON of FRR 8.4 has only the last adjacency of each interface.
+  return ['interface', 'neighbor'].map((item) =>
+    defineLocalVtySource(daemon, `${show} ${item} detail`, schedule),
+  )
 }
 
-/** The text is parsed, because the JSON of FRR 8.4 has only the last adjacency of each interface. */
-const interfaceSource = defineLocalVtySource('isisd', 'show isis vrf all interface detail', schedule)
-const neighborSource = defineLocalVtySource('isisd', 'show isis vrf all neighbor detail', schedule)
+/** fabricd is built from the source of isisd, and prints the same. It has no VRFs. */
+const SOURCES = [
+  ...defineSources('isisd', 'show isis vrf all'),
+  ...defineSources('fabricd', 'show openfabric'),
+]
 
 const TYPES = new Map([
   ['p2p', 'Point-to-point'],
@@ -39,25 +42,24 @@ interface Neighbor {
   readonly address: string
 }
 
-function splitAreas(output: string | undefined) {
+function splitAreas(daemonName: string, output: string | undefined) {
   return splitFrrPathspaces(output).flatMap(({ text, qualifyDaemon }) =>
     text
       .split(/^Area /m)
       .slice(1)
-      .map((section) => ({ daemon: qualifyDaemon('isisd'), area: section.split(/:?\n/, 1)[0]!, section })),
+      .map((section) => ({ daemon: qualifyDaemon(daemonName), area: section.split(/:?\n/, 1)[0]!, section })),
   )
 }
 
-function parseNeighbors(output: string | undefined): Neighbor[] {
-  const neighbors = splitAreas(output).flatMap(({ daemon, section }) =>
+function parseNeighbors(daemonName: string, output: string | undefined): Neighbor[] {
+  const neighbors = splitAreas(daemonName, output).flatMap(({ daemon, section }) =>
     section
       .split(/^ (?=\S)/m)
       .slice(1)
       .map((text) => {
         const [, name, port, level, state] =
           /^(\S+)\s+Interface: (\S+), Level: (\d), State: (\w+)/.exec(text) ?? []
-        if (!name || !state)
-          throw unexpectedOutputError(neighborSource, 'a neighbor has no interface or state')
+        if (!name || !state) throw unexpectedOutputError(daemon, 'a neighbor has no interface or state')
         return {
           interfaceKey: `${daemon} ${port}`,
           name,
@@ -74,8 +76,7 @@ function parseNeighbors(output: string | undefined): Neighbor[] {
 function parseInterface(text: string, daemon: string, area: string, all: Map<string, Neighbor[]>): Row {
   const [, name, circuitState, mode, rawType, level] =
     /^(\S+), State: (\w+), (\w+).*\s+Type: (\w+), Level: (\w+)/.exec(text) ?? []
-  if (!name || !rawType || !level)
-    throw unexpectedOutputError(interfaceSource, 'an interface has no state or type')
+  if (!name || !rawType || !level) throw unexpectedOutputError(daemon, 'an interface has no state or type')
   const neighbors = all.get(`${daemon} ${name}`) ?? []
   const [type, passive] = [TYPES.get(rawType) ?? 'unknown', mode === 'Passive']
   const idleState =
@@ -97,15 +98,20 @@ function parseInterface(text: string, daemon: string, area: string, all: Map<str
   }
 }
 
+function parseDaemon(name: string, interfaces: string | undefined, neighbors: string | undefined): Row[] {
+  const byInterface = Map.groupBy(parseNeighbors(name, neighbors), ({ interfaceKey }) => interfaceKey)
+  return splitAreas(name, interfaces).flatMap(({ daemon, area, section }) =>
+    section
+      .split(/^ {2}Interface: /m)
+      .slice(1)
+      .map((text) => parseInterface(text, daemon, area, byInterface)),
+  )
+}
+
 export const linuxIsisTable = defineLinuxTable(isisTable, {
-  sources: [interfaceSource, neighborSource],
-  parse([interfaces, neighbors]) {
-    const byInterface = Map.groupBy(parseNeighbors(neighbors), ({ interfaceKey }) => interfaceKey)
-    return splitAreas(interfaces).flatMap(({ daemon, area, section }) =>
-      section
-        .split(/^ {2}Interface: /m)
-        .slice(1)
-        .map((text) => parseInterface(text, daemon, area, byInterface)),
-    )
-  },
+  sources: SOURCES,
+  parse: ([isisInterfaces, isisNeighbors, fabricInterfaces, fabricNeighbors]) => [
+    ...parseDaemon('isisd', isisInterfaces, isisNeighbors),
+    ...parseDaemon('fabricd', fabricInterfaces, fabricNeighbors),
+  ],
 })
