@@ -2,6 +2,7 @@ import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
 import type { StoreReader } from '../../contracts/queries/store-reader.ts'
 import { forEachHost } from '../../history/read/change-scan.ts'
 import type { AvailableHistoryRange } from '../../history/read/history-access.ts'
+import type { ParsedChange } from '../../history/read/parsed-change.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { CHANGE_SCAN_TIMEOUT_MS } from '../changes/history-range-scan.ts'
 import type { QueryDataSources } from '../core/handler.ts'
@@ -20,6 +21,7 @@ export interface GateContext {
   /** The other changes that were open during this one. */
   readonly concurrent: readonly ChangeScope[]
   readonly report: ReportBuilder
+  isWorkloadRoute(change: ParsedChange): boolean
 }
 
 /** Visits every host of the range. Throws ApiError if that takes too long. */

@@ -28,8 +28,8 @@ const isLearnedEntry = ({ table, before, after }: ParsedChange) =>
   ['neighbor', 'mac'].includes(table.name) && before?.row.origin !== true && after?.row.origin !== true
 
 /** Returns true for a change that leaves the network as it was. */
-export function isRoutine(change: ParsedChange): boolean {
-  if (isLearnedEntry(change) || isMeasurement(change)) return true
+export function isRoutine(change: ParsedChange, { isWorkloadRoute }: GateContext): boolean {
+  if (isLearnedEntry(change) || isWorkloadRoute(change) || isMeasurement(change)) return true
   const { table, before, after } = change
   if (!before || !after) return false
   // An agent of another release reports other fields.
@@ -58,7 +58,7 @@ export function addDifferences(context: GateContext): Promise<void> {
           what: transition.table,
           detail: 'a row is invalid',
         })
-      else if (isRoutine(change)) return
+      else if (isRoutine(change, context)) return
       else if (change.table.name === 'config') edits.push(change)
       else addDifference(context, toRowSubject(change))
     })

@@ -22,6 +22,7 @@ import { addInterruptions } from './interruptions.ts'
 import { addOutages } from './outages.ts'
 import { type FindingSubject, ReportBuilder } from './report-builder.ts'
 import { ChangeScope } from './scope.ts'
+import { createWorkloadTest } from './workloads.ts'
 
 /** A network is also quiet while a BGP or LLDP timer runs, so a bad result needs a longer quiet time. */
 const CONFIRMATION_FACTOR = 3
@@ -105,20 +106,19 @@ async function openContext(
     )
     .map((other) => new ChangeScope(other, nodes))
   const scope = new ChangeScope({ ...change, expect, ignore }, nodes)
-  return { sources, range, before, now, scope, concurrent, report: new ReportBuilder() }
+  const isWorkloadRoute = await createWorkloadTest(range.store)
+  return { sources, range, before, now, scope, concurrent, report: new ReportBuilder(), isWorkloadRoute }
 }
 
 /** Returns the latest change after `from` that is neither routine nor ignored. */
-async function findLastActivity(
-  { range, scope, now }: GateContext,
-  from: number,
-): Promise<Activity | undefined> {
+async function findLastActivity(context: GateContext, from: number): Promise<Activity | undefined> {
+  const { range, scope, now } = context
   let last: Activity | undefined
   await scanHosts(range, (hostname) =>
     forEachTransition(range.file, hostname, COMPARED_TABLE_NAMES, { from, to: now }, (transition) => {
       const change = transition.at > (last?.time ?? 0) && parseTransition(transition)
       // A daemon that keeps restarting has not settled.
-      if (!change || (isRoutine(change) && change.table.name !== 'services')) return
+      if (!change || (isRoutine(change, context) && change.table.name !== 'services')) return
       const subject = toRowSubject(change)
       if (!scope.isIgnored(subject)) last = { time: transition.at, subject }
     }),

@@ -1,6 +1,7 @@
 import type { PlannedChange } from '../../contracts/change-gate/change.ts'
 import { ANY_TABLE, parseFindingPattern } from '../../contracts/change-gate/patterns.ts'
 import { queryableTableTitles } from '../../tables/index.ts'
+import { parsePrefix } from '../../text/net/ip.ts'
 import { bindNodeMatcher, type LabeledNode } from '../../text/net/node-selector.ts'
 import { compileGlob } from '../../text/parse/glob.ts'
 import type { FindingSubject } from './report-builder.ts'
@@ -28,7 +29,10 @@ export class ChangeScope {
 
   constructor(change: PlannedChange, nodes: readonly LabeledNode[]) {
     this.change = change
-    this.isNamed = change.nodes === undefined ? () => false : bindNodeList(change.nodes, nodes)
+    const isListed = change.nodes === undefined ? () => false : bindNodeList(change.nodes, nodes)
+    // An address or a prefix at the end of a lost path is behind a node, so no wildcard names it.
+    const isNode = (name: string) => !parsePrefix(name) || nodes.some(({ hostname }) => hostname === name)
+    this.isNamed = (name) => isListed(name) && isNode(name)
     this.ignored = change.ignore.map((text) => compileDeclaration(text, nodes))
     this.declarations = [...change.expect.map((text) => compileDeclaration(text, nodes)), ...this.ignored]
   }

@@ -191,12 +191,62 @@ describe('outages', () => {
     expect((await evaluate()).verdict).toBe(verdict)
   })
 
+  it.each(['0.0.0.0/0', '10.1.1.50'])('are never expected at %s, whatever the nodes', async (end) => {
+    changes = [{ ...CHANGE, nodes: 'spine01,[01]*' }]
+    const paths = [{ from: toNodeList(['leaf01']), to: toNodeList([end]) }]
+    const times = { start: { time: DURING }, end: { time: DURING + 2000 } }
+    const outage = { id: 'a', ...times, hostname: 'spine01', title: 'lost', affected: paths[0].from, paths }
+    record = { ...record, outages: new Map([['a', outage]]) }
+    expect((await evaluate()).verdict).toBe('failed')
+  })
+
+  it.each([
+    [DURING, 'unknown'],
+    [BEGIN - HOUR, 'passed'],
+  ])('with paths that are unverified since %i: %s', async (start, verdict) => {
+    const gap = {
+      start,
+      reason: 'no-data',
+      isUnverified: true,
+      nodes: toNodeList(['spine01', 'leaf01']),
+    } as const
+    record = { ...record, gaps: new Map([['a', gap]]) }
+    expect((await evaluate()).verdict).toBe(verdict)
+  })
+
   it('are unknown if the record has stopped, unless that is declared', async () => {
     record = { ...record, recordedUntil: DURING }
     expect((await evaluate({ expect: ['outage'] })).verdict).toBe('unknown')
     expect((await evaluate({ expect: ['gap:not-recorded'] })).verdict).toBe('passed')
   })
 })
+
+it.each([
+  ['172.16.10.51/32', 'bgp', 'passed'],
+  ['172.16.10.51/32', 'static', 'failed'],
+  ['172.16.10.9/32', 'bgp', 'failed'],
+  ['172.16.11.51/32', 'bgp', 'failed'],
+])(
+  'a new route to %s from %s is a difference unless it is a workload: %s',
+  async (prefix, protocol, verdict) => {
+    const address = ['172.16.10.1/24', '172.16.10.9/32'].map((address) => ({
+      address,
+      interface: 'lo',
+      vrf: 'default',
+    }))
+    fixture.add(BEGIN - HOUR, 'leaf01', { address })
+    const route = {
+      vrf: 'default',
+      prefix,
+      type: 'unicast',
+      metric: 20,
+      protocol,
+      nexthops: ['10.0.0.4: br1'],
+    }
+    fixture.add(DURING, 'spine01', { route })
+    expect((await evaluate()).verdict).toBe(verdict)
+  },
+)
 
 describe('settling', () => {
   it('waits for an expected change, but not for an ignored one', async () => {

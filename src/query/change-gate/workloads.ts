@@ -1,0 +1,29 @@
+import { isDynamicRoute } from '../../contracts/queries/routine-changes.ts'
+import type { StoreReader } from '../../contracts/queries/store-reader.ts'
+import type { ParsedChange } from '../../history/read/parsed-change.ts'
+import { addressTable } from '../../tables/l3/address.ts'
+import { routeTable } from '../../tables/l3/route.ts'
+import { type IpPrefix, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
+
+const isHost = ({ version, length }: IpPrefix) => length === (version === 4 ? 32 : 128)
+const toKey = (prefix: IpPrefix) => `${prefix.version} ${toNetworkAddress(prefix)}/${prefix.length}`
+
+/**
+ * Returns a test for the learned route to a host in a monitored subnet. EVPN adds, moves and withdraws such a
+ * route with the host's neighbor entry.
+ */
+export async function createWorkloadTest(store: StoreReader): Promise<(change: ParsedChange) => boolean> {
+  const hostnames = (await store.agents()).map(({ hostname }) => hostname)
+  const [rows = []] = await store.rows([addressTable.name], hostnames)
+  const addresses = rows.flatMap(({ row }) => parsePrefix(String(row.address)) ?? [])
+  const [subnets, lengths] = [new Set(addresses.map(toKey)), new Set(addresses.map(({ length }) => length))]
+  return ({ table, before, after }) => {
+    const prefix = table.name === routeTable.name && parsePrefix(String((after ?? before)!.row.prefix))
+    // A loopback is its own subnet.
+    if (!prefix || !isHost(prefix) || subnets.has(toKey(prefix))) return false
+    return (
+      [before, after].every((one) => !one || (one.row.type === 'unicast' && isDynamicRoute(one.row))) &&
+      lengths.values().some((length) => length < prefix.length && subnets.has(toKey({ ...prefix, length })))
+    )
+  }
+}
