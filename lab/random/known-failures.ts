@@ -11,7 +11,6 @@ export const KNOWN_FAILURES: ReadonlySet<FailureKind> = new Set([
   'missed-victim',
   'missing-cause',
   'wrong-cause',
-  'wrong-victim',
   'false-check',
   'false-page',
   'false-outage',

@@ -1,6 +1,7 @@
 /** Compares netq's answers with the packets. Each function returns what is wrong, if anything. */
 
 import type { OutageJson } from '../../../src/contracts/outages/outage-json.ts'
+import { containsSubnet, parsePrefix } from '../../../src/text/net/ip.ts'
 import type { Change, NetworkFacts, Probe } from '../recording.ts'
 import type { AlertAnswer, ChecksAnswer, GateAnswer, ImpactAnswer, TraceAnswer } from './answers.ts'
 import type { Failure } from './outcome.ts'
@@ -58,6 +59,18 @@ export function scoreCause(
   }
 }
 
+/** Translates an address or a prefix to the nodes that have it. A default route stands for the outside. */
+function listNamedNodes({ nodes }: NetworkFacts, name: string): string[] {
+  const prefix = parsePrefix(name)
+  if (!prefix) return [name]
+  const owners = nodes.filter(
+    ({ isOutside, endpoints, otherAddresses }) =>
+      (prefix.length > 0 || isOutside) &&
+      [...endpoints, ...otherAddresses].some((ip) => containsSubnet(prefix, parsePrefix(ip)!)),
+  )
+  return owners.length > 0 ? owners.map((node) => node.name) : [name]
+}
+
 /**
  * Each affected node must have lost something. One end of each lost ping between endpoints must be named, and
  * so must a node that has lost them all.
@@ -72,13 +85,14 @@ export function scoreVictims(
   const lostPairs = lost
     .filter((probe) => isEndpointPing(facts, probe))
     .map((probe) => listEnds(facts, probe))
-  const affected = outages.flatMap((outage) => outage.affected)
+  const toNodes = (names: readonly string[]) => names.flatMap((name) => listNamedNodes(facts, name))
+  const affected = toNodes(outages.flatMap((outage) => outage.affected))
   const bystander = affected.find((name) => !victims.has(name))
   if (bystander)
     return { kind: 'wrong-victim', detail: '', text: `${bystander} is affected, and lost nothing` }
   const named = [
     ...affected,
-    ...outages.flatMap(({ paths }) => paths.flatMap(({ from, to }) => [...from, ...to])),
+    ...toNodes(outages.flatMap(({ paths }) => paths.flatMap(({ from, to }) => [...from, ...to]))),
   ]
   const pings = listEndpointProbes(facts).filter((probe) => isEndpointPing(facts, probe))
   const connected = new Set(pings.flatMap((probe) => (lost.includes(probe) ? [] : listEnds(facts, probe))))

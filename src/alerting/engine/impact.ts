@@ -20,6 +20,10 @@ export function findUserLoss(member: TrackedCondition, graph: NetworkGraph): Tra
   const { loss } = getDiagnosis(member.condition)
   const isByLink = !member.isOriginal || getKind(member) === 'link-down'
   if (!loss || (isByLink && graph.isIncidental(loss))) return undefined
+  const { senders = {}, receivers } = loss
+  const listSenders = (node: string) => (Object.hasOwn(senders, node) ? senders[node]! : [])
+  if (receivers)
+    return { from: [...new Set([...loss.from.flatMap(listSenders), ...loss.from])], to: receivers }
   // The port of a host drops both directions, which makes every node a source and a destination.
   const host = [member.condition.hostname, member.condition.peer].find(
     (node = '') => graph.endHosts.has(node) && loss.from.includes(node) && loss.to.includes(node),
@@ -88,7 +92,8 @@ function listAffected(losses: readonly TrafficLoss[], isLocal: (node: string) =>
     nodes.reduce((sum, node) => sum + paths.get(node)!, 0) / nodes.length
   const chooseEnd = ({ from, to }: TrafficLoss) => {
     const bias = Number(from.every(isLocal)) - Number(to.every(isLocal)) || average(from) - average(to)
-    return to.length === 0 || bias > 0 ? from : to
+    // It is not the Internet that is cut off.
+    return to.every((name) => name.endsWith('/0')) || bias > 0 ? from : to
   }
   return [...new Set(losses.flatMap(chooseEnd))]
 }

@@ -52,7 +52,8 @@ export class LossSelector {
       const loss = member.isAccepted || member.alertId === '' ? undefined : findUserLoss(member, graph)
       // Until its alert fires, the link that took a spine's own route may be unreported, or already repaired.
       const isUnplaced = alerts.get(member.alertId)?.state !== 'firing' && getKind(member) !== 'drop'
-      return loss && !(isUnplaced && graph.isIncidental(loss)) ? { member, loss } : []
+      const isIncidental = isUnplaced && graph.isIncidental(getDiagnosis(member.condition).loss!)
+      return loss && !isIncidental ? { member, loss } : []
     })
     const modeled = new Set(losses.flatMap((one) => (isProbe(one) ? [] : one.member.alertId)))
     const trailsModel = ({ member, loss }: UserLoss) => {

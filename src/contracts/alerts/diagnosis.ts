@@ -46,6 +46,10 @@ export interface TrafficLoss {
   readonly to: readonly string[]
   /** Set if the packets are for what lies behind those nodes. */
   readonly prefix?: string
+  /** For a prefix: the hosts whose gateway is one of `from`, by gateway. */
+  readonly senders?: Readonly<Record<string, readonly string[]>>
+  /** For a prefix: the nodes that have an address in it, and the prefix itself unless it is their subnet. */
+  readonly receivers?: readonly string[]
 }
 
 export interface RouteGap {

@@ -51,7 +51,7 @@ export const builtinQueries = withNames({
     summary: 'Show the open alerts, worst first, or one alert with its cause and conditions',
   },
   outages: {
-    usage: 'show outages [<outage-id>|between <text-time> and <text-endtime>] [count] [json|markdown]',
+    usage: 'show outages [<ip>] [<outage-id>|between <text-time> and <text-endtime>] [count] [json|markdown]',
     summary: 'Show when expected traffic was lost and why (default: last day), or one incident report',
     queryClass: 'past',
     worksWithoutHistory: true,

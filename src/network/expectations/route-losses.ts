@@ -1,9 +1,12 @@
+import { linkTable } from '../../tables/link/link.ts'
+import { vrrpTable } from '../../tables/routing/vrrp.ts'
+import { containsSubnet } from '../../text/net/ip.ts'
 import type { RoutePrefix } from '../forwarding/route-registry.ts'
-import { findSubnetOwners } from '../graph/endpoints.ts'
+import { findSubnetOwners, listInterfaceSubnets } from '../graph/endpoints.ts'
 import type { NetworkPaths } from '../graph/path-model.ts'
 import type { NetworkState } from '../state/network-state.ts'
-import type { Baseline, Expectation } from './baseline.ts'
-import { type DestinationKey, toDiscardKey, toRouteKey } from './baseline-keys.ts'
+import type { Baseline, Expectation, Loss } from './baseline.ts'
+import { type DestinationKey, toDiscardKey, toPathSource, toRouteKey } from './baseline-keys.ts'
 import { isAbandoned } from './baseline-learner.ts'
 import { createPrefixFateLookup, type PrefixFate } from './prefix-fates.ts'
 import { getFirstAddress, RouteHoldings, type VrfPrefix } from './route-holdings.ts'
@@ -12,8 +15,8 @@ import { SetAlgebra } from './set-algebra.ts'
 /** An expected prefix, and the nodes on which it no longer works. */
 export interface ExpectedRoute extends VrfPrefix, Expectation {
   readonly key: DestinationKey
-  /** Only nodes with current data. */
-  readonly missing: ReadonlyMap<Exclude<PrefixFate, 'routed'>, readonly string[]>
+  /** Only nodes with current data. An aggregate is `replaced` on those that reach all its parts. */
+  readonly missing: ReadonlyMap<Exclude<PrefixFate, 'routed'> | 'replaced', readonly string[]>
 }
 
 /** A route that discards a part of a prefix that its node is expected to forward. */
@@ -42,13 +45,64 @@ export function compareExpectedRoutes(
         snapshot.hasAgent(hostname) &&
         !network.findRoutingBlocker('', hostname),
     )
-    const findFate =
-      known.length > 0 ? createPrefixFateLookup(paths, prefix, owners.has(prefix.text)) : undefined
-    const missing = Map.groupBy(known, (hostname) => findFate!({ hostname, vrf }))
+    const route = { key, vrf, prefix, ...expected, missing: new Map() }
+    if (known.length === 0 || isOnDeadCable(snapshot, route)) return route
+    const lookups = new Map<RoutePrefix, ReturnType<typeof createPrefixFateLookup>>()
+    const findFate = (some: RoutePrefix, hostname: string) => {
+      if (!lookups.has(some)) lookups.set(some, createPrefixFateLookup(paths, some, owners.has(some.text)))
+      return lookups.get(some)!({ hostname, vrf })
+    }
+    const parts = listAggregateParts(route, paths, baseline)
+    const missing = Map.groupBy(known, (hostname) => {
+      const fate = findFate(prefix, hostname)
+      const isDelivered = (part: RoutePrefix) => findFate(part, hostname) === 'routed'
+      return fate !== 'routed' && parts.length > 0 && parts.every(isDelivered) ? 'replaced' : fate
+    })
     missing.delete('routed')
-    return { key, vrf, prefix, ...expected, missing: missing as ExpectedRoute['missing'] }
+    return { ...route, missing: missing as ExpectedRoute['missing'] }
   })
 }
+
+/** The origins of an aggregate discard all but these prefixes. Returns none for any other route. */
+function listAggregateParts(
+  { vrf, prefix, origins }: ExpectedRoute,
+  { network }: NetworkPaths,
+  baseline: Baseline,
+): RoutePrefix[] {
+  const discarding = baseline.getSources(toDiscardKey(vrf, prefix.text))
+  if (!origins.every((hostname) => discarding.has(hostname) && network.getRoutes(hostname))) return []
+  const expected = baseline.list('route').flatMap(([key, { sources }]) => {
+    const isOfOrigin = key.vrf === vrf && origins.some((hostname) => sources.has(hostname))
+    const part = isOfOrigin && network.routes.registry.register(key.prefix)
+    return part && part.length > prefix.length && containsSubnet(prefix, part) ? part : []
+  })
+  const current = origins.flatMap((hostname) => [
+    ...network.getRoutes(hostname)!.listRoutesWithin(vrf, prefix),
+  ])
+  return [...new Set([...expected, ...current])]
+}
+
+/** The subnet of a link between two routers has only their own addresses, which go down with it. */
+function isOnDeadCable(snapshot: NetworkState, { prefix, origins }: ExpectedRoute): boolean {
+  const owners = findSubnetOwners(snapshot).get(prefix.text) ?? []
+  const hasOnlyDeadPorts = (hostname: string) =>
+    origins.includes(hostname) &&
+    !snapshot.rows(vrrpTable, hostname)?.length &&
+    snapshot
+      .rows(linkTable, hostname)
+      ?.filter(({ row }) =>
+        listInterfaceSubnets(snapshot, hostname, String(row.interface)).includes(prefix.text),
+      )
+      .every(({ row }) => row.state !== 'up' && (row.type === 'swp' || row.type === 'eth'))
+  return origins.length === 2 && !prefix.isHost && owners.length > 0 && owners.every(hasOnlyDeadPorts)
+}
+
+/** Lists the aggregates that nodes no longer need, because they have routes for all that was delivered. */
+export const listReplacedRoutes = (...args: Parameters<typeof compareExpectedRoutes>): Loss[] =>
+  compareExpectedRoutes(...args).flatMap(({ key, missing }): Loss[] => {
+    const nodes = missing.get('replaced')
+    return nodes ? [[key, [...nodes, ...nodes.map(toPathSource)]]] : []
+  })
 
 /** A shorter discard route takes so much that it is no aggregate, whatever is routed inside it. */
 const MIN_AGGREGATE_LENGTHS = { 4: 8, 6: 19 }

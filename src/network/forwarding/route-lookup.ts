@@ -94,16 +94,17 @@ export class RoutingTables {
 
   /** True if the table forwards some smaller part of the prefix. It visits every route. */
   hasRouteWithin(table: string, outer: RoutePrefix): boolean {
-    if (outer.isHost) return false
+    return !this.listRoutesWithin(table, outer).next().done
+  }
+
+  *listRoutesWithin(table: string, outer: RoutePrefix): Generator<RoutePrefix> {
+    if (outer.isHost) return
     const { dense, sparse } = this.tables.get(table) ?? EMPTY_INDEX
-    return [...dense.keys(), ...(sparse?.keys() ?? [])].some((id) => {
+    for (const id of [...dense.keys(), ...(sparse?.keys() ?? [])]) {
       const prefix = this.registry.prefixes[id]!
-      return (
-        prefix.length > outer.length &&
-        this.find(table, prefix)?.type === 'unicast' &&
-        containsSubnet(outer, prefix)
-      )
-    })
+      const isLonger = prefix.length > outer.length && this.find(table, prefix)?.type === 'unicast'
+      if (isLonger && containsSubnet(outer, prefix)) yield prefix
+    }
   }
 
   /** Lists the actions of the routes that have a gateway. */

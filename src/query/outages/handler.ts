@@ -8,8 +8,10 @@ import type { HistoryRange } from '../../history/read/change-scan.ts'
 import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
 import { getStringArgument } from '../../tables/core/filters.ts'
 import { getTableTitle } from '../../tables/index.ts'
+import { addressTable } from '../../tables/l3/address.ts'
 import { formatMarkdownCode, formatMarkdownHeading, formatMarkdownList } from '../../text/format/markdown.ts'
 import { toPrintable } from '../../text/format/table.ts'
+import { containsSubnet, parsePrefix } from '../../text/net/ip.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import {
   buildResultJson,
@@ -104,14 +106,35 @@ async function loadRange(params: QueryParams, sources: QueryDataSources, at: num
     sources.store.agents(matches),
     sources.store.health(),
   ])
-  // A node that has since been removed is known only by name.
-  const outages = report.outages.filter((outage) =>
-    agents.length > 0
+  // A host without an agent is known by its address, and a node that has since been removed only by name.
+  const host = await createAddressMatcher(agents.length === 0 ? params.hostname : undefined, sources)
+  const address = await createAddressMatcher(getStringArgument(params.args, 'ip'), sources)
+  const isOfHost = (outage: Outage) => {
+    if (host) return involvesNode(outage, host)
+    return agents.length > 0
       ? involvesNode(outage, matches)
-      : [outage.hostname, ...outage.affected.names].some(matches),
-  )
-  const warnings = outages.length > 0 ? [] : buildUnknownHostWarnings(agents, params.hostname, health)
+      : [outage.hostname, ...outage.affected.names].some(matches)
+  }
+  const outages = report.outages.filter((one) => isOfHost(one) && (!address || involvesNode(one, address)))
+  const warnings = outages.length > 0 || host ? [] : buildUnknownHostWarnings(agents, params.hostname, health)
   return { ...report, outages, range, warnings }
+}
+
+/** Matches an address, the prefixes that contain it, and the nodes that have it now. */
+async function createAddressMatcher(
+  ip: string | undefined,
+  { store }: QueryDataSources,
+): Promise<((name: string) => boolean) | undefined> {
+  const address = parsePrefix(ip ?? '')
+  if (!address) return undefined
+  const hostnames = (await store.agents()).map(({ hostname }) => hostname)
+  const [rows = []] = await store.rows([addressTable.name], hostnames, undefined, (key) =>
+    key.startsWith(`${ip}/`),
+  )
+  return (name) => {
+    const prefix = parsePrefix(name)
+    return prefix ? containsSubnet(prefix, address) : rows.some(({ hostname }) => hostname === name)
+  }
 }
 
 async function loadOne(id: string, sources: QueryDataSources, at: number): Promise<LoadedOutages> {

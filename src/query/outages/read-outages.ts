@@ -50,6 +50,11 @@ export async function readOutages(
     if (!recent.outages.has(id))
       outages.push({ end: { time: getDeletion(OUTAGE_KEY_PREFIX + id) }, ...outage })
   const widen = createBoundaryWidener(gaps, past.writes)
+  // A repair is seen at once, also if it ends the doubt about other paths.
+  const widenEnd = createBoundaryWidener(
+    gaps.filter(({ isUnverified }) => !isUnverified),
+    past.writes,
+  )
   return {
     outages: outages
       .filter(({ start, end }) => !end || end.time - start.time >= MIN_OUTAGE_MS)
@@ -57,7 +62,7 @@ export async function readOutages(
       .map((outage) => ({
         ...outage,
         start: backdateStart(outage, widen(outage.start, outage.id)),
-        ...(outage.end && { end: widen(outage.end, outage.id) }),
+        ...(outage.end && { end: widenEnd(outage.end, outage.id) }),
       }))
       .sort((a, b) => b.start.time - a.start.time),
     gaps: selectGaps(gaps, { from, to }, now).map((gap) =>

@@ -210,6 +210,8 @@ function mergeLosses(a: Diagnosis, b: Diagnosis): Diagnosis {
     ...x,
     from: unite(x.from, y.from),
     to: unite(x.to, y.to),
+    ...(y.senders && { senders: { ...x.senders, ...y.senders } }),
+    ...((x.receivers ?? y.receivers) && { receivers: unite(x.receivers ?? x.to, y.receivers ?? y.to) }),
   })
   const edges = new Map([a, b].flatMap(({ gap }) => gap?.edges ?? []).map((edge) => [edge.join(), edge]))
   return {

@@ -9,6 +9,7 @@ import {
   type Observations,
 } from '../../network/expectations/baseline-learner.ts'
 import { listMissingHosts } from '../../network/expectations/missing-hosts.ts'
+import { listReplacedRoutes } from '../../network/expectations/route-losses.ts'
 import { observeRoutes } from '../../network/expectations/route-observer.ts'
 import { ROUTING_TABLES } from '../../network/forwarding/network-tables.ts'
 import { getIpVersion } from '../../network/forwarding/packet.ts'
@@ -38,7 +39,7 @@ function observeNetwork(snapshot: NetworkState): NetworkObservation | undefined 
   return {
     destinations: observations,
     missingHosts: new Set(listMissingHosts(snapshot, paths.network, baseline).map(({ key }) => key)),
-    mislearned,
+    mislearned: [...mislearned, ...listReplacedRoutes(snapshot, paths, baseline)],
     oldAgents: new Set(snapshot.hostnames.filter((hostname) => hasOldAgent(snapshot, hostname))),
     hasKnownRules: (hostname) => snapshot.explainStale([rulesetTable], hostname) === undefined,
     hasAgent: (hostname) => snapshot.hasAgent(hostname),

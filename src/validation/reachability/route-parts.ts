@@ -1,3 +1,5 @@
+import type { TrafficLoss } from '../../contracts/alerts/diagnosis.ts'
+import { Baseline } from '../../network/expectations/baseline.ts'
 import type { DestinationKey } from '../../network/expectations/baseline-keys.ts'
 import { getFirstAddress, type VrfPrefix } from '../../network/expectations/route-holdings.ts'
 import { getExampleAddress } from '../../network/expectations/route-paths.ts'
@@ -9,7 +11,10 @@ import { findLastEdges } from '../../network/graph/last-edges.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { formatVrfSuffix } from '../../tables/core/event-builder.ts'
+import { containsSubnet, parsePrefix } from '../../text/net/ip.ts'
 import type { FindingPart, TestFinding } from '../engine/types.ts'
+import { createTally } from './forwarding-paths.ts'
+import { type AttachedHost, evaluateGateways } from './gateways.ts'
 import { diagnoseDrop, getFact, groupIntoParts, isGap, listDistinct } from './stop-diagnosis.ts'
 
 /** What is wrong with one prefix. */
@@ -50,12 +55,12 @@ export function toRouteParts(
         continue
       }
       const drop = diagnoseDrop(stop)
-      const diagnosis = { ...drop.diagnosis, loss: toLoss(some) }
+      const diagnosis = { ...drop.diagnosis, loss: toLoss(some, snapshot) }
       parts.push({ ...drop, hostname: getFact(stop, 'hostname'), finding: toFinding(some), diagnosis })
     }
   }
   for (const [subject, some] of groupIntoParts(gaps, formatTarget, `other ${problems[0]!.culprit}`)) {
-    const [first, loss] = [some[0]!, toLoss(some)]
+    const [first, loss] = [some[0]!, toLoss(some, snapshot)]
     const isSubnet = findSubnetOwners(snapshot).has(first.prefix.text)
     const destination = { ip: getExampleAddress(first.prefix), isPrefix: !first.prefix.isHost }
     const starts = first.nodes.map((hostname) => ({ hostname, vrf: first.vrf }))
@@ -76,11 +81,54 @@ export function toRouteParts(
 const formatTarget = ({ vrf, prefix }: VrfPrefix) =>
   `${prefix.isHost ? getFirstAddress(prefix) : prefix.text}${formatVrfSuffix(vrf)}`
 
-function toLoss(problems: readonly RouteProblem[]) {
-  const { prefix, origins } = problems[0]!
-  return {
-    from: listDistinct(problems.flatMap(({ nodes }) => nodes)),
-    to: listDistinct(problems.flatMap((problem) => problem.origins)),
-    ...((!prefix.isHost || origins.length === 0) && { prefix: prefix.text }),
+function toLoss(problems: readonly RouteProblem[], snapshot: NetworkState): TrafficLoss {
+  const { vrf, prefix, origins } = problems[0]!
+  const from = listDistinct(problems.flatMap(({ nodes }) => nodes))
+  const loss = { from, to: listDistinct(problems.flatMap((problem) => problem.origins)) }
+  if (prefix.isHost && origins.length > 0) return loss
+  const hosts = listAttachedHosts(snapshot).filter(({ subnet }) => subnet.version === prefix.version)
+  const pairs = hosts.flatMap(({ hostname, gateways, subnetText }) =>
+    gateways.flatMap((one) =>
+      one.vrf === vrf && subnetText !== prefix.text ? { ...one, sender: hostname } : [],
+    ),
+  )
+  const byGateway = Map.groupBy(pairs, ({ hostname }) => hostname)
+  const senders = from.flatMap((node) =>
+    byGateway.has(node) ? [[node, listDistinct(byGateway.get(node)!.map(({ sender }) => sender))]] : [],
+  )
+  const receivers = listDistinct(problems.flatMap((problem) => listReceivers(problem, hosts, snapshot)))
+  return { ...loss, prefix: prefix.text, senders: Object.fromEntries(senders), receivers }
+}
+
+/** The exit for a prefix from outside has lost nothing, and neither has a host that a longer route reaches. */
+function listReceivers(
+  { vrf, prefix, nodes, origins }: RouteProblem,
+  hosts: readonly AttachedHost[],
+  snapshot: NetworkState,
+): string[] {
+  const tables = findPaths(snapshot).network.getRoutes(nodes[0]!)
+  const isLost = ({ ip, tenant = vrf }: AttachedHost) =>
+    tenant === vrf &&
+    containsSubnet(prefix, parsePrefix(ip)!) &&
+    (tables?.lookUp(vrf, ip)?.prefix.length ?? 0) <= prefix.length
+  const owners = findSubnetOwners(snapshot).get(prefix.text) ?? []
+  const attached = origins.filter((hostname) => owners.includes(hostname))
+  return [
+    ...(prefix.length > 0 ? hosts.filter(isLost).map(({ hostname }) => hostname) : []),
+    ...(attached.length > 0 ? attached : [prefix.text]),
+  ]
+}
+
+const attachedHosts = new WeakMap<NetworkState, readonly AttachedHost[]>()
+
+function listAttachedHosts(snapshot: NetworkState): readonly AttachedHost[] {
+  if (!attachedHosts.has(snapshot)) {
+    const context = { ...findPaths(snapshot), snapshot, baseline: Baseline.of(snapshot.baseline) }
+    const tally = createTally(snapshot)
+    attachedHosts.set(
+      snapshot,
+      evaluateGateways({ ...context, tally, hasTime: () => true }, context.endpoints.hosts),
+    )
   }
+  return attachedHosts.get(snapshot)!
 }

@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { toNodeList } from '../../../src/contracts/outages/node-list.ts'
 import { OUTAGE_SERIES, type OutageState } from '../../../src/contracts/outages/outage.ts'
 import { LocalHistory } from '../../../src/query/core/time-range.ts'
-import { agent, FakeReader, HOUR, NOW, show } from '../../support/query/fake-reader.ts'
+import { agent, FakeReader, HOUR, NOW, show, stored } from '../../support/query/fake-reader.ts'
 import { HistoryFixture } from '../../support/query/history-fixture.ts'
 
 let fixture: HistoryFixture
@@ -34,7 +34,9 @@ function archive(key, row, time) {
 const addOutage = (id, start, end, overrides = {}) =>
   archive(`outage ${id}`, createOutage(id, start, end, overrides), end ?? start)
 function query(args = {}, request = {}, history = fixture.history) {
-  const store = new FakeReader(['leaf01', 'leaf02', 'leaf03'].map((name) => agent(name)))
+  const agents = ['leaf01', 'leaf02', 'leaf03'].map((name) => agent(name))
+  const address = [stored('leaf03', { address: '10.0.0.5/32', interface: 'lo', vrf: 'default' })]
+  const store = new FakeReader(agents, { address })
   return show({ question: 'outages', args, ...request }, store, NOW, history, [], undefined, {
     outages: async () => recent,
   })
@@ -228,4 +230,25 @@ test('the record is not complete while a path is unverified', async () => {
   const range = between('1h', 'now')
   expect((await queryJson(range)).unknown).toMatchObject([{ code: 'unverified', hostnames: nodes.names }])
   expect((await query(range, { hostname: 'leaf03' })).body).not.toContain('complete')
+})
+
+test('an address selects the outages of its host, its prefixes and its node', async () => {
+  const to = (name) => ({ paths: [{ from: toNodeList(['leaf01']), to: toNodeList([name]) }] })
+  for (const [i, name] of ['172.16.10.50', '172.16.10.0/24', 'fd00:1::/64', 'leaf03'].entries())
+    addOutage(`lost0${i}`, START - i * 10_000, START + 2000, to(name))
+  expect(await listIds({}, { hostname: '172.16.10.50' })).toEqual(['lost00', 'lost01'])
+  const ips = ['172.16.10.51', 'fd00:1::7', '10.0.0.5', '10.0.0.50']
+  expect(await Promise.all(ips.map((ip) => listIds({ ip })))).toEqual([
+    ['lost01'],
+    ['lost02'],
+    ['lost03'],
+    [],
+  ])
+})
+
+test('an outage keeps its exact end when other paths were unverified meanwhile', async () => {
+  addOutage('both01', START, START + 60_000)
+  const gap = { start: START, end: START + 60_000, reason: 'no-data', nodes: toNodeList(['leaf02']) }
+  archive('outage-gap a', { ...gap, isUnverified: true }, gap.end)
+  expect((await queryJson()).outages).toMatchObject([{ endUncertaintySeconds: 1 }])
 })

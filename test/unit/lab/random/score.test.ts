@@ -86,6 +86,9 @@ test('the cause must be on the changed node', () => {
 test('the victims are those who lost traffic', () => {
   const score = (...affected) => scoreVictims(facts, [{ affected, paths: [] }], [PING])?.kind
   expect([score('h2'), score('h2', 'r1'), score()]).toEqual([undefined, 'wrong-victim', 'missed-victim'])
+  // The subnet also has the router's address, and a default route names no node inside.
+  const byAddress = [score(H2), score('10.8.0.2/31'), score('10.8.0.0/24'), score('0.0.0.0/0')]
+  expect(byAddress).toEqual([undefined, undefined, 'wrong-victim', 'wrong-victim'])
 })
 
 test.each([

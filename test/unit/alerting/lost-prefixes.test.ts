@@ -1,0 +1,79 @@
+import { describe, expect, test } from 'vitest'
+import { AlertPipeline } from '../../support/notifier/alert-pipeline.ts'
+import { linkLocal } from '../../support/query/fake-network.ts'
+import { leafSpine } from '../query/trace/helpers.ts'
+
+const ROUTERS = ['leaf01', 'leaf02', 'spine01', 'spine02']
+const [LAN, AGGREGATE, LINK] = ['10.1.2.0/24', '10.1.2.0/23', '10.9.0.0/24']
+
+/** The other routers learn exactly these prefixes from leaf02, beside its loopback. */
+function createNetwork(...prefixes) {
+  const network = leafSpine().drop('route', ({ row }) => row.prefix === LAN && !row.origin)
+  for (const router of ROUTERS)
+    network.put('bgp', router, { vrf: 'default', peerName: 'swp51', state: 'established' })
+  const up = [1, 2].map((n) => `${linkLocal(`spine0${n}`, 'swp1')}: swp5${n}`)
+  for (const prefix of prefixes) {
+    network.route('leaf01', prefix, up)
+    for (const n of [1, 2]) network.route(`spine0${n}`, prefix, [`${linkLocal('leaf02', `swp5${n}`)}: swp2`])
+  }
+  return prefixes.includes(AGGREGATE)
+    ? network.route('leaf02', AGGREGATE, [], { type: 'blackhole' })
+    : network
+}
+
+async function change(before, after, seconds = 25) {
+  const pipeline = await Object.assign(new AlertPipeline(await before.learn()), { isDated: true }).run(2)
+  return pipeline.report(after).run(seconds)
+}
+
+const listOutages = ({ recorder }) => [...recorder.getState().outages.values()]
+const listCritical = ({ pages }) => pages.filter((page) => page.startsWith('CRITICAL'))
+
+test('a withdrawn default route affects the servers behind those that lack it, and not the exit', async () => {
+  const withExit = (network) => {
+    network.link('leaf02', 'swp9')
+    return network.route('leaf02', '0.0.0.0/0', ['192.0.2.1: swp9'], { protocol: 'static' })
+  }
+  const pipeline = await change(withExit(createNetwork(LAN, '0.0.0.0/0')), withExit(createNetwork(LAN)))
+  expect(pipeline.pages).toEqual([expect.stringMatching(/^CRITICAL .*; affects server01/)])
+  const [{ affected, paths }] = listOutages(pipeline)
+  expect(affected.names).toEqual(['server01', 'leaf01', 'spine01', 'spine02'])
+  expect(paths.flatMap(({ to }) => to.names)).toEqual(['0.0.0.0/0'])
+})
+
+describe('an aggregate', () => {
+  test('that is withdrawn affects the hosts in it', async () => {
+    const pipeline = await change(createNetwork(AGGREGATE), createNetwork())
+    expect(listCritical(pipeline)).toHaveLength(1)
+    expect(listOutages(pipeline)[0].affected.names).toContain('server02')
+  })
+
+  test('that its parts replace loses nothing, also once its discard route is forgotten', async () => {
+    const pipeline = await change(createNetwork(AGGREGATE), createNetwork(LAN), 140)
+    await pipeline.failOver().run(10)
+    expect([pipeline.pages, listOutages(pipeline)]).toEqual([[], []])
+  })
+
+  test('is lost if one part is not announced in its place', async () => {
+    const addLan = (network) => {
+      network.link('leaf02', 'swp2')
+      return network.address('leaf02', 'swp2', '10.1.3.1/24')
+    }
+    const pipeline = await change(addLan(createNetwork(AGGREGATE)), addLan(createNetwork(LAN)))
+    expect(listCritical(pipeline)).toHaveLength(1)
+    expect(listOutages(pipeline)[0].affected.names).not.toContain('server02')
+  })
+})
+
+test('the subnet of a link between two routers goes down with it, and that is no outage', async () => {
+  const addLink = (network, state) => {
+    network.routed('leaf01', 'swp7', 'leaf02', 'swp7', { state })
+    network.address('leaf01', 'swp7', '10.9.0.1/24').address('leaf02', 'swp7', '10.9.0.2/24')
+    return network.drop(
+      'route',
+      ({ hostname, row }) => row.prefix === LINK && hostname === 'leaf01' && !row.origin,
+    )
+  }
+  const pipeline = await change(addLink(createNetwork(LAN, LINK), 'up'), addLink(createNetwork(LAN), 'down'))
+  expect([pipeline.pages, listOutages(pipeline)]).toEqual([[expect.stringMatching(/^ERROR .*swp7/)], []])
+})
