@@ -14,7 +14,7 @@ import { vxlanTable } from './l2/vxlan.ts'
 import { addressTable } from './l3/address.ts'
 import { forwardingTable } from './l3/forwarding.ts'
 import { ipRuleTable } from './l3/ip-rule.ts'
-import { neighborTable } from './l3/neighbor.ts'
+import { neighborStateTable, neighborTable } from './l3/neighbor.ts'
 import { packetFilterTable } from './l3/packet-filter.ts'
 import { probeTable } from './l3/probe.ts'
 import { routeTable } from './l3/route.ts'
@@ -44,7 +44,7 @@ export const tables: readonly Table[] = [
   vrrpTable,
   ...[forwardingTable, packetFilterTable, rulesetTable],
   ...[probeTable, configTable, configOrderTable],
-  linkDetailsTable,
+  ...[neighborStateTable, linkDetailsTable],
 ]
 
 export const publicTables: readonly Table[] = tables.filter(({ isInternal }) => !isInternal)

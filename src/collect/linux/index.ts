@@ -17,6 +17,7 @@ import { linuxAddressTable } from './l3/address.ts'
 import { linuxForwardingTable } from './l3/forwarding.ts'
 import { linuxIpRuleTable } from './l3/ip-rule.ts'
 import { linuxNeighborTable } from './l3/neighbor.ts'
+import { linuxNeighborStateTable } from './l3/neighbor-state.ts'
 import { linuxRouteTable } from './l3/route.ts'
 import { linuxTunnelTable } from './l3/tunnel.ts'
 import { createLinuxWireguardTable } from './l3/wireguard.ts'
@@ -43,4 +44,5 @@ export const linuxTables: readonly LinuxTableDefinition[] = [
   ...[linuxTunnelTable, createLinuxWireguardTable()],
   createLinuxVrrpTable(),
   ...[linuxForwardingTable, createLinuxPacketFilterTable(), linuxRulesetTable, ...createLinuxConfigTables()],
+  linuxNeighborStateTable,
 ]

@@ -59,8 +59,18 @@ export class Cabling {
       .filter(({ row }) => !row.origin && !row.remote && !row.vtep)
       .flatMap(({ hostname, row }) => this.listMembers({ hostname, interface: String(row.egressPort) }))
     const withoutLldp = learnedOn.filter((port) => isOther(port) && this.listLldpPeers(port).length === 0)
-    if (withoutLldp.length > 0 || destination === undefined) return withoutLldp
-    const owners = network.findPortsByMac(destination.mac).filter(isOther)
+    return withoutLldp.length > 0 || !destination ? withoutLldp : this.inferOwner(localPort, destination)
+  }
+
+  /** Returns the port of the only other node that owns a MAC address, if any. */
+  inferOwner(
+    localPort: PortRef,
+    destination: { readonly mac: string; readonly ip?: string },
+  ): readonly PortRef[] {
+    const { network } = this
+    const owners = network
+      .findPortsByMac(destination.mac)
+      .filter(({ hostname }) => hostname !== localPort.hostname)
     if (owners.length > 0 && this.countPortsWithMac(owners[0]!.hostname, destination.mac) > 1)
       return this.findAddressedPort(owners, destination.ip)
     // A bond shares its MAC address with its members, and a bridge with one of its ports.

@@ -22,10 +22,19 @@ type DestinationFields =
     }
   /** The size of a node's Internet table. The source is the node itself. */
   | { readonly kind: 'table'; readonly hostname: string; readonly vrf: string; readonly version: 4 | 6 }
+  /** A host without an agent. Its sources are those of a `router` and of a `host`, and other such hosts. */
+  | { readonly kind: 'endpoint'; readonly vrf: string; readonly ip: string }
+  /** A prefix behind a router without an agent, with the sources of an `endpoint`. */
+  | { readonly kind: 'outside'; readonly prefix: string }
+  /** A next hop without an agent. The source is the node itself. */
+  | { readonly kind: 'gateway'; readonly hostname: string; readonly interface: string; readonly ip: string }
   /** A source is a node whose paths to it share nothing. */
   | { readonly kind: 'redundancy'; readonly target: string }
 
 type RoleFields = { readonly kind: 'vtep' | 'path'; readonly hostname: string }
+/** A source whose path crosses a router without an agent, or whose address NAT replaces. */
+type QualifiedFields = { readonly kind: 'gap' | 'nat'; readonly source: PlainSource }
+type Fields = DestinationFields | RoleFields | QualifiedFields
 type Named<T> = T & { readonly name: string; readonly text: string }
 
 export type DestinationKind = DestinationFields['kind']
@@ -33,14 +42,15 @@ export type DestinationKey<K extends DestinationKind = DestinationKind> = Named<
   Extract<DestinationFields, { kind: K }>
 >
 /** A hostname stands for the node itself, so a set of hostnames is a set of sources. */
-export type BaselineSource = string | Named<RoleFields> | DestinationKey<'host'>
+export type PlainSource = string | Named<RoleFields> | DestinationKey<'host' | 'endpoint'>
+export type BaselineSource = PlainSource | Named<QualifiedFields>
 
 const interned = new Map<string, WeakRef<object>>()
 const collected = new FinalizationRegistry<string>((text) => {
   if (!interned.get(text)?.deref()) interned.delete(text)
 })
 
-function intern<T extends DestinationFields | RoleFields>(fields: T): Named<T> {
+function intern<T extends Fields>(fields: T): Named<T> {
   const name = formatName(fields)
   const text = `${fields.kind} ${name}`
   const known = interned.get(text)?.deref()
@@ -51,7 +61,7 @@ function intern<T extends DestinationFields | RoleFields>(fields: T): Named<T> {
   return value
 }
 
-function formatName(fields: DestinationFields | RoleFields): string {
+function formatName(fields: Fields): string {
   switch (fields.kind) {
     case 'router':
       return fields.ip
@@ -66,6 +76,15 @@ function formatName(fields: DestinationFields | RoleFields): string {
       return `${fields.hostname} ${fields.vrf} ${fields.version}`
     case 'redundancy':
       return fields.target
+    case 'endpoint':
+      return `${fields.vrf} ${fields.ip}`
+    case 'outside':
+      return fields.prefix
+    case 'gateway':
+      return `${fields.hostname} ${fields.interface} ${fields.ip}`
+    case 'gap':
+    case 'nat':
+      return formatSource(fields.source)
     default:
       return `${fields.hostname} ${fields.kind}`
   }
@@ -95,21 +114,44 @@ export const toTableKey = (hostname: string, vrf: string, version: 4 | 6): Desti
 export const toRedundancyKey = (target: string): DestinationKey<'redundancy'> =>
   intern({ kind: 'redundancy', target })
 
-export const toVtepSource = (hostname: string): BaselineSource => intern({ kind: 'vtep', hostname })
+export const toAgentlessKey = (vrf: string, ip: string): DestinationKey<'endpoint'> =>
+  intern({ kind: 'endpoint', vrf, ip })
+
+export const toOutsideKey = (prefix: string): DestinationKey<'outside'> => intern({ kind: 'outside', prefix })
+
+export const toGatewayKey = (hostname: string, port: string, ip: string): DestinationKey<'gateway'> =>
+  intern({ kind: 'gateway', hostname, interface: port, ip })
+
+export const qualifySource = (kind: QualifiedFields['kind'], source: PlainSource): BaselineSource =>
+  intern({ kind, source })
+
+export const toPlainSource = (source: BaselineSource): PlainSource =>
+  typeof source !== 'string' && 'source' in source ? source.source : source
+
+export const toVtepSource = (hostname: string): PlainSource => intern({ kind: 'vtep', hostname })
 
 /** Stands for a router whose route for a prefix also leads somewhere. */
 export const toPathSource = (hostname: string): BaselineSource => intern({ kind: 'path', hostname })
 
-export const getSourceHost = (source: BaselineSource): string =>
-  typeof source === 'string' ? source : source.hostname
+/** Returns the hostname of a source, or the address of one without an agent. */
+export function getSourceHost(qualified: BaselineSource): string {
+  const source = toPlainSource(qualified)
+  return typeof source === 'string' ? source : source.kind === 'endpoint' ? source.ip : source.hostname
+}
 
-export const formatSource = (source: BaselineSource): string =>
-  typeof source === 'string' ? source : source.name
+/** Begins the sources that 0.3.0 does not have. No hostname does, so that release just drops them. */
+const KIND_MARK = '~'
+
+export function formatSource(source: BaselineSource): string {
+  if (typeof source === 'string') return source
+  return 'hostname' in source ? source.name : KIND_MARK + source.text
+}
 
 /** Returns a key or a source as it is once a node has another name. */
 export function renameHost<T extends DestinationKey | BaselineSource>(value: T, from: string, to: string): T {
   const old: DestinationKey | BaselineSource = value
   if (typeof old === 'string') return old === from ? (to as T) : value
+  if ('source' in old) return qualifySource(old.kind, renameHost(old.source, from, to)) as T
   return 'hostname' in old && old.hostname === from ? (intern({ ...old, hostname: to }) as T) : value
 }
 
@@ -124,6 +166,9 @@ export function parseStoredKey(text: string): DestinationKey | undefined {
   if (kind === 'route' && words.length > 1) return toRouteKey(joinFrom(0), last)
   if (kind === 'discard' && words.length > 1) return toDiscardKey(joinFrom(0), last)
   if (kind === 'adjacency' && words.length > 3) return toAdjacencyKey(first, second, joinFrom(2), last)
+  if (kind === 'endpoint' && words.length > 1) return toAgentlessKey(joinFrom(0), last)
+  if (kind === 'outside' && words.length === 1) return toOutsideKey(last)
+  if (kind === 'gateway' && words.length > 2) return toGatewayKey(first, joinFrom(1), last)
   if (kind === 'table' && (last === '4' || last === '6'))
     return toTableKey(first, joinFrom(1), last === '4' ? 4 : 6)
   return kind === 'redundancy' ? toRedundancyKey(words.join(' ')) : undefined
@@ -134,6 +179,10 @@ export function parseStoredSource(text: string): BaselineSource | undefined {
   const [hostname = '', ...words] = text.split(' ')
   const [kind] = words
   if (kind === undefined) return hostname
+  if (hostname === `${KIND_MARK}endpoint`) return parseStoredKey(text.slice(1)) as PlainSource | undefined
+  const qualifier = (['gap', 'nat'] as const).find((one) => hostname === KIND_MARK + one)
+  const inner = qualifier && parseStoredSource(words.join(' '))
+  if (qualifier) return inner === undefined ? undefined : qualifySource(qualifier, toPlainSource(inner))
   if (words.length > 1) return toHostKey(hostname, words.slice(0, -1).join(' '), words.at(-1)!)
   return kind === 'vtep' || kind === 'path' ? intern({ kind, hostname }) : undefined
 }

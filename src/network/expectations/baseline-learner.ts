@@ -1,13 +1,18 @@
 import { parsePrefix } from '../../text/net/ip.ts'
 import { type Baseline, type Expectation, type Expectations, type Loss, NO_SOURCES } from './baseline.ts'
-import { type BaselineSource, type DestinationKey, getSourceHost } from './baseline-keys.ts'
+import { type BaselineSource, type DestinationKey, getSourceHost, toPlainSource } from './baseline-keys.ts'
 import { SetAlgebra } from './set-algebra.ts'
 
 /** What has worked for this long is expected, and what has been removed for this long expires. */
 const LEARNING_TIME_MS = 120_000
 
+/** A host without an agent is forgotten once its path has worked for this long without a sign of it. */
+const MAX_ABSENCE_MS = 3_600_000
+
 /** What works now for one destination. */
-interface Observation extends Pick<Expectation, 'address' | 'size'> {
+export interface Observation extends Pick<Expectation, 'address' | 'size' | 'attachment'> {
+  /** True for a host that is only remembered. */
+  readonly isAbsent?: boolean
   readonly working: ReadonlySet<BaselineSource>
   findOrigins(): readonly string[]
 }
@@ -38,15 +43,19 @@ interface Candidate {
 /** A subnet can be on every leaf. A longer list is cut to one more than this, which marks it. */
 export const MAX_ORIGINS = 16
 
-function locate({ findOrigins, address, size }: Observation): Omit<Expectation, 'sources'> {
+function locate({ findOrigins, address, size, attachment }: Observation): Omit<Expectation, 'sources'> {
   return {
     origins: findOrigins()
       .toSorted()
       .slice(0, MAX_ORIGINS + 1),
     address,
     size,
+    attachment,
   }
 }
+
+const describePlace = ({ origins, address, attachment }: Omit<Expectation, 'sources'>) =>
+  `${origins}\t${address}\t${JSON.stringify(attachment)}`
 
 /**
  * Decides what joins the baseline and what leaves it. Nothing leaves because it fails: only with its node,
@@ -113,9 +122,13 @@ export class BaselineLearner {
       if (sources.size === 0) continue
       // While a destination is lost, what seems to be its origin is only where the remaining routes end.
       const isIntact = sets.apply('difference', sources, working).size === 0
-      const found = isIntact || !expected ? locate(observed) : expected
-      const isSame = `${found.origins}` === `${expected?.origins}` && found.address === expected?.address
-      const isMoved = !expected || (!isSame && hasWaited(`${key.text}\t${found.origins}\t${found.address}`))
+      if (observed.isAbsent && isIntact && hasWaited(`absent\t${key.text}`, MAX_ABSENCE_MS)) {
+        next.delete(key)
+        continue
+      }
+      const found = isIntact || !expected || key.kind === 'endpoint' ? locate(observed) : expected
+      const place = describePlace(found)
+      const isMoved = !expected || (place !== describePlace(expected) && hasWaited(`${key.text}\t${place}`))
       // The size of a table keeps changing, so the wait is for any other one.
       const isResized =
         !expected || (found.size !== expected.size && hasWaited(`size\t${key.text}`, this.learningTimeMs))
@@ -177,9 +190,12 @@ function forgetRemoved(
     }
   }
   const kept = new Map<Expectation['sources'], Expectation['sources']>()
-  const exists = (source: BaselineSource) =>
-    hasAgent(getSourceHost(source)) &&
-    (typeof source === 'string' || source.kind !== 'host' || next.has(source))
+  const exists = (qualified: BaselineSource) => {
+    const source = toPlainSource(qualified)
+    if (typeof source === 'string') return hasAgent(source)
+    if (source.kind === 'endpoint') return next.has(source)
+    return hasAgent(source.hostname) && (source.kind !== 'host' || next.has(source))
+  }
   for (const [key, expected] of next) {
     const { sources } = expected
     if (!kept.has(sources)) {

@@ -6,6 +6,7 @@ import {
   type BaselineRows,
 } from '../../contracts/protocol/baseline.ts'
 import { parsePrefix } from '../../text/net/ip.ts'
+import type { PortRef } from '../cabling/ports.ts'
 import {
   type BaselineSource,
   type DestinationKey,
@@ -14,6 +15,7 @@ import {
   parseStoredKey,
   parseStoredSource,
   renameHost,
+  toPlainSource,
 } from './baseline-keys.ts'
 import { SetAlgebra } from './set-algebra.ts'
 
@@ -27,6 +29,20 @@ export interface Expectation {
   readonly address?: string | undefined
   /** The size of a `table`. */
   readonly size?: TableSize | undefined
+  /** Set for an `endpoint`, an `outside` prefix and a `gateway`. */
+  readonly attachment?: Attachment | undefined
+}
+
+/** Where something without an agent was last seen. */
+export interface Attachment {
+  readonly mac?: string | undefined
+  readonly subnet?: string | undefined
+  /** The ports that a host is behind. */
+  readonly ports: readonly PortRef[]
+  /** The interfaces that may route the packets of a host, the likeliest first. */
+  readonly gateways: readonly PortRef[]
+  /** True for a prefix that a routing protocol announces. */
+  readonly isLearned?: boolean | undefined
 }
 
 /** Numbers of routes, without the default and host routes. */
@@ -52,6 +68,14 @@ const OLD_AGENTS_KEY = 'old-agents'
 const ADDRESS_MARK = '@'
 
 const tableSizeSchema = z.object({ outside: z.number(), total: z.number() })
+const portsSchema = z.array(z.object({ hostname: z.string(), interface: z.string() }))
+const attachmentSchema = z.object({
+  mac: z.string().optional(),
+  subnet: z.string().optional(),
+  ports: portsSchema,
+  gateways: portsSchema,
+  isLearned: z.boolean().optional(),
+})
 /** A row holds destinations that have the same sources, each as its key followed by its origins. */
 const rowSchema = z.object({
   sources: z.array(z.string()),
@@ -59,8 +83,15 @@ const rowSchema = z.object({
   /** The destinations of these kinds are kept apart, where releases without them do not look. */
   redundancy: z.array(z.tuple([z.string()], z.string())).default([]),
   tables: z.array(z.tuple([z.string(), tableSizeSchema], z.string())).default([]),
+  agentless: z.array(z.tuple([z.string(), attachmentSchema], z.string())).default([]),
 })
-const SEPARATE_LISTS: Partial<Record<DestinationKind, string>> = { redundancy: 'redundancy', table: 'tables' }
+const SEPARATE_LISTS: Partial<Record<DestinationKind, string>> = {
+  redundancy: 'redundancy',
+  table: 'tables',
+  endpoint: 'agentless',
+  outside: 'agentless',
+  gateway: 'agentless',
+}
 const revisionSchema = z.object({
   version: z.number(),
   isFull: z.boolean().optional(),
@@ -83,6 +114,7 @@ export class Baseline {
   readonly includesReplies: boolean
   /** True if a row is corrupt, or from a later release. Such a baseline is never edited. */
   readonly isUnreadable: boolean
+  private isQualified: boolean | undefined
   private byKind: Map<DestinationKind, [DestinationKey, Expectation][]> | undefined
 
   private constructor(rows: BaselineRows) {
@@ -102,6 +134,14 @@ export class Baseline {
   static of(rows: BaselineRows): Baseline {
     if (!parsedBaselines.has(rows)) parsedBaselines.set(rows, new Baseline(rows))
     return parsedBaselines.get(rows)!
+  }
+
+  /** True if some source is expected across a gap or through NAT. */
+  get hasQualifiedSources(): boolean {
+    this.isQualified ??= new Set(this.expectations.values().map(({ sources }) => sources))
+      .values()
+      .some((sources) => sources.values().some((source) => toPlainSource(source) !== source))
+    return this.isQualified
   }
 
   getSources(key: DestinationKey): ReadonlySet<BaselineSource> {
@@ -129,15 +169,21 @@ export class Baseline {
   planRename(from: string, to: string): BaselineEdit | undefined {
     const renameAll = <T extends BaselineSource>(sources: Iterable<T>) =>
       new Set([...sources].map((source) => renameHost(source, from, to)))
+    const renamePort = (port: PortRef) => ({ ...port, hostname: renameHost(port.hostname, from, to) })
     const next = new Map<DestinationKey, Expectation>()
     for (const [shared, entries] of Map.groupBy(this.expectations, ([, { sources }]) => sources)) {
       const sources = renameAll(shared)
       for (const [key, expected] of entries) {
-        const renamed = renameHost(key, from, to)
+        const [renamed, { attachment }] = [renameHost(key, from, to), expected]
         next.set(renamed, {
           ...expected,
           sources: next.get(renamed)?.sources.union(sources) ?? sources,
           origins: [...renameAll(expected.origins)].sort(),
+          attachment: attachment && {
+            ...attachment,
+            ports: attachment.ports.map(renamePort),
+            gateways: attachment.gateways.map(renamePort),
+          },
         })
       }
     }
@@ -207,7 +253,8 @@ export class Baseline {
 /** Discard routes come first, because one that is left out would seem new. Defaults and tables are next. */
 function rankDestination(key: DestinationKey): number {
   if (key.kind === 'route' && parsePrefix(key.prefix)?.length === 0) return 1
-  return { discard: 0, table: 1, router: 2, host: 3, route: 4, adjacency: 5, redundancy: 6 }[key.kind]
+  const ranks = { discard: 0, table: 1, gateway: 1, outside: 1, router: 2, host: 3, route: 4, adjacency: 5 }
+  return { ...ranks, endpoint: 6, redundancy: 7 }[key.kind]
 }
 
 export const NO_SOURCES: ReadonlySet<never> = new Set()
@@ -261,16 +308,27 @@ function parseRow(text: string): (readonly [DestinationKey, Expectation])[] | un
   const tables = row.tables.map(
     ([key, size, ...origins]) => [parseStoredKey(key), { sources, origins, size }] as const,
   )
-  const all = [...entries, ...tables]
+  const agentless = row.agentless.map(
+    ([key, attachment, ...origins]) => [parseStoredKey(key), { sources, origins, attachment }] as const,
+  )
+  const all = [...entries, ...tables, ...agentless]
   const isMalformed =
     sources.has(undefined) ||
-    all.some(([key, expected]) => !key || (key.kind === 'table') !== 'size' in expected)
+    all.some(
+      ([key, expected]) =>
+        !key ||
+        (key.kind === 'table') !== 'size' in expected ||
+        (SEPARATE_LISTS[key.kind] === 'agentless') !== 'attachment' in expected,
+    )
   return isMalformed ? undefined : (all as (readonly [DestinationKey, Expectation])[])
 }
 
-const formatEntry = ([key, { origins, address, size }]: readonly [DestinationKey, Expectation]) => [
+const formatEntry = ([key, { origins, address, size, attachment }]: readonly [
+  DestinationKey,
+  Expectation,
+]) => [
   key.text,
-  ...(size ? [size] : []),
+  ...(size ? [size] : attachment ? [attachment] : []),
   ...(address ? [ADDRESS_MARK + address, ...origins].sort() : origins),
 ]
 

@@ -13,7 +13,10 @@ import type { RowSelector } from '../state/network-model.ts'
 import type { NetworkState } from '../state/network-state.ts'
 import { createRouteFilter } from '../state/route-filter.ts'
 import { RouteOverflow } from '../state/route-overflow.ts'
+import { INTERNET_ADDRESSES } from './agentless-endpoints.ts'
 import { Baseline } from './baseline.ts'
+import { EdgeMemory } from './edge-memory.ts'
+import { HostCensus } from './host-census.ts'
 
 /** The routes that are held whole: of one node, and on average of all. Larger tables are filtered. */
 const WHOLE_ROUTES = { maxPerNode: 20_000, minPerNode: 2500, total: 2_500_000 }
@@ -57,6 +60,17 @@ export async function selectReachabilityRows(
   return selections.get(snapshot)!
 }
 
+/** Looks for new hosts without an agent. Returns true if later selections then have other rows. */
+export async function takeCensus(
+  small: NetworkState,
+  selector: RowSelector,
+  maxRows?: number,
+): Promise<boolean> {
+  const isChanged = await small.keep(HostCensus).update(small, selector, maxRows)
+  if (isChanged) selections.delete(small)
+  return isChanged
+}
+
 /** Several tests need the same rows. */
 const selections = new WeakMap<NetworkState, NetworkState>()
 
@@ -68,12 +82,20 @@ async function loadSelection(
   const small = withoutBaseline.with({ baseline: await readBaseline() })
   const { hostnames } = small
   const endpoints = findEndpoints(small)
+  const baseline = Baseline.of(small.baseline)
+  const remembered = EdgeMemory.of(baseline).hosts
   const ips = [
-    ...[...endpoints.routers, ...endpoints.hosts].map(({ ip }) => ip),
+    ...[...endpoints.routers, ...endpoints.hosts, ...remembered].map(({ ip }) => ip),
+    ...small.keep(HostCensus).addresses,
+    ...Object.values(INTERNET_ADDRESSES),
     ...listTunnelEndpoints(small),
     ...extraIps,
   ]
-  const prefixes = [...findSubnetOwners(small).keys(), ...Baseline.of(small.baseline).prefixes]
+  const prefixes = [
+    ...findSubnetOwners(small).keys(),
+    ...baseline.prefixes,
+    ...baseline.list('outside').map(([{ prefix }]) => prefix),
+  ]
   const { maxPerNode, minPerNode, total } = WHOLE_ROUTES
   const overflow = small.keep(RouteOverflow)
   const held = await loadRows(small, routeTable, hostnames, {
@@ -109,7 +131,8 @@ async function loadSelection(
   // An MLAG switch passes the frames for its peer's router MAC address on.
   const routerMacs =
     small.polledHostnames.length > 0 ? [...nextHops].flatMap((hop) => hop.split(' rmac ')[1] ?? []) : []
-  const macs = routerMacs.length > 0 ? bridged.union(new Set(routerMacs)) : bridged
+  const further = new Set([...routerMacs, ...remembered.map(({ mac }) => mac!)])
+  const macs = further.size > 0 ? bridged.union(further) : bridged
   const bridges = hostnames.filter((name) => small.findRows(linkTable, name, 'type', 'bridge').length > 0)
   if (macs.size === 0) return resolved
   return loadRows(resolved, macTable, bridges, {

@@ -3,20 +3,25 @@ import { macTable } from '../../tables/l2/mac.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { neighborTable } from '../../tables/l3/neighbor.ts'
 import { containsSubnet, parsePrefix } from '../../text/net/ip.ts'
+import { memoizeText } from '../../text/text-cache.ts'
 import type { PortRef, TraceInterface } from '../cabling/ports.ts'
 import { IMPLICIT_BRIDGE } from '../state/polled-links.ts'
+import { isBystander } from './bridge-ports.ts'
 import type { ForwardingView } from './forwarding-view.ts'
+import { getIpVersion } from './packet.ts'
 import { findAnsweringMac, isPeerLink } from './polled-switch.ts'
 
 /** Where the packets of a sender without an agent enter the monitored network. */
 export interface IngressPoint extends PortRef {
   readonly vrf: string
+  /** Absent if the sender is only remembered. */
+  readonly mac?: string
+  /** True if `interface` routes its packets. */
+  readonly isGateway?: true
+  /** The bridge port that has learned it, if any. */
+  readonly edge?: { readonly port: TraceInterface; readonly tag: number | null }
   /** Set if the node only bridges the sender's VLAN. Otherwise it routes what `interface` receives. */
-  readonly bridged?: {
-    readonly port: TraceInterface
-    readonly tag: number | null
-    readonly gateways: readonly string[]
-  }
+  readonly gateways?: readonly (PortRef & { readonly mac: string })[]
 }
 
 /**
@@ -35,23 +40,43 @@ export function findIngressPoints(network: ForwardingView, ip: string): readonly
   if (entries.includes(undefined)) return []
   const subnetPorts = listSubnetPorts(addresses, ip)
   const attached = entries.flatMap((rows) =>
-    rows!.flatMap((entry) => toIngressPoint(network, entry, subnetPorts) ?? []),
+    rows!.flatMap((entry) => toIngressPoint(network, entry, subnetPorts, ip) ?? []),
   )
   if (attached.length > 0) return attached
-  return neighbors.flatMap(({ hostname, row }) => {
+  const direct = neighbors.flatMap(({ hostname, row }) => {
     const port = { hostname, interface: String(row.interface) }
     const vrf = network.findInterface(port)?.vrf
     // A neighbor entry on an interface that leads to a switch may be at the far side of the network.
-    return row.remote === true || vrf === undefined || network.cabling.findPeerSwitchPort(port)
+    const isSwitched =
+      network.cabling.listPeersBelow(port).length === 1 && network.cabling.findPeerSwitchPort(port)
+    return row.remote === true || vrf === undefined || (isSwitched && !isGateway(network, port, ip))
       ? []
-      : { ...port, vrf }
+      : { ...port, vrf, mac: String(row.macAddress) }
   })
+  const routed = direct.filter((port) => isGateway(network, port, ip))
+  if (routed.length > 0) return routed.map((port) => ({ ...port, isGateway: true }))
+  const remembered = network
+    .recall(ip)
+    .listHosts(ip)
+    .flatMap(({ gateways: [gateway], vrf }) => (gateway ? { ...gateway, vrf, isGateway: true as const } : []))
+  return remembered.length > 0 ? remembered : direct
+}
+
+/** False for a member of a subnet that does not forward, or that has its own default gateway there. */
+export function isGateway(network: ForwardingView, port: PortRef, ip: string): boolean {
+  const [{ hostname, interface: name }, version] = [port, getIpVersion(ip)]
+  if (network.settings.get(hostname, name)[`ipv${version}Forwarding`] === false) return false
+  const any = version === 4 ? '0.0.0.0' : '::'
+  if (network.findRoutingBlocker(any, hostname)) return true
+  const route = network.getRoutes(hostname)!.lookUp(network.findInterface(port)?.vrf ?? 'default', any, 0)
+  return !route?.action.nextHops.some((hop) => hop?.interface === name)
 }
 
 function toIngressPoint(
   network: ForwardingView,
   { hostname, row }: StoredRow,
   subnetPorts: readonly PortRef[],
+  ip: string,
 ): IngressPoint | undefined {
   if (row.origin || row.remote || row.vtep) return undefined
   const edge = { hostname, interface: String(row.egressPort) }
@@ -66,41 +91,45 @@ function toIngressPoint(
   const bridge = port.master === IMPLICIT_BRIDGE ? port.master : String(row.bridge)
   const svis = vlan === null ? [] : network.findVlanInterfaces(hostname, bridge, vlan)
   const inVlan = [bridge, ...svis.map(({ name }) => name)]
-  const routers = subnetPorts.flatMap((candidate) => {
+  const members = subnetPorts.flatMap((candidate) => {
     const device = network.findInterface(candidate)
-    return device?.isUp ? { ...device, hostname: candidate.hostname } : []
+    return device?.isUp ? { ...device, hostname: candidate.hostname, interface: device.name } : []
   })
-  const own = routers.find(
+  const found = { mac: String(row.macAddress), edge: { port, tag: vlan === port.pvid ? null : vlan } }
+  const own = members.find(
     (device) =>
       device.hostname === hostname && (inVlan.includes(device.name) || inVlan.includes(device.parent ?? '')),
   )
-  if (own) return { hostname, interface: own.name, vrf: own.vrf }
+  if (own && isGateway(network, own, ip))
+    return { ...found, hostname, interface: own.name, vrf: own.vrf, isGateway: true }
+  const routers = members.filter(
+    (member) =>
+      member.hostname !== hostname &&
+      network.settings.get(member.hostname, member.name)[`ipv${getIpVersion(ip)}Forwarding`] !== false,
+  )
   // The sender's gateway is not known. A virtual gateway is the likeliest, and then a switch's SVI.
   const virtual = routers.filter(({ type }) => type === 'macvlan')
   const switched = routers.filter(({ type, parent, hostname: name }) =>
     [type, network.links(name).get(parent ?? '')?.type].includes('bridge'),
   )
   const likeliest = [virtual, switched].find(({ length }) => length > 0) ?? routers
-  const gateways = [
-    ...new Set(
-      likeliest.flatMap(
-        (one) => findAnsweringMac(network, { hostname: one.hostname, interface: one.name }) ?? [],
-      ),
-    ),
-  ]
-  if (gateways.length === 0) return undefined
-  return {
-    ...edge,
-    vrf: likeliest[0]!.vrf,
-    bridged: { port, tag: vlan === port.pvid ? null : vlan, gateways },
-  }
+  const gateways = likeliest.flatMap(({ hostname: name, interface: device }) => {
+    const mac = findAnsweringMac(network, { hostname: name, interface: device })
+    return mac === undefined ? [] : { hostname: name, interface: device, mac }
+  })
+  // A server's bridge learns the other members of its segment on its uplink.
+  const isUplink = gateways.some(({ mac }) => isBystander(network, edge, found.edge.tag, mac))
+  if (gateways.length === 0 || isUplink) return undefined
+  return { ...edge, ...found, vrf: likeliest[0]!.vrf, gateways }
 }
 
+const parseSubnet = memoizeText(parsePrefix)
+
 /** Lists the interfaces of all nodes whose subnet contains the address. */
-function listSubnetPorts(addresses: readonly StoredRow[], ip: string): readonly PortRef[] {
+export function listSubnetPorts(addresses: readonly StoredRow[], ip: string): readonly PortRef[] {
   const address = parsePrefix(ip)!
   return addresses.flatMap(({ hostname, row }) => {
-    const subnet = parsePrefix(String(row.address))
+    const subnet = parseSubnet(String(row.address))
     return subnet && containsSubnet(subnet, address) ? { hostname, interface: String(row.interface) } : []
   })
 }

@@ -1,73 +1,101 @@
+import { addressTable } from '../../tables/l3/address.ts'
 import { neighborTable } from '../../tables/l3/neighbor.ts'
-import type { Nexthop } from '../../tables/l3/route.ts'
 import { wireguardTable } from '../../tables/l3/wireguard.ts'
+import { isPrivate } from '../../text/net/ip.ts'
 import type { PortRef } from '../cabling/ports.ts'
+import { isGateway, listSubnetPorts } from './agentless-source.ts'
 import type { ForwardingView } from './forwarding-view.ts'
+import { listReentries, selectBranches } from './gaps.ts'
 import type { L2DeliveredPath, L2Stream } from './l2-forwarding.ts'
-import { getIpVersion, type Packet, type RoutingPoint } from './packet.ts'
-import { appendHop, getLastHop, type TracePath } from './path.ts'
-import { addPathWarning, markDelivered, pathWarnings } from './path-outcomes.ts'
+import type { Packet } from './packet.ts'
+import {
+  appendHop,
+  getLastHop,
+  type NetworkExit,
+  type PartialPath,
+  type PathStream,
+  type TracePath,
+} from './path.ts'
+import { addPathWarning, markDelivered, type PathWarning, pathWarnings } from './path-outcomes.ts'
 
-/** The frame left by a port that is up, to a device without an agent. */
-const LEAVING_CODES: readonly string[] = ['no-agent', 'no-cable']
+/** Routes the packet on from where these frames arrive. `start` is the index of the hop that sends them. */
+export type FrameReceiver = (frames: L2Stream, start?: number) => PathStream
 
 /**
- * Continues the frames of one next hop that leave the monitored nodes, where there is evidence of what
- * becomes of them. All others stay incomplete.
+ * Continues the frames that leave for a device without an agent. Reaching the port of a host is delivery, and
+ * so is leaving for the outside. A packet for a monitored subnet goes on where it comes back.
+ * @param isOuter true for the outer packet of a tunnel, which only the far end can take
  */
 export function* followBeyondAgents(
   network: ForwardingView,
-  at: RoutingPoint,
-  nextHop: Nexthop | undefined,
   packet: Packet,
   frames: L2Stream,
-): L2Stream {
-  for (const result of frames) {
-    const isLeaving =
-      result &&
-      'end' in result &&
-      result.end.verdict === 'unknown' &&
-      LEAVING_CODES.includes(result.end.reason.code)
-    if (!isLeaving || !nextHop) yield result
-    else if ((nextHop.gateway ?? packet.destination) === packet.destination)
-      yield deliverToNeighbor(network, at, nextHop.interface, packet, result) ?? result
-    else yield crossProvider(network, at, nextHop.gateway!, packet, result) ?? result
+  receive: FrameReceiver,
+  isOuter: boolean,
+): PathStream {
+  for (const frame of frames) {
+    const exit = frame && 'end' in frame && frame.end.verdict === 'unknown' ? frame.end.exit : undefined
+    const path = frame as TracePath
+    const crossed = exit && !exit.isHost ? crossProvider(network, exit, packet, path) : undefined
+    if (!exit || isOuter || crossed) yield* receive(toStream(crossed ?? frame))
+    else if (exit.isHost || exit.ip === packet.destination) yield deliverToHost(network, exit, path)
+    else yield* passGateway(network, exit, packet, path, receive)
   }
 }
 
-/**
- * A neighbor entry outlives its host, so it counts in two cases only. A veth has a carrier only while its
- * container runs, and the entry of a default gateway is in constant use.
- */
-function deliverToNeighbor(
+function* toStream(frame: TracePath | L2DeliveredPath | undefined): L2Stream {
+  yield frame
+}
+
+/** Appends the hop of a device without an agent. */
+const enter = (path: PartialPath, hostname: string, ...warnings: readonly PathWarning[]) =>
+  appendHop(warnings.reduce(addPathWarning, path), { hostname, inPort: null, inVlan: null })
+
+function deliverToHost(network: ForwardingView, exit: NetworkExit, path: TracePath): TracePath {
+  const { hostname, outPort } = getLastHop(path)
+  const facts = { ip: exit.ip, hostname, interface: outPort ?? exit.interface }
+  const isResolved = network
+    .findRows(neighborTable, exit.hostname, 'ipAddress', exit.ip)
+    .some((row) => row.interface === exit.interface)
+  const warning = pathWarnings.create(isResolved ? 'target-without-agent' : 'target-not-seen', facts)
+  return markDelivered(enter(path, exit.ip, warning), '')
+}
+
+function* passGateway(
   network: ForwardingView,
-  { hostname, vrf }: RoutingPoint,
-  name: string,
-  { source, destination: ip }: Packet,
+  exit: NetworkExit,
+  packet: Packet,
   path: TracePath,
-): TracePath | undefined {
-  const entry = network
-    .findRows(neighborTable, hostname, 'ipAddress', ip)
-    .find((row) => row.interface === name)
-  if (!entry || network.mayOwnMac(String(entry.macAddress))) return undefined
-  if (path.warnings.some(({ code }) => code === 'flooded')) return undefined
-  const last = getLastHop(path)
-  const port = { hostname: last.hostname, interface: last.outPort ?? '' }
-  const fallback = network.getRoutes(hostname)?.lookUp(vrf, getIpVersion(ip) === 4 ? '0.0.0.0' : '::', 0)
-  // A router answers its own subnet. Whether it accepts other sources, or has a route back, is not known.
-  const isOwnGateway =
-    fallback?.action.nextHops.some((hop) => hop?.gateway === ip && hop.interface === name) &&
-    network.findPortsByIp(source ?? '').some((own) => own.hostname === hostname && own.interface === name)
-  if (!isOwnGateway && network.findInterface(port)?.type !== 'veth') return undefined
-  const noted = addPathWarning(path, pathWarnings.create('target-without-agent', { ip, ...port }))
-  return markDelivered(appendHop(noted, { hostname: ip, inPort: null, inVlan: null }), '')
+  receive: FrameReceiver,
+): PathStream {
+  const { destination, source = '' } = packet
+  const { end: _, ...left } = path
+  const addresses = network.allRows(addressTable)
+  const facts = { hostname: exit.hostname, interface: exit.interface, ip: exit.ip }
+  if (!addresses) return yield path
+  const isInside =
+    network.mayOwnAddress(destination) ||
+    listSubnetPorts(addresses, destination).some((port) => isGateway(network, port, destination))
+  if (isInside) {
+    const hasCrossed = path.warnings.some(({ code }) => code === 'gap-crossed')
+    const entered = enter(left, exit.ip, pathWarnings.create('gap-crossed', facts))
+    const branches = (hasCrossed ? [] : listReentries(network, exit, destination)).map((at) => {
+      const arrived = appendHop(entered, { hostname: at.hostname, inPort: at.interface, inVlan: null })
+      return receive(toStream({ ...arrived, interface: at.interface }), arrived.hops.length - 1)
+    })
+    return yield* (yield* selectBranches(branches)) ?? [path]
+  }
+  // A provider carries no private addresses, so that such a packet depends on routers that netq does not see.
+  const [uplink] = network.findRows(addressTable, exit.hostname, 'interface', exit.interface)
+  const lacksNat = !source.includes(':') && isPrivate(source) && !isPrivate(String(uplink?.address))
+  const code = isPrivate(destination) || lacksNat ? 'gap-crossed' : 'target-outside'
+  yield { ...markDelivered(enter(left, exit.ip, pathWarnings.create(code, facts)), ''), exit }
 }
 
 /** WireGuard's handshakes show that a provider carries packets between the two endpoints, and no others. */
 function crossProvider(
   network: ForwardingView,
-  { hostname }: RoutingPoint,
-  gateway: string,
+  { hostname, ip: gateway }: NetworkExit,
   { source, destination }: Packet,
   { end: _, ...path }: TracePath,
 ): L2DeliveredPath | undefined {
@@ -83,8 +111,7 @@ function crossProvider(
   const owner = network.findPortsByIp(destination).find(isFarEnd)
   if (!owner) return undefined
   const facts = { hostname, peerHostname: owner.hostname }
-  const noted = addPathWarning(path, pathWarnings.create('provider-crossed', facts))
-  const entered = appendHop(noted, { hostname: gateway, inPort: null, inVlan: null })
+  const entered = enter(path, gateway, pathWarnings.create('provider-crossed', facts))
   const arrived = appendHop(entered, { hostname: owner.hostname, inPort: owner.interface, inVlan: null })
   return { ...arrived, interface: owner.interface }
 }

@@ -1,5 +1,6 @@
-import type { TraceInterface } from '../cabling/ports.ts'
+import type { PortRef, TraceInterface } from '../cabling/ports.ts'
 import type { ForwardingView } from './forwarding-view.ts'
+import type { EndedPath } from './l2-forwarding.ts'
 import type { PathStop } from './path.ts'
 import { toDrop } from './path-outcomes.ts'
 
@@ -42,4 +43,56 @@ export function findFloodingDrop(
   // EVPN learns the addresses behind a tunnel.
   const canLearn = broadcastFlood !== false && (portLearning !== false || type === 'vxlan')
   return flood === false && !canLearn ? toDrop('flooding-off', { hostname, interface: name }) : undefined
+}
+
+/** True if the bridge of a port has nowhere to forward a frame but back: it only shares the segment. */
+export function isBystander(
+  network: ForwardingView,
+  peer: PortRef,
+  tag: number | null,
+  mac: string,
+): boolean {
+  const { hostname } = peer
+  const port = network.findInterface(peer)
+  const bridge = port?.master ? network.links(hostname).get(port.master) : undefined
+  if (bridge?.type !== 'bridge' || network.findBridgingBlocker(mac, hostname)) return false
+  const entry = network.findFdbEntry(hostname, bridge, tag ?? port!.pvid, mac)
+  if (entry) return entry.egressPort === port!.name && !entry.origin
+  const isAside = (link: TraceInterface) =>
+    link.macAddress !== mac && (link.master !== bridge.name || link === port)
+  return (
+    network.settings.get(hostname, bridge.name).ipv4Forwarding === false &&
+    network.links(hostname).values().every(isAside)
+  )
+}
+
+/**
+ * Selects the copy of a flooded frame that best explains why none arrived. A destination whose port is known
+ * is not behind another one, unless a switch without an agent leads there.
+ * @param visited `Frame.flooded`
+ */
+export function explainFlood(
+  network: ForwardingView,
+  mac: string,
+  ended: readonly EndedPath[],
+  visited: ReadonlySet<string>,
+): EndedPath | undefined {
+  const cabled = network.findPortsByMac(mac).flatMap((port) => network.cabling.findPeerSwitchPort(port) ?? [])
+  const switches = [...cabled, ...network.recall(mac).listPorts(mac)].map(({ hostname }) => hostname)
+  const isVisited = visited.values().some((key) => switches.includes(key.split(' ')[0]!))
+  const hasTunnelDrop = ended.some(({ clue, end }) => clue === 'tunnel' && end.verdict === 'dropped')
+  const unrelatedCodes =
+    switches.length === 0
+      ? []
+      : isVisited || hasTunnelDrop
+        ? ['no-cable', 'no-agent', 'mac-unmonitored']
+        : ['no-cable']
+  const related = ended.filter(
+    ({ end }) => end.verdict === 'delivered' || !unrelatedCodes.includes(end.reason.code),
+  )
+  return (
+    ended.find(({ clue }) => clue === 'owner') ??
+    related.find(({ end }) => end.verdict === 'unknown') ??
+    related[0]
+  )
 }

@@ -6,9 +6,15 @@ import { lldpTable } from '../../tables/link/lldp.ts'
 import { evpnTable } from '../../tables/routing/evpn.ts'
 import { parsePrefix } from '../../text/net/ip.ts'
 import { isInRanges } from '../../text/parse/number-ranges.ts'
-import { isManagementPort, type PortRef, type TraceInterface } from '../cabling/ports.ts'
+import { formatPort, isManagementPort, type PortRef, type TraceInterface } from '../cabling/ports.ts'
 import { IMPLICIT_BRIDGE } from '../state/polled-links.ts'
-import { findEgressDrop, findFloodingDrop, findPortStateDrop } from './bridge-ports.ts'
+import {
+  explainFlood,
+  findEgressDrop,
+  findFloodingDrop,
+  findPortStateDrop,
+  isBystander,
+} from './bridge-ports.ts'
 import type { ForwardingView } from './forwarding-view.ts'
 import {
   appendHop,
@@ -67,7 +73,11 @@ export interface L2DeliveredPath extends PartialPath {
  * Most copies of a flooded frame are meant to be dropped. A clue marks a drop that may explain why none
  * arrived: at the port of the destination's `owner`, or in a `tunnel`.
  */
-type EndedPath = TracePath & { readonly clue?: 'owner' | 'tunnel' }
+export type EndedPath = TracePath & { readonly clue?: 'owner' | 'tunnel' }
+
+/** True if the frame left by a port that is up, to a device without an agent. */
+export const isLeaving = ({ end }: TracePath): boolean =>
+  end.verdict === 'unknown' && ['no-agent', 'no-cable', 'mac-unmonitored'].includes(end.reason.code)
 
 export type L2Stream = PathStream<EndedPath | L2DeliveredPath>
 /** A VLAN ID; null if untagged. */
@@ -324,13 +334,13 @@ export class L2Forwarder {
           this.network.hasUnknownRole(hostname, port),
       )
     if (unknown) ended.push(markNotProvided(path, hostname, `the VLANs of ${unknown.name}`))
-    const likeliest =
-      ended.find(({ clue }) => clue === 'owner') ??
-      ended.find(({ end }) => end.verdict === 'unknown') ??
-      ended[0]
-    if (reached.length > 0) yield* reached
-    else if (likeliest) yield likeliest
-    else if (!flooded) yield markDropped(path, 'mac-nowhere', facts)
+    if (reached.length > 0) return yield* reached
+    const likeliest = explainFlood(this.network, mac, ended, copy.flooded)
+    const [port] = this.network.recall(mac).listPorts(mac)
+    if (likeliest) yield likeliest
+    else if (flooded) return
+    else if (!port) yield markDropped(path, 'mac-nowhere', facts)
+    else yield markDropped(path, 'port-cut-off', { ...port, mac, sender: `${hostname} ${bridge.name}` })
   }
 
   private *floodPort(
@@ -356,11 +366,18 @@ export class L2Forwarder {
       return
     }
     const isOwnerPort = () =>
+      network
+        .recall(frame.mac)
+        .listPorts(frame.mac)
+        .some((one) => one.hostname === hostname && one.interface === port.name) ||
       network.cabling
         .listPeersBelow({ hostname, interface: port.name })
         .some((peer) => network.findInterface(peer)?.macAddress === frame.mac)
     for (const result of end ? [{ ...path, end }] : this.egressPort(port.name, vlan, frame, path))
-      yield result && 'end' in result && result.end.verdict === 'dropped' && isOwnerPort()
+      yield result &&
+      'end' in result &&
+      (result.end.verdict === 'dropped' || isLeaving(result)) &&
+      isOwnerPort()
         ? { ...result, clue: 'owner' }
         : result
   }
@@ -388,12 +405,31 @@ export class L2Forwarder {
   }
 
   private *transmitOnCable(port: TraceInterface, vlan: Tag, frame: Frame, path: PartialPath): L2Stream {
+    for (const result of this.crossCable(port, vlan, frame, path)) {
+      const isBehindPort =
+        !frame.isGuess && result && 'end' in result && result.hops.length === path.hops.length
+      yield isBehindPort && isLeaving(result) ? { ...result, clue: 'owner' } : result
+    }
+  }
+
+  private *crossCable(port: TraceInterface, vlan: Tag, frame: Frame, path: PartialPath): L2Stream {
     const { cabling } = this.network
     const localPort = { hostname: getLastHop(path).hostname, interface: port.name }
     const sent = updateLastHop(lowerLastHopMtu(path, port.mtu), { outPort: port.name, outVlan: vlan })
     const peers = cabling.listLldpPeers(localPort)
     if (peers.length > 1) return yield* this.transmitOnSegment(port, peers, vlan, frame, sent)
-    const ends = peers.length > 0 ? peers : cabling.inferPeers(localPort, frame.isGuess ? undefined : frame)
+    const destination = frame.isGuess ? undefined : frame
+    const found = peers.length > 0 ? peers : cabling.inferPeers(localPort, destination)
+    const onward = found.filter((peer) => !isBystander(this.network, peer, vlan, frame.mac))
+    const owner =
+      onward.length < found.length && destination ? cabling.inferOwner(localPort, destination) : []
+    // A bridge that would send the frame back is at fault only if its owner is cabled to something else.
+    const isOnSegment =
+      owner.length > 0 &&
+      cabling
+        .listPeersBelow(owner[0]!)
+        .every((peer) => [localPort, ...found].some((one) => formatPort(one) === formatPort(peer)))
+    const ends = onward.length > 0 ? onward : isOnSegment ? owner : found
     if (ends.length === 0 && !this.network.provides(lldpTable, localPort.hostname))
       yield markNotProvided(sent, localPort.hostname, `the neighbor on ${port.name}`)
     else if (ends.length === 0)

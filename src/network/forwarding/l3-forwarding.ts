@@ -35,13 +35,17 @@ type FilterStage = 'send' | 'transmit' | 'done'
  */
 export class L3Forwarder {
   private readonly network: ForwardingView
+  private readonly isOuter: boolean
   readonly sender: NextHopSender
 
-  constructor(network: ForwardingView) {
+  /** @param isOuter true for the outer packets of tunnels */
+  constructor(network: ForwardingView, isOuter = false) {
     this.network = network
+    this.isOuter = isOuter
+    const outer = isOuter ? this : new L3Forwarder(network, true)
     this.sender = new NextHopSender(
       network,
-      markTunneledCables((vrf, packet, path) => this.route(vrf, encapsulate(packet, path.packet), path)),
+      markTunneledCables((vrf, packet, path) => outer.route(vrf, encapsulate(packet, path.packet), path)),
     )
   }
 
@@ -116,11 +120,17 @@ export class L3Forwarder {
     )
   }
 
+  /** Like `receiveAll`, and also follows the frames that leave for a device without an agent. */
+  followAll(frames: L2Stream, packet: Packet, sender = 0): PathStream {
+    const receive = (some: L2Stream, start = sender) => this.receiveAll(some, packet, start)
+    return followBeyondAgents(this.network, packet, frames, receive, this.isOuter)
+  }
+
   /**
    * Continues routing wherever these frames arrive.
    * @param start the index of the hop that sends them
    */
-  *receiveAll(frames: L2Stream, packet: Packet, start = 0): PathStream {
+  private *receiveAll(frames: L2Stream, packet: Packet, start: number): PathStream {
     for (const result of frames) {
       if (!result || 'end' in result) {
         yield result
@@ -172,14 +182,8 @@ export class L3Forwarder {
         // A VRF's device routes a leaked packet as if the node had sent it.
         isLeak
           ? this.lookUp({ hostname: at.hostname, vrf: out.name }, leaving, left, 'done')
-          : this.receiveAll(
-              followBeyondAgents(
-                this.network,
-                at,
-                nextHop,
-                leaving,
-                this.sender.send(nextHop, leaving.destination, left),
-              ),
+          : this.followAll(
+              this.sender.send(nextHop, leaving.destination, left),
               leaving,
               left.hops.length - 1,
             ),

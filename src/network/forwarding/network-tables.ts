@@ -8,7 +8,7 @@ import { isMulticastGroup, vxlanTable } from '../../tables/l2/vxlan.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { forwardingTable } from '../../tables/l3/forwarding.ts'
 import { ipRuleTable } from '../../tables/l3/ip-rule.ts'
-import { neighborTable } from '../../tables/l3/neighbor.ts'
+import { neighborStateTable, neighborTable } from '../../tables/l3/neighbor.ts'
 import { packetFilterTable } from '../../tables/l3/packet-filter.ts'
 import { probeTable } from '../../tables/l3/probe.ts'
 import { routeTable } from '../../tables/l3/route.ts'
@@ -21,6 +21,8 @@ import { isStandbyVrrpLink } from '../../tables/routing/vrrp.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { isLinkLocal } from '../../text/net/ip.ts'
 import type { PortRef, TraceInterface } from '../cabling/ports.ts'
+import { Baseline } from '../expectations/baseline.ts'
+import { EdgeMemory } from '../expectations/edge-memory.ts'
 import type { SnapshotLoadState } from '../state/load-state.ts'
 import type { NetworkState } from '../state/network-state.ts'
 import { IMPLICIT_BRIDGE } from '../state/polled-links.ts'
@@ -41,6 +43,7 @@ export const PER_NODE_TABLES: readonly Table[] = [
   linkTable,
   lldpTable,
   ipRuleTable,
+  neighborStateTable,
   packetFilterTable,
   probeTable,
   rulesetTable,
@@ -85,6 +88,7 @@ export class NetworkTables {
   private ipOwners: ReadonlyMap<unknown, readonly StoredRow[]> | undefined
   private macOwners: ReadonlyMap<unknown, readonly StoredRow[]> | undefined
   private readonly activePorts = new Map<readonly StoredRow[], readonly PortRef[]>()
+  private silentNodes: readonly string[] | undefined
   readonly settings: NodeSettings
 
   constructor(snapshot: NetworkState, loadState: SnapshotLoadState) {
@@ -342,13 +346,33 @@ export class NetworkTables {
 
   /** True if a node has this MAC address, or had it when its agent last reported. */
   mayOwnMac(mac: string): boolean {
-    if (this.findPortsByMac(mac).length > 0 || !this.loadState.hasTables(linkTable)) return true
+    return (
+      this.findPortsByMac(mac).length > 0 || this.hasLastKnown(linkTable, (row) => row.macAddress === mac)
+    )
+  }
+
+  /** Like `mayOwnMac`, for an IP address. */
+  mayOwnAddress(ip: string): boolean {
+    const isOwn = ({ address }: Row) => String(address).startsWith(`${ip}/`)
+    return this.findPortsByIp(ip).length > 0 || this.hasLastKnown(addressTable, isOwn)
+  }
+
+  private hasLastKnown(table: Table, matches: (row: Row) => boolean): boolean {
+    if (!this.loadState.hasTables(linkTable, addressTable)) return true
     const snapshot = this.snapshot.unobserved
-    return snapshot.hostnames
-      .filter((hostname) => !snapshot.rows(linkTable, hostname))
-      .some((hostname) =>
-        snapshot.getLastKnownRows(linkTable, hostname).some(({ row }) => row.macAddress === mac),
-      )
+    this.silentNodes ??= snapshot.hostnames.filter((name) =>
+      snapshot.explainStale([linkTable, addressTable], name),
+    )
+    return this.silentNodes.some((name) =>
+      snapshot.getLastKnownRows(table, name).some(({ row }) => matches(row)),
+    )
+  }
+
+  /** @param address the IP or MAC address that it is asked for, so that a kept result depends on it */
+  recall(address?: string): EdgeMemory {
+    if (address !== undefined) this.loadState.onOwnerLookup?.(address)
+    this.loadState.hasBaseline()
+    return EdgeMemory.of(Baseline.of(this.snapshot.baseline))
   }
 
   /**

@@ -1,12 +1,26 @@
 import { addressTable } from '../../tables/l3/address.ts'
-import { neighborTable } from '../../tables/l3/neighbor.ts'
+import { neighborStateTable, neighborTable } from '../../tables/l3/neighbor.ts'
 import type { Nexthop } from '../../tables/l3/route.ts'
-import { isLinkLocal } from '../../text/net/ip.ts'
+import { isInSubnet, isLinkLocal } from '../../text/net/ip.ts'
 import type { PortRef, TraceInterface } from '../cabling/ports.ts'
 import type { ForwardingView } from './forwarding-view.ts'
 import { IpTunnels } from './ip-tunnel.ts'
-import { type L2DeliveredPath, L2Forwarder, type L2Stream } from './l2-forwarding.ts'
-import { getLastHop, lowerLastHopMtu, type PartialPath, type PathStream, type TracePath } from './path.ts'
+import {
+  type EndedPath,
+  isLeaving,
+  type L2DeliveredPath,
+  L2Forwarder,
+  type L2Stream,
+} from './l2-forwarding.ts'
+import {
+  getLastHop,
+  lowerLastHopMtu,
+  type NetworkExit,
+  type PartialPath,
+  type PathStop,
+  type PathStream,
+  type TracePath,
+} from './path.ts'
 import {
   addPathWarning,
   markDelivered,
@@ -14,13 +28,14 @@ import {
   markNotProvided,
   markUntraceable,
   pathWarnings,
+  toUnknown,
   untraceableReasons,
 } from './path-outcomes.ts'
 import { findAnsweringMac } from './polled-switch.ts'
 import type { Underlay } from './vxlan-tunnel.ts'
 
 /** An IP address that is reached directly through a port. */
-type Neighbor = PortRef & { readonly ip: string }
+type Neighbor = NetworkExit
 
 interface Frame {
   readonly mac: string
@@ -73,7 +88,7 @@ export class NextHopSender {
     )
       yield* this.tunnels.send(out, nextHop, ip, path)
     else {
-      const neighbor = { hostname, interface: out.name, ip: nextHop.gateway ?? ip }
+      const neighbor = { hostname, interface: out.name, ip: nextHop.gateway ?? ip, isHost: !nextHop.gateway }
       yield* this.sendToNeighbor(neighbor, out.macAddress, lowerLastHopMtu(path, nextHop.mtu ?? null))
     }
   }
@@ -88,8 +103,10 @@ export class NextHopSender {
   }
 
   /** Continues with a frame that a port of the last hop has received from a sender without an agent. */
-  *inject(port: TraceInterface, tag: number | null, mac: string, path: PartialPath): L2Stream {
-    yield* this.l2.receive(port, tag, { mac, source: null }, path)
+  *inject(port: TraceInterface, tag: number | null, mac: string, path: PartialPath, ip?: string): L2Stream {
+    const sender = { hostname: getLastHop(path).hostname, interface: port.name, isHost: true }
+    for (const result of this.l2.receive(port, tag, { mac, source: null }, path))
+      yield (ip && result && 'end' in result && this.leave({ ...sender, ip }, mac, result)) || result
   }
 
   private *sendThroughVni({ gateway, overlay }: Nexthop, path: PartialPath): L2Stream {
@@ -103,25 +120,96 @@ export class NextHopSender {
     const { hostname, interface: name, ip } = neighbor
     const entries = this.network.findRows(neighborTable, hostname, 'ipAddress', ip)
     const entry = entries.find((row) => row.interface === name)
-    if (entry) return yield* this.sendToMac(neighbor, { mac: String(entry.macAddress), source }, path)
+    const state = this.findEntryState(neighbor)
+    const recall = () =>
+      this.isMonitored(neighbor) || (neighbor.isHost && !this.isOnSubnet(neighbor))
+        ? undefined
+        : this.network.recall(ip).findMac(neighbor, this.network.findInterface(neighbor)!.vrf)
+    if (entry) {
+      const mac = String(entry.macAddress)
+      if (state === 'permanent' && (recall() ?? mac) !== mac)
+        return yield markUntraceable(
+          path,
+          untraceableReasons.create('pinned-neighbor', { ...toFacts(neighbor), mac }),
+        )
+      return yield* this.sendToMac(neighbor, { mac, source }, path)
+    }
+    const remembered = recall()
+    const isArpOff = this.network.settings.get(hostname, name).arp === false
+    if (isArpOff && remembered) return yield markDropped(path, 'arp-off', { hostname, interface: name })
+    if (state === 'failed' && !neighbor.isHost && !this.isMonitored(neighbor))
+      return yield markDropped(path, 'next-hop-dead', toFacts(neighbor))
+    // An idle neighbor's entry ages out.
+    if (remembered) return yield* this.sendToMac(neighbor, { mac: remembered, source }, path)
     const hasNeighbors = this.network.provides(neighborTable, hostname)
     const unresolved = hasNeighbors
-      ? markUntraceable(path, untraceableReasons.create('no-neighbor', neighbor))
+      ? markUntraceable(path, untraceableReasons.create('no-neighbor', toFacts(neighbor)))
       : markNotProvided(path, hostname, `the MAC address of ${ip}`)
     const macs = this.listOwnerMacs(neighbor)
     if (macs.length === 0 || macs.length > MAX_OWNER_MACS) return yield unresolved
-    if (this.network.settings.get(hostname, name).arp === false)
-      return yield markDropped(path, 'arp-off', { hostname, interface: name })
-    const sent = hasNeighbors ? addPathWarning(path, pathWarnings.create('not-asked', neighbor)) : path
+    if (isArpOff) return yield markDropped(path, 'arp-off', { hostname, interface: name })
+    const sent = hasNeighbors
+      ? addPathWarning(path, pathWarnings.create('not-asked', toFacts(neighbor)))
+      : path
     let hasArrived = false
     for (const mac of macs)
       for (const result of this.sendToOwner(neighbor, { mac, source }, sent)) {
         hasArrived ||= result !== undefined && !('end' in result)
-        if (result && !('end' in result)) yield this.findArpDrop(result, ip) ?? result
+        if (result && !('end' in result))
+          yield this.isOffLink(neighbor, result) ? unresolved : (this.findArpDrop(result, ip) ?? result)
         // Of several owners, only those in this subnet would answer.
         else yield macs.length === 1 ? result : undefined
       }
     if (!hasArrived && macs.length > 1) yield unresolved
+  }
+
+  /** The routers of many links may have the same link-local address. */
+  private isMonitored(neighbor: Neighbor): boolean {
+    const { network } = this
+    if (!isLinkLocal(neighbor.ip)) return network.mayOwnAddress(neighbor.ip)
+    const isPeer = ({ hostname }: PortRef) => network.resolveHost(hostname) !== undefined
+    return network.cabling.listPeersBelow(neighbor).some(isPeer)
+  }
+
+  private findEntryState({ hostname, interface: name, ip }: Neighbor): unknown {
+    return this.network
+      .findRows(neighborStateTable, hostname, 'ipAddress', ip)
+      .find((row) => row.interface === name)?.state
+  }
+
+  /** True if only its MAC address puts the owner of an address on the segment, and their subnets differ. */
+  private isOffLink(neighbor: Neighbor, arrival: L2DeliveredPath): boolean {
+    const isInferred = arrival.warnings.some(
+      ({ code, facts }) => code === 'no-lldp' && (facts as PortRef).hostname === neighbor.hostname,
+    )
+    return neighbor.isHost && isInferred && !this.isOnSubnet(neighbor)
+  }
+
+  private isOnSubnet({ hostname, interface: name, ip }: Neighbor): boolean {
+    const subnets = this.network.findRows(addressTable, hostname, 'interface', name)
+    return subnets.some(({ address }) => isInSubnet(String(address), ip))
+  }
+
+  /** Marks a frame that has reached the port behind which a neighbor without an agent is. */
+  private leave(exit: Neighbor, mac: string, result: EndedPath): TracePath | undefined {
+    const { network } = this
+    const { hostname, inPort } = getLastHop(result)
+    const code = getDropCode(result)
+    // The node at the far end of the cable may only share a segment with it.
+    const isBystander =
+      code === 'mac-elsewhere' ||
+      (code === 'sent-back' &&
+        !network
+          .recall(mac)
+          .listPorts(mac)
+          .some((port) => port.hostname === hostname && port.interface !== inPort))
+    if (!(isBystander && result.hops.length > 1) && !(isLeaving(result) && result.clue === 'owner'))
+      return undefined
+    if (network.mayOwnMac(mac) || this.isMonitored(exit)) return undefined
+    const end = isBystander
+      ? toUnknown(untraceableReasons.create('mac-unmonitored', { hostname, mac }))
+      : (result.end as PathStop)
+    return { ...result, hops: isBystander ? result.hops.slice(0, -1) : result.hops, end: { ...end, exit } }
   }
 
   /** If the frame ends at a router with proxy ARP, that router answers the request instead of the owner. */
@@ -148,7 +236,8 @@ export class NextHopSender {
         continue
       }
       const isUnclaimed = result && UNCLAIMED_CODES.includes(getDropCode(result))
-      yield isUnclaimed ? this.explainUnclaimed(neighbor, frame.mac, path, result) : result
+      yield (result && this.leave(neighbor, frame.mac, result)) ??
+        (isUnclaimed ? this.explainUnclaimed(neighbor, frame.mac, path, result) : result)
     }
   }
 
@@ -193,7 +282,7 @@ export class NextHopSender {
       !owners.some(({ hostname }) => this.network.isPolled(hostname)) &&
       !owners.some(({ hostname }) => macOwners.some((port) => port.hostname === hostname))
     )
-      return markDropped(start, 'wrong-neighbor', { ...neighbor, mac, owner: owners[0]!.hostname })
+      return markDropped(start, 'wrong-neighbor', { ...toFacts(neighbor), mac, owner: owners[0]!.hostname })
     return this.doubtDrop(drop, mac)
   }
 
@@ -221,5 +310,7 @@ export class NextHopSender {
     return this.network.findPortsByIp(ip).filter((port) => port.hostname !== hostname)
   }
 }
+
+const toFacts = ({ hostname, interface: name, ip }: Neighbor) => ({ hostname, interface: name, ip })
 
 const getDropCode = ({ end }: TracePath) => (end.verdict === 'dropped' ? end.reason.code : '')

@@ -80,6 +80,21 @@ export const dropReasons = defineCatalog({
     (f) =>
       `the ${getResolutionProtocol(f.ip)} entry for ${f.ip} on ${f.hostname} ${f.interface} has ${f.mac}, which is not a MAC address of ${f.owner}`,
   ),
+  'next-hop-dead': defineMessage(
+    tunnelTo,
+    (f) =>
+      `the next hop ${f.ip} of ${f.hostname} ${f.interface} does not answer ${getResolutionProtocol(f.ip)}`,
+  ),
+  'port-cut-off': defineMessage(
+    { ...port, mac: safeNameSchema, sender: safeNameSchema },
+    (f) =>
+      `${f.hostname} ${f.interface}, the port of ${f.mac}, is no longer in the VLAN or bridge of ${f.sender}`,
+  ),
+  untranslated: defineMessage(
+    port,
+    (f) =>
+      `${f.hostname} ${f.interface} sends it out with its private source address, which NAT used to replace`,
+  ),
   'port-state': defineMessage(
     { ...port, state: safeNameSchema },
     (f) => `bridge port ${f.hostname} ${f.interface} is in the state ${f.state}`,
@@ -179,6 +194,11 @@ export const untraceableReasons = defineCatalog({
     { ...port, ip: safeNameSchema },
     (f) =>
       `no ${getResolutionProtocol(f.ip)} entry for ${f.ip} on ${f.hostname} ${f.interface}: the address is unused or not resolved yet`,
+  ),
+  'pinned-neighbor': defineMessage(
+    { ...tunnelTo, mac: safeNameSchema },
+    (f) =>
+      `the permanent ${getResolutionProtocol(f.ip)} entry for ${f.ip} on ${f.hostname} ${f.interface} has ${f.mac}, and it last answered from another MAC address`,
   ),
   'no-cable': defineMessage(
     { ...port, mac: safeNameSchema },
@@ -288,6 +308,21 @@ export const pathWarnings = defineCatalog({
     (f) =>
       `${f.ip} has no agent; it is a resolved neighbor behind ${f.hostname} ${f.interface}, and its own filters and routes are not known`,
   ),
+  'target-not-seen': defineMessage(
+    tunnelTo,
+    (f) =>
+      `${f.ip} has no agent, and no ${getResolutionProtocol(f.ip)} entry now; it was last seen behind ${f.hostname} ${f.interface}`,
+  ),
+  'target-outside': defineMessage(
+    tunnelTo,
+    (f) =>
+      `the destination is outside the monitored network; the path ends where ${f.hostname} ${f.interface} hands it to ${f.ip}`,
+  ),
+  'gap-crossed': defineMessage(
+    tunnelTo,
+    (f) =>
+      `the router ${f.ip}, behind ${f.hostname} ${f.interface}, has no agent; its routes and filters are not known`,
+  ),
   'no-lldp': defineMessage(
     port,
     (f) => `no LLDP neighbor on ${f.hostname} ${f.interface}; the peer was inferred from MAC addresses`,
@@ -362,7 +397,8 @@ const UNVERIFIED_CODES: readonly string[] = [
   'filter-drops',
   'exceeds-mtu',
   'provider-crossed',
-  'target-without-agent',
+  'target-not-seen',
+  'gap-crossed',
 ]
 
 export const findUnverifiedWarning = ({ warnings }: PartialPath) =>

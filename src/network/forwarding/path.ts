@@ -1,4 +1,5 @@
 import type { MessageJson } from '../../contracts/messages/catalog.ts'
+import type { PortRef } from '../cabling/ports.ts'
 import type { Packet } from './packet.ts'
 
 /** One node on a path, with ingress and egress details. Fields that do not apply are null. */
@@ -41,10 +42,18 @@ export interface PartialPath {
   readonly tunneledCables?: readonly number[]
 }
 
+/** The L3 interface by which a frame has left for a neighbor without an agent, and reached its port. */
+export interface NetworkExit extends PortRef {
+  readonly ip: string
+  /** True if the neighbor is the destination, and false for a gateway. */
+  readonly isHost: boolean
+}
+
 /** Why a packet goes no further, or cannot be followed. */
 export interface PathStop {
   readonly verdict: 'dropped' | 'unknown'
   readonly reason: MessageJson
+  readonly exit?: NetworkExit
 }
 
 /**
@@ -55,6 +64,8 @@ type PathEnd = { readonly verdict: 'delivered'; readonly interface: string } | P
 
 export interface TracePath extends PartialPath {
   readonly end: PathEnd
+  /** Set if it is delivered to the outside. */
+  readonly exit?: NetworkExit
 }
 
 /**

@@ -14,7 +14,7 @@ export interface Dependency {
 export interface FlowEnd {
   readonly hostname: string
   readonly stop?: PathStop
-  /** Set if they are delivered after NAT. */
+  /** Set if they are delivered, or leave the monitored network, after NAT. */
   readonly isTranslated?: true
   /** The nodes of a routing loop. */
   readonly loop?: readonly string[]
@@ -158,6 +158,9 @@ export function withEdges(decision: Omit<Decision, 'edges' | 'slots'>, edges: re
 export const isGuarded = ({ arrival }: Edge): boolean =>
   arrival !== undefined && Boolean(arrival.validatesSources || arrival.ports || arrival.checkSource)
 
+export const describeExit = (stop: PathStop | undefined): string =>
+  stop?.exit ? `${stop.exit.hostname} ${stop.exit.interface} ${stop.exit.ip}` : ''
+
 /** Equal for the ends that mean the same. */
 export const describeEnd = ({ hostname, stop, isTranslated, needsRequest, mark }: FlowEnd): string =>
-  `${hostname} ${stop?.reason.sentence} ${isTranslated} ${needsRequest} ${mark}`
+  `${hostname} ${stop?.reason.sentence} ${describeExit(stop)} ${isTranslated} ${needsRequest} ${mark}`

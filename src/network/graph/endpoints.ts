@@ -16,12 +16,18 @@ import { memoizeByHost } from '../state/host-memo.ts'
 import type { NetworkState } from '../state/network-state.ts'
 import { isNodeLoopback } from '../state/polled-nodes.ts'
 
-/** An address of a node, as the source or the destination of packets. */
+/** An address, as the source or the destination of packets. */
 export interface FlowEndpoint {
   readonly hostname: string
   readonly vrf: string
   readonly ip: string
+  /** Set for one without an agent: its address or prefix. `hostname` is then the node that it is behind. */
+  readonly name?: string
+  /** The interface on which that node receives its packets. */
+  readonly ingress?: string
 }
+
+export const getEndpointName = ({ name, hostname }: FlowEndpoint): string => name ?? hostname
 
 /** A loopback or VTEP address. */
 export interface RouterEndpoint extends FlowEndpoint {

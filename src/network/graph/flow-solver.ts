@@ -1,6 +1,7 @@
+import type { RoutingPoint } from '../forwarding/packet.ts'
 import type { Decider } from './decider.ts'
 import { type Dependency, describeEnd, type FlowEnd, State } from './elements.ts'
-import type { FlowEndpoint } from './endpoints.ts'
+import { type FlowEndpoint, getEndpointName } from './endpoints.ts'
 import type { PacketKind } from './filter-guards.ts'
 import { Flow, type FlowContext } from './flow.ts'
 import type { ForwardingGraph } from './forwarding-graph.ts'
@@ -125,7 +126,7 @@ export class FlowSolver {
 
   /** Returns the sources on a node. The caller must not change them. */
   listOwn(hostname: string): SourceSet {
-    this.byHost ??= Map.groupBy(this.sources.keys(), (i) => this.sources[i]!.hostname)
+    this.byHost ??= Map.groupBy(this.sources.keys(), (i) => getEndpointName(this.sources[i]!))
     if (this.lastOwn?.hostname !== hostname) {
       const own = (this.byHost.get(hostname) ?? []).reduce((set, i) => set.add(i), this.createSet())
       this.lastOwn = { hostname, own }
@@ -197,6 +198,18 @@ export class FlowSolver {
     for (const [state, sources] of subnet?.junctions ?? []) flow.send(state.asFate, sources)
     for (const [fate, sources] of sorter.byFate) flow.send(fate, sources)
     return { flow: flow.run(), hostRouted: sorter.hostRouted ?? this.none, subnet }
+  }
+
+  /** Returns where some sources end that arrive at a point, whatever their own routes. It keeps nothing. */
+  resume(
+    graph: ForwardingGraph,
+    at: RoutingPoint,
+    sources: SourceSet,
+    kind: PacketKind,
+  ): FlowOutcome['ends'] {
+    const flow = new Flow(this.context, graph, this.list, kind)
+    flow.send(graph.findFate(this.context.nodes.getState(at, this.list.version)), sources)
+    return mergeEnds(flow.run().ends)
   }
 
   /** Returns undefined unless an address fares like the rest of its subnet. */

@@ -80,6 +80,8 @@ export class Flow {
     const stages = DEPARTURE.filter((stage) => kind === 'forward' && guards.hasRules(state, stage))
     return (
       kind !== 'rules' &&
+      // The sender has no agent, so the rules for what its node receives apply.
+      state.at.ingress === undefined &&
       edges.every(
         (edge) =>
           !edge.arrival?.ports &&
@@ -271,7 +273,7 @@ export class Flow {
     else flow.route(state, moving, rest.isSent)
     for (const [end, ended] of flow.run().ends) {
       const reaching = ip === undefined ? ended : members
-      this.send([end.stop || end.mark ? end : { ...end, isTranslated: true }], reaching)
+      this.send([(end.stop && !end.stop.exit) || end.mark ? end : { ...end, isTranslated: true }], reaching)
     }
     const mayArrive = flow.ends.keys().some(({ stop }) => stop?.verdict !== 'dropped')
     if (mayArrive) this.recordPassing(state, 'edge' in rest ? rest.edge : REDIRECTED, members)

@@ -109,7 +109,7 @@ export class GraphStore implements SolverContext {
 
   /** @param sources all of this IP version. An equal list gets the same solver. */
   getSolver(sources: readonly FlowEndpoint[], version: 4 | 6): FlowSolver {
-    const text = `${version}\n${sources.map(({ hostname, vrf, ip }) => `${hostname} ${vrf} ${ip}`).join('\n')}`
+    const text = `${version}\n${sources.map(({ hostname, vrf, ip, ingress = '' }) => `${hostname} ${vrf} ${ip} ${ingress}`).join('\n')}`
     const solver = this.solvers.get(text)?.solver ?? new FlowSolver(this, sources, version)
     this.solvers.set(text, { solver, lastUpdate: this.updateCount })
     return solver

@@ -7,6 +7,7 @@ import { toUnknown, untraceableReasons } from '../forwarding/path-outcomes.ts'
 import { listFilteredPorts, markTunneledCables } from '../forwarding/port-filters.ts'
 import type { Underlay } from '../forwarding/vxlan-tunnel.ts'
 import {
+  describeExit,
   type Edge,
   type FlowEnd,
   type FlowStop,
@@ -219,7 +220,7 @@ function listLegs({ hops, tunnels }: PartialPath): HopLeg[] {
 /** Leaves out the age of stale data. */
 export function describeStop({ hostname, stop }: FlowEnd): string {
   const isStale = stop?.reason.code === 'not-current'
-  return `${hostname} ${isStale ? (stop.reason.facts as { hostname: string }).hostname : stop?.reason.sentence}`
+  return `${hostname} ${isStale ? (stop.reason.facts as { hostname: string }).hostname : stop?.reason.sentence}${describeExit(stop)}`
 }
 
 function describeTarget({ to, arrival }: Edge): string {

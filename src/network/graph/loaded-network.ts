@@ -31,6 +31,7 @@ export function viewLoadedNetwork(snapshot: NetworkState, listener?: NetworkList
     },
     hasFdbEntries: () => true,
     hasTables: () => true,
+    hasBaseline: () => true,
     searchRows,
     onOwnerLookup: (address) => listener?.onOwnerLookup(address),
   })

@@ -6,6 +6,7 @@ import { neighborTable } from '../../tables/l3/neighbor.ts'
 import { probeTable } from '../../tables/l3/probe.ts'
 import { routeTable } from '../../tables/l3/route.ts'
 import { linkTable } from '../../tables/link/link.ts'
+import type { EdgeMemory } from '../expectations/edge-memory.ts'
 import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import { PER_NODE_TABLES } from '../forwarding/network-tables.ts'
 import type { RoutingTables } from '../forwarding/route-lookup.ts'
@@ -55,6 +56,7 @@ class PathModel {
   private readonly routes = new Map<string, RoutingTables | undefined>()
   private graphs: GraphStore | undefined
   private registry: RouteRegistry | undefined
+  private memory: EdgeMemory | undefined
   private revision = 0
   private last: { readonly state: object; readonly paths: NetworkPaths } | undefined
 
@@ -85,6 +87,9 @@ class PathModel {
     for (const hostname of snapshot.hostnames)
       if (isReset || changes.has(hostname) || isDetailChanged(hostname))
         this.compareNode(snapshot, hostname, inputs, nodes)
+    const memory = network.recall()
+    for (const address of memory.listDifferences(this.memory ?? memory)) inputs.add(toOwnerInput(address))
+    this.memory = memory
     const routes = this.compareRoutes(snapshot, inputs, nodes)
     if (!isReset) {
       graphs.changeNodes(nodes)

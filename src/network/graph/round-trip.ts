@@ -1,6 +1,6 @@
 import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import { L3Forwarder } from '../forwarding/l3-forwarding.ts'
-import type { Packet } from '../forwarding/packet.ts'
+import type { Packet, RoutingPoint } from '../forwarding/packet.ts'
 import { getLastHop, startPath, type TracePath } from '../forwarding/path.ts'
 import { toUnknown, untraceableReasons } from '../forwarding/path-outcomes.ts'
 import { listReplies } from '../forwarding/replies.ts'
@@ -25,20 +25,25 @@ export function findReplyStop(
   isJudged: (request: TracePath) => boolean = () => true,
 ): FlowStop | undefined {
   let steps = 0
-  const trace = (hostname: string, vrf: string, packet: Packet): TracePath[] => {
+  const trace = ({ hostname, vrf, ingress }: RoutingPoint, packet: Packet): TracePath[] => {
     const all = [
-      ...new L3Forwarder(network).route(vrf, packet, startPath(hostname)).take(MAX_TRACE_STEPS + 1),
+      ...new L3Forwarder(network).route(vrf, packet, startPath(hostname), ingress).take(MAX_TRACE_STEPS + 1),
     ]
     steps += all.length
     return all.filter((path) => path !== undefined)
   }
-  const requests = trace(source.hostname, source.vrf, { source: source.ip, destination: target.ip })
+  const requests = trace(source, { source: source.ip, destination: target.ip })
   let unknown: FlowStop | undefined
   for (const { from = target.ip, to = source.ip, packet, paths } of listReplies({}, requests, source.ip)) {
     if (steps > MAX_TRACE_STEPS || !paths.some(isJudged)) continue
     const { hostname, inVrf } = getLastHop(paths[0]!)
     const vrf = hostname === target.hostname ? target.vrf : (inVrf ?? 'default')
-    for (const path of trace(hostname, vrf, { ...packet, source: from, destination: to })) {
+    // A target without an agent is not the last node.
+    for (const path of trace(target.name === undefined ? { hostname, vrf } : target, {
+      ...packet,
+      source: from,
+      destination: to,
+    })) {
       if (path.end.verdict === 'delivered') continue
       const found = { hostname: getLastHop(path).hostname, stop: path.end }
       if (path.end.verdict === 'dropped') return found

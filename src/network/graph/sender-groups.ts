@@ -77,10 +77,13 @@ export class SenderGroups implements Dependency {
     const { nodes } = this.context
     if (this.checkedAt === nodes.clock) return
     const { items, version } = this.sources
-    if (this.starts.length === 0)
-      this.starts = items.map(({ hostname, vrf }) => nodes.getState({ hostname, vrf }, version))
     const before = this.profiles
     const isCurrent = (one?: SenderProfile) => one?.dependencies.every(({ changedAt }) => changedAt <= one.at)
+    // The state of an interface changes with the node's rules and settings.
+    const isOutdated = (i: number) =>
+      !this.starts[i] || (items[i]!.ingress !== undefined && !isCurrent(before[i]))
+    const starts = this.starts
+    this.starts = items.map((item, i) => (isOutdated(i) ? nodes.getState(item, version) : starts[i]!))
     this.profiles = this.starts.map((state, i) =>
       isCurrent(before[i]) ? before[i]! : this.describe(state, i),
     )
@@ -90,7 +93,9 @@ export class SenderGroups implements Dependency {
       changed.some((i) => !before[i] || toValue(before[i]) !== toValue(this.profiles[i]!))
     for (const i of changed) this.getMembers(this.profiles[i]!.text).changedAt = nodes.clock
     if (changed.length > 0) this.slots = this.starts.map(({ slot }) => slot)
-    if (differs(({ text, isUnfiltered }) => `${isUnfiltered} ${text}`)) this.changedAt = nodes.clock
+    const hasMoved = changed.some((i) => this.starts[i] !== starts[i])
+    if (hasMoved || differs(({ text, isUnfiltered }) => `${isUnfiltered} ${text}`))
+      this.changedAt = nodes.clock
     else if (!differs(({ ownPrefixes }) => ownPrefixes.map(({ id }) => id).join())) return
     this.regroup()
   }
@@ -154,6 +159,7 @@ export class SenderGroups implements Dependency {
     const { nodes, hops, decider } = this.context
     const [{ node, version }, { network, clock: at }] = [state, nodes]
     const facts = nodes.getFacts(node)
+    if (this.sources.items[index]!.name) return { ...UNIQUE_PROFILE, dependencies: [node, node.rows], at }
     if (state.slot >= 0 || facts.blocker || decider.dependsOnPacket(state))
       return { ...UNIQUE_PROFILE, dependencies: [node], at }
     const { ip } = this.sources.items[index]!

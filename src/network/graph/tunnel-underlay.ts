@@ -45,7 +45,7 @@ export class TunnelUnderlay {
       ? context.getVtepSolver(getIpVersion(source)).findSource(hostname, source)
       : undefined
     if (index === undefined || context.getGraph(destination).isBusy)
-      return yield* new L3Forwarder(context.nodes.network).route(vrf, packet, path)
+      return yield* new L3Forwarder(context.nodes.network, true).route(vrf, packet, path)
     const [key, outcome] = [`${destination} ${udpPort}`, this.solve(destination, udpPort)]
     const used = this.used.get(key) ?? { destination, udpPort, outcome, tunnels: new Map() }
     const [input, ends] = [`~${key} ${hostname} ${source}`, listEnds(outcome, index)]

@@ -12,6 +12,8 @@ export interface SnapshotLoadState {
   searchRows(table: Table, field: string, value: string): readonly StoredRow[] | undefined
   /** True if the tables are loaded for all nodes. */
   hasTables(...tables: readonly Table[]): boolean
+  /** True if the snapshot has the baseline. */
+  hasBaseline(): boolean
   /** Called for each search for the nodes that have an IP or MAC address. */
   onOwnerLookup?(address: string): void
 }

@@ -1,5 +1,11 @@
 import type { BaselineRows } from '../../contracts/protocol/baseline.ts'
-import type { AgentRecord, StoreHealth, StoreReader } from '../../contracts/queries/store-reader.ts'
+import type {
+  AgentRecord,
+  RowPage,
+  ScanOptions,
+  StoreHealth,
+  StoreReader,
+} from '../../contracts/queries/store-reader.ts'
 import type { StoredRow, Table } from '../../tables/core/table.ts'
 import { HeldTable, type RowSelection } from './held-table.ts'
 import type { HostTable } from './host-tables.ts'
@@ -16,6 +22,10 @@ export interface RowSelector {
     selection: RowSelection,
   ): Promise<NetworkState>
   readBaseline(): Promise<BaselineRows>
+  /** Lists the hosts whose rows in a table have changed since `scanRows` last read them. */
+  listUnscanned(table: Table, hostnames: readonly string[]): string[]
+  /** Reads rows without holding them. */
+  scanRows(table: Table, hostname: string, options: ScanOptions): AsyncIterable<RowPage>
 }
 
 export type PartialTableLoader = (snapshot: NetworkState, selector: RowSelector) => Promise<NetworkState>
@@ -29,6 +39,8 @@ export class NetworkModel {
   private readonly tables = new Map<string, HeldTable>()
   private memory = new Map<unknown, unknown>()
   private baseline: BaselineRows | undefined
+  /** By table, the hosts whose rows are as they were scanned. */
+  private readonly scanned = new Map<string, Set<string>>()
 
   /**
    * Replaces a row, or deletes it.
@@ -36,17 +48,20 @@ export class NetworkModel {
    * @returns false if the selection of the table shows that no result depends on the row
    */
   apply(hostname: string, table: string, key: string, parse: () => StoredRow | undefined | null): boolean {
+    this.scanned.get(table)?.delete(hostname)
     return this.tables.get(table)?.apply(hostname, key, parse) ?? true
   }
 
   /** Reads a host's rows again when they are next needed. */
   forget(hostname: string): void {
     for (const table of this.tables.values()) table.forget(hostname)
+    for (const hosts of this.scanned.values()) hosts.delete(hostname)
   }
 
   /** Starts over, because changes may have been missed. */
   clear(): void {
     this.tables.clear()
+    this.scanned.clear()
     this.memory = new Map([...this.memory].filter(([Cache]) => 'outlivesGaps' in (Cache as object)))
     this.baseline = undefined
   }
@@ -96,6 +111,11 @@ export class NetworkModel {
       readBaseline: async () => {
         this.baseline = await store.baseline(this.baseline)
         return this.baseline
+      },
+      listUnscanned: ({ name }, hostnames) => hostnames.filter((one) => !this.scanned.get(name)?.has(one)),
+      scanRows: ({ name }, hostname, options) => {
+        this.scanned.set(name, (this.scanned.get(name) ?? new Set<string>()).add(hostname))
+        return store.scan([name], [hostname], options)
       },
     }
   }

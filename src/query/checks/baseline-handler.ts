@@ -3,7 +3,7 @@ import { builtinQueries } from '../../contracts/queries/specs.ts'
 import { ADJACENCY_TABLES } from '../../network/expectations/adjacencies.ts'
 import { Baseline } from '../../network/expectations/baseline.ts'
 import { getSourceHost } from '../../network/expectations/baseline-keys.ts'
-import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
+import { selectReachabilityRows, takeCensus } from '../../network/expectations/load-rows.ts'
 import { NetworkModel } from '../../network/state/network-model.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { getStringArgument } from '../../tables/core/filters.ts'
@@ -45,6 +45,9 @@ const KIND_TITLES = {
   discard: 'discard route',
   adjacency: 'adjacency',
   table: 'table',
+  endpoint: 'host without agent',
+  outside: 'outside',
+  gateway: 'next hop',
 } as const
 
 const SCHEMA = {
@@ -123,9 +126,10 @@ function listExpected({ expectations }: Baseline, selected: ReadonlySet<string>)
       const { vrf, prefix } =
         key.kind === 'table'
           ? { vrf: key.vrf, prefix: `${size!.outside} outside IPv${key.version} prefixes` }
-          : 'prefix' in key
-            ? key
-            : { vrf: null, prefix: key.name }
+          : {
+              vrf: 'vrf' in key ? key.vrf : null,
+              prefix: 'prefix' in key ? key.prefix : kind === 'endpoint' ? key.ip : key.name,
+            }
       const record = {
         kind: KIND_TITLES[kind],
         destination: prefix,
@@ -161,6 +165,7 @@ export async function loadReachability(
   { store, model: getModel }: QueryDataSources,
   at: number,
   otherTables: readonly Table[] = [],
+  findsHosts = false,
 ): Promise<NetworkState> {
   const [agents, health] = await Promise.all([store.agents(), store.health()])
   const model = (await getModel?.()) ?? new NetworkModel()
@@ -173,7 +178,9 @@ export async function loadReachability(
       at,
     },
   )
-  return selectReachabilityRows(small, model.createSelector(store))
+  const selector = model.createSelector(store)
+  if (findsHosts) await takeCensus(small, selector, Infinity)
+  return selectReachabilityRows(small, selector)
 }
 
 /** Serves `EDIT_BASELINE_QUERY`. */
@@ -182,7 +189,8 @@ export async function executeBaselineEdit(
   sources: QueryDataSources,
   at: number,
 ): Promise<SerializedQueryResult> {
-  const [snapshot, isChosen] = [await loadReachability(sources, at), await selectLosses(args, sources)]
+  const isChosen = await selectLosses(args, sources)
+  const snapshot = await loadReachability(sources, at, [], !isChosen)
   const reply = isChosen
     ? planAcceptance(snapshot, isChosen, [...ADJACENCY_TESTS, lostRedundancyTest])
     : planImmediateLearning(snapshot)

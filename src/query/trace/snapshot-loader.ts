@@ -1,3 +1,4 @@
+import type { BaselineRows } from '../../contracts/protocol/baseline.ts'
 import type { AgentRecord, StoreReader } from '../../contracts/queries/store-reader.ts'
 import type { ParsedChange } from '../../history/read/parsed-change.ts'
 import { ForwardingView } from '../../network/forwarding/forwarding-view.ts'
@@ -28,6 +29,7 @@ interface Missing {
   readonly macs: Set<string>
   /** Keyed by `toSearchKey`. */
   readonly searches: Map<string, Search>
+  readonly others: Set<'baseline'>
 }
 
 /** A search on all nodes for the rows in which a field has a value. */
@@ -81,6 +83,7 @@ export class SnapshotLoader {
   private readonly searchResults = new Map<string, Search & { rows: StoredRow[] }>()
   /** Per node, the addresses whose neighbor entries are loaded. */
   private readonly neighbors = new Map<string, ReadonlySet<string>>()
+  private baseline: BaselineRows | undefined
   private readonly onLoad: ((rows: LoadedRows) => void) | undefined
 
   /** @param snapshot needs only the agents, no tables */
@@ -136,7 +139,9 @@ export class SnapshotLoader {
         bridges: new Set(),
         macs: new Set(),
         searches: new Map(),
+        others: new Set(),
       }
+      if (this.baseline) this.snapshot = this.snapshot.with({ baseline: this.baseline })
       const result = await walk(createNetwork(this.snapshot, this.trackMissing(missing)))
       cpuMs += readThreadCpuMs() - cpuStartMs
       const isComplete = Object.values(missing).every(({ size }) => size === 0)
@@ -171,6 +176,10 @@ export class SnapshotLoader {
         if (!rows) missing.searches.set(toSearchKey(search), search)
         return rows?.filter(({ hostname }) => this.snapshot.identifyRows(table, hostname))
       },
+      hasBaseline: () => {
+        if (!this.baseline) missing.others.add('baseline')
+        return this.baseline !== undefined
+      },
       hasTables: (...tables) => {
         const unloaded = tables.filter((table) => !this.fullTables.has(table))
         for (const table of unloaded) missing.tables.add(table)
@@ -179,7 +188,18 @@ export class SnapshotLoader {
     }
   }
 
-  private async load({ nodes, tables, routers, ips, bridges, macs, searches }: Missing): Promise<void> {
+  private async load({
+    nodes,
+    tables,
+    routers,
+    ips,
+    bridges,
+    macs,
+    searches,
+    others,
+  }: Missing): Promise<void> {
+    // The history may have pruned it. Without it, a path to an idle host stays incomplete.
+    if (others.has('baseline')) this.baseline = await this.store.baseline().catch(() => new Map())
     this.ips = new Set([...this.ips, ...ips])
     this.macs = new Set([...this.macs, ...macs])
     // A frame keeps its destination across a tunnel, so a new node gets its FDB entries in the same pass.

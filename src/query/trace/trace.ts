@@ -1,14 +1,16 @@
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
+import { formatPort } from '../../network/cabling/ports.ts'
+import { sendFromBeyond, sendFromHost, sendFromOutside } from '../../network/forwarding/agentless-sender.ts'
 import type { ForwardingView } from '../../network/forwarding/forwarding-view.ts'
 import { doubtUnprovenTunnel } from '../../network/forwarding/ip-tunnel.ts'
 import { L3Forwarder } from '../../network/forwarding/l3-forwarding.ts'
 import { getIpVersion, type Packet } from '../../network/forwarding/packet.ts'
 import {
   getPathMtu,
+  type NetworkExit,
   type PathStream,
   startPath,
   type TracePath,
-  updateLastHop,
 } from '../../network/forwarding/path.ts'
 import {
   addPathWarning,
@@ -23,7 +25,6 @@ import {
   findTraceStarts,
   findVlanEgresses,
   resolveTraceSource,
-  type TraceStart,
 } from '../../network/forwarding/start-points.ts'
 import { normalizeIp, parsePrefix } from '../../text/net/ip.ts'
 
@@ -51,6 +52,8 @@ export interface TraceRequest {
   readonly hostnames?: readonly string[]
   /** Defaults to a ping. */
   readonly packet?: PacketTemplate
+  /** For a reply from the outside: where its request left. */
+  readonly exits?: readonly NetworkExit[]
 }
 
 /** The latest result of real pings along a trace. */
@@ -133,18 +136,23 @@ function warnOfUnequalLengths(paths: readonly TracePath[]): TracePath[] {
 
 function* generatePaths(
   network: ForwardingView,
-  { from, to, vrf, hostnames, packet }: TraceRequest,
+  { from, to, vrf, hostnames, packet, exits }: TraceRequest,
 ): PathStream {
-  const starts = findTraceStarts(network, from, vrf)
-  if ('end' in starts) {
-    yield starts
+  const forwarder = new L3Forwarder(network)
+  const sent = 'ip' in to ? { ...packet, ...toPacket(from, to.ip) } : undefined
+  if (exits && sent) {
+    for (const exit of exits) yield* sendFromOutside(network, forwarder, exit, sent)
     return
   }
-  const forwarder = new L3Forwarder(network)
+  const starts = findTraceStarts(network, from, vrf)
+  if ('end' in starts) return yield* (sent && (yield* sendFromBeyond(network, forwarder, sent))) || [starts]
   for (const start of starts) {
     const { path, hostname } = start
     if (hostnames && !hostnames.includes(hostname)) continue
-    if ('ip' in to) yield* sendPacket(forwarder, start, { ...packet, ...toPacket(from, to.ip) })
+    if ('ip' in to)
+      yield* start.ingress
+        ? sendFromHost(network, forwarder, start.ingress, sent!, path)
+        : forwarder.route(start.vrf, sent!, path)
     else {
       const egresses = findVlanEgresses(network, hostname, to.vlan, to.mac)
       if (egresses.length === 0)
@@ -158,14 +166,6 @@ function* generatePaths(
 function toPacket(from: string, to: string): Packet {
   const isUsable = parsePrefix(from)?.version === getIpVersion(to)
   return { source: isUsable ? normalizeIp(from) : UNBOUND_SOURCE, destination: normalizeIp(to) }
-}
-
-function* sendPacket(forwarder: L3Forwarder, { path, vrf, ingress }: TraceStart, packet: Packet): PathStream {
-  if (!ingress?.bridged) return yield* forwarder.route(vrf, packet, path, ingress?.interface)
-  const { port, tag, gateways } = ingress.bridged
-  const received = updateLastHop(path, { inPort: port.name, inVlan: tag })
-  for (const mac of gateways)
-    yield* forwarder.receiveAll(forwarder.sender.inject(port, tag, mac, received), packet)
 }
 
 /** A destination without an agent replies through the node before it. */
@@ -200,9 +200,17 @@ export async function traceReturn(
     const results: TraceResult[] = []
     for (const reply of listReplies(packet, paths, normalizeIp(ip))) {
       const repliers = reply.paths.map(getLastAgentHost)
+      const exits = [
+        ...new Map(reply.paths.flatMap(({ exit }) => (exit ? [[formatPort(exit), exit]] : []))).values(),
+      ]
+      // A reply from a host without an agent starts where it is attached, which the request need not show.
+      const isOwned = reply.paths.some(({ end }) => end.verdict === 'delivered' && end.interface !== '')
       const request = { from: reply.from ?? to.ip, to: { ip: reply.to ?? ip }, packet: reply.packet }
       results.push(
-        await traceForward(network, { ...request, ...(repliers.length > 0 && { hostnames: repliers }) }),
+        await traceForward(network, {
+          ...request,
+          ...(isOwned ? { hostnames: repliers } : exits.length > 0 && { exits }),
+        }),
       )
     }
     return {

@@ -21,6 +21,15 @@ export const neighborTable: Table = {
   shows: [createQuerySpec('ip', 4), createQuerySpec('ipv6', 6)],
 }
 
+/** The entries that a trace cannot take as learned. `state` is `permanent` or, of a gateway, `failed`. */
+export const neighborStateTable: Table = {
+  name: 'neighbor-state',
+  fields: ['ipAddress', 'interface', 'state'],
+  keys: ['ipAddress', 'interface'],
+  isInternal: true,
+  shows: [],
+}
+
 function createQuerySpec(family: 'ip' | 'ipv6', version: 4 | 6): TableQuerySpec {
   return {
     name: `${family}-neighbors`,

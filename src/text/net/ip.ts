@@ -55,10 +55,22 @@ export function isRoutable(address: IpPrefix): boolean {
   return !unroutablePrefixes.some((prefix) => containsSubnet(prefix, address))
 }
 
+/** True for the ranges that the Internet does not route: RFC 1918, shared address space, and ULA. */
+export const isPrivate = (ip: string): boolean =>
+  /^(10\.|172\.(1[6-9]|2\d|3[01])\.|192\.168\.|100\.(6[4-9]|[7-9]\d|1[01]\d|12[0-7])\.|f[cd][\da-f]{2}:)/.test(
+    ip,
+  )
+
 /** Returns true if every address of `inner` is in `outer`. */
 export function containsSubnet(outer: IpPrefix, inner: IpPrefix): boolean {
   if (outer.version !== inner.version || outer.length > inner.length) return false
   return toNetworkBits(outer) === inner.bits >> countHostBits(outer)
+}
+
+/** Like `containsSubnet`, for text. False if either is malformed. */
+export function isInSubnet(subnet: string, ip: string): boolean {
+  const [outer, inner] = [parsePrefix(subnet), parsePrefix(ip)]
+  return outer !== undefined && inner !== undefined && containsSubnet(outer, inner)
 }
 
 /** Returns true if bits are set beyond the prefix length, as in the interface address `10.0.0.1/24`. */

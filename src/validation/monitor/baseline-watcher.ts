@@ -1,10 +1,15 @@
 import type { BaselineEdit } from '../../contracts/protocol/baseline.ts'
 import { BaselineLearner } from '../../network/expectations/baseline-learner.ts'
+import { takeCensus } from '../../network/expectations/load-rows.ts'
+import type { RowSelector } from '../../network/state/network-model.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
+import { neighborTable } from '../../tables/l3/neighbor.ts'
 import { planLearning } from '../reachability/baseline-edits.ts'
 
 /** With 1,000 agents, a changing network is shown to the learner every 20 s. */
 const INTERVAL_PER_AGENT_MS = 20
+/** The neighbor tables are searched for new hosts at most this often, and with 1,000 agents every minute. */
+const CENSUS_INTERVAL_MS = { min: 5000, perAgent: 60 }
 /** An edit that the store does not have yet is offered again after this long. */
 const RETRY_MS = 5000
 
@@ -14,10 +19,27 @@ export class BaselineWatcher {
   private isChanged = false
   private learnedAt = -Infinity
   private retryAt = Infinity
+  private countedAt = -Infinity
 
   /** Call it when a path or a route may have changed. */
   markChanged(): void {
     this.isChanged = true
+  }
+
+  async takeCensus(
+    loadSnapshot: () => Promise<NetworkState>,
+    selector: RowSelector,
+    hostnames: readonly string[],
+    now: number,
+  ): Promise<void> {
+    if (
+      now - this.countedAt <
+      Math.max(CENSUS_INTERVAL_MS.min, CENSUS_INTERVAL_MS.perAgent * hostnames.length)
+    )
+      return
+    this.countedAt = now
+    if (selector.listUnscanned(neighborTable, hostnames).length === 0) return
+    if (await takeCensus(await loadSnapshot(), selector)) this.markChanged()
   }
 
   isDue(now: number, agentCount: number): boolean {

@@ -162,8 +162,11 @@ export class CheckMonitor {
     const getSnapshot = async () => (snapshot ??= await this.loadSnapshot(model, sources.store, at))
     const isRewired = this.wiring.isDue(now, this.context!.agents.length)
     const wiring = isRewired ? this.wiring.describe(await getSnapshot(), now) : undefined
-    const loadReachability = async () =>
-      selectReachabilityRows(await getSnapshot(), model.createSelector(sources.store))
+    const selector = model.createSelector(sources.store)
+    const loadReachability = async () => selectReachabilityRows(await getSnapshot(), selector)
+    const hostnames = this.context!.agents.map(({ hostname }) => hostname)
+    if (reports.length === 0 || hostnames.length <= MAX_UNDEFERRED_AGENTS)
+      await this.baseline.takeCensus(getSnapshot, selector, hostnames, now)
     const wantsLearning = !hasQuick && this.baseline.isDue(now, this.context!.agents.length)
     const mayDelayReports = reports.length > 0 && this.context!.agents.length > MAX_UNDEFERRED_AGENTS
     const isLearning = wantsLearning && (!mayDelayReports || this.isLearningTurn)

@@ -4,7 +4,7 @@ import type { LagJudge } from '../../network/forwarding/lag-judge.ts'
 import type { PathStop } from '../../network/forwarding/path.ts'
 import { isMissingData, toUnknown, untraceableReasons } from '../../network/forwarding/path-outcomes.ts'
 import type { FlowStop } from '../../network/graph/elements.ts'
-import { type FlowEndpoint, findEndpoints } from '../../network/graph/endpoints.ts'
+import { type FlowEndpoint, findEndpoints, getEndpointName } from '../../network/graph/endpoints.ts'
 import { findLastEdges } from '../../network/graph/last-edges.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
 import { type SourceNames, SourceSet } from '../../network/graph/source-set.ts'
@@ -173,8 +173,8 @@ export class CulpritTally {
 
   private identifyPart(flow: FailedFlow): string {
     const { stop } = flow.end
-    const { ip, vrf } = this.findUnrouted(flow)
-    return isGap(stop, this.snapshot) ? `${ip}${formatVrfSuffix(vrf)}` : diagnoseDrop(stop).subject
+    const { ip, vrf, name = ip } = this.findUnrouted(flow)
+    return isGap(stop, this.snapshot) ? `${name}${formatVrfSuffix(vrf)}` : diagnoseDrop(stop).subject
   }
 
   private diagnose(flows: readonly FailedFlow[]): Pick<FindingPart, 'interface' | 'diagnosis'> {
@@ -208,7 +208,7 @@ export class CulpritTally {
   }
 
   private describeWithdrawal(flows: readonly FailedFlow[]): string {
-    const ips = listSorted(flows.map((flow) => this.findUnrouted(flow).ip))
+    const ips = listSorted(flows.map((flow) => this.findUnrouted(flow)).map(({ ip, name }) => name ?? ip))
     return `no route to ${ips} on ${listSorted(flows.map(({ end }) => end.hostname))}: not advertised, or filtered`
   }
 
@@ -236,7 +236,7 @@ export class CulpritTally {
 
 const listEnds = (flows: readonly FailedFlow[]) => ({
   from: listSourceHosts(flows),
-  to: listDistinct(flows.flatMap(listDestinations).map(({ hostname }) => hostname)),
+  to: listDistinct(flows.flatMap(listDestinations).map(getEndpointName)),
 })
 
 /** The source of the first flow comes first. */
@@ -245,7 +245,7 @@ function listSourceHosts(flows: readonly FailedFlow[]): string[] {
     const members = others.reduce((union, flow) => union.addAll(flow.members), first!.members.clone())
     return [sources[first!.members.findFirst()!]!, ...members.list().map((i) => sources[i]!)]
   })
-  return listDistinct(all.map(({ hostname }) => hostname))
+  return listDistinct(all.map(getEndpointName))
 }
 
 const listSorted = (items: readonly string[]) => formatShortList([...new Set(items)].sort(naturalCompare))
@@ -284,10 +284,10 @@ function toFinding(flows: readonly FailedFlow[], reason: string, key: string): T
   const pairs = countPairs(flows)
   const { sources, members, destination, end } = flows[0]!
   const source = sources[members.findFirst()!]!
-  const example = `${source.hostname} to ${destination.ip}${formatVrfSuffix(source.vrf)}`
+  const example = `${getEndpointName(source)} to ${destination.name ?? destination.ip}${formatVrfSuffix(source.vrf)}`
   const verdict = end.stop.verdict === 'dropped' ? 'failed' : 'unknown'
   const pathStop = { code: end.stop.reason.code }
-  const examplePath = { from: source.hostname, to: destination.ip, vrf: source.vrf }
+  const examplePath = { from: getEndpointName(source), to: destination.ip, vrf: source.vrf }
   const about = { pairs: String(pairs), example }
   if (pathStop.code === 'not-sampled')
     return { verdict, about, reason, pathStop, examplePath, isPending: true }

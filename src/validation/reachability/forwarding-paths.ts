@@ -1,3 +1,5 @@
+import { recallAgentless } from '../../network/expectations/agentless-endpoints.ts'
+import { observeAgentless } from '../../network/expectations/agentless-observer.ts'
 import { Baseline, formatLossId, type Loss } from '../../network/expectations/baseline.ts'
 import { getSourceHost } from '../../network/expectations/baseline-keys.ts'
 import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
@@ -10,7 +12,8 @@ import { linkTable } from '../../tables/link/link.ts'
 import { toUnknownOutcome } from '../engine/row-tests.ts'
 import type { CheckTest, TestFinding } from '../engine/types.ts'
 import { CulpritTally } from './culprits.ts'
-import { evaluateGateways } from './gateways.ts'
+import { evaluateEdgePairs, groupOthers } from './edge-pairs.ts'
+import { evaluateGateways, standsForNode } from './gateways.ts'
 import { evaluateHostPairs } from './host-pairs.ts'
 import type { PairContext } from './pair-context.ts'
 import { CONVERGENCE_TIME_MS, evaluateRouterPairs } from './router-pairs.ts'
@@ -66,7 +69,10 @@ export const createTally = (snapshot: NetworkState): CulpritTally =>
 
 export function evaluatePairs(
   snapshot: NetworkState,
-  outputs: Pick<PairContext, 'observations' | 'neverWorked' | 'mislearned' | 'onMirroredLoss'> = {},
+  outputs: Pick<
+    PairContext,
+    'observations' | 'neverWorked' | 'mislearned' | 'onMirroredLoss' | 'onPairs'
+  > = {},
 ): CulpritTally {
   const deadlineMs = performance.now() + MAX_DURATION_MS
   const tally = createTally(snapshot)
@@ -75,15 +81,34 @@ export function evaluatePairs(
     return tally.isComplete
   }
   const baseline = Baseline.of(snapshot.baseline)
-  const context = { ...findPaths(snapshot), ...outputs, snapshot, baseline, tally, hasTime }
-  const hosts = evaluateGateways(context, context.endpoints.hosts)
-  for (const version of [4, 6] as const) {
-    evaluateRouterPairs(context, version)
-    evaluateHostPairs(
-      context,
-      hosts.filter(({ subnet }) => subnet.version === version),
-      version,
-    )
+  const [paths, { observations }] = [findPaths(snapshot), outputs]
+  const agentless = observations
+    ? observeAgentless(snapshot, paths, baseline, observations)
+    : recallAgentless(paths, baseline)
+  const context = {
+    ...paths,
+    ...outputs,
+    snapshot,
+    baseline,
+    tally,
+    hasTime,
+    agentless,
+    handedOver: new Set<string>(),
   }
+  const hosts = evaluateGateways(context, context.endpoints.hosts)
+  const attached = new Set(hosts.map(({ ip }) => ip))
+  const others = paths.endpoints.hosts.filter(
+    (host) => !attached.has(host.ip) && standsForNode(context, host),
+  )
+  for (const version of [4, 6] as const)
+    evaluateEdgePairs(context, [
+      evaluateRouterPairs(context, version),
+      evaluateHostPairs(
+        context,
+        hosts.filter(({ subnet }) => subnet.version === version),
+        version,
+      ),
+      groupOthers(context, others, version),
+    ])
   return tally
 }

@@ -1,3 +1,4 @@
+import { isManagementPort } from '../../network/cabling/ports.ts'
 import { type DestinationKey, toHostKey } from '../../network/expectations/baseline-keys.ts'
 import { getIpVersion } from '../../network/forwarding/packet.ts'
 import { toDrop } from '../../network/forwarding/path-outcomes.ts'
@@ -22,6 +23,24 @@ export interface AttachedHost extends HostEndpoint {
 export const toEndpointKey = (host: HostEndpoint): DestinationKey<'host'> =>
   toHostKey(host.hostname, host.interface, host.subnetText)
 
+const loopbackOwners = new WeakMap<object, ReadonlySet<string>>()
+
+/** False for a management port, and for the links of a router that has a loopback. */
+export function standsForNode(
+  { endpoints }: PairContext,
+  host: HostEndpoint & Partial<AttachedHost>,
+): boolean {
+  if (!loopbackOwners.has(endpoints)) {
+    const primaries = endpoints.routers.filter(({ isPrimary }) => isPrimary)
+    loopbackOwners.set(
+      endpoints,
+      new Set(primaries.map(({ hostname, ip }) => `${hostname} ${getIpVersion(ip)}`)),
+    )
+  }
+  const isManagement = isManagementPort(host.interface) && host.tenant === undefined
+  return !isManagement && !loopbackOwners.get(endpoints)!.has(`${host.hostname} ${host.subnet.version}`)
+}
+
 /**
  * Checks the path from each host to its gateways. A gateway without an agent, as on most management networks,
  * is not checked.
@@ -45,7 +64,11 @@ export function evaluateGateways(context: PairContext, hosts: readonly HostEndpo
     const tenant = gateways[0]?.vrf ?? owners.map((port) => network.findInterface(port)?.vrf).find(Boolean)
     const isCabled = () =>
       network.cabling.listPeersBelow(host).some(({ hostname }) => network.resolveHost(hostname))
-    const hasWorked = () => context.baseline.getSources(toEndpointKey(host)).size > 0
+    const hasWorked = () =>
+      context.baseline
+        .getSources(toEndpointKey(host))
+        .values()
+        .some((one) => typeof one !== 'string' && one.kind === 'host')
     return tenant !== undefined || isCabled() || hasWorked() ? { ...host, gateways, tenant } : []
   })
 }

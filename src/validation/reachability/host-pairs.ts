@@ -7,8 +7,9 @@ import type { FlowEndpoint } from '../../network/graph/endpoints.ts'
 import type { FlowOutcome, FlowSolver } from '../../network/graph/flow-solver.ts'
 import { SourceNames, SourceSet } from '../../network/graph/source-set.ts'
 import { isLinkLocal } from '../../text/net/ip.ts'
-import { type AttachedHost, toEndpointKey } from './gateways.ts'
+import { type AttachedHost, standsForNode, toEndpointKey } from './gateways.ts'
 import { judgeFlow, type PairContext } from './pair-context.ts'
+import { PairGroup } from './pair-groups.ts'
 import { checkReplies, type SolvedTarget } from './replies.ts'
 import { isGap } from './stop-diagnosis.ts'
 
@@ -34,7 +35,7 @@ export function evaluateHostPairs(
   context: PairContext,
   hosts: readonly AttachedHost[],
   version: 4 | 6,
-): void {
+): PairGroup {
   const sources: readonly FlowEndpoint[] = [...hosts, ...listGateways(context, hosts, version)]
   const indexes = new Map(sources.map((source, i) => [toKey(source), i]))
   const solver = context.graphs.getSolver(sources, version)
@@ -104,6 +105,17 @@ export function evaluateHostPairs(
       scopes[source]!.attempted,
     )
   checkReplies(context, { requests: solver, replies: solver, targets, listRepliers })
+  const ends = hosts.map((host, i) =>
+    standsForNode(context, host) ? { ...host, source: keys[i], subnet: host.subnetText } : undefined,
+  )
+  const others = ends.flatMap((end, i) =>
+    end ? { key: keys[i]!, end, repliers: [i], covered: scopes[i]!.attempted } : [],
+  )
+  return new PairGroup(
+    solver,
+    sources.map((_, i) => ends[i]),
+    others,
+  )
 }
 
 /** The gateways that have been sources stay so, because another list of sources is solved from the start. */

@@ -1,17 +1,33 @@
+import type { AgentlessNetwork } from '../../network/expectations/agentless-endpoints.ts'
 import type { Baseline, Loss } from '../../network/expectations/baseline.ts'
 import type { Observations } from '../../network/expectations/baseline-learner.ts'
+import { isHandedOver } from '../../network/forwarding/gaps.ts'
+import type { PathStop } from '../../network/forwarding/path.ts'
 import { isFilterDrop } from '../../network/forwarding/path-outcomes.ts'
 import type { NetworkPaths } from '../../network/graph/path-model.ts'
 import type { SourceSet } from '../../network/graph/source-set.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { hasOldAgent } from '../engine/old-agents.ts'
 import { type CulpritTally, type FailedFlow, listLosses, type PairMemory } from './culprits.ts'
+import type { PairTarget } from './pair-groups.ts'
+import { getFact } from './stop-diagnosis.ts'
 
-/** What the checking of router pairs and of host pairs share. */
+export type PairCounts = Readonly<Record<'verified' | 'gapped' | 'stopped', number>>
+
+/** True if a node asks for the MAC address of a destination that is not on that link. */
+export const isUnresolved = (stop: PathStop, ip: string): boolean =>
+  stop.reason.code === 'no-neighbor' && getFact(stop, 'ip') === ip
+
+/** What the checks of all kinds of pairs share. */
 export interface PairContext extends NetworkPaths {
   readonly snapshot: NetworkState
   readonly baseline: Baseline
   readonly tally: CulpritTally
+  readonly agentless: AgentlessNetwork
+  /** The destinations to which some packets leave for a router without an agent. */
+  readonly handedOver: Set<string>
+  /** Called for each target of `evaluateEdgePairs` and each group of sources. */
+  readonly onPairs?: ((target: PairTarget, counts: PairCounts) => void) | undefined
   /** If set, it receives what works. */
   readonly observations?: Observations | undefined
   /** If set, it receives the dropped pairs that are no failure. */
@@ -29,12 +45,14 @@ export interface PairContext extends NetworkPaths {
  * @returns the reported sources
  */
 export function judgeFlow(
-  { snapshot, baseline, tally, neverWorked, mislearned }: PairContext,
+  { snapshot, baseline, tally, neverWorked, mislearned, handedOver }: PairContext,
   flow: FailedFlow,
   required: SourceSet,
   memory?: PairMemory,
 ): SourceSet {
   const { hostname, stop } = flow.end
+  if (isHandedOver(stop))
+    for (const { destination } of [flow, ...(flow.peers ?? [])]) handedOver.add(destination.ip)
   const isRevealed =
     isFilterDrop(stop) && baseline.oldAgents.has(hostname) && !hasOldAgent(snapshot, hostname)
   const wrong = memory && isRevealed ? flow.members.intersect(memory.remembered) : undefined
@@ -48,7 +66,13 @@ export function judgeFlow(
   const remembered = members.subtract(required)
   const isLoss = memory !== undefined && remembered.findFirst() !== undefined
   const verified = memory && members.intersect(memory.remembered)
-  tally.add({ ...flow, members, verified, ...(isLoss && { memory: { ...memory, remembered } }) })
+  // Such a path has had a way there, and now ends at a next hop that does not exist.
+  const isDead =
+    verified?.size &&
+    (flow.isReply || isUnresolved(stop, flow.destination.ip)) &&
+    stop.reason.code === 'no-neighbor'
+  const end = isDead ? { hostname, stop: { ...stop, verdict: 'dropped' as const } } : flow.end
+  tally.add({ ...flow, end, members, verified, ...(isLoss && { memory: { ...memory, remembered } }) })
   if (memory && stop.verdict === 'dropped')
     neverWorked?.add({ ...flow, members: flow.members.subtract(members) })
   return members

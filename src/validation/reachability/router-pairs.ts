@@ -10,6 +10,7 @@ import { ipRuleTable } from '../../tables/l3/ip-rule.ts'
 import { routeTable } from '../../tables/l3/route.ts'
 import type { PairMemory } from './culprits.ts'
 import { judgeFlow, type PairContext } from './pair-context.ts'
+import { PairGroup } from './pair-groups.ts'
 import { checkReplies, type SolvedTarget } from './replies.ts'
 import { isGap, isMissingRoute } from './stop-diagnosis.ts'
 
@@ -28,7 +29,7 @@ const cleanOutcomes = new WeakMap<
  * pair in the baseline. Any other pair fails if the source has a host route for the destination and the
  * packet is dropped regardless.
  */
-export function evaluateRouterPairs(context: PairContext, version: 4 | 6): void {
+export function evaluateRouterPairs(context: PairContext, version: 4 | 6): PairGroup {
   const { snapshot, baseline, tally } = context
   const endpoints = context.endpoints.routers.filter(({ ip }) => getIpVersion(ip) === version)
   const sources = listRouterSources(context.endpoints, version)
@@ -98,6 +99,14 @@ export function evaluateRouterPairs(context: PairContext, version: 4 | 6): void 
     // `Expected Routes` watches the routes to loopbacks.
     isCovered: (stop) => isGap(stop, snapshot),
   })
+  const ends = sources.map((one) =>
+    one.isPrimary ? { ...one, source: one.hostname, tenant: one.vrf } : undefined,
+  )
+  const covered = SourceSet.of(sources, () => true)
+  const targets = ends.flatMap((end, i) =>
+    end ? { key: toRouterKey(end.ip), end, repliers: [i], covered } : [],
+  )
+  return new PairGroup(solver, ends, targets)
 }
 
 function listVtepPorts({ network }: PairContext, { hostname, ip }: RouterEndpoint): Set<number> {

@@ -10,6 +10,7 @@ import { naturalCompare } from '../../../text/format/natural-sort.ts'
 import { getNumber, getObject, getObjectList, getString, getStringList } from '../core/json-getters.ts'
 import { defineIncrementalTable, type IncrementalTableSpec } from '../core/linux-table.ts'
 import { interfaceSource, parseInterfaces } from '../link/interface-source.ts'
+import { noteGateway } from './neighbor-state.ts'
 import { expandNexthopGroup, indexNexthops, type NexthopObjects, nexthopSource } from './nexthops.ts'
 import { createRouteTableLookup, defineTableNameSource } from './route-tables.ts'
 
@@ -147,6 +148,7 @@ function formatRouteNotes(item: JsonObject): string[] {
 /** Formats a hop as `10.9.2.2: swp2` or `swp2`, followed by any attributes, e.g. `(linkdown)`. */
 function formatHop(hop: JsonObject, routeNotes: readonly string[]): string {
   const gateway = getString(hop, 'gateway') ?? getString(getObject(hop, 'via'), 'host')
+  if (gateway !== undefined) noteGateway(gateway)
   const weight = getNumber(hop, 'weight') ?? 1
   const notes: string[] = getStringList(hop, 'flags').filter((flag) => flag === 'dead' || flag === 'linkdown')
   if (weight !== 1) notes.push(`weight ${weight}`)

@@ -1,0 +1,37 @@
+import { defineExecSource } from '../../../tables/core/source-definitions.ts'
+import { neighborStateTable } from '../../../tables/l3/neighbor.ts'
+import { parseJsonObjects } from '../core/json.ts'
+import { getString, getStringList } from '../core/json-getters.ts'
+import { defineLinuxTable } from '../core/linux-table.ts'
+
+/** An overlay may install one for each node. The others count as learned. */
+const MAX_PERMANENT_ROWS = 100
+/** The set starts over at this size, and the next dump of the routes fills it again. */
+const MAX_GATEWAYS = 50_000
+
+/** Every scanned address has a failed entry, so only those of gateways are reported. */
+const gateways = new Set<string>()
+
+/** Call it for the gateway of each route that is read. */
+export function noteGateway(ip: string): void {
+  if (gateways.size >= MAX_GATEWAYS) gateways.clear()
+  gateways.add(ip)
+}
+
+// An entry that keeps failing is INCOMPLETE most of the time.
+const source = defineExecSource('ip -j neigh show nud failed nud incomplete nud permanent'.split(' '))
+
+export const linuxNeighborStateTable = defineLinuxTable(neighborStateTable, {
+  sources: [source],
+  parse([output]) {
+    const rows = parseJsonObjects(output ?? '[]', source, ['dst', 'dev']).map((item) => ({
+      ipAddress: getString(item, 'dst')!,
+      interface: getString(item, 'dev')!,
+      state: getStringList(item, 'state').includes('PERMANENT') ? 'permanent' : 'failed',
+    }))
+    return [
+      ...rows.filter(({ state, ipAddress }) => state === 'failed' && gateways.has(ipAddress)),
+      ...rows.filter(({ state }) => state === 'permanent').slice(0, MAX_PERMANENT_ROWS),
+    ]
+  },
+})

@@ -1,0 +1,74 @@
+import type { PortRef } from '../cabling/ports.ts'
+import type { Attachment, Baseline } from './baseline.ts'
+
+export interface RememberedHost extends Attachment {
+  readonly vrf: string
+  readonly ip: string
+}
+
+/** A next hop without an agent, and the interface that leads to it. */
+export interface AgentlessGateway extends PortRef {
+  readonly ip: string
+  /** Absent once it has stopped answering. */
+  readonly mac?: string | undefined
+}
+
+const memories = new WeakMap<Baseline, EdgeMemory>()
+
+/** Where the devices without an agent were last seen. It outlasts their ARP, NDP and FDB entries. */
+export class EdgeMemory {
+  readonly hosts: readonly RememberedHost[]
+  readonly gateways: readonly AgentlessGateway[]
+  private readonly hostsByIp: ReadonlyMap<string, readonly RememberedHost[]>
+  private readonly hostsByMac: ReadonlyMap<string | undefined, readonly RememberedHost[]>
+  private readonly gatewaysByIp: ReadonlyMap<string, readonly AgentlessGateway[]>
+
+  private constructor(baseline: Baseline) {
+    this.hosts = baseline
+      .list('endpoint')
+      .map(([{ vrf, ip }, { attachment }]) => ({ ...attachment!, vrf, ip }))
+    this.gateways = baseline
+      .list('gateway')
+      .map(([key, { attachment }]) => ({ ...key, mac: attachment!.mac }))
+    this.hostsByIp = Map.groupBy(this.hosts, ({ ip }) => ip)
+    this.hostsByMac = Map.groupBy(this.hosts, ({ mac }) => mac)
+    this.gatewaysByIp = Map.groupBy(this.gateways, ({ ip }) => ip)
+  }
+
+  static of(baseline: Baseline): EdgeMemory {
+    if (!memories.has(baseline)) memories.set(baseline, new EdgeMemory(baseline))
+    return memories.get(baseline)!
+  }
+
+  /** Several VRFs may have the address. */
+  listHosts(ip: string): readonly RememberedHost[] {
+    return this.hostsByIp.get(ip) ?? []
+  }
+
+  listPorts(mac: string): readonly PortRef[] {
+    return this.hostsByMac.get(mac)?.[0]?.ports ?? []
+  }
+
+  /** Returns the MAC address with which a neighbor last answered. */
+  findMac(
+    { hostname, interface: name, ip }: PortRef & { readonly ip: string },
+    vrf: string,
+  ): string | undefined {
+    const gateway = this.gatewaysByIp
+      .get(ip)
+      ?.find((one) => one.hostname === hostname && one.interface === name)
+    const hosts = this.listHosts(ip)
+    // A server in a tenant's VRF does not know of it.
+    return (gateway ?? (hosts.length === 1 ? hosts[0] : hosts.find((host) => host.vrf === vrf)))?.mac
+  }
+
+  /** Lists the IP and MAC addresses of which another memory knows something else. */
+  listDifferences(other: EdgeMemory): string[] {
+    const index = ({ hosts, gateways }: EdgeMemory) =>
+      new Map([...hosts, ...gateways].map((one) => [JSON.stringify(one), [one.ip, one.mac ?? '']]))
+    const [own, theirs] = other === this ? [new Map(), new Map()] : [index(this), index(other)]
+    return [...own, ...theirs].flatMap(([text, addresses]) =>
+      own.has(text) && theirs.has(text) ? [] : addresses,
+    )
+  }
+}

@@ -1,0 +1,110 @@
+/** Starts the trace of a packet whose sender has no agent. */
+
+import { addressTable } from '../../tables/l3/address.ts'
+import { neighborTable } from '../../tables/l3/neighbor.ts'
+import { isInSubnet, isPrivate, parsePrefix } from '../../text/net/ip.ts'
+import type { PortRef } from '../cabling/ports.ts'
+import type { IngressPoint } from './agentless-source.ts'
+import type { ForwardingView } from './forwarding-view.ts'
+import { listExitsTo, MAX_REENTRIES, mayTake, selectBranches } from './gaps.ts'
+import type { L3Forwarder } from './l3-forwarding.ts'
+import type { Packet } from './packet.ts'
+import { type PartialPath, type PathStream, startPath, type TracePath, updateLastHop } from './path.ts'
+import { addPathWarning, markUntraceable, pathWarnings, untraceableReasons } from './path-outcomes.ts'
+
+/** @param path starts at the node of the ingress */
+export function* sendFromHost(
+  network: ForwardingView,
+  forwarder: L3Forwarder,
+  ingress: IngressPoint,
+  packet: Packet,
+  path: PartialPath,
+): PathStream {
+  const { edge, gateways } = ingress
+  const { source = '', destination: ip } = packet
+  const owners = network.findPortsByIp(ip)
+  const isLocal = (gateways ?? [ingress]).some((gateway) =>
+    network
+      .findRows(addressTable, gateway.hostname, 'interface', gateway.interface)
+      .some(({ address }) => isInSubnet(String(address), source) && isInSubnet(String(address), ip)),
+  )
+  if (!gateways && (!isLocal || owners.some(({ hostname }) => hostname === ingress.hostname))) {
+    if (ingress.isGateway || isLocal)
+      return yield* forwarder.route(ingress.vrf, packet, path, ingress.interface)
+    return yield* (yield* sendFromBeyond(network, forwarder, packet)) ?? [markUnseen(source)]
+  }
+  // On a segment without a monitored switch, no node but the destination sees the frame.
+  if (!edge)
+    return yield* owners.length === 1 ? receive(network, forwarder, owners[0]!, packet) : [markUnseen(source)]
+  const received = updateLastHop(path, { inPort: edge.port.name, inVlan: edge.tag })
+  const macs = isLocal ? listMacs(network, ip) : gateways!.map(({ mac }) => mac)
+  if (macs.length === 0)
+    yield markUntraceable(
+      received,
+      untraceableReasons.create('no-neighbor', {
+        hostname: ingress.hostname,
+        interface: ingress.interface,
+        ip,
+      }),
+    )
+  for (const mac of new Set(macs))
+    yield* forwarder.followAll(
+      forwarder.sender.inject(edge.port, edge.tag, mac, received, isLocal ? ip : undefined),
+      packet,
+    )
+}
+
+const markUnseen = (ip: string) =>
+  markUntraceable(startPath(ip), untraceableReasons.create('no-source', { ip }))
+
+function listMacs(network: ForwardingView, ip: string): string[] {
+  const owned = network.findPortsByIp(ip).flatMap((port) => network.findInterface(port)?.macAddress ?? [])
+  if (owned.length > 0) return owned
+  return (network.searchRows(neighborTable, 'ipAddress', ip) ?? []).map(({ row }) => String(row.macAddress))
+}
+
+function receive(
+  network: ForwardingView,
+  forwarder: L3Forwarder,
+  port: PortRef,
+  packet: Packet,
+  path = startPath(port.hostname),
+): PathStream {
+  const vrf = network.findInterface(port)?.vrf ?? 'default'
+  return forwarder.route(
+    vrf,
+    packet,
+    updateLastHop(path, { inRouterIf: port.interface, inVrf: vrf }),
+    port.interface,
+  )
+}
+
+/** Traces a packet that a gateway hands in. Only a public source is certain to get there. */
+export function sendFromOutside(
+  network: ForwardingView,
+  forwarder: L3Forwarder,
+  { hostname, interface: name, ip }: PortRef & { readonly ip: string },
+  packet: Packet,
+): PathStream {
+  const port = { hostname, interface: name }
+  const warning = isPrivate(packet.source!)
+    ? pathWarnings.create('gap-crossed', { ...port, ip })
+    : pathWarnings.create('source-without-agent', { ...port, ip: packet.source! })
+  return receive(network, forwarder, port, packet, addPathWarning(startPath(hostname), warning))
+}
+
+/** Traces a packet from behind a router without an agent; undefined if no such router leads to its source. */
+export function* sendFromBeyond(
+  network: ForwardingView,
+  forwarder: L3Forwarder,
+  packet: Packet,
+): Generator<undefined, TracePath[] | undefined> {
+  const { source = '', destination } = packet
+  const { gateways } = network.recall()
+  if (!parsePrefix(source) || gateways.length > MAX_REENTRIES || network.mayOwnAddress(source))
+    return undefined
+  const entries = listExitsTo(network, source).filter((entry) =>
+    mayTake(network, entry, destination, gateways),
+  )
+  return yield* selectBranches(entries.map((entry) => sendFromOutside(network, forwarder, entry, packet)))
+}
