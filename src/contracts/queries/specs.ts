@@ -186,9 +186,9 @@ export const builtinQueries = withNames({
   },
   trace: {
     usage:
-      'trace (<mac> vlan <1-4096>|<ip>|<target>) from <source> [vrf <vrf>] [protocol <ip-protocol>] [port <dst-port>] [source-port <src-port>] [size <packet-size>] [around <text-time>] [bidir] [json|detail|pretty]',
+      'trace (<mac> vlan <1-4096>|<ip>|<target>) from <source> [vrf <vrf>] [protocol <ip-protocol>] [port <dst-port>] [source-port <src-port>] [size <packet-size>] [around <text-time>] [bidir] [strict] [json|detail|pretty]',
     summary:
-      'Trace the paths from a host to an address or host and locate drops; bidir adds the return paths',
+      'Trace the paths from a host to an address or host and locate drops; bidir adds the return paths; with strict, a delivery that is not verified is unknown',
     queryClass: 'compared',
   },
   'trace-history': {

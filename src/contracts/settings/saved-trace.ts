@@ -7,10 +7,10 @@ import { builtinQueries } from '../queries/specs.ts'
  */
 export const TRACE_CHECK = 'trace'
 
-/** The arguments of `netq trace` that select the paths, without those for the time and the output format. */
+/** The arguments of `netq trace` that select the paths, without those for the time and the output. */
 export const SAVED_TRACE_USAGE = builtinQueries.trace.usage
   .replace('trace ', '')
-  .replace(/ \[(around|json)[^\]]*\]/g, '')
+  .replace(/ \[(around|strict|json)[^\]]*\]/g, '')
 
 const TOKENS = SAVED_TRACE_USAGE.match(/<[^>]*>|[\w-]+/g)!
 /** The one keyword that is mandatory, and so sets no flag. */

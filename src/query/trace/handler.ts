@@ -29,7 +29,7 @@ import {
 } from '../core/json-schema.ts'
 import { createListSchema, defineColumns, withFormat } from '../core/result-columns.ts'
 import { formatTrace, summarizeTrace } from './render.ts'
-import { createTracer, EXIT_BY_VERDICT, toVerdict, VERDICTS } from './request.ts'
+import { createTracer, EXIT_BY_VERDICT, toVerdict, VERDICTS, type Verdict } from './request.ts'
 import { SnapshotLoader } from './snapshot-loader.ts'
 import type { LinkErrors, TraceResult } from './trace.ts'
 
@@ -128,8 +128,9 @@ export const traceHandler: QueryHandler = {
     const matchingAgents = agents.filter(({ hostname }) => matches(hostname))
     const hostWarnings = buildUnknownHostWarnings(matchingAgents, params.hostname, health)
     const warnings = [...buildReplicaWarnings(health, at), ...hostWarnings]
-    const outcome = { warnings, exit: EXIT_BY_VERDICT[toVerdict(results)] }
-    if (params.args.json === true) return { json: toTraceJson(results, warnings, at), ...outcome }
+    const verdict = toVerdict(results, params.args.strict === true)
+    const outcome = { warnings, exit: EXIT_BY_VERDICT[verdict] }
+    if (params.args.json === true) return { json: toTraceJson(results, verdict, warnings, at), ...outcome }
     return { text: formatResults(results, params), ...outcome }
   },
 }
@@ -155,11 +156,16 @@ function formatResults([forward, back]: readonly TraceResult[], { args }: QueryP
 
 const formatDestination = ({ to }: TraceResult) => ('ip' in to ? to.ip : to.mac)
 
-function toTraceJson(results: readonly TraceResult[], warnings: readonly QueryWarning[], at: number): object {
+function toTraceJson(
+  results: readonly TraceResult[],
+  verdict: Verdict,
+  warnings: readonly QueryWarning[],
+  at: number,
+): object {
   const [forward, back] = results.map(toTraceRecord)
   return {
     ...warningsToJson(warnings),
-    verdict: toVerdict(results),
+    verdict,
     asOf: Math.floor(at / 1000),
     ...forward,
     ...(back ? { back } : {}),

@@ -3,7 +3,7 @@ import { EXIT_STATUS } from '../../contracts/messages/exit-status.ts'
 import type { ForwardingView } from '../../network/forwarding/forwarding-view.ts'
 import type { Transport } from '../../network/forwarding/packet.ts'
 import { startPath, type TracePath } from '../../network/forwarding/path.ts'
-import { markUntraceable } from '../../network/forwarding/path-outcomes.ts'
+import { findUnverifiedWarning, markUntraceable } from '../../network/forwarding/path-outcomes.ts'
 import { selectTargetAddress } from '../../network/forwarding/target-host.ts'
 import { getStringArgument, parseMacArgument, parseVlanArgument } from '../../tables/core/filters.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
@@ -74,9 +74,14 @@ function resolveTarget(
   }
 }
 
-/** An incomplete or truncated trace never counts as delivered. */
-export function toVerdict(results: readonly TraceResult[]): Verdict {
-  const ends = new Set(results.flatMap(({ paths }) => paths.map(({ end }) => end.verdict)))
+/**
+ * An incomplete or truncated trace never counts as delivered.
+ * @param isStrict true if a delivery that is not verified does not count either
+ */
+export function toVerdict(results: readonly TraceResult[], isStrict = false): Verdict {
+  const toEnd = (path: TracePath) =>
+    isStrict && path.end.verdict === 'delivered' && findUnverifiedWarning(path) ? 'unknown' : path.end.verdict
+  const ends = new Set(results.flatMap(({ paths }) => paths.map(toEnd)))
   if (ends.has('dropped')) return 'dropped'
   const isIncomplete =
     ends.has('unknown') || results.some(({ paths, isTruncated }) => paths.length === 0 || isTruncated)

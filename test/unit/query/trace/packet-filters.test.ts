@@ -24,13 +24,17 @@ describe('a trace through packet filters', () => {
     expect(exit).toBe(1)
   })
 
-  it('says that a delivery is not verified, and exits with 0', async () => {
-    const network = putChain(leafSpine(), 'leaf02', 'forward', ['numgen random mod 100 < 15 drop'])
+  it('says that a delivery is not verified, and exits with 0, or with 2 if strict', async () => {
+    const network = putChain(leafSpine(), 'leaf02', 'forward', ['limit rate over 5/second drop'])
     const { body, exit } = await trace(network, TARGET, SOURCE)
     expect(body).toContain(
-      'delivered, not verified: filter-unverified(leaf02, nftables inet fw forward, numgen random',
+      'delivered, not verified: filter-unverified(leaf02, nftables inet fw forward, limit rate over',
     )
     expect(exit).toBe(0)
+    const strict = { strict: true }
+    expect((await trace(network, TARGET, SOURCE, strict)).exit).toBe(2)
+    expect((await traceJson(network, TARGET, SOURCE, strict)).verdict).toBe('unknown')
+    expect((await trace(leafSpine(), TARGET, SOURCE, strict)).exit).toBe(0)
   })
 
   it.each([
