@@ -219,7 +219,7 @@ export const queryWarnings = defineCatalog({
   'no-links': defineMessage(
     { checks: textListSchema },
     (f) =>
-      `UNVERIFIED: no selected node has an LLDP neighbor, so the two ends of links were not compared, and these checks are not counted: ${f.checks.join(', ')}. To compare them, run lldpd on the nodes.`,
+      `UNVERIFIED: no selected node has an LLDP neighbor with an agent, so the two ends of links were not compared, and these checks are not counted: ${f.checks.join(', ')}. To compare them, run lldpd on the nodes.`,
   ),
   'baseline-empty': defineMessage(
     {},

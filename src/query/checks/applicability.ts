@@ -1,6 +1,6 @@
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
-import type { CheckResult } from '../../validation/engine/evaluate.ts'
+import { type CheckResult, isAdvisory } from '../../validation/engine/evaluate.ts'
 import type { CheckDefinition } from '../../validation/engine/types.ts'
 import { booleanSchema, type JsonSchema } from '../core/json-schema.ts'
 
@@ -27,11 +27,14 @@ export function isApplicable(check: CheckDefinition, result: CheckResult, mayHav
   return result.tests.some(({ judged, failed, unknown }) => judged + failed + unknown > 0)
 }
 
-/** True if a check of links had nothing to evaluate, because no selected node has an LLDP neighbor. */
+/** True if a check of links had nothing to evaluate, because no LLDP neighbor of these nodes has an agent. */
 export function lacksOnlyLldp(check: CheckDefinition, result: CheckResult, snapshot: NetworkState): boolean {
   return (
     check.appliesToEveryPort === true &&
-    !isApplicable(check, result, false) &&
-    result.hostnames.every((hostname) => snapshot.rows(lldpTable, hostname)?.length === 0)
+    result.tests.every(({ judged, failed }) => judged + failed === 0) &&
+    result.unknownByTest.every(isAdvisory) &&
+    result.hostnames.every((hostname) =>
+      snapshot.rows(lldpTable, hostname)?.every(({ row }) => !snapshot.peers.resolveHost(row)),
+    )
   )
 }

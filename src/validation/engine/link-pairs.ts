@@ -72,7 +72,8 @@ const NO_ROW: LinkEnd = { row: {}, agentTime: 0 }
 
 /**
  * Creates a test that compares both ends of each link found by LLDP. A link whose peer has no agent is
- * unknown. Ports without a neighbor, or without a row in the table, are skipped.
+ * listed as not checked, and one whose peer is silent is unknown. Ports without a neighbor, or without a row
+ * in the table, are skipped.
  */
 export function createLinkPairTest(comparison: LinkComparison): CheckTest {
   return {
@@ -111,7 +112,11 @@ function evaluateLink(
   const about = toLinkSubject(row)
   const unknown = (reason: string) => toFinding({ unknown: reason }, about)
   const peer = snapshot.peers.resolveHost(row)
-  if (peer === undefined) return unknown(snapshot.peers.explainUnresolved(about.peerHostname))
+  if (peer === undefined) {
+    const finding = unknown(snapshot.peers.explainUnresolved(about.peerHostname))
+    const isAmbiguous = snapshot.peers.hosts.listCandidates(about.peerHostname).length > 0
+    return isAmbiguous ? finding : { ...finding, isAdvisory: true }
+  }
   if (!snapshot.provides(listTables(comparison), peer)) return NOT_PROVIDED
   const peerProblem = snapshot.explainUnknownPeer(listTables(comparison), peer)
   if (peerProblem) return unknown(peerProblem)

@@ -92,7 +92,7 @@ function differences({ checks, notes = [] }: CheckResponse, expected: readonly C
 }
 
 test('all three servers return the same check results before, during and after a failover', async () => {
-  await waitForVerdicts({ agents: 'passed', bgp: 'passed', mtu: 'unknown', ospf: 'unknown' })
+  await waitForVerdicts({ agents: 'passed', bgp: 'passed', mtu: 'passed', ospf: 'unknown' })
   network.change('leaf02', 'swp51', { mtu: 1500 })
   network
     .drop('bgp', ({ hostname }) => hostname === 'leaf02')

@@ -19,8 +19,17 @@ const OSPF_WITHOUT_LLDPD = 'OSPF routers and a host without lldpd'
 const COUNTERS = ['firewall that starts to count drops', 'spanning tree that counts a change']
 const NEWLY_FOUND = ['one-way fiber', 'wrong prefix length', 'VXLAN port mismatch']
 
+const WITHOUT_AGENT: Differences = {
+  'a link to a device without an agent is a warning, and only fails check coverage': {
+    'check interfaces: 2 unknown -> 0 passed': ['neighbor without an agent'],
+    'check mtu: 2 unknown -> 0 passed': ['neighbor without an agent'],
+    'check vlan: 2 unknown -> 0 passed': ['neighbor without an agent'],
+  },
+}
+
 const DIFFERENCES: Record<string, Differences> = {
   '0.1.0': {
+    ...WITHOUT_AGENT,
     '0.1.0 wrongly counted check ospf as unknown on a network without OSPF': {
       'check all: 2 unknown -> 0 passed': [
         'routed fabric',
@@ -48,6 +57,7 @@ const DIFFERENCES: Record<string, Differences> = {
     'a counter is not a difference': { 'diff 1h now: 1 -> 0': ['spanning tree that counts a change'] },
   },
   '0.2.0': {
+    ...WITHOUT_AGENT,
     'a port that a healthy network leaves unverified is a warning, and passes as in 0.1.0': {
       'check mtu: 2 unknown -> 0 passed': [...WITHOUT_LLDPD, OSPF_WITHOUT_LLDPD],
       'check interfaces: 2 unknown -> 0 passed': HALF_READABLE,
@@ -59,7 +69,7 @@ const DIFFERENCES: Record<string, Differences> = {
       'check reachability: 0 passed -> 1 failed': ['wrong subnet'],
     },
   },
-  '0.3.0': {},
+  '0.3.0': WITHOUT_AGENT,
 }
 
 const runner = {

@@ -67,6 +67,22 @@ it('check all passes without any LLDP, and names the checks that it does not cou
   expect(exit).toBe(0)
 })
 
+it.each([
+  ['has no agent', [], 0],
+  ['is silent', [agent('server01', { seen: NOW - HOUR })], 2],
+])(
+  'check all passes with a warning only for a neighbor without an agent: one that %s',
+  async (_, others, status) => {
+    const neighbors = [
+      stored('leaf01', { interface: 'swp1', peerHostname: 'server01', peerInterface: 'eth1' }),
+    ]
+    const reader = new FakeReader([...agents, ...others], { link, ntp, lldp: neighbors })
+    const request = { question: 'check-all', hostname: 'leaf*', args: { checks: 'coverage' } }
+    const { exit, warnings } = await show(request, reader, NOW)
+    expect([exit, warnings.some(({ code }) => code === 'unverified')]).toEqual([status, status === 0])
+  },
+)
+
 it.each([leafSpine, overlay])('check all passes a fabric without any LLDP: %o', async (create) => {
   const fabric = create().drop('lldp', () => true)
   const { body, exit } = await check('all', fabric.reader(), { checks: 'ntp' })
