@@ -20,7 +20,5 @@ export const KNOWN_FAILURES: ReadonlySet<FailureKind> = new Set([
   'trace-delivers-lost',
   'trace-drops-answered',
   'trace-unknown',
-  'impact-missed-cut',
-  'impact-wrong-cut',
   'impact-unknown',
 ])

@@ -8,10 +8,12 @@ import { vrrpTable } from '../../tables/routing/vrrp.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 import { isLinkLocal } from '../../text/net/ip.ts'
+import type { PortRef, TraceInterface } from '../cabling/ports.ts'
 import { toBareAddress } from '../expectations/routing-ports.ts'
 import type { ImpactFinding } from './failure.ts'
 import type { ImpactContext } from './impact-context.ts'
 import { carriesData, formatPort, type Port } from './port-map.ts'
+import { isBelow, isEndHost } from './port-roles.ts'
 
 /** Assesses what depends on the failed ports and nodes, and has no route or agent to show it. */
 export function assessAttachments(context: ImpactContext): ImpactFinding[] {
@@ -27,20 +29,13 @@ export function assessAttachments(context: ImpactContext): ImpactFinding[] {
       ...assessMlag(context, hostname),
       ...assessTunnelHub(context, hostname),
       ...assessVrrp(context, hostname),
-      ...assessOverlayGateways(context, hostname),
+      ...assessGateways(context, hostname),
     ]
   })
 }
 
 const keepsBundle = ({ ports, failure }: ImpactContext, port: Port) =>
   ports.listBundle(port).some((member) => !failure.ports.has(member))
-
-/** True if a node passes on no packets but its own. */
-function isEndHost({ ports, endpoints, network }: ImpactContext, hostname: string): boolean {
-  const isPlain = ({ isBridged, bundle }: Port) =>
-    !isBridged && network.settings.get(hostname, bundle).ipv4Forwarding !== true
-  return !endpoints.routerNames.has(hostname) && ports.list(hostname).filter(carriesData).every(isPlain)
-}
 
 function assessUnmonitored(
   context: ImpactContext,
@@ -126,22 +121,72 @@ function assessVrrp(context: ImpactContext, hostname: string): ImpactFinding[] {
   return addresses.length > 0 ? [{ result: 'reconvergence', code: 'gateway', nodes: [hostname], reason }] : []
 }
 
-/** A VTEP can be the gateway of hosts on other VTEPs, unless those have an anycast address with it. */
-function assessOverlayGateways({ network, failure }: ImpactContext, hostname: string): ImpactFinding[] {
-  if (!failure.nodes.has(hostname) || network.rowsIfKnown(vxlanTable, hostname).length === 0) return []
-  const links = network.links(hostname)
+/**
+ * A node can be the gateway of hosts on other nodes. If it also has an anycast address, netq still cannot tell
+ * which of the two a host without an agent uses.
+ */
+function assessGateways(context: ImpactContext, hostname: string): ImpactFinding[] {
+  const { network, failure } = context
+  if (!failure.nodes.has(hostname)) return []
+  const isVtep = network.rowsIfKnown(vxlanTable, hostname).length > 0
   const addresses = network
     .rowsIfKnown(addressTable, hostname)
     .filter((row) => !isLinkLocal(String(row.address)))
-  const bySvi = Map.groupBy(addresses, (row) => {
-    const link = links.get(String(row.interface))
-    return link?.type === 'macvlan' ? links.get(link.parent ?? '') : link
-  })
-  const isShared = (ip: string) => network.findPortsByIp(ip).some((port) => !failure.nodes.has(port.hostname))
+  const bySvi = Map.groupBy(addresses, (row) =>
+    findSvi(context, { hostname, interface: String(row.interface) }),
+  )
+  const listTwins = (ip: string) =>
+    network.findPortsByIp(ip).filter((port) => !failure.nodes.has(port.hostname))
   const sole = [...bySvi].flatMap(([svi, rows]) => {
-    const isSvi = (links.get(svi?.parent ?? '') ?? svi)?.type === 'bridge'
-    return isSvi && !rows.map(toBareAddress).some(isShared) ? rows.map(toBareAddress) : []
+    const ips = rows.map(toBareAddress)
+    const [own, twins] = [ips.filter((ip) => listTwins(ip).length === 0), ips.flatMap(listTwins)]
+    if (!svi || own.length === 0) return []
+    return (twins.length > 0 ? hasUnseenHosts(context, hostname, svi, twins) : isVtep) ? own : []
   })
   const reason = `no other node has the gateway address ${formatShortList(sole.sort())}`
   return sole.length > 0 ? [{ result: 'unknown', code: 'gateway', nodes: [hostname], reason }] : []
+}
+
+/** Returns the bridge, or its VLAN interface, that an address is on. */
+function findSvi({ network }: ImpactContext, port: PortRef): TraceInterface | undefined {
+  const links = network.links(port.hostname)
+  const link = links.get(port.interface)
+  const svi = link?.type === 'macvlan' ? links.get(link.parent ?? '') : link
+  return (links.get(svi?.parent ?? '') ?? svi)?.type === 'bridge' ? svi : undefined
+}
+
+/** True if a node that stays up has a port in an SVI's segment that may lead to a host without an agent. */
+function hasUnseenHosts(
+  context: ImpactContext,
+  hostname: string,
+  svi: TraceInterface,
+  twins: readonly PortRef[],
+): boolean {
+  const { network, snapshot, failure, endpoints } = context
+  const listMembers = (node: string, upper: TraceInterface | undefined) =>
+    [...network.links(node).values()].filter(
+      (link) => upper && link.master && isBelow(network, node, link, upper),
+    )
+  const isMonitored = ({ peer }: Port) =>
+    peer && (endpoints.routerNames.has(peer.hostname) || isEndHost(context, peer.hostname))
+  const isOpen = (node: string, upper: TraceInterface | undefined) =>
+    listMembers(node, upper).some(({ name, type, isUp }) => {
+      const carriers = listCarriers(context, node, name)
+      return isUp && type !== 'vxlan' && !(carriers.length > 0 && carriers.every(isMonitored))
+    })
+  const members = new Set<unknown>(listMembers(hostname, svi).map(({ name }) => name))
+  const vnis = new Set<unknown>(
+    network.rowsIfKnown(vxlanTable, hostname).flatMap((row) => (members.has(row.interface) ? row.vni : [])),
+  )
+  return snapshot.hostnames.some((node) => {
+    if (failure.nodes.has(node)) return false
+    const twin = twins.find((one) => one.hostname === node)
+    if (twin) return isOpen(node, findSvi(context, twin))
+    // A VTEP can bridge the segment without an address in it.
+    const [links, row] = [
+      network.links(node),
+      network.rowsIfKnown(vxlanTable, node).find(({ vni }) => vnis.has(vni)),
+    ]
+    return row !== undefined && isOpen(node, links.get(links.get(String(row.interface))?.master ?? ''))
+  })
 }

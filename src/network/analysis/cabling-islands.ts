@@ -1,10 +1,10 @@
 import type { PortRef } from '../cabling/ports.ts'
-import type { NetworkPaths } from '../graph/path-model.ts'
 import type { Failure } from './failure.ts'
-import type { Port, PortMap } from './port-map.ts'
+import type { Port } from './port-map.ts'
+import { type CablingContext, isEndHost, listRoutingPorts } from './port-roles.ts'
 
 /** Stands for all devices without current data. They may all be connected. No hostname has a space. */
-const OUTSIDE = 'the outside'
+export const OUTSIDE = 'the outside'
 
 /** These send nothing but over the node's ports. Any other kind, such as a modem, may lead anywhere. */
 const CABLED_TYPES: ReadonlySet<string> = new Set([
@@ -15,11 +15,36 @@ const CABLED_TYPES: ReadonlySet<string> = new Set([
 /** Returns the nodes that cables join to a node, including itself. */
 export type IslandFinder = (hostname: string) => ReadonlySet<string>
 
+/** Returns false if no reaction of the network could join two nodes again. */
+export type RerouteTest = (from: string, to: string) => boolean
+
+interface Link {
+  readonly port: Port | undefined
+  readonly to: string
+}
+
+const isLive = ({ nodes, ports }: Failure, from: string, { port, to }: Link) =>
+  !nodes.has(from) && !nodes.has(to) && !(port && ports.has(port))
+
 /** Finds the nodes that cables would still join. A cable that may exist counts. */
 export class CablingIslands {
-  private readonly links = new Map<string, { readonly port: Port | undefined; readonly to: string }[]>()
+  private readonly links = new Map<string, Link[]>()
+  private readonly routers: ReadonlySet<string>
+  private readonly endHosts: ReadonlySet<string>
+  /** The ports at which paths only begin and end. */
+  private readonly accessPorts: ReadonlySet<Port | undefined>
 
-  constructor({ network, endpoints }: NetworkPaths, ports: PortMap, hostnames: readonly string[]) {
+  constructor(context: CablingContext) {
+    const { network, endpoints, ports } = context
+    const { hostnames } = context.snapshot
+    this.endHosts = new Set(
+      hostnames.filter((name) => !network.findRoutingBlocker('', name) && isEndHost(context, name)),
+    )
+    this.routers = endpoints.routerNames.difference(this.endHosts)
+    const routing = new Set([...this.routers].flatMap((name) => listRoutingPorts(context, name)))
+    const isAccess = (port: Port) =>
+      this.routers.has(port.hostname) && !routing.has(port) && !this.routers.has(port.peer?.hostname ?? '')
+    this.accessPorts = new Set(ports.all.filter(isAccess).flatMap((port) => [port, port.peer ?? port]))
     const hasGateway = (port: PortRef) =>
       network.findInterface(port)?.vrf !== 'mgmt' &&
       network.getRoutes(port.hostname)?.hasGatewayOn(port.interface) !== false
@@ -41,7 +66,7 @@ export class CablingIslands {
     }
   }
 
-  split(failure: Failure): IslandFinder {
+  split(failure: Failure, isUsable = (_from: string, _link: Link) => true): IslandFinder {
     const islands = new Map<string, ReadonlySet<string>>()
     return (hostname) => {
       const known = islands.get(hostname)
@@ -49,11 +74,40 @@ export class CablingIslands {
       const island = new Set([hostname])
       for (const node of island) {
         islands.set(node, island)
-        for (const { port, to } of failure.nodes.has(node) ? [] : (this.links.get(node) ?? []))
-          if (!failure.nodes.has(to) && !(port && failure.ports.has(port))) island.add(to)
+        for (const link of this.links.get(node) ?? [])
+          if (isLive(failure, node, link) && isUsable(node, link)) island.add(link.to)
       }
       return island
     }
+  }
+
+  /** Nodes that seem apart even without the failure are joined in a way that is not modeled. */
+  createRerouteTest(failure: Failure): RerouteTest {
+    const [before, after] = [{ nodes: new Set<string>(), ports: new Set<Port>() }, failure].map((one) =>
+      this.createPathTest(one),
+    )
+    return (from, to) => after!(from, to) || !before!(from, to)
+  }
+
+  /** A new path leads from a host to its routers, among routers, and to a host. It crosses no other host. */
+  private createPathTest(failure: Failure): RerouteTest {
+    const { routers, endHosts, accessPorts } = this
+    const findCore = this.split(
+      failure,
+      (from, { port, to }) => !accessPorts.has(port) && !endHosts.has(from) && !endHosts.has(to),
+    )
+    const known = new Map<string, ReadonlySet<ReadonlySet<string>>>()
+    const listCores = (hostname: string) => {
+      if (known.has(hostname)) return known.get(hostname)!
+      const nodes = new Set([hostname])
+      for (const node of nodes) {
+        if (routers.has(node) || (node !== hostname && endHosts.has(node))) continue
+        for (const link of this.links.get(node) ?? []) if (isLive(failure, node, link)) nodes.add(link.to)
+      }
+      return known.set(hostname, new Set(nodes.values().map(findCore))).get(hostname)!
+    }
+    return (from, to) =>
+      to === OUTSIDE ? listCores(from).has(findCore(to)) : !listCores(from).isDisjointFrom(listCores(to))
   }
 
   private join(a: string, b: string, port?: Port): void {

@@ -1,6 +1,8 @@
 import { toListItems } from '../../tables/core/table.ts'
 import { type Nexthop, parseNexthop, routeTable } from '../../tables/l3/route.ts'
+import { ROUTING_PROTOCOL_TABLES } from '../../tables/routing/protocols.ts'
 import { vrrpTable } from '../../tables/routing/vrrp.ts'
+import { containsSubnet, parsePrefix } from '../../text/net/ip.ts'
 import { getIpVersion, VXLAN_UDP_PORT } from '../forwarding/packet.ts'
 import {
   type Decision,
@@ -25,7 +27,7 @@ export const FATE = {
   unknown: 4,
   /** Packets would still be sent into the failure, until routing or a standby reacts. */
   lost: 8,
-  /** Likewise, by a node that has no other route, and learns none. */
+  /** Likewise, by a node that learns no other route. The end names it. */
   stranded: 16,
   /** Packets would move to another installed path. */
   moved: 32,
@@ -46,9 +48,7 @@ export function isDoubtful(before: number, after: number): boolean {
 }
 
 const toMarker = (mark: number): FlowEnd => ({ hostname: '', mark })
-const [LOST, STRANDED, MOVED, DOUBTFUL] = [FATE.lost, FATE.stranded, FATE.moved, FATE.doubtful].map(
-  toMarker,
-) as [FlowEnd, FlowEnd, FlowEnd, FlowEnd]
+const [LOST, MOVED, DOUBTFUL] = [toMarker(FATE.lost), toMarker(FATE.moved), toMarker(FATE.doubtful)]
 
 const NO_DECISION = toEndDecision({ hostname: '' })
 
@@ -100,6 +100,26 @@ export class FailedGraphs implements Alteration {
     const { graphs } = this.paths
     const state = graphs.nodes.getState({ hostname, vrf }, getIpVersion(ip))
     return uniteEnds(this.apply(graphs.getGraph(ip)).listRoutedEnds(state))
+  }
+
+  /** Like `toFate`, but a stranded node that has a spare route to the address may still recover. */
+  resolveFate(end: FlowEnd, ip: string): number {
+    if (end.mark !== FATE.stranded) return toFate(end)
+    const { hostname } = end
+    const address = parsePrefix(ip)!
+    // The rows also have the routes with a worse metric.
+    const routes = this.paths.network.rowsIfKnown(routeTable, hostname).flatMap((row) => {
+      const prefix = parsePrefix(String(row.prefix))
+      if (row.vrf === 'mgmt' || !prefix || !containsSubnet(prefix, address)) return []
+      return toListItems(row.nexthops)
+        .map(parseNexthop)
+        .map((hop) => ({ ...prefix, isGone: this.isGone(hostname, hop) }))
+    })
+    // A default route leads out of the network, and so replaces only another one.
+    const isSpecific = routes.some(({ isGone, length }) => isGone && length > 0)
+    return routes.some(({ isGone, length }) => !isGone && (length > 0 || !isSpecific))
+      ? FATE.lost
+      : FATE.stranded
   }
 
   alter(state: State, decision: Decision): Decision {
@@ -200,7 +220,7 @@ export class FailedGraphs implements Alteration {
       for (const i of indexes) effects[i] = isDown && decision.isLearned ? 'diverted' : 'lost'
     }
     if (effects.every((effect) => effect === 'kept')) return decision
-    const lost = this.isStranded(state, decision) ? STRANDED : LOST
+    const lost = this.isStranded(hostname, decision) ? { hostname, mark: FATE.stranded } : LOST
     const hasOther = effects.some((effect) => effect !== 'diverted')
     const edges = decision.edges.flatMap((edge, i): Edge[] => {
       if (effects[i] === 'kept') return [edge]
@@ -221,15 +241,22 @@ export class FailedGraphs implements Alteration {
     return carriers.length > 0 && carriers.every((port) => this.failure.ports.has(port))
   }
 
-  /** True if a node without a routing protocol loses these next hops, and every other gateway. */
-  private isStranded({ node: { hostname, isRouter } }: State, { edges }: Decision): boolean {
-    const isGone = (hop: Nexthop | undefined) =>
-      hop !== undefined && (this.losesCarrier(hostname, hop.interface) || this.losesAddress(hop.gateway))
-    if (isRouter || !edges.every(({ nextHop }) => isGone(nextHop))) return false
-    // The rows also have the routes with a worse metric.
-    const rows = this.paths.network.rowsIfKnown(routeTable, hostname).filter(({ vrf }) => vrf !== 'mgmt')
-    const hops = rows.flatMap(({ nexthops }) => toListItems(nexthops).map(parseNexthop))
-    return hops.every((hop) => isGone(hop) || (hop !== undefined && hop.gateway === undefined))
+  /** True if a node loses all these next hops, and runs no protocol that could react. */
+  private isStranded(hostname: string, { edges, isLearned }: Decision): boolean {
+    const { network } = this.paths
+    const mayReact = [...ROUTING_PROTOCOL_TABLES, vrrpTable].some(
+      (table) => network.rowsIfKnown(table, hostname).length > 0,
+    )
+    return (
+      (!isLearned || this.ports.list(hostname).length === 1) &&
+      !mayReact &&
+      !network.isPolled(hostname) &&
+      edges.every(({ nextHop }) => this.isGone(hostname, nextHop))
+    )
+  }
+
+  isGone(hostname: string, hop: Nexthop | undefined): boolean {
+    return hop !== undefined && (this.losesCarrier(hostname, hop.interface) || this.losesAddress(hop.gateway))
   }
 
   /** True if only failed nodes have an address, and none of them hands it over with VRRP. */

@@ -1,6 +1,6 @@
 import type { NetworkPaths } from '../graph/path-model.ts'
 import type { NetworkState } from '../state/network-state.ts'
-import type { IslandFinder } from './cabling-islands.ts'
+import type { IslandFinder, RerouteTest } from './cabling-islands.ts'
 import type { FailedGraphs } from './failed-graph.ts'
 import type { Failure } from './failure.ts'
 import type { PortMap } from './port-map.ts'
@@ -12,6 +12,7 @@ export interface ImpactContext extends NetworkPaths {
   readonly failure: Failure
   readonly failed: FailedGraphs
   readonly findIsland: IslandFinder
+  readonly mayReroute: RerouteTest
   /** The addresses that stand only for a failed node. Their loss is the failure itself. */
   readonly ownIps: ReadonlySet<string>
 }

@@ -5,6 +5,7 @@ import { ospfTable } from '../../tables/routing/ospf.ts'
 import { ROUTING_PROTOCOL_TABLES } from '../../tables/routing/protocols.ts'
 import { vrrpTable } from '../../tables/routing/vrrp.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
+import { describeNode } from '../cabling/data-ports.ts'
 import { describeWiring } from '../cabling/wiring.ts'
 import { toBareAddress } from '../expectations/routing-ports.ts'
 import { PER_NODE_TABLES, ROUTING_TABLES } from '../forwarding/network-tables.ts'
@@ -51,13 +52,15 @@ export function* assessImpact(
 ): Generator<void, Impact> {
   const [paths, ports] = [findPaths(snapshot), PortMap.of(snapshot)]
   const failed = new FailedGraphs(paths, ports, failure)
+  const islands = new CablingIslands({ ...paths, snapshot, ports })
   const context = {
     ...paths,
     snapshot,
     ports,
     failure,
     failed,
-    findIsland: new CablingIslands(paths, ports, snapshot.hostnames).split(failure),
+    findIsland: islands.split(failure),
+    mayReroute: islands.createRerouteTest(failure),
     ownIps: listOwnIps(snapshot, paths, failure),
   }
   const local = [...assessAttachments(context), ...assessSessions(context)]
@@ -107,7 +110,10 @@ function listOwnIps(
     const ids = [bgpDetailsTable, ospfTable].flatMap((table) =>
       network.rowsIfKnown(table, hostname).flatMap(({ routerId }) => routerId ?? []),
     )
-    const hasIdentity = ids.length === 0 || loopbacks.some(({ ip }) => ids.includes(ip))
+    // A router ID has the form of an IPv4 address, which a switch in an IPv6 network does not have.
+    const isIpv6Switch =
+      describeNode(snapshot, hostname).isSwitch && loopbacks.every(({ ip }) => ip.includes(':'))
+    const hasIdentity = ids.length === 0 || isIpv6Switch || loopbacks.some(({ ip }) => ids.includes(ip))
     const services = loopbacks.filter(
       ({ isPrimary, vnis }) => vnis.length === 0 && !(isPrimary && hasIdentity),
     )

@@ -1,9 +1,9 @@
 import { getIpVersion } from '../forwarding/packet.ts'
 import type { FlowEndpoint } from '../graph/endpoints.ts'
 import type { PacketKind } from '../graph/filter-guards.ts'
-import { type FlowOutcome, type FlowSolver, PING } from '../graph/flow-solver.ts'
+import { type FlowSolver, PING } from '../graph/flow-solver.ts'
 import type { ForwardingGraph } from '../graph/forwarding-graph.ts'
-import { FATE, isDoubtful, toFate } from './failed-graph.ts'
+import { FATE, isDoubtful } from './failed-graph.ts'
 import type { ImpactFinding, PairResult } from './failure.ts'
 import type { ImpactContext } from './impact-context.ts'
 
@@ -17,7 +17,7 @@ const OUTCOMES = {
 type PairCode = keyof typeof OUTCOMES
 
 /** What a failure does to the packets of one source. The first three bits are those of `FATE`, for now. */
-export const CHANGE = { lost: 8, avoided: 16, doubtful: 32, cut: 64 } as const
+export const CHANGE = { lost: 8, avoided: 16, doubtful: 32, cut: 64, translated: 128 } as const
 const SAFE = FATE.delivered | CHANGE.avoided
 const MAY_ARRIVE = FATE.delivered | FATE.unknown
 
@@ -111,7 +111,7 @@ export function* assessPairs(context: ImpactContext, onPair?: PairListener): Gen
 
 /** Returns undefined for a pair that does not work now. */
 function assessPair(
-  { findIsland }: ImpactContext,
+  { findIsland, mayReroute }: ImpactContext,
   from: End,
   owners: readonly End[],
 ): PairCode | 'survives' | undefined {
@@ -129,6 +129,8 @@ function assessPair(
   // The other owners of an anycast address may have no return path.
   if (failedReply & FATE.delivered && (reply & FATE.dropped || !(reply & FATE.delivered)))
     reply |= FATE.delivered | CHANGE.doubtful
+  // After NAT, the reply goes to another address. The routes to that are assessed on their own.
+  if (!(reply & MAY_ARRIVE) && request & CHANGE.translated) reply = FATE.unknown | CHANGE.avoided
   if (!(reply & MAY_ARRIVE)) return undefined
   const both = request | reply
   if (both & CHANGE.lost) {
@@ -136,6 +138,9 @@ function assessPair(
     // A path that leaves the monitored network may end at another owner of the address.
     if (!(request & FATE.unknown) && !owners.some(({ endpoint }) => island.has(endpoint.hostname)))
       return 'no-cabling'
+    const isSevered = !(request & FATE.unknown) && !(request & reply & CHANGE.avoided)
+    if (isSevered && !owners.some(({ endpoint }) => mayReroute(from.endpoint.hostname, endpoint.hostname)))
+      return 'no-path'
   }
   if (request & CHANGE.cut || (isReplyCut && reply & CHANGE.cut)) return 'no-path'
   if (both & CHANGE.lost) return request & reply & CHANGE.avoided ? 'withdrawal' : 'no-next-hop'
@@ -188,27 +193,27 @@ export function listChanges(
   kind: PacketKind,
 ): Uint8Array {
   const { length } = solver.sources
-  const before = toFates(solver.solve(graph, undefined, kind), length)
-  const changes = toFates(solver.solve(failed.apply(graph), undefined, kind), length)
+  const toFates = (solved: ForwardingGraph) => {
+    const fates = new Uint8Array(length)
+    for (const [end, sources] of solver.solve(solved, undefined, kind).ends) {
+      const fate = failed.resolveFate(end, graph.destination.ip) | (end.isTranslated ? CHANGE.translated : 0)
+      // Whether the node would see the request is not known.
+      sources.mark(fates, end.needsRequest ? 0 : fate)
+    }
+    return fates
+  }
+  const [before, changes] = [toFates(graph), toFates(failed.apply(graph))]
   for (let i = 0; i < length; i++) changes[i] = toChange(before[i]!, changes[i]!)
   return changes
-}
-
-function toFates({ ends }: FlowOutcome, length: number): Uint8Array {
-  const fates = new Uint8Array(length)
-  for (const [end, sources] of ends) {
-    // Whether the node would see the request is not known.
-    const fate = end.needsRequest ? 0 : toFate(end)
-    sources.mark(fates, fate)
-  }
-  return fates
 }
 
 function toChange(before: number, after: number): number {
   const isLost = (after & (FATE.lost | FATE.stranded)) !== 0
   // Routing may find a way around what is lost, but it would choose the installed one that drops.
   const mayRecover = after & FATE.lost && !(after & FATE.dropped)
-  const isCut = before & FATE.delivered && !(after & (MAY_ARRIVE | FATE.doubtful)) && !mayRecover
+  const isDead = before & FATE.delivered && !(after & (MAY_ARRIVE | FATE.doubtful)) && !mayRecover
+  // The flows that reach a stranded node stay lost, even if others take another path.
+  const isCut = isDead || (before & MAY_ARRIVE && after & FATE.stranded)
   return (
     before |
     (isLost ? CHANGE.lost : 0) |

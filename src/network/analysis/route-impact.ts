@@ -1,10 +1,12 @@
 import { formatShortList } from '../../text/format/short-list.ts'
+import { containsSubnet, type IpPrefix, parsePrefix } from '../../text/net/ip.ts'
 import { getExampleAddress } from '../expectations/route-paths.ts'
 import type { RoutingTables } from '../forwarding/route-lookup.ts'
 import type { RouteAction, RoutePrefix } from '../forwarding/route-registry.ts'
 import { type Decision, State } from '../graph/elements.ts'
-import { listInterfaceSubnets } from '../graph/endpoints.ts'
+import { findSubnetOwners, listInterfaceSubnets } from '../graph/endpoints.ts'
 import { type FlowSolver, PING } from '../graph/flow-solver.ts'
+import { OUTSIDE } from './cabling-islands.ts'
 import { FATE, isDoubtful, uniteEnds } from './failed-graph.ts'
 import type { ImpactFinding } from './failure.ts'
 import type { ImpactContext } from './impact-context.ts'
@@ -14,6 +16,18 @@ import type { Port } from './port-map.ts'
 /** The model stops for these reasons within the monitored network. */
 const BLIND_CODES: readonly string[] = ['not-followed', 'not-modeled', 'not-read', 'no-interface']
 const ANY_ADDRESSES = { 4: '0.0.0.0', 6: '::' }
+
+const ROUTE_CHANGES = [
+  ['cut', 'cut', 'route', (names: string) => `no path is left to ${names}`],
+  ['lost', 'reconvergence', 'route', (names: string) => `a new route is needed for ${names}`],
+  [
+    'doubtful',
+    'unknown',
+    'doubtful-path',
+    (names: string) => `the remaining path to ${names} drops packets, or cannot be traced`,
+  ],
+] as const
+type RouteChange = (typeof ROUTE_CHANGES)[number][0]
 
 /**
  * Assesses every route to a gateway that the failure touches, in all tables. This covers the prefixes that
@@ -49,6 +63,7 @@ class RouteAssessor {
   /** The routes of any node that have the address of a failed VTEP as a gateway. */
   private readonly orphaned: ReadonlySet<RouteAction>
   private readonly linkSubnets: ReadonlySet<string>
+  private readonly lostSubnets: readonly IpPrefix[]
   private readonly examples = new Map<RoutePrefix, string | undefined>()
   private readonly filtered = new Map<RoutePrefix, boolean>()
   private readonly solvers: Partial<Record<4 | 6, FlowSolver>> = {}
@@ -58,6 +73,7 @@ class RouteAssessor {
     this.context = context
     this.reportedIps = reportedIps
     this.linkSubnets = listLinkSubnets(context)
+    this.lostSubnets = listLostSubnets(context)
     const vteps = new Set(
       endpoints.routers.flatMap(({ ip, vnis }) =>
         vnis.length > 0 && ownIps.has(ip) ? [ip, `::ffff:${ip}`] : [],
@@ -79,7 +95,7 @@ class RouteAssessor {
     const touched = new Set(
       direct.keys().filter((action) => failed.alter(getState(4), direct.get(action)!) !== direct.get(action)),
     )
-    const [lost, doubtful]: [string[], string[]] = [[], []]
+    const names: Record<RouteChange, string[]> = { cut: [], lost: [], doubtful: [] }
     const ipv6 = new Map<RouteAction, Decision>()
     tables.forEachRoute(touched.union(this.orphaned), (table, prefix, action) => {
       const ip = this.findExample(prefix)
@@ -88,27 +104,29 @@ class RouteAssessor {
       const decision = (prefix.version === 4 ? direct : ipv6).get(action)
       const change = decision ? this.assessDecision(getState(prefix.version), decision, prefix, ip) : 'lost'
       const name = table === 'default' ? prefix.text : `${prefix.text} vrf ${table}`
-      if (change) (change === 'lost' ? lost : doubtful).push(name)
+      // No routing protocol replaces a static route that a policy rule selects.
+      const isPinned =
+        table.startsWith('table-') &&
+        !action.isLearned &&
+        action.nextHops.every((hop) => failed.isGone(hostname, hop))
+      const isCut = change === 'lost' && (isPinned || this.hasNoOrigin(hostname, prefix))
+      if (change) names[isCut ? 'cut' : change].push(name)
     })
     const nodes = [hostname]
     const blindSpot = this.findBlindSpot(hostname, direct.values())
-    const findings: ImpactFinding[] = []
-    if (lost.length > 0)
-      findings.push({
-        result: 'reconvergence',
-        code: 'route',
-        nodes,
-        reason: `a new route is needed for ${formatShortList(lost.sort())}`,
-      })
-    if (doubtful.length > 0)
-      findings.push({
-        result: 'unknown',
-        code: 'doubtful-path',
-        nodes,
-        reason: `the remaining path to ${formatShortList(doubtful.sort())} drops packets, or cannot be traced`,
-      })
+    const findings = ROUTE_CHANGES.flatMap(([change, result, code, describe]): ImpactFinding | [] =>
+      names[change].length > 0
+        ? { result, code, nodes, reason: describe(formatShortList(names[change].sort())) }
+        : [],
+    )
     if (blindSpot) findings.push({ result: 'unknown', code: 'not-modeled', nodes, reason: blindSpot })
     return findings
+  }
+
+  /** True if the failure takes the only attachment of a subnet in a prefix, or the last way out. */
+  private hasNoOrigin(hostname: string, prefix: RoutePrefix): boolean {
+    if (prefix.length === 0) return !this.context.mayReroute(hostname, OUTSIDE)
+    return this.lostSubnets.some((subnet) => containsSubnet(prefix, subnet))
   }
 
   private assessDecision(
@@ -116,11 +134,12 @@ class RouteAssessor {
     decision: Decision,
     prefix: RoutePrefix,
     ip: string,
-  ): 'lost' | 'doubtful' | undefined {
+  ): RouteChange | undefined {
     const { graphs, failed } = this.context
     const graph = graphs.getGraph(ip, !prefix.isHost)
-    const after = uniteEnds(failed.apply(graph).listRoutedEnds(failed.alter(state, decision)))
-    if (after & (FATE.lost | FATE.stranded)) return 'lost'
+    const ends = [...failed.apply(graph).listRoutedEnds(failed.alter(state, decision))]
+    const after = ends.reduce((fate, end) => fate | failed.resolveFate(end, ip), 0)
+    if (after & (FATE.lost | FATE.stranded)) return after & FATE.stranded ? 'cut' : 'lost'
     const mayBeWorse = after & (FATE.dropped | FATE.unknown | FATE.doubtful)
     const isWorse = mayBeWorse && isDoubtful(uniteEnds(graph.listRoutedEnds(decision)), after)
     return isWorse || this.isFiltered(prefix, ip) ? 'doubtful' : undefined
@@ -198,4 +217,17 @@ function listLinkSubnets({ snapshot, failure }: ImpactContext): Set<string> {
       listSubnets(port).filter((text) => listSubnets(port.peer).includes(text)),
     ),
   )
+}
+
+/** Lists the subnets that only the failed nodes are attached to, except their links to other routers. */
+function listLostSubnets({ snapshot, network, failure, ownIps }: ImpactContext): IpPrefix[] {
+  const owners = findSubnetOwners(snapshot)
+  return [...failure.nodes]
+    .flatMap((hostname) =>
+      [...network.links(hostname).keys()]
+        .filter((name) => !network.getRoutes(hostname)?.hasGatewayOn(name))
+        .flatMap((name) => listInterfaceSubnets(snapshot, hostname, name)),
+    )
+    .filter((text) => owners.get(text)?.every((name) => failure.nodes.has(name)))
+    .flatMap((text) => (ownIps.has(text.replace(/\/(32|128)$/, '')) ? [] : parsePrefix(text)!))
 }

@@ -1,4 +1,4 @@
-import { CablingIslands } from '../../network/analysis/cabling-islands.ts'
+import { CablingIslands, OUTSIDE } from '../../network/analysis/cabling-islands.ts'
 import { createFailure } from '../../network/analysis/failure.ts'
 import { formatPort, PortMap } from '../../network/analysis/port-map.ts'
 import { findRedundancy, type Redundancy } from '../../network/analysis/redundancy.ts'
@@ -25,7 +25,7 @@ export const singlePointList: CheckListing = {
   async list(snapshot, hostnames, giveWay) {
     const [selected, ports] = [new Set<string | undefined>(hostnames), PortMap.of(snapshot)]
     // A poll may move the graph on, so it is not read after giving way.
-    const islands = new CablingIslands(findPaths(snapshot), ports, snapshot.hostnames)
+    const islands = new CablingIslands({ ...findPaths(snapshot), snapshot, ports })
     const points = [...(await collectPoints(findRedundancy(snapshot), giveWay))]
       .map(([point, byHost]) => {
         const port = typeof point === 'string' ? undefined : point
@@ -41,13 +41,12 @@ export const singlePointList: CheckListing = {
           naturalCompare(a.port?.interface ?? '', b.port?.interface ?? ''),
       )
     const rows = points.slice(0, MAX_LISTED_POINTS).map(({ port, hostname, byHost }) => {
-      const findIsland = islands.split(
-        port ? createFailure(ports, [], [port]) : createFailure(ports, [hostname]),
-      )
-      const isCut = ({ destination: { owners }, sources: [source] }: DependentPairs) =>
+      const failure = port ? createFailure(ports, [], [port]) : createFailure(ports, [hostname])
+      const [findIsland, mayReroute] = [islands.split(failure), islands.createRerouteTest(failure)]
+      const isCut = ({ destination: { owners, key }, sources: [source] }: DependentPairs) =>
         owners.length > 0
-          ? !owners.some((owner) => findIsland(source!).has(owner))
-          : findIsland(source!).size === 1
+          ? !owners.some((owner) => mayReroute(source!, owner))
+          : findIsland(source!).size === 1 || (key.text.endsWith('/0') && !mayReroute(source!, OUTSIDE))
       const cut = [...byHost].flatMap(([name, pair]) => (isCut(pair) ? name : []))
       return {
         hostname,

@@ -236,6 +236,8 @@ describe('show impact', () => {
     const network = withBgp(leafSpine()).route('leaf01', '198.51.100.0/24', [UPLINKS[0]], { vrf: 'table-7' })
     expect(await assess(network, 'spine01')).toEqual(['reconvergence route leaf01'])
     expect(await assess(network, 'spine02')).toEqual([])
+    network.route('leaf01', '203.0.113.0/24', [UPLINKS[1]], { vrf: 'table-7', protocol: 'boot' })
+    expect(await assess(network, 'spine02')).toEqual(['cut route leaf01'])
   })
 
   it('does not call the only supplier of EVPN routes safe', async () => {
@@ -275,7 +277,12 @@ describe('show impact', () => {
       .route('server01', '10.0.0.0/7', ['192.168.0.254: eth0'])
       .route('server02', '10.0.0.0/7', ['192.168.0.254: eth0'])
     for (const n of [1, 2]) network.route(`server0${n}`, '10.0.0.0/8', [`10.1.${n}.1: eth1`])
-    expect((await showImpact(network, 'leaf01')).result).toBe('reconvergence')
+    // server02 does not forward for leaf02.
+    const { pairs } = await showImpact(network, 'leaf01')
+    expect(pairs.filter(({ to }) => to === 'server01')).toMatchObject([
+      { from: 'leaf02', result: 'cut' },
+      { from: 'server02', result: 'reconvergence' },
+    ])
   })
 
   it('does not overlook hosts without an agent', async () => {
@@ -313,6 +320,86 @@ describe('show impact', () => {
     const backup = create().route('server01', '0.0.0.0/0', ['10.1.1.2: eth1'], { metric: 100 })
     for (const network of [virtual, backup])
       expect((await showImpact(network, 'leaf01')).result).toBe('reconvergence')
+  })
+
+  it('cuts the leaves apart without the last spine, whatever hosts they have', async () => {
+    const network = withBgp(leafSpine())
+    for (const { hostname, row } of network.rows('link'))
+      if (hostname === 'spine01' || row.interface === 'swp51') row.state = 'down'
+    for (const { row } of network.rows('route'))
+      row.nexthops = row.nexthops.filter((hop) => !hop.endsWith('swp51'))
+    for (const table of ['lldp', 'bgp'])
+      network.drop(table, ({ hostname, row }) => hostname === 'spine01' || row.peerHostname === 'spine01')
+    // A server with a port on each leaf does not forward, and no routing runs toward the hosts without an agent.
+    network.routed('server01', 'eth2', 'leaf02', 'swp2')
+    for (const n of [1, 2]) network.address(`leaf0${n}`, 'swp7', `10.7.${n}.1/24`).link(`leaf0${n}`, 'swp7')
+    const { result, pairCounts } = await showImpact(network, 'spine02')
+    expect([result, pairCounts.reconvergence]).toEqual(['cut', 0])
+    for (const n of [1, 2]) addSession(network, `leaf0${n}`, 'swp7', 'backup', ['ipv4Unicast'])
+    expect((await showImpact(network, 'spine02')).result).toBe('reconvergence')
+  })
+
+  it('cuts off the outside without the only exit, and a subnet without its only router', async () => {
+    const addExit = (network: FakeNetwork, n: number) => {
+      network.address(`leaf0${n}`, 'swp9', `100.64.${n}.2/30`).link(`leaf0${n}`, 'swp9')
+      return network.route(`leaf0${n}`, '0.0.0.0/0', [`100.64.${n}.1: swp9`], { metric: 100 - n })
+    }
+    const network = addExit(withBgp(leafSpine()), 2)
+    network.address('leaf02', 'swp7', '10.7.0.1/24').link('leaf02', 'swp7')
+    for (const prefix of ['0.0.0.0/0', '10.7.0.0/16'])
+      for (const n of [1, 2]) network.route(`spine0${n}`, prefix, [via('leaf02', `swp5${n}`, 'swp2')])
+    const listCuts = async () =>
+      (await showImpact(network, 'leaf02')).impact.filter(
+        ({ result, code }) => result === 'cut' && code === 'route',
+      )
+    expect(await listCuts()).toMatchObject([{ reason: 'no path is left to 0.0.0.0/0, 10.7.0.0/16' }])
+    const { singlePoints } = await query(network.route('leaf01', '0.0.0.0/0', UPLINKS), 'check-redundancy')
+    expect(singlePoints).toContainEqual(
+      expect.objectContaining({ hostname: 'leaf02', interface: null, dependents: 'leaf01, server02' }),
+    )
+    addExit(network, 1)
+    expect(await listCuts()).toMatchObject([{ reason: 'no path is left to 10.7.0.0/16' }])
+  })
+
+  it.each([
+    ['has', 2],
+    ['does not have', 1],
+  ])(
+    'doubts a gateway beside the anycast one, for a host without an agent on a VTEP that %s it',
+    async (_, twin) => {
+      const network = withBgp(overlay()).node('leaf03', '10.0.0.13')
+      network.link('leaf03', 'bridge', { type: 'bridge', vlans: ['1'], pvid: 1 })
+      for (const leaf of ['leaf02', twin === 2 ? 'leaf01' : 'leaf03'])
+        network
+          .address(leaf, 'vlan10', '172.16.10.1/24')
+          .link(leaf, 'vlan10', { type: 'vlan', parent: 'bridge', vlans: ['10'] })
+      network.address('leaf02', 'vlan10', '172.16.10.3/24')
+      expect(await assess(network, 'leaf02')).not.toContain('unknown gateway leaf02')
+      network.link('leaf01', 'swp7', { master: 'bridge', vlans: ['10'], pvid: 10 })
+      expect(await assess(network, 'leaf02')).toContain('unknown gateway leaf02')
+    },
+  )
+
+  it('takes the IPv6 loopback of a switch for its own address, not for a service', async () => {
+    const network = withBgp(leafSpine()).node('leaf03').routed('leaf03', 'swp51', 'spine01', 'swp3')
+    network.address('leaf03', 'lo', 'fd00::3/128').link('leaf03', 'lo', { type: 'loopback' })
+    network.put('bgp-details', 'leaf03', { vrf: 'default', peerName: 'swp51', routerId: '1.1.1.3' })
+    network.put('bgp', 'leaf03', { vrf: 'default', peerName: 'swp51', state: 'established' })
+    network.route('spine01', 'fd00::3/128', [via('leaf03', 'swp51', 'swp3')])
+    expect(await assess(network, 'leaf03')).toEqual([])
+  })
+
+  it('cuts a pair whose reply returns only through NAT', async () => {
+    const network = putChain(
+      withBgp(leafSpine()),
+      'leaf01',
+      'postrouting',
+      ['-s 10.1.1.0/24 -j SNAT --to-source 10.0.0.11'],
+      'nat',
+    )
+    network.drop('route', ({ hostname, row }) => !hostname.endsWith('01') && row.prefix === '10.1.1.0/24')
+    const { pairs } = await showImpact(network, 'leaf02 swp1')
+    expect(pairs).toContainEqual(expect.objectContaining({ from: 'server01', to: 'server02', result: 'cut' }))
   })
 
   it('needs a new master for VRRP', async () => {

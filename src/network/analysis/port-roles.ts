@@ -1,0 +1,68 @@
+/** What a node does with the packets on its ports. */
+
+import { stpTable } from '../../tables/l2/stp.ts'
+import { isInRanges } from '../../text/parse/number-ranges.ts'
+import type { TraceInterface } from '../cabling/ports.ts'
+import { isisAdjacencies, ospfAdjacencies, ripAdjacencies } from '../expectations/routing-ports.ts'
+import type { ForwardingView } from '../forwarding/forwarding-view.ts'
+import { listInterfaceSubnets } from '../graph/endpoints.ts'
+import { listSessions } from './bgp-sessions.ts'
+import type { ImpactContext } from './impact-context.ts'
+import { carriesData, type Port } from './port-map.ts'
+
+export type CablingContext = Pick<ImpactContext, 'snapshot' | 'network' | 'endpoints' | 'ports'>
+
+/** True if a node passes on no packets but its own. A router does, unless its forwarding is known to be off. */
+export function isEndHost({ ports, endpoints, network }: CablingContext, hostname: string): boolean {
+  const isRouter = endpoints.routerNames.has(hostname)
+  const isPlain = ({ isBridged, bundle }: Port) => {
+    const { ipv4Forwarding, ipv6Forwarding } = network.settings.get(hostname, bundle)
+    return !isBridged && !(ipv4Forwarding ?? isRouter) && !ipv6Forwarding
+  }
+  return ports.list(hostname).filter(carriesData).every(isPlain)
+}
+
+/** True if the frames of an interface can reach a port: its own, its parent, or a member of its bridge. */
+export function isBelow(
+  network: ForwardingView,
+  hostname: string,
+  port: TraceInterface,
+  upper: TraceInterface,
+) {
+  const base = upper.parent ?? upper.name
+  if (port.name === base || port.name === upper.name) return true
+  if (port.master !== base) return false
+  return (
+    upper.type !== 'vlan' ||
+    !network.isVlanAware(hostname, base) ||
+    isInRanges(port.vlans, Number(upper.vlans[0]))
+  )
+}
+
+/** Lists the ports of a router that routing or a spanning tree could move traffic to. The rest lead to hosts. */
+export function listRoutingPorts({ snapshot, network, ports }: CablingContext, hostname: string): Port[] {
+  const [links, routes] = [network.links(hostname), network.getRoutes(hostname)]
+  if (!routes || network.isPolled(hostname)) return [...ports.list(hostname)]
+  const names = new Set([
+    ...[ospfAdjacencies, isisAdjacencies, ripAdjacencies]
+      .flatMap((source) => source.listPorts(snapshot, hostname))
+      .flatMap((port) => (port.neighbors.length > 0 ? port.interface : [])),
+    ...listSessions(snapshot, hostname).map(
+      ({ vrf, peerIp, peerName }) =>
+        (peerIp && routes.lookUp(vrf, peerIp)?.action.nextHops[0]?.interface) ?? peerName.split('%').at(-1),
+    ),
+    ...network.rowsIfKnown(stpTable, hostname).map(({ bridge }) => bridge),
+  ])
+  // A spare static route may not be installed, but its point-to-point subnet shows.
+  const isLink = (name: string) =>
+    listInterfaceSubnets(snapshot, hostname, name).some((text) => /(\..*\/3[01]|\/12[67])$/.test(text))
+  const routed = [...links.values()].filter(
+    ({ name }) => names.has(name) || routes.hasGatewayOn(name) || isLink(name),
+  )
+  return ports.list(hostname).filter(({ bundle }) =>
+    links
+      .values()
+      .filter(({ name, parent }) => name === bundle || parent === bundle)
+      .some((link) => routed.some((upper) => isBelow(network, hostname, link, upper))),
+  )
+}
