@@ -1,84 +1,123 @@
-import { type FilterPacket, matchAll, type NatAction, type RuleAction } from './rule.ts'
+import { joinPackets, UNKNOWN_MARK } from './marks.ts'
+import {
+  type FilterPacket,
+  matchAll,
+  type NatAction,
+  type Rule,
+  type RuleAction,
+  type RuleRef,
+} from './rule.ts'
 import type { BaseChain, Chain } from './ruleset.ts'
 
-/** A rule or a policy, as operators find it in `show running-config`. */
-export interface RuleRef {
-  readonly chain: string
-  readonly rule: string
+type Verdict =
+  | { readonly type: 'accept' | 'drop' }
+  | { readonly type: 'nat'; readonly action: NatAction }
+  /** `by` cannot be evaluated, and it matters. */
+  | { readonly type: 'unknown'; readonly mayRewrite: boolean; readonly endings: readonly Ending[] }
+
+/** `packet` has the marks that the chain leaves, unless it drops. */
+export type ChainVerdict = Verdict & { readonly by: RuleRef; readonly packet: FilterPacket }
+
+/** A packet within a chain. `doubt` is the undecided rule that must match for it to get there. */
+interface Way {
+  readonly packet: FilterPacket
+  readonly doubt: RuleRef | undefined
 }
 
-export type ChainVerdict =
-  | { readonly type: 'accept' | 'drop'; readonly by: RuleRef }
-  | { readonly type: 'nat'; readonly by: RuleRef; readonly action: NatAction }
-  /** `by` cannot be evaluated, and it matters. */
-  | { readonly type: 'unknown'; readonly by: RuleRef; readonly mayRewrite: boolean }
-
-/** One way in which a chain may end. `doubt` is the rule on that way that may or may not match. */
-interface Ending {
+/** One way in which a chain may end. */
+export interface Ending extends Way {
   readonly action: RuleAction
   readonly by: RuleRef
-  readonly doubt: RuleRef | undefined
 }
 
 /** Protects the stack. nftables allows 16 levels, but legacy iptables has no limit. */
 const MAX_JUMP_DEPTH = 256
-const OPAQUE: RuleAction = { type: 'opaque' }
+/** A chain is evaluated again for each mark that enters it, which can double with each level. */
+const MAX_MARKS_PER_CHAIN = 64
+const LIMIT: RuleAction = { type: 'limit' }
+const UNMODELED_TYPES: readonly string[] = ['opaque', 'rewrite', 'limit']
 
 const toKind = ({ action }: Ending) => (action.type === 'nat' ? JSON.stringify(action) : action.type)
 
+const joinWays = (a: Way | undefined, b: Way | undefined): Way | undefined =>
+  a && b ? { packet: joinPackets(a.packet, b.packet), doubt: b.doubt && a.doubt } : (a ?? b)
+
 /** Runs a base chain. The verdict is certain only if every path through the undecided rules has it. */
-export function evaluateChain(base: BaseChain, packet: FilterPacket): ChainVerdict {
+export function evaluateChain(base: BaseChain, first: FilterPacket): ChainVerdict {
   const type = base.hasDropPolicy ? 'drop' : 'accept'
   const policy = { action: { type }, by: { chain: base.name, rule: `policy ${type}` } } as const
-  const endings = listEndings(base, packet, new Map(), 0).map((ending) =>
+  const endings = listEndings(base, first, new Map(), 0).map((ending) =>
     ending.action.type === 'return' ? { ...ending, ...policy } : ending,
   )
   const last = endings.find(({ doubt }) => !doubt) ?? endings.at(-1)!
   const { action, by } = last
+  const passing = endings.flatMap((one) => (one.action.type === 'drop' ? [] : one.packet))
+  const packet = passing.reduce(joinPackets, passing[0] ?? first)
   const other = endings.find((ending) => toKind(ending) !== toKind(last))
-  if (!other && action.type === 'nat') return { type: 'nat', by, action }
-  if (!other && (action.type === 'accept' || action.type === 'drop')) return { type: action.type, by }
+  if (!other && action.type === 'nat') return { type: 'nat', by, action, packet }
+  if (!other && (action.type === 'accept' || action.type === 'drop')) return { type: action.type, by, packet }
   const mayRewrite = base.isNat || endings.some((ending) => ending.action.type === 'rewrite')
-  const isUnmodeled = action.type === 'opaque' || action.type === 'rewrite'
-  return { type: 'unknown', by: (!isUnmodeled && other?.doubt) || by, mayRewrite }
+  const culprit = (!UNMODELED_TYPES.includes(action.type) && other?.doubt) || by
+  return { type: 'unknown', by: culprit, mayRewrite, endings, packet }
 }
 
 /** Lists at most two endings of each kind: a doubtful one, and the one that remains if no doubt matches. */
 function listEndings(
   chain: Chain,
-  packet: FilterPacket,
-  known: Map<Chain, readonly Ending[]>,
+  first: FilterPacket,
+  known: Map<Chain, Map<string, readonly Ending[]>>,
   depth: number,
 ): readonly Ending[] {
   const endings = new Map<string, Ending>()
   const add = (ending: Ending) => {
     const key = `${toKind(ending)} ${ending.doubt === undefined}`
-    if (!endings.has(key)) endings.set(key, ending)
+    const same = endings.get(key) ?? ending
+    endings.set(key, { ...same, packet: joinPackets(same.packet, ending.packet) })
   }
-  const enter = (name: string, by: RuleRef): readonly Ending[] => {
+  const toEnding = (action: RuleAction, by: RuleRef, packet: FilterPacket): Ending => {
+    const isUnmodeled = UNMODELED_TYPES.includes(action.type)
+    return { action, by, doubt: undefined, packet: isUnmodeled ? { ...packet, mark: UNKNOWN_MARK } : packet }
+  }
+  const enter = (name: string, by: RuleRef, packet: FilterPacket): readonly Ending[] => {
     const target = chain.siblings.get(name)
-    if (!target || depth >= MAX_JUMP_DEPTH) return [{ action: OPAQUE, by, doubt: undefined }]
-    if (!known.has(target)) {
-      // The kernel refuses a cycle, but an agent can report one.
-      known.set(target, [{ action: OPAQUE, by, doubt: undefined }])
-      known.set(target, listEndings(target, packet, known, depth + 1))
-    }
-    return known.get(target)!
+    // The agent leaves out the chains past its limit.
+    if (!target || depth >= MAX_JUMP_DEPTH) return [toEnding(LIMIT, by, packet)]
+    if (target.rules.length === 0) return [toEnding({ type: 'return' }, by, packet)]
+    const byMarks = known.get(target) ?? known.set(target, new Map()).get(target)!
+    const { mark, connectionMark: saved, isUntracked } = packet
+    const key = `${mark.value} ${mark.unknownBits} ${saved.value} ${saved.unknownBits} ${isUntracked}`
+    if (byMarks.has(key)) return byMarks.get(key)!
+    // The kernel refuses a cycle, but an agent can report one.
+    byMarks.set(key, [toEnding(LIMIT, by, packet)])
+    if (byMarks.size <= MAX_MARKS_PER_CHAIN) byMarks.set(key, listEndings(target, packet, known, depth + 1))
+    return byMarks.get(key)!
   }
-  /** Set once the following rules are reached only if an undecided rule matches. */
-  let passed: RuleRef | undefined
-  for (const { text, conditions, action } of chain.rules) {
-    const isMatch = matchAll(conditions, packet)
-    if (isMatch === false) continue
+  /** Returns what goes on to the next rule. */
+  const apply = ({ text, action }: Rule, { packet, doubt }: Way): Way | undefined => {
+    if (action.type === 'set') return run(action.rest, { packet: action.update(packet), doubt })
     const by = { chain: chain.name, rule: text }
-    const found = 'chain' in action ? enter(action.chain, by) : [{ action, by, doubt: undefined }]
-    const returns = action.type === 'jump' ? found.filter((ending) => ending.action.type === 'return') : []
-    for (const ending of found)
-      if (!returns.includes(ending)) add({ ...ending, doubt: passed ?? (isMatch ? ending.doubt : by) })
-    if (!isMatch) continue
-    if (returns.length === 0) return [...endings.values()]
-    if (returns.every(({ doubt }) => doubt)) passed ??= returns[0]!.doubt
+    let next: Way | undefined
+    for (const found of 'chain' in action
+      ? enter(action.chain, by, packet)
+      : [toEnding(action, by, packet)]) {
+      const ending = { ...found, doubt: doubt ?? found.doubt }
+      if (action.type === 'jump' && ending.action.type === 'return') next = joinWays(next, ending)
+      else add(ending)
+    }
+    return next
   }
-  add({ action: { type: 'return' }, by: { chain: chain.name, rule: '' }, doubt: passed })
+  const run = (rules: readonly Rule[], start: Way): Way | undefined => {
+    let way: Way | undefined = start
+    for (const rule of rules) {
+      const isMatch = matchAll(rule.conditions, way.packet)
+      if (isMatch === false) continue
+      const doubt: RuleRef = way.doubt ?? { chain: chain.name, rule: rule.text }
+      way = isMatch ? apply(rule, way) : joinWays(way, apply(rule, { ...way, doubt }))
+      if (!way) break
+    }
+    return way
+  }
+  const rest = run(chain.rules, { packet: first, doubt: undefined })
+  if (rest) add({ ...rest, action: { type: 'return' }, by: { chain: chain.name, rule: '' } })
   return [...endings.values()]
 }

@@ -1,9 +1,11 @@
 import { isIP } from 'node:net'
 import { parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
 import { memoizeText } from '../../text/text-cache.ts'
+import { type Mark, NO_MARK } from './marks.ts'
 import {
   type Condition,
   type FilterPacket,
+  isArp,
   matchAny,
   type NatAction,
   type Port,
@@ -96,17 +98,41 @@ const defineInterfaceField = (side: 'input' | 'output'): Field => ({
   },
 })
 
+const isMulticast = (ip = '') => /^(ff..:|2(2[4-9]|3\d)\.)/.test(ip)
+
 const defineAddressTypeField = (side: 'source' | 'destination') =>
-  defineWordField((packet) =>
-    choose(packet[side] ? packet.isLocal(packet[side]) : undefined, 'local', 'unicast'),
+  defineWordField(({ [side]: ip, isLocal }) =>
+    isMulticast(ip) ? 'multicast' : choose(ip ? isLocal(ip) : undefined, 'local', 'unicast'),
   )
 
 const choose = <T>(truth: Truth, yes: T, no: T) => (truth === undefined ? undefined : truth ? yes : no)
 
-const echoNumber = defineRangeField(({ isReply, version }) =>
-  toPoint(version === 4 ? choose(isReply, 0, 8) : choose(isReply, 129, 128)),
-)
-const echoName = defineWordField(({ isReply }) => choose(isReply, 'echo-reply', 'echo-request'))
+const icmpNumber = defineRangeField(({ isReply, version, resolution }) => {
+  if (resolution) return toPoint(resolution === 'reply' ? 136 : 135)
+  return toPoint(version === 4 ? choose(isReply, 0, 8) : choose(isReply, 129, 128))
+})
+const icmpName = defineWordField(({ isReply, resolution }) => {
+  if (resolution) return resolution === 'reply' ? 'nd-neighbor-advert' : 'nd-neighbor-solicit'
+  return choose(isReply, 'echo-reply', 'echo-request')
+})
+
+const readEtherType = (packet: FilterPacket) => (isArp(packet) ? 'arp' : packet.version === 4 ? 'ip' : 'ip6')
+
+const matchPacketType =
+  (value: string): Condition =>
+  (packet) => {
+    if (packet.resolution === 'request') return value === (isArp(packet) ? 'broadcast' : 'multicast')
+    return /^(broad|multi)cast$/.test(value) ? false : undefined
+  }
+
+/** Rules that read or write the connection do nothing to a packet without one. */
+export const hasConnection: Condition = ({ state }) => state && (state === 'new' || state === 'established')
+
+function matchStatus(value: string): Condition {
+  if (value !== 'dnat' && value !== 'snat') return UNKNOWN_CONDITION
+  const side = value === 'dnat' ? 'destination' : 'source'
+  return (packet) => hasConnection(packet) && packet.translations.some((one) => one.side === side)
+}
 
 export const fields = {
   source: defineAddressField('source'),
@@ -116,21 +142,58 @@ export const fields = {
   sourcePort: definePortField('sourcePort'),
   destinationPort: definePortField('destinationPort'),
   protocol: defineNamedField(({ protocol }) => protocol, PROTOCOL_NAMES),
-  version: defineNamedField(({ version }) => version, { ipv4: 4, ipv6: 6 }),
-  etherType: defineWordField(({ version }) => (version === 4 ? 'ip' : 'ip6')),
-  packetType: { equals: (value) => (/^(broad|multi)cast$/.test(value) ? () => false : UNKNOWN_CONDITION) },
+  version: defineNamedField((packet) => (isArp(packet) ? 0 : packet.version), { ipv4: 4, ipv6: 6 }),
+  etherType: defineWordField(readEtherType),
+  outerEtherType: defineWordField((packet) => (packet.isTagged ? undefined : readEtherType(packet))),
+  packetType: { equals: matchPacketType },
   size: defineRangeField(({ size }) => toPoint(size)),
   ipv6PayloadSize: defineRangeField(({ size }) => toPoint(size && size - 40)),
+  hopLimit: defineRangeField(({ resolution }) => toPoint(resolution && 255)),
   input: defineInterfaceField('input'),
   output: defineInterfaceField('output'),
-  icmpType: { equals: (value) => (/^\d/.test(value) ? echoNumber : echoName).equals(value) },
+  icmpType: { equals: (value) => (/^\d/.test(value) ? icmpNumber : icmpName).equals(value) },
+  arpOperation: defineWordField(({ resolution }) => resolution),
   state: defineWordField(({ state }) => state),
-  direction: defineWordField(({ state }) =>
-    state === 'new' ? 'original' : state === 'established' ? 'reply' : undefined,
-  ),
-  status: { equals: (value) => (value === 'dnat' ? ({ isDnat }) => isDnat : UNKNOWN_CONDITION) },
+  direction: defineWordField(({ state }) => state && (state === 'established' ? 'reply' : 'original')),
+  status: { equals: matchStatus },
   unknown: { equals: () => UNKNOWN_CONDITION },
 } satisfies Record<string, Field>
+
+/** A traced packet has no extension headers, and is not a fragment. */
+export const hasExtension: Condition = ({ protocol }) => (protocol === undefined ? undefined : false)
+
+export const defineMarkField = (read: (packet: FilterPacket) => Mark): Field =>
+  defineRangeField((packet) => {
+    const { value, unknownBits } = read(packet)
+    return [BigInt(value), BigInt(value + unknownBits)]
+  })
+
+/** A number that the kernel picks from `values`, at random or in turn. */
+export const defineChoiceField = (values: readonly number[]): Field =>
+  defineRangeField((packet) => toPoint(values[packet.choose(values, values.length) ?? -1]))
+
+export const matchReverseRoute =
+  (isStrict: boolean, usesMark: boolean): Condition =>
+  (packet) =>
+    packet.hasReverseRoute(isStrict, usesMark ? packet.mark : NO_MARK)
+
+const OTHER_SIDE = { source: 'destination', destination: 'source' } as const
+
+/** Returns an address or a port of the connection's tuple in one direction, instead of the packet's own. */
+export function defineTupleField(direction: string, side: NatAction['side'], isPort: boolean): Field {
+  const requestSide = direction === 'original' ? side : OTHER_SIDE[side]
+  const field = isPort ? fields.sourcePort : fields.source
+  const toView = (packet: FilterPacket): FilterPacket => {
+    const own = packet.state === 'established' ? OTHER_SIDE[requestSide] : requestSide
+    const translation = packet.translations.find((one) => one.side === requestSide)
+    const { ip, port } = translation?.[direction === 'original' ? 'from' : 'to'] ?? {
+      ip: packet[own],
+      port: packet[`${own}Port`],
+    }
+    return { ...packet, source: ip, sourcePort: port }
+  }
+  return defineRangeField((packet) => field.read!(toView(packet)), isPort ? undefined : parseAddresses)
+}
 
 export function equalsAny(field: Field, values: readonly string[]): Condition {
   const conditions = values.map((value) => field.equals(value))

@@ -1,29 +1,23 @@
-import { evaluateChain, type RuleRef } from './chain-evaluator.ts'
+import { type ChainVerdict, evaluateChain } from './chain-evaluator.ts'
 import { PROTOCOLS } from './fields.ts'
-import type { FilterPacket, NatAction, Port } from './rule.ts'
+import {
+  type FilterPacket,
+  isArp,
+  type NatAction,
+  type RuleRef,
+  type SocketAddress,
+  type Translation,
+} from './rule.ts'
 import type { BaseChain, Ruleset } from './ruleset.ts'
 
-export type Hook = 'ingress' | 'prerouting' | 'input' | 'forward' | 'output' | 'postrouting' | 'egress'
+type IpHook = 'prerouting' | 'input' | 'forward' | 'output' | 'postrouting'
+export type Hook = IpHook | 'ingress' | 'egress' | `bridge-${IpHook}` | 'arp-input' | 'arp-output'
 
-interface SocketAddress {
-  readonly ip: string | undefined
-  readonly port: Port
-}
+/** False for the hooks that see frames, and run without connection tracking. */
+export const isIpHook = (hook: Hook): boolean => !/gress$|-/.test(hook)
 
-/** What NAT did to one side of the first packet of a connection. */
-export interface Translation {
-  readonly side: NatAction['side']
-  readonly from: SocketAddress
-  readonly to: SocketAddress
-  readonly by: RuleRef
-}
-
-export interface HookContext {
-  /** For a reply: what this node did to the request. */
-  readonly reversed: readonly Translation[]
-  /** Lists the addresses that masquerade or redirect may choose. */
-  listInterfaceAddresses(): readonly string[]
-}
+/** Lists the addresses that masquerade or redirect may choose. */
+type AddressLister = () => readonly string[]
 
 export interface HookResult {
   packet: FilterPacket
@@ -32,7 +26,13 @@ export interface HookResult {
   doubt?: RuleRef
   /** The first rule that may have changed its headers. Nothing is certain after it. */
   rewrite?: RuleRef
+  /** The undecided rule on which it depends whether the destination is translated as in this result. */
+  guess?: RuleRef
+  /** Set if some rules were too many to collect or to follow. */
+  limit?: RuleRef | undefined
   translation?: Translation
+  /** Set if a new mark makes the node look up the route of its own packet again. */
+  isRerouted?: true
 }
 
 const CONNTRACK_PRIORITY = -200
@@ -49,40 +49,69 @@ export function evaluateHook(
   ruleset: Ruleset,
   hook: Hook,
   packet: FilterPacket,
-  context: HookContext,
+  listAddresses: AddressLister,
 ): HookResult {
   const result: HookResult = { packet }
   const ports = hook === 'ingress' ? packet.input : hook === 'egress' ? packet.output : undefined
+  const otherFamilies = isArp(packet) ? ['ip', 'ip6', 'inet'] : [packet.version === 4 ? 'ip6' : 'ip']
   const chains = (ruleset.hooks.get(hook) ?? []).filter(
     ({ family, devices }) =>
-      family !== (packet.version === 4 ? 'ip6' : 'ip') &&
+      !otherFamilies.includes(family) &&
       (devices.length === 0 || devices.some((name) => ports?.includes(name))),
   )
   const run = (chain: BaseChain) => {
+    const before = result.packet
     const isEarly = (hook === 'prerouting' || hook === 'output') && chain.priority <= CONNTRACK_PRIORITY
-    const isStateless = ruleset.hasUntracked || isEarly || ports !== undefined
-    const seen = isStateless ? { ...result.packet, state: undefined } : result.packet
+    const isStateless = isEarly || !isIpHook(hook) || before.isUntracked === undefined
+    const state = isStateless ? undefined : before.isUntracked ? 'untracked' : before.state
     // At egress, the length includes the link-layer header.
-    const verdict = evaluateChain(chain, hook === 'egress' ? { ...seen, size: undefined } : seen)
+    const verdict = evaluateChain(chain, {
+      ...before,
+      state,
+      size: hook === 'egress' ? undefined : before.size,
+    })
+    const { mark, connectionMark } = verdict.packet
+    // `notrack` comes too late for a packet that has its connection.
+    const { isUntracked } = isEarly || !isIpHook(hook) ? verdict.packet : before
+    result.packet = { ...before, mark, connectionMark, isUntracked }
+    if (chain.isRoute && JSON.stringify(mark) !== JSON.stringify(before.mark)) result.isRerouted = true
     if (verdict.type === 'drop' && !result.rewrite) result.drop ??= verdict.by
-    if (verdict.type === 'unknown') addDoubt(result, verdict.by, verdict.mayRewrite)
-    return verdict
+    if (verdict.type !== 'unknown') return verdict
+    result.limit ??= verdict.endings.find(({ action }) => action.type === 'limit')?.by
+    const guessed = chain.isNat && NAT_POINTS[hook]?.side === 'destination' && guessEnding(chain, verdict)
+    addDoubt(result, verdict.by, verdict.mayRewrite && !guessed)
+    if (guessed) result.guess ??= verdict.by
+    return guessed || verdict
   }
   const point = NAT_POINTS[hook]
   const filters = chains.filter(({ isNat }) => !isNat)
   const early = filters.filter(({ priority }) => !point || priority <= point.priority)
   for (const chain of early) if (!result.drop) run(chain)
   if (!point || result.drop) return result
-  if (packet.isReply) reverseTranslation(result, point.side, context.reversed)
+  const { isUntracked } = result.packet
+  if (packet.isReply && !isUntracked) reverseTranslation(result, point.side)
   // Only the first packet of a connection sees the NAT chains, and the first translation ends them.
-  else
+  else if (!isUntracked)
     for (const chain of chains.filter(({ isNat }) => isNat)) {
       const verdict = run(chain)
-      if (verdict.type === 'nat') translate(result, verdict.action, verdict.by, context)
+      if (verdict.type === 'nat') translate(result, verdict.action, verdict.by, listAddresses)
+      if (verdict.type === 'nat' && isUntracked === undefined) addDoubt(result, verdict.by, true)
       if (verdict.type !== 'accept') break
     }
   for (const chain of filters.slice(early.length)) if (!result.drop) run(chain)
   return result
+}
+
+/** Picks one of the ways in which a NAT chain may end, unless one of them is not modeled. */
+function guessEnding(
+  chain: BaseChain,
+  verdict: ChainVerdict & { type: 'unknown' },
+): ChainVerdict | undefined {
+  const { endings, packet } = verdict
+  if (endings.some(({ action }) => action.type !== 'nat' && action.type !== 'accept')) return undefined
+  const ending = endings[packet.choose(chain, endings.length) ?? -1]
+  if (ending?.action.type === 'nat') return { type: 'nat', action: ending.action, by: ending.by, packet }
+  return ending && { type: 'accept', by: ending.by, packet }
 }
 
 function addDoubt(result: HookResult, rule: RuleRef, mayRewrite: boolean): void {
@@ -109,11 +138,11 @@ function translate(
   result: HookResult,
   { side, ip, port }: NatAction,
   by: RuleRef,
-  context: HookContext,
+  listAddresses: AddressLister,
 ): void {
   const { packet } = result
   const from = readSide(packet, side)
-  const candidates = ip === 'interface' ? context.listInterfaceAddresses() : [ip ?? from.ip]
+  const candidates = ip === 'interface' ? listAddresses() : [ip ?? from.ip]
   const isOtherVersion = candidates[0] !== undefined && candidates[0].includes(':') !== (packet.version === 6)
   if (candidates.length !== 1 || isOtherVersion) addDoubt(result, by, true)
   if (candidates.length === 0 || isOtherVersion) return
@@ -121,11 +150,16 @@ function translate(
   const to = { ip: candidates[0], port: hasPorts ? (port ?? from.port) : from.port }
   if (to.ip === from.ip && to.port === from.port) return
   result.translation = { side, from, to, by }
-  result.packet = { ...writeSide(packet, side, to), ...(side === 'destination' && { isDnat: true }) }
+  result.packet = {
+    ...writeSide(packet, side, to),
+    translations: [...packet.translations, result.translation],
+  }
 }
 
 /** The destination of a reply is the translated source of the request, and the other way around. */
-function reverseTranslation(result: HookResult, side: NatAction['side'], all: readonly Translation[]): void {
-  const found = all.find((one) => one.side !== side && one.to.ip === result.packet[side])
+function reverseTranslation(result: HookResult, side: NatAction['side']): void {
+  const found = result.packet.translations.find(
+    (one) => one.side !== side && one.to.ip === result.packet[side],
+  )
   if (found) result.packet = writeSide(result.packet, side, found.from)
 }

@@ -1,9 +1,26 @@
-import { compareField, equalsAny, type Field, fields, matchTcpFlags, parseNatTarget } from './fields.ts'
+import {
+  compareField,
+  defineChoiceField,
+  defineMarkField,
+  defineTupleField,
+  equalsAny,
+  type Field,
+  fields,
+  hasConnection,
+  hasExtension,
+  matchReverseRoute,
+  matchTcpFlags,
+  parseNatTarget,
+} from './fields.ts'
+import { type Mark, maskMark, toMark, UNKNOWN_MARK, xorMarks } from './marks.ts'
 import {
   type Condition,
+  type FilterPacket,
+  isArp,
   matchAll,
   matchAny,
   negate,
+  type PacketUpdate,
   type Rule,
   type RuleAction,
   UNKNOWN_CONDITION,
@@ -16,6 +33,7 @@ export type SetLookup = (name: string) => readonly string[] | undefined
 type Selector = readonly [Field, ...Condition[]]
 
 const [IPV4, IPV6] = [fields.version.equals('4'), fields.version.equals('6')]
+const IS_IP = negate(isArp)
 const isProtocol = fields.protocol.equals
 const toEntries = (names: string, selector: Selector) =>
   names.split(',').map((name) => [name, selector] as const)
@@ -35,49 +53,88 @@ const SELECTORS = new Map<string, Selector>([
     ...['tcp', 'udp', 'sctp', 'dccp', 'udplite'].flatMap((protocol) =>
       toEntries(`${protocol} ${name}`, [field, isProtocol(protocol)]),
     ),
-    ...toEntries(`th ${name}`, [field]),
+    ...toEntries(`th ${name}`, [field, IS_IP]),
   ]),
   ['icmp type', [fields.icmpType, isProtocol('icmp')]],
   ['icmpv6 type', [fields.icmpType, isProtocol('icmpv6')]],
-  ['meta l4proto', [fields.protocol]],
+  ['meta l4proto', [fields.protocol, IS_IP]],
   ['meta nfproto', [fields.version]],
   ['meta length', [fields.size]],
-  ...toEntries('meta protocol', [fields.etherType]),
+  ['meta protocol', [fields.etherType]],
+  ['ether type', [fields.outerEtherType]],
   ...toEntries('meta pkttype,pkttype', [fields.packetType]),
   ...toEntries('iif,iifname,meta iif,meta iifname', [fields.input]),
   ...toEntries('oif,oifname,meta oif,meta oifname', [fields.output]),
   ['ct state', [fields.state]],
-  ['ct status', [fields.status]],
-  ['ct direction', [fields.direction]],
+  ['ct status', [fields.status, hasConnection]],
+  ['ct direction', [fields.direction, hasConnection]],
+  ...['original', 'reply'].flatMap((direction) =>
+    (['source', 'destination'] as const).flatMap((side) => {
+      const [address, port] = [
+        defineTupleField(direction, side, false),
+        defineTupleField(direction, side, true),
+      ]
+      return [
+        ...toEntries(`ct ${direction} ip ${side[0]}addr`, [address, hasConnection, IPV4]),
+        ...toEntries(`ct ${direction} ip6 ${side[0]}addr`, [address, hasConnection, IPV6]),
+        ...toEntries(`ct ${direction} proto-${side === 'source' ? 'src' : 'dst'}`, [port, hasConnection]),
+      ]
+    }),
+  ),
+  ...toEntries('ct protocol,ct original protocol,ct reply protocol', [fields.protocol, hasConnection]),
   ['fib saddr type', [fields.sourceType]],
   ['fib daddr type', [fields.destinationType]],
-  ...toEntries('meta mark,ct mark,meta skuid,meta skgid,ether saddr,ether daddr', [fields.unknown]),
+  ['arp operation', [fields.arpOperation, isArp]],
+  ['arp saddr ip', [fields.source, isArp]],
+  ['arp daddr ip', [fields.destination, isArp]],
+  ['ip6 hoplimit', [fields.hopLimit, IPV6]],
+  ['ip6 dscp', [fields.unknown, IPV6]],
+  ['rt type', [fields.unknown, hasExtension]],
+  ...toEntries('meta skuid,meta skgid,ether saddr,ether daddr', [fields.unknown]),
   ...toEntries('ip ttl,ip dscp', [fields.unknown, IPV4]),
-  ...toEntries('ip6 hoplimit,ip6 dscp', [fields.unknown, IPV6]),
 ])
 
 const LOG_OPTIONS = ['prefix', 'level', 'group', 'snaplen', 'queue-threshold', 'flags']
 const NAT_WORDS = ['snat', 'dnat', 'masquerade', 'redirect']
 const NAT_FLAGS = /^((fully-)?random|persistent|,)+$/
+const MARK_EXPRESSION = /^(meta|ct) mark((?: [&|^] 0x[\da-f]+)*) /
+/** Of a larger range of random numbers, only those around the numbers in the rule are followed. */
+const MAX_RANDOM_VALUES = 64
 const OPERATORS = ['==', '!=', '<', '<=', '>', '>=']
 
 /** A string, an anonymous set, or a word. */
 const tokenize = (text: string): string[] => text.match(/"[^"]*"|\{(?:"[^"]*"|[^"}])*\}|\S+/g) ?? []
 
 /** Parses a rule as `nft list ruleset` prints it. A rule that decides nothing yields none. */
-export function parseNftRule(text: string, findSet: SetLookup): Rule[] {
-  const words = tokenize(text.replace(/(^| )comment "[^"]*"/g, ''))
+export const parseNftRule = (text: string, findSet: SetLookup): Rule[] =>
+  parseStatements(text, tokenize(text.replace(/(^| )comment "[^"]*"/g, '')), findSet)
+
+function parseStatements(text: string, words: string[], findSet: SetLookup): Rule[] {
   const conditions: Condition[] = []
   const finish = (action: RuleAction | undefined) => (action ? [{ text, conditions, action }] : [])
+  const parseRest = (rest: string[]) => parseStatements(text, rest, findSet)
   while (words.length > 0) {
     const rest = [...words]
+    const mapped = expandMap(words, conditions, findSet)
+    if (mapped)
+      return mapped.flatMap(([key, statements]) =>
+        parseRest(statements).map((rule) => ({
+          ...rule,
+          conditions: [...conditions, key, ...rule.conditions],
+        })),
+      )
+    const update = takeUpdate(words, conditions)
+    if (update) return finish({ type: 'set', update, rest: parseRest(words) })
+    // nft hides the match of the IP version that such a reject implies.
+    const version = /^reject with icmp(v6)? /.exec(words.join(' '))
+    if (version) conditions.push(version[1] ? IPV6 : IPV4)
+    if (words.slice(0, 4).join(' ') === 'reject with tcp reset') conditions.push(isProtocol('tcp'))
     const action = parseVerdict(words) ?? parseNat(words, conditions)
     if (action) return finish(action)
-    if (skipStatement(words, conditions) || parseTcpFlags(words, conditions)) continue
-    const selectors = takeSelectors(words)
-    const keyFields = selectors.map(([field]) => field)
-    conditions.push(...selectors.flatMap(([, ...required]) => required))
-    if (selectors.length > 0 && words[0] === 'vmap') {
+    if (skipStatement(words, conditions) || parseTcpFlags(words, conditions) || parseFib(words, conditions))
+      continue
+    const keyFields = takeSelectors(words, conditions)
+    if (keyFields.length > 0 && words[0] === 'vmap') {
       const elements = listElements(words[1] ?? '', findSet)
       if (!elements) return finish({ type: 'opaque' })
       return elements.flatMap((element) => {
@@ -91,16 +148,99 @@ export function parseNftRule(text: string, findSet: SetLookup): Rule[] {
           : []
       })
     }
-    const condition = selectors.length > 0 ? takeComparison(keyFields, words, findSet) : undefined
+    const condition = keyFields.length > 0 ? takeComparison(keyFields, words, findSet) : undefined
     conditions.push(condition ?? UNKNOWN_CONDITION)
-    if (!condition) return finish(findUnparsedAction(rest))
+    if (condition) continue
+    const unparsed = finish(findUnparsedAction(rest))
+    const marks = [...rest.join(' ').matchAll(/(ct )?mark set /g)].map(([, isSaved]) =>
+      isSaved ? 'connectionMark' : 'mark',
+    )
+    const unknown = Object.fromEntries(marks.map((name) => [name, UNKNOWN_MARK]))
+    if (marks.length === 0) return unparsed
+    const doubtful = unparsed.map((rule) => ({ ...rule, conditions: [UNKNOWN_CONDITION] }))
+    return finish({ type: 'set', update: (packet) => ({ ...packet, ...unknown }), rest: doubtful })
   }
   return []
 }
 
+/** For NAT or a mark whose value comes from a map, returns the key and the statements of each element. */
+function expandMap(
+  words: readonly string[],
+  conditions: Condition[],
+  findSet: SetLookup,
+): (readonly [Condition, string[]])[] | undefined {
+  const lead = /^(?:[sd]nat (?:ip6? )?(?:addr \. port )?to|(?:meta|ct) mark set) /.exec(words.join(' '))?.[0]
+  const [rest, required] = [words.slice(tokenize(lead ?? '').length), [] as Condition[]]
+  const keyFields = lead ? takeSelectors(rest, required) : []
+  const elements = keyFields.length > 0 && rest[0] === 'map' && listElements(rest[1] ?? '', findSet)
+  // A mark that one element sets would select the next.
+  if (!elements || /mark set .*mark.* map /.test(words.join(' '))) return undefined
+  conditions.push(...required)
+  return elements.map((element) => {
+    const [key = '', value = ''] = element.split(' : ')
+    const statement = `${lead!.replace('addr . port ', '')}${value.replace(/^(.*) \. /, '[$1]:')}`
+    return [matchElement(keyFields, key), [...tokenize(statement), ...rest.slice(2)]]
+  })
+}
+
+/** Removes a mark with the operations on it, such as `meta mark & 0xff | 0x1`. */
+function takeMark(words: string[], conditions: Condition[]): ((packet: FilterPacket) => Mark) | undefined {
+  const [found, owner, operations = ''] = MARK_EXPRESSION.exec(`${words.join(' ')} `) ?? []
+  if (!found) return undefined
+  words.splice(0, tokenize(found).length)
+  if (owner === 'ct') conditions.push(hasConnection)
+  const steps = [...operations.matchAll(/(\S) (\w+)/g)].map(([, sign, bits]) => [sign, Number(bits)] as const)
+  return (packet) =>
+    steps.reduce(
+      (mark, [sign, bits]) =>
+        sign === '&'
+          ? maskMark(mark, bits)
+          : xorMarks(sign === '|' ? maskMark(mark, ~bits) : mark, toMark(bits)),
+      owner === 'ct' ? packet.connectionMark : packet.mark,
+    )
+}
+
+/** Removes `notrack`, or a statement that sets a mark to a number or to another mark. */
+function takeUpdate(words: string[], conditions: Condition[]): PacketUpdate | undefined {
+  if (words[0] === 'notrack' && words.shift()) return (packet) => ({ ...packet, isUntracked: true })
+  if (!/^(meta|ct) mark set$/.test(words.slice(0, 3).join(' '))) return undefined
+  const [isSaved, rest] = [words[0] === 'ct', words.slice(3)]
+  const number = /^0x[\da-f]+$/.test(rest[0] ?? '') ? toMark(Number(rest.shift())) : undefined
+  const read = number ? () => number : takeMark(rest, conditions)
+  if (!read || /^([&|^.]|<<|>>|map)$/.test(rest[0] ?? '')) return undefined
+  words.splice(0, words.length - rest.length)
+  if (!isSaved) return (packet) => ({ ...packet, mark: read(packet) })
+  return (packet) => (hasConnection(packet) === false ? packet : { ...packet, connectionMark: read(packet) })
+}
+
+/** Removes a test of the reverse path, such as `fib saddr . iif oif missing`. */
+function parseFib(words: string[], conditions: Condition[]): boolean {
+  const [found, mark, input, isPresent] =
+    /^fib saddr( \. mark)?( \. iif)? oif (?:missing|0|(exists|!= 0)) /.exec(`${words.join(' ')} `) ?? []
+  if (!found) return false
+  words.splice(0, tokenize(found).length)
+  const condition = matchReverseRoute(input !== undefined, mark !== undefined)
+  conditions.push(isPresent ? condition : negate(condition))
+  return true
+}
+
+/** Removes `numgen random mod 10` or the like. */
+function takeRandom(words: string[]): Field | undefined {
+  const text = `${words.join(' ')} `
+  const [found, count, offset = '0'] = /^numgen \w+ mod (\d+)(?: offset (\d+))? /.exec(text) ?? []
+  if (!found) return undefined
+  words.splice(0, tokenize(found).length)
+  const [low, length] = [Number(offset), Number(count)]
+  if (length <= MAX_RANDOM_VALUES) return defineChoiceField(Array.from({ length }, (_, i) => low + i))
+  const near = (text.match(/\d+/g) ?? []).map(Number).flatMap((value) => [value - 1, value, value + 1])
+  const values = new Set([low, ...near].filter((value) => value >= low && value < low + length))
+  return text.includes('@') ? fields.unknown : defineChoiceField([...values])
+}
+
 function parseVerdict([word, chain = '']: readonly string[]): RuleAction | undefined {
   if (word === 'accept' || word === 'drop' || word === 'return') return { type: word }
-  if (word === 'jump' || word === 'goto') return { type: word, chain: chain.replaceAll('"', '') }
+  if (word === 'jump' || word === 'goto')
+    return chain === '{' ? { type: 'opaque' } : { type: word, chain: chain.replaceAll('"', '') }
   return word === 'reject' ? { type: 'drop' } : undefined
 }
 
@@ -145,15 +285,23 @@ function parseTcpFlags(words: string[], conditions: Condition[]): boolean {
   return true
 }
 
-/** Removes a selector, or a concatenation of them. Returns none if one is not known. */
-function takeSelectors(words: string[]): Selector[] {
-  const selectors: Selector[] = []
+/**
+ * Removes a selector, or a concatenation of them, and adds what a packet must be to have them. Returns none if
+ * one is not known.
+ */
+function takeSelectors(words: string[], conditions: Condition[]): Field[] {
+  const keyFields: Field[] = []
   do {
-    const length = [3, 2, 1].find((n) => n <= words.length && SELECTORS.has(words.slice(0, n).join(' ')))
-    if (length === undefined) return []
-    selectors.push(SELECTORS.get(words.splice(0, length).join(' '))!)
+    const length = [4, 3, 2, 1].find((n) => n <= words.length && SELECTORS.has(words.slice(0, n).join(' ')))
+    const mark = words[2] === 'set' ? undefined : takeMark(words, conditions)
+    const [field, ...required] = length
+      ? SELECTORS.get(words.splice(0, length).join(' '))!
+      : [mark ? defineMarkField(mark) : takeRandom(words)]
+    if (!field) return []
+    keyFields.push(field)
+    conditions.push(...required)
   } while (words[0] === '.' && words.shift())
-  return selectors
+  return keyFields
 }
 
 /**

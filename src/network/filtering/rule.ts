@@ -1,9 +1,34 @@
+import type { Chooser } from './choices.ts'
+import type { Mark } from './marks.ts'
+
 /** Undefined if the collected data cannot tell. */
 export type Truth = boolean | undefined
 
+/** A rule or a policy, as operators find it in `show running-config`. */
+export interface RuleRef {
+  readonly chain: string
+  readonly rule: string
+}
+
+export interface SocketAddress {
+  readonly ip: string | undefined
+  readonly port: Port
+}
+
+/** What NAT did to one side of the first packet of a connection. */
+export interface Translation {
+  readonly side: NatAction['side']
+  readonly from: SocketAddress
+  readonly to: SocketAddress
+  readonly by: RuleRef
+}
+
 /** A packet as one hook sees it. What is undefined is not known. */
 export interface FilterPacket {
+  readonly hook: string
   readonly version: 4 | 6
+  /** Set for ARP in IPv4, and for neighbor discovery in IPv6. */
+  readonly resolution: 'request' | 'reply' | undefined
   readonly source: string | undefined
   readonly destination: string | undefined
   /** The IP protocol number. An ICMP packet is an echo request, and a TCP segment a SYN, or their replies. */
@@ -13,14 +38,25 @@ export interface FilterPacket {
   /** In bytes, with the IP header. */
   readonly size: number | undefined
   readonly isReply: Truth
-  readonly state: 'new' | 'established' | 'invalid' | undefined
-  /** True if this node translates the destination of the connection. */
-  readonly isDnat: Truth
+  readonly state: 'new' | 'established' | 'invalid' | 'untracked' | undefined
+  /** True after `notrack`. */
+  readonly isUntracked: Truth
+  readonly mark: Mark
+  readonly connectionMark: Mark
+  /** What this node has done to the first packet of the connection. */
+  readonly translations: readonly Translation[]
   /**
    * The names that the interface may have at this hook: in a VRF there are two. It is '' if there is none.
    */
   readonly input: readonly string[] | undefined
   readonly output: readonly string[] | undefined
+  /** The ports of the bridge, if one passes the frame to the IP chains. */
+  readonly bridgePorts: { readonly input: string; readonly output: string } | undefined
+  /** True if the frame has a VLAN tag. */
+  readonly isTagged: boolean
+  readonly choose: Chooser
+  /** True if there is a route back to the source: if `isStrict`, through the input interface. */
+  hasReverseRoute(isStrict: boolean, mark: Mark): Truth
   isLocal(ip: string): Truth
   /** Lists the switch ports and their bonds beneath an interface, such as an SVI. */
   listSwitchPorts(name: string): readonly string[]
@@ -30,6 +66,8 @@ export interface FilterPacket {
 export type Port = number | 'ephemeral' | undefined
 
 export type Condition = (packet: FilterPacket) => Truth
+
+export type PacketUpdate = (packet: FilterPacket) => FilterPacket
 
 export interface NatAction {
   readonly type: 'nat'
@@ -44,9 +82,12 @@ export type RuleAction =
   | { readonly type: 'accept' | 'drop' | 'return' }
   | { readonly type: 'jump' | 'goto'; readonly chain: string }
   /**
-   * Neither is modeled. An `opaque` action may drop the packet, and `rewrite` may also change its headers.
+   * None is modeled. An `opaque` action may drop the packet, and `rewrite` may also change its headers. `limit`
+   * stands for the rules that are too many to collect or to follow.
    */
-  | { readonly type: 'opaque' | 'rewrite' }
+  | { readonly type: 'opaque' | 'rewrite' | 'limit' }
+  /** Changes a mark or the tracking. `rest` is the remainder of the rule. */
+  | { readonly type: 'set'; readonly update: PacketUpdate; readonly rest: readonly Rule[] }
   | NatAction
 
 /** A rule that decides something. One with a verdict map becomes a rule per element. */
@@ -57,6 +98,8 @@ export interface Rule {
 }
 
 export const UNKNOWN_CONDITION: Condition = () => undefined
+
+export const isArp = ({ version, resolution }: FilterPacket): boolean => version === 4 && !!resolution
 
 export const negate =
   (condition: Condition): Condition =>

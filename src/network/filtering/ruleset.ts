@@ -16,6 +16,8 @@ export interface Chain {
 export interface BaseChain extends Chain {
   readonly family: string
   readonly isNat: boolean
+  /** True if the node routes its own packet again when the chain changes its mark. */
+  readonly isRoute: boolean
   readonly priority: number
   /** For the hooks `ingress` and `egress`. */
   readonly devices: readonly string[]
@@ -28,9 +30,15 @@ export interface Ruleset {
   readonly hooks: ReadonlyMap<string, readonly BaseChain[]>
   /** The names of all base chains. */
   readonly names: ReadonlySet<string>
-  /** True if a rule exempts packets from connection tracking. */
-  readonly hasUntracked: boolean
   readonly hasNat: boolean
+  /** True if a rule may set a packet's mark. */
+  readonly setsMarks: boolean
+  /** True if a rule may mark a connection, or exempt a packet from tracking. */
+  readonly altersConnections: boolean
+  /** True if a rule looks up the route back to the source. */
+  readonly readsRoutes: boolean
+  /** The destination ports that the rules name. Of a range, it has the ends. */
+  listPorts(): number[]
   /** In ascending order. No rule tells apart two addresses that lie between the same bounds. */
   readonly addressBounds: readonly bigint[]
   /** Equal for equal bounds. */
@@ -42,12 +50,13 @@ export interface Ruleset {
 }
 
 const UNREPORTED_RULES: readonly Rule[] = [
-  { text: '(too many rules to collect)', conditions: [], action: { type: 'opaque' } },
+  { text: '(too many rules to collect)', conditions: [], action: { type: 'limit' } },
 ]
 
 /** Compiles a node's rows of the `ruleset` table. */
 export function compileRuleset(rows: readonly Row[], digest = ''): Ruleset {
   const bases: (BaseChain & { readonly hook: string })[] = []
+  const ipsets = new Map(rows.filter(({ kind }) => kind === 'ipset').map((row) => [row.name, row]))
   for (const table of Map.groupBy(rows, (row) => `${row.kind} ${row.family} ${row.tableName}`)) {
     const [prefix, members] = table
     const sets = new Map(members.filter(({ type }) => type === 'set').map((row) => [row.name, row.entries]))
@@ -57,7 +66,11 @@ export function compileRuleset(rows: readonly Row[], digest = ''): Ruleset {
       Array.isArray(sets.get(name)) ? toListItems(sets.get(name)) : undefined
     const parse = (text: string) =>
       /^(-|! -)/.test(text)
-        ? parseIptablesRule(text, (name) => chainNames.has(name))
+        ? parseIptablesRule(
+            text,
+            (name) => chainNames.has(name),
+            (name) => ipsets.get(name),
+          )
         : parseNftRule(text, findSet)
     const siblings = new Map<string, Chain>()
     for (const row of chains) {
@@ -72,6 +85,9 @@ export function compileRuleset(rows: readonly Row[], digest = ''): Ruleset {
         hook: row.hook,
         family: String(row.family),
         isNat: row.type === 'nat',
+        isRoute:
+          row.hook === 'output' &&
+          (row.kind === 'iptables' ? row.tableName === 'mangle' : row.type === 'route'),
         priority: Number(row.priority) || 0,
         devices: toListItems(row.devices),
         hasDropPolicy: row.policy === 'drop',
@@ -81,7 +97,9 @@ export function compileRuleset(rows: readonly Row[], digest = ''): Ruleset {
   const active = bases
     .filter(({ rules, hasDropPolicy }) => rules.length > 0 || hasDropPolicy)
     .sort((a, b) => a.priority - b.priority || (a.name < b.name ? -1 : 1))
-  const addressBounds = listAddressBounds(rows)
+  const texts = rows.flatMap(({ entries }) => toListItems(entries))
+  const mentions = (pattern: RegExp) => texts.some((text) => pattern.test(text))
+  const addressBounds = listAddressBounds(texts)
   return {
     addressBounds,
     addressKey: addressBounds.join(),
@@ -90,12 +108,17 @@ export function compileRuleset(rows: readonly Row[], digest = ''): Ruleset {
     hooks: Map.groupBy(active, ({ hook }) => hook),
     names: new Set(bases.map(({ name }) => name)),
     hasNat: active.some(({ isNat }) => isNat),
-    hasUntracked: rows.some(({ entries }) => toListItems(entries).some((text) => /notrack/i.test(text))),
+    setsMarks: mentions(/mark/i) || rows.some(({ type, entries }) => type !== 'set' && entries === null),
+    altersConnections: mentions(/notrack|ct mark set|-j CONNMARK/i),
+    readsRoutes: mentions(/fib saddr .*oif|-m rpfilter/),
+    listPorts: () => [...new Set(texts.flatMap((text) => text.match(PORT_NUMBER) ?? []).map(Number))],
   }
 }
 
-function listAddressBounds(rows: readonly Row[]): bigint[] {
-  const words = rows.flatMap(({ entries }) => toListItems(entries).flatMap((text) => text.split(/[^\w.:/]+/)))
+const PORT_NUMBER = /(?<=(?:dports?|dstport|proto-dst) (?:\{[^}]*|[\d,:-]*))(?<![\w.])\d{1,5}(?![\w.])/g
+
+function listAddressBounds(texts: readonly string[]): bigint[] {
+  const words = texts.flatMap((text) => text.split(/[^\w.:/]+/))
   const bounds = [...new Set(words)].flatMap((word) => {
     const range = parseAddresses(word)
     return range ? [range[0], range[1] + 1n] : []

@@ -41,7 +41,12 @@ export class ForwardingView extends NetworkTables {
   getRouter(hostname: string): Router {
     let router = this.routers.get(hostname)
     if (!router) {
-      router = new Router(this, hostname, this.getRoutes(hostname)!)
+      router = new Router(
+        this,
+        hostname,
+        this.getRoutes(hostname)!,
+        this.getFilter(hostname)?.ruleset.setsMarks === true,
+      )
       this.routers.set(hostname, router)
     }
     return router

@@ -42,6 +42,7 @@ interface Encapsulation {
   findFarEnd(arrival: string | undefined): TunnelEnd | PathStop
 }
 
+const IP_PROTOCOLS = new Map<unknown, number>(Object.entries({ gre: 47, ipip: 4, sit: 41 }))
 const VISIT_PREFIX = 'tunnel '
 /** The reasons that concern only the data, not the underlay. */
 const MISSING_DATA_CODES: readonly string[] = ['not-current', 'not-read']
@@ -110,8 +111,7 @@ export class IpTunnels {
     if (local !== undefined && !network.rows(addressTable, hostname).some(isLocal))
       return yield markDropped(path, 'tunnel-address-missing', { ...toPortFacts(near), ip: local })
     const vrf = network.links(hostname).get(String(row.underlay))?.vrf ?? 'default'
-    // Filters cannot be given the protocol of these tunnels, and must not take it for a ping.
-    const transport = { protocol: 'any', isLongLived: true } as const
+    const transport = { protocol: 'any', isLongLived: true, ipProtocol: IP_PROTOCOLS.get(row.type) } as const
     const packet = { source: local ?? UNBOUND_SOURCE, destination: remote, transport }
     const findFarEnd = (arrival: string | undefined) => findIpTunnelEnd(network, near, remote, arrival)
     yield* this.traverse({ near, vrf, packet, ttl: Number(row.ttl) || undefined, findFarEnd }, path)
@@ -163,12 +163,15 @@ export class IpTunnels {
       )
     const sent = updateLastHop(path, { outPort: near.interface })
     if (!('row' in far) && far.verdict === 'dropped') return { ...sent, end: far }
+    // WireGuard clears the mark of the outer packet.
+    const mark = 'peer' in near.row ? undefined : outer.tunnelMark?.mark
+    const tunnelMark = mark && { mark, hopIndex: path.hops.length }
     const result =
       'row' in far
         ? this.arrive(
             near,
             far,
-            far.hostname === arrival ? { ...path, warnings: outer.warnings } : path,
+            far.hostname === arrival ? { ...path, warnings: outer.warnings, tunnelMark } : path,
             far.hostname === arrival,
           )
         : { ...sent, end: far }

@@ -8,22 +8,31 @@ import {
   encapsulate,
   getIpVersion,
   getTransport,
+  isEveryPacket,
   type NodeRule,
   type Packet,
   type RoutingPoint,
 } from './packet.ts'
-import { getLastHop, markVisited, type PartialPath, type PathStream, updateLastHop } from './path.ts'
+import {
+  getLastHop,
+  markVisited,
+  type PartialPath,
+  type PathStream,
+  type TracePath,
+  updateLastHop,
+} from './path.ts'
 import {
   addPathWarning,
   markDelivered,
   markDropped,
   markUntraceable,
   pathWarnings,
+  type UntraceableReason,
   untraceableReasons,
 } from './path-outcomes.ts'
 import { selectsOn, UNBOUND_SOURCE } from './policy-rules.ts'
 import { findRoutedVni } from './polled-switch.ts'
-import { crossPorts, type FilteredPort, listFilteredPorts, markTunneledCables } from './port-filters.ts'
+import { crossPorts, cutPath, listFilteredPorts, markTunneledCables } from './port-filters.ts'
 import { listSourceAddresses } from './source-address.ts'
 
 /** The hooks of the current node that a packet has yet to pass after a route lookup. */
@@ -55,8 +64,8 @@ export class L3Forwarder {
    */
   *route(vrf: string, packet: Packet, path: PartialPath, ingress?: string): PathStream {
     const at = { hostname: getLastHop(path).hostname, vrf, ingress }
-    const step = ingress === undefined ? undefined : this.network.getFilter(at.hostname)?.receive(at, packet)
-    const results = applyStep(step, packet, path, (next, passed) =>
+    const steps = ingress === undefined ? undefined : this.network.getFilter(at.hostname)?.receive(at, packet)
+    const results = applySteps(steps, packet, path, (next, passed) =>
       this.lookUp(at, next, passed, ingress === undefined ? 'send' : 'transmit'),
     )
     const doubt = packet.request && packet.doubts?.destination
@@ -86,8 +95,28 @@ export class L3Forwarder {
       selectsOn(router.rules[version], 'ipproto', 'sport', 'dport', 'tos', 'dscp')
     )
       next = addPathWarning(next, pathWarnings.create('rules-not-followed', { hostname }))
-    const route = router.selectRoute(at, packet)
-    if (!('action' in route)) return yield { ...next, end: route }
+    yield* this.followRoute(at, packet, next, stage)
+  }
+
+  private *followRoute(
+    at: RoutingPoint,
+    branched: Packet,
+    next: PartialPath,
+    stage: FilterStage,
+  ): PathStream {
+    const { hostname, ingress } = at
+    const { branch: _, ...packet } = branched
+    const router = this.network.getRouter(hostname)
+    const route = router.selectRoute(at, branched)
+    if (!('action' in route)) {
+      const branches = route.reason.code === 'rule-unknown' ? router.listBranches(at, packet) : []
+      if (branches.length === 0) return yield { ...next, end: route }
+      const facts = route.reason.facts as { hostname: string; rule: string }
+      const noted = addPathWarning(next, pathWarnings.create('rule-undecided', facts))
+      const streams = branches.map((one) => this.followRoute(at, one, noted, stage))
+      return yield* followEither(streams, packet, untraceableReasons.create('rule-unknown', facts))
+    }
+    const version = getIpVersion(packet.destination)
     const { source } = packet
     if (source !== undefined && source !== UNBOUND_SOURCE && version === 4 && router.validatesSources(at)) {
       const unloaded = this.network.findRoutingBlocker(source, hostname)
@@ -110,10 +139,10 @@ export class L3Forwarder {
     const filter = this.network.getFilter(at.hostname)
     // A packet to a local address also has that address as its source.
     const bound = packet.source === UNBOUND_SOURCE ? { ...packet, source: packet.destination } : packet
-    const step = stage === 'send' ? filter?.send(at, bound, { interface: 'lo' }) : undefined
-    return applyStep(step, bound, path, (sent, passed) =>
+    const steps = stage === 'send' ? filter?.send(at, bound, { interface: 'lo' }) : undefined
+    return applySteps(steps, bound, path, (sent, passed) =>
       sent.destination === packet.destination
-        ? applyStep(filter?.deliver(at, sent), sent, passed, function* (_, arrived) {
+        ? applySteps(filter?.deliver(at, sent), sent, passed, function* (_, arrived) {
             yield markDelivered(arrived, name)
           })
         : this.lookUp(at, sent, passed, 'transmit'),
@@ -123,7 +152,37 @@ export class L3Forwarder {
   /** Like `receiveAll`, and also follows the frames that leave for a device without an agent. */
   followAll(frames: L2Stream, packet: Packet, sender = 0): PathStream {
     const receive = (some: L2Stream, start = sender) => this.receiveAll(some, packet, start)
-    return followBeyondAgents(this.network, packet, frames, receive, this.isOuter)
+    return followBeyondAgents(
+      this.network,
+      packet,
+      this.filterExits(frames, packet, sender),
+      receive,
+      this.isOuter,
+    )
+  }
+
+  /** Applies the filters on the way of the frames that leave for a device without an agent. */
+  private *filterExits(frames: L2Stream, packet: Packet, start: number): L2Stream {
+    for (const frame of frames)
+      if (frame && 'end' in frame && frame.end.verdict === 'unknown' && frame.end.exit)
+        yield* this.crossPorts(frame, packet, start, function* (_, passed) {
+          yield { ...frame, ...passed }
+        })
+      else yield frame
+  }
+
+  private crossPorts(path: PartialPath, packet: Packet, start: number, proceed: Continuation): PathStream {
+    const { last, ...step } = crossPorts(
+      this.network,
+      listFilteredPorts(this.network, path, start, true),
+      packet,
+    )
+    return applySteps(
+      [step],
+      packet,
+      last ? cutPath(path, last.hopIndex, last.hook === 'egress') : path,
+      proceed,
+    )
   }
 
   /**
@@ -143,9 +202,7 @@ export class L3Forwarder {
         continue
       }
       const vrf = arrivalVrf ?? this.network.links(getLastHop(path).hostname).get(name)!.vrf
-      const step = crossPorts(this.network, listFilteredPorts(this.network, path, start), packet)
-      const reached = step.last ? cutPath(path, step.last) : path
-      yield* applyStep(step, packet, reached, (next, passed) =>
+      yield* this.crossPorts(path, packet, start, (next, passed) =>
         this.route(vrf, next, updateLastHop(passed, { inRouterIf: name, inVrf: vrf }), name),
       )
     }
@@ -174,11 +231,18 @@ export class L3Forwarder {
     const bound = packet.source === UNBOUND_SOURCE && !isLeak ? this.bindSource(at, nextHop, packet) : packet
     const filter = stage === 'done' ? undefined : this.network.getFilter(at.hostname)
     const egress = { interface: isLeak ? undefined : nextHop?.interface, gateway: nextHop?.gateway }
-    const step = stage === 'send' ? filter?.send(at, bound, egress) : undefined
-    const isRerouted = step !== undefined && step.packet.destination !== packet.destination
-    return applyStep(step, bound, isRerouted ? path : next, (sent, passed) => {
-      if (isRerouted) return this.lookUp(at, sent, passed, 'transmit')
-      return applyStep(filter?.transmit(at, sent, egress), sent, passed, (leaving, left) =>
+    const steps = stage === 'send' ? filter?.send(at, bound, egress) : undefined
+    const toPath = (step: FilterStep | undefined) => (step?.isRerouted ? path : next)
+    return applySteps(steps, bound, toPath, (sent, passed, step) => {
+      // With a new mark, the node looks up the same destination again, which is not a loop.
+      if (step?.isRerouted)
+        return this[sent.destination === packet.destination ? 'followRoute' : 'lookUp'](
+          at,
+          sent,
+          passed,
+          'transmit',
+        )
+      return applySteps(filter?.transmit(at, sent, egress), sent, passed, (leaving, left) =>
         // A VRF's device routes a leaked packet as if the node had sent it.
         isLeak
           ? this.lookUp({ hostname: at.hostname, vrf: out.name }, leaving, left, 'done')
@@ -205,29 +269,46 @@ export class L3Forwarder {
   }
 }
 
-/** Ends the path if a filter drops the packet. Otherwise it continues with what the filter made of it. */
-function* applyStep(
-  step: FilterStep | undefined,
+type Continuation = (packet: Packet, path: PartialPath, step: FilterStep | undefined) => PathStream
+
+/** Ends the path where a filter drops the packet. Otherwise it continues with what the filter made of it. */
+function* applySteps(
+  steps: readonly FilterStep[] | undefined,
   before: Packet,
-  path: PartialPath,
-  proceed: (packet: Packet, path: PartialPath) => PathStream,
+  start: PartialPath | ((step: FilterStep | undefined) => PartialPath),
+  proceed: Continuation,
 ): PathStream {
-  const packet = step?.packet ?? before
-  const next = { ...(step?.warnings.reduce(addPathWarning, path) ?? path), packet }
-  if (step?.stop) return yield { ...next, end: step.stop }
-  const doubt = before.doubts?.destination ? undefined : packet.doubts?.destination
-  yield* doubt ? doubtDrops(proceed(packet, next), doubt) : proceed(packet, next)
+  function* apply(step: FilterStep | undefined): PathStream {
+    const [packet, path] = [step?.packet ?? before, typeof start === 'function' ? start(step) : start]
+    const next = { ...(step?.warnings.reduce(addPathWarning, path) ?? path), packet }
+    if (step?.stop) return yield { ...next, end: step.stop }
+    const doubt = before.doubts?.destination ? undefined : packet.doubts?.destination
+    yield* doubt ? doubtDrops(proceed(packet, next, step), doubt) : proceed(packet, next, step)
+  }
+  const guess = steps?.find((step) => step.guess)?.guess
+  if (guess) yield* followEither(steps!.map(apply), before, untraceableReasons.create('nat-unknown', guess))
+  else for (const step of steps ?? [undefined]) yield* apply(step)
+}
+
+/** Follows the branches of an undecided rule. A drop stands only if each branch has one. */
+function* followEither(
+  branches: readonly PathStream[],
+  packet: Packet,
+  doubt: UntraceableReason,
+): PathStream {
+  const drops: TracePath[][] = []
+  for (const branch of branches) {
+    drops.push([])
+    for (const path of branch)
+      if (path?.end.verdict === 'dropped') drops.at(-1)!.push(path)
+      else yield path
+  }
+  const isCertain = isEveryPacket(packet) || drops.every(({ length }) => length > 0)
+  for (const path of drops.flat()) yield isCertain ? path : markUntraceable(path, doubt)
 }
 
 /** The real packet may have other addresses, so a drop proves nothing. */
 function* doubtDrops(paths: PathStream, rule: NodeRule): PathStream {
   const reason = untraceableReasons.create('nat-unknown', rule)
   for (const path of paths) yield path?.end.verdict === 'dropped' ? markUntraceable(path, reason) : path
-}
-
-/** Removes what follows the port that drops a frame. */
-function cutPath(path: PartialPath, { hopIndex, hook }: FilteredPort): PartialPath {
-  const tunnels = path.tunnels.filter((tunnel) => tunnel.hopIndex < hopIndex)
-  const cut = { ...path, hops: path.hops.slice(0, hopIndex + 1), tunnels }
-  return hook === 'ingress' ? updateLastHop(cut, { outPort: null, outVlan: null, outTunnel: null }) : cut
 }

@@ -3,6 +3,7 @@ import { neighborStateTable, neighborTable } from '../../tables/l3/neighbor.ts'
 import type { Nexthop } from '../../tables/l3/route.ts'
 import { isInSubnet, isLinkLocal } from '../../text/net/ip.ts'
 import type { PortRef, TraceInterface } from '../cabling/ports.ts'
+import { filterResolution } from './address-resolution.ts'
 import type { ForwardingView } from './forwarding-view.ts'
 import { IpTunnels } from './ip-tunnel.ts'
 import {
@@ -89,7 +90,9 @@ export class NextHopSender {
       yield* this.tunnels.send(out, nextHop, ip, path)
     else {
       const neighbor = { hostname, interface: out.name, ip: nextHop.gateway ?? ip, isHost: !nextHop.gateway }
-      yield* this.sendToNeighbor(neighbor, out.macAddress, lowerLastHopMtu(path, nextHop.mtu ?? null))
+      const sent = lowerLastHopMtu(path, nextHop.mtu ?? null)
+      for (const result of this.sendToNeighbor(neighbor, out.macAddress, sent))
+        yield result && filterResolution(this.network, neighbor, sent, result)
     }
   }
 

@@ -1,12 +1,16 @@
 import { hash } from 'node:crypto'
-import type { StoredRow } from '../../tables/core/table.ts'
+import { isDeepStrictEqual } from 'node:util'
+import { type StoredRow, toListItems } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'
-import type { RuleRef } from '../filtering/chain-evaluator.ts'
+import { routeTable } from '../../tables/l3/route.ts'
+import { isLinkLocal } from '../../text/net/ip.ts'
+import { type Chooser, listBranches } from '../filtering/choices.ts'
 import { PROTOCOLS } from '../filtering/fields.ts'
-import { evaluateHook, type Hook } from '../filtering/hook-evaluator.ts'
-import type { FilterPacket } from '../filtering/rule.ts'
+import { evaluateHook, type Hook, type HookResult, isIpHook } from '../filtering/hook-evaluator.ts'
+import { type Mark, NO_MARK, toMark, UNKNOWN_MARK } from '../filtering/marks.ts'
+import type { FilterPacket, RuleRef, Truth } from '../filtering/rule.ts'
 import { compileRuleset, type Ruleset } from '../filtering/ruleset.ts'
-import type { NetworkTables } from './network-tables.ts'
+import type { ForwardingView } from './forwarding-view.ts'
 import {
   getIpVersion,
   getPacketSize,
@@ -26,6 +30,21 @@ export interface FilterStep {
   readonly stop?: PathStop | undefined
   /** The translations, and the rules that cannot be evaluated. */
   readonly warnings: readonly PathWarning[]
+  /** Set if the step is one of those between which this undecided rule chooses. */
+  readonly guess?: NodeRule | undefined
+  /** Set if some rules were too many to collect or to follow. */
+  readonly limit?: NodeRule | undefined
+  /** True if the node looks up the route of its own packet again. */
+  readonly isRerouted?: boolean | undefined
+}
+
+/** Where hooks see a packet. */
+export interface FilterPlace {
+  readonly at: RoutingPoint
+  readonly egress?: Egress | undefined
+  /** Set if a bridge passes the frame to the IP chains. */
+  readonly bridgePorts?: FilterPacket['bridgePorts']
+  readonly isTagged?: boolean | undefined
 }
 
 /** The interface that a packet leaves by, and its next hop. The interface is undefined for another VRF. */
@@ -35,6 +54,7 @@ export interface Egress {
 }
 
 const MAX_RULE_CHARS = 200
+const SOCKET_FIELDS = ['source', 'destination', 'sourcePort', 'destinationPort'] as const
 const rulesets = new WeakMap<object, Ruleset>()
 
 const rulesetsByDigest = new Map<string, WeakRef<Ruleset>>()
@@ -58,125 +78,190 @@ export function readRuleset(rows: readonly StoredRow[]): Ruleset {
   return ruleset
 }
 
-/** Takes a packet through the netfilter hooks of one node. An empty address stands for any. */
+/**
+ * Takes a packet through the netfilter hooks of one node. An empty address stands for any. Each outcome of a
+ * random choice, or of an undecided translation of the destination, is a step of its own.
+ */
 export class NodeFilter {
-  private readonly network: NetworkTables
+  private readonly network: ForwardingView
   private readonly hostname: string
   readonly ruleset: Ruleset
 
-  constructor(network: NetworkTables, hostname: string, ruleset: Ruleset) {
+  constructor(network: ForwardingView, hostname: string, ruleset: Ruleset) {
     this.network = network
     this.hostname = hostname
     this.ruleset = ruleset
   }
 
   /** Before the route lookup of a received packet. */
-  receive(at: RoutingPoint, packet: Packet): FilterStep {
-    return this.run(['ingress', 'prerouting'], at, packet)
+  receive(at: RoutingPoint, packet: Packet): FilterStep[] {
+    return listBranches((choose) => this.run(['ingress', 'prerouting'], { at }, packet, choose))
   }
 
-  /** After the first route lookup of a packet that the node sends. A new destination needs another. */
-  send(at: RoutingPoint, packet: Packet, egress: Egress): FilterStep {
-    return this.run(['output'], at, packet, egress)
+  /** After the first route lookup of a packet that the node sends. */
+  send(at: RoutingPoint, { mark, ...unmarked }: Packet, egress: Egress): FilterStep[] {
+    const socketMark = mark === undefined ? undefined : { hostname: this.hostname, mark: toMark(mark) }
+    const packet = { ...unmarked, nodeMark: unmarked.nodeMark ?? socketMark }
+    return listBranches((choose) => this.run(['output'], { at, egress }, packet, choose)).map((step) => ({
+      ...step,
+      isRerouted: step.isRerouted || step.packet.destination !== packet.destination,
+    }))
   }
 
-  transmit(at: RoutingPoint, packet: Packet, egress: Egress): FilterStep {
-    const hooks = ['forward', 'postrouting', 'egress'] as const
-    return this.run(at.ingress === undefined ? hooks.slice(1) : hooks, at, packet, egress)
+  transmit(at: RoutingPoint, packet: Packet, egress: Egress): FilterStep[] {
+    const hooks = (['forward', 'postrouting', 'egress'] as const).slice(at.ingress === undefined ? 1 : 0)
+    return listBranches((choose) => this.run(hooks, { at, egress }, packet, choose))
   }
 
-  deliver(at: RoutingPoint, packet: Packet): FilterStep {
-    return this.run(['input'], { ...at, ingress: at.ingress ?? 'lo' }, packet)
+  deliver(at: RoutingPoint, packet: Packet): FilterStep[] {
+    const place = { at: { ...at, ingress: at.ingress ?? 'lo' } }
+    return listBranches((choose) => this.run(['input'], place, packet, choose))
   }
 
-  /** At a port that the frame only crosses. */
-  crossPort(hook: 'ingress' | 'egress', port: string, packet: Packet): FilterStep {
-    const at = { hostname: this.hostname, vrf: 'default', ingress: hook === 'ingress' ? port : undefined }
-    return this.run([hook], at, packet, { interface: port })
-  }
-
-  private run(hooks: readonly Hook[], at: RoutingPoint, first: Packet, egress?: Egress): FilterStep {
+  /** Without `choose`, a random choice is undecided. */
+  run(
+    hooks: readonly Hook[],
+    place: FilterPlace,
+    first: Packet,
+    choose: Chooser = () => undefined,
+  ): FilterStep {
     const { hostname } = this
-    const warnings: PathWarning[] = []
-    let packet = first
-    for (const hook of hooks) {
-      const isPortHook = hook === 'ingress' || hook === 'egress'
-      if (!isPortHook && !packet.trackedBy?.includes(hostname))
-        packet = { ...packet, trackedBy: [...(packet.trackedBy ?? []), hostname] }
-      const reversed = packet.request?.translations.filter((one) => one.hostname === hostname) ?? []
-      if (!this.ruleset.hooks.has(hook) && reversed.length === 0) continue
-      const seen = this.toFilterPacket(hook, at, packet, egress)
-      const result = evaluateHook(this.ruleset, hook, seen, {
-        reversed,
-        listInterfaceAddresses: () => this.listInterfaceAddresses(hook, at, packet, egress),
+    let step: FilterStep = { packet: first, warnings: [] }
+    for (const hook of hooks)
+      step = chainSteps(step, (packet) => {
+        const { trackedBy = [], request } = packet
+        const isNew = isIpHook(hook) && !trackedBy.includes(hostname)
+        const tracked = isNew ? { ...packet, trackedBy: [...trackedBy, hostname] } : packet
+        const isActive = this.ruleset.hooks.has(hook) || request?.translations.some(this.isOwn)
+        return isActive ? this.runHook(hook, place, tracked, choose) : { packet: tracked, warnings: [] }
       })
-      if (result.drop) return { packet, warnings, stop: toDrop('filter-rule', this.describe(result.drop)) }
-      const { translation, doubt, rewrite } = result
-      if (doubt) warnings.push(pathWarnings.create('filter-unverified', this.describe(rewrite ?? doubt)))
-      if (result.packet !== seen) {
-        const { source, destination = '', sourcePort, destinationPort } = result.packet
-        const transport = { ...getTransport(packet), sourcePort, destinationPort }
-        packet = { ...packet, source, destination, transport }
-      }
-      if (translation) {
-        const { side, to, by } = translation
-        const address = typeof to.port === 'number' ? `${to.ip} port ${to.port}` : `${to.ip}`
-        warnings.push(pathWarnings.create('translated', { ...this.describe(by), side, address }))
-        packet = { ...packet, translations: [...(packet.translations ?? []), { ...translation, hostname }] }
-      }
-      if (!rewrite) continue
-      // Masquerading a node's own packet, as kube-proxy may, leaves the address of its interface.
-      const isOwn = hook === 'postrouting' && at.ingress === undefined && !translation
-      if (isOwn && this.listInterfaceAddresses(hook, at, packet, egress).includes(packet.source ?? ''))
-        continue
+    return step
+  }
+
+  /** True if the node has a route back to a source: if `isStrict`, through the interface that received it. */
+  hasReverseRoute(at: RoutingPoint, { source, destination }: Packet, isStrict: boolean, mark: Mark): Truth {
+    const { network, hostname } = this
+    if (!source || source === UNBOUND_SOURCE || at.ingress === undefined || at.vrf !== 'default')
+      return undefined
+    if (at.ingress === 'lo' || isLinkLocal(source)) return true
+    if (network.findRoutingBlocker(source, hostname)) return undefined
+    const route = network.getRouter(hostname).findReverseRoute(at, source, destination || undefined, mark)
+    if (route === 'unknown' || route?.type === 'local') return undefined
+    if (route?.type !== 'unicast') return false
+    if (!isStrict || route.nextHops.some((hop) => !hop || hop.interface === at.ingress)) return true
+    if (getIpVersion(source) === 4) return false
+    // In IPv6, a route with a worse metric counts too.
+    return network.routes.registry
+      .listCovering(source)
+      .flatMap(({ text }) => network.findRows(routeTable, hostname, 'prefix', text))
+      .some(({ nexthops }) => toListItems(nexthops).some((hop) => hop.split(' ').includes(at.ingress!)))
+      ? undefined
+      : false
+  }
+
+  private readonly isOwn = (one: { readonly hostname: string }): boolean => one.hostname === this.hostname
+
+  private runHook(hook: Hook, place: FilterPlace, before: Packet, choose: Chooser): FilterStep {
+    const { hostname } = this
+    const seen = this.toFilterPacket(hook, place, before, choose)
+    const listAddresses = () => this.listInterfaceAddresses(hook, place.at, before, place.egress)
+    const result = evaluateHook(this.ruleset, hook, seen, listAddresses)
+    if (result.drop)
+      return { packet: before, warnings: [], stop: toDrop('filter-rule', this.describe(result.drop)) }
+    const { translation, doubt, rewrite, isRerouted } = result
+    const [guess, limit] = [result.guess, result.limit].map((rule) => rule && this.describe(rule))
+    const warnings = doubt ? [pathWarnings.create('filter-unverified', this.describe(rewrite ?? doubt))] : []
+    let packet = this.applyChanges(before, seen, result)
+    if (translation) {
+      const { side, to, by } = translation
+      const address = typeof to.port === 'number' ? `${to.ip} port ${to.port}` : `${to.ip}`
+      warnings.push(pathWarnings.create('translated', { ...this.describe(by), side, address }))
+      packet = { ...packet, translations: [...(packet.translations ?? []), { ...translation, hostname }] }
+    }
+    if (guess) packet = { ...packet, doubts: { guess, ...packet.doubts } }
+    // Masquerading a node's own packet leaves the address of its interface.
+    const isOwn = rewrite && hook === 'postrouting' && place.at.ingress === undefined && !translation
+    if (rewrite && !(isOwn && listAddresses().includes(packet.source ?? ''))) {
       const side = hook === 'postrouting' || hook === 'input' ? 'source' : 'destination'
       packet = { ...packet, doubts: { [side]: this.describe(rewrite), ...packet.doubts } }
       if (side === 'source') packet = { ...packet, source: undefined }
     }
-    return { packet, warnings }
+    return { packet, warnings, guess, limit, isRerouted }
   }
 
-  private toFilterPacket(hook: Hook, at: RoutingPoint, packet: Packet, egress?: Egress): FilterPacket {
+  private applyChanges(before: Packet, seen: FilterPacket, { packet: after }: HookResult): Packet {
     const { hostname } = this
+    const { source, destination = '', sourcePort, destinationPort, mark, connectionMark, isUntracked } = after
+    let packet = before
+    if (SOCKET_FIELDS.some((field) => after[field] !== seen[field]))
+      packet = {
+        ...packet,
+        source,
+        destination,
+        transport: { ...getTransport(packet), sourcePort, destinationPort },
+      }
+    if (!isDeepStrictEqual(mark, seen.mark)) packet = { ...packet, nodeMark: { hostname, mark } }
+    if (isUntracked === seen.isUntracked && isDeepStrictEqual(connectionMark, seen.connectionMark))
+      return packet
+    const others = packet.connections?.filter((one) => !this.isOwn(one)) ?? []
+    return { ...packet, connections: [...others, { hostname, mark: connectionMark, isUntracked }] }
+  }
+
+  private toFilterPacket(hook: Hook, place: FilterPlace, packet: Packet, choose: Chooser): FilterPacket {
+    const { hostname, network, isOwn } = this
+    const { at, egress, bridgePorts, isTagged = false } = place
+    const { resolution, request, nodeMark } = packet
     const version = getIpVersion(packet.destination || (packet.source ?? ''))
-    const { protocol, sourcePort, destinationPort } = getTransport(packet)
-    const isPortHook = hook === 'ingress' || hook === 'egress'
+    const { protocol, sourcePort, destinationPort, ipProtocol, isLongLived } = getTransport(packet)
     // Depending on the hook and on the kernel, rules see the interface or the device of its VRF.
     const toNames = (name: string) =>
-      name === '' || at.vrf === 'default' || isPortHook ? [name] : [name, at.vrf]
+      name === '' || at.vrf === 'default' || !isIpHook(hook) ? [name] : [name, at.vrf]
     const output = egress ? egress.interface : ''
-    const translations = [...(packet.translations ?? []), ...(packet.request?.translations ?? [])]
-    const state = this.findState(packet)
-    const isDnat = translations.some((one) => one.hostname === hostname && one.side === 'destination')
+    const connection = packet.connections?.find(isOwn)
+    const isArp = resolution && version === 4
     return {
-      version,
+      ...{ hook, version, resolution, bridgePorts, isTagged },
+      // The connection of a tunnel has made its choices.
+      choose: isLongLived ? () => undefined : choose,
       source: packet.source === UNBOUND_SOURCE ? undefined : packet.source || undefined,
       destination: packet.destination || undefined,
       protocol:
         protocol === 'any'
-          ? undefined
-          : PROTOCOLS[protocol === 'icmp' && version === 6 ? 'icmpv6' : protocol],
+          ? ipProtocol
+          : isArp
+            ? 0
+            : PROTOCOLS[protocol === 'icmp' && version === 6 ? 'icmpv6' : protocol],
       sourcePort,
       destinationPort,
-      size: getPacketSize(packet),
-      isReply: protocol === 'any' ? undefined : packet.request !== undefined,
-      state,
-      isDnat: isDnat || (packet.doubts?.destination || !state ? undefined : false),
+      size: resolution ? undefined : getPacketSize(packet),
+      isReply: protocol === 'any' ? undefined : request !== undefined,
+      state: this.findState(packet),
+      isUntracked: connection ? connection.isUntracked : resolution !== undefined,
+      mark: nodeMark && isOwn(nodeMark) ? nodeMark.mark : this.getInitialMark(),
+      connectionMark: (connection ?? request?.connections?.find(isOwn))?.mark ?? NO_MARK,
+      translations: [...(packet.translations ?? []), ...(request?.translations ?? [])].filter(isOwn),
       // Old kernels show postrouting no input interface.
-      input: hook === 'postrouting' && at.ingress ? [at.ingress, '', at.vrf] : toNames(at.ingress ?? ''),
+      input:
+        hook.endsWith('postrouting') && at.ingress ? [at.ingress, '', at.vrf] : toNames(at.ingress ?? ''),
       output: output === undefined ? undefined : toNames(output),
+      hasReverseRoute: (isStrict, mark) => this.hasReverseRoute(at, packet, isStrict, mark),
       isLocal: (ip) => (at.vrf === 'default' ? this.isLocal(ip) : undefined),
-      listSwitchPorts: (name) => this.network.settings.listSwitchPorts(hostname, name),
+      listSwitchPorts: (name) => network.settings.listSwitchPorts(hostname, name),
     }
+  }
+
+  private getInitialMark(): Mark {
+    return this.network.settings.mayMarkUnseen(this.hostname) ? UNKNOWN_MARK : NO_MARK
   }
 
   /** A node that has not seen the request takes its reply for an invalid packet or, in UDP, for a new one. */
   private findState(packet: Packet): FilterPacket['state'] {
     const { protocol, isLongLived } = getTransport(packet)
     if (!packet.request) return isLongLived ? undefined : 'new'
-    const { alwaysTrackedBy, everTrackedBy } = packet.request
-    if (alwaysTrackedBy.includes(this.hostname)) return 'established'
-    if (!everTrackedBy || everTrackedBy.includes(this.hostname)) return undefined
+    const { alwaysTrackedBy, everTrackedBy, connections } = packet.request
+    const { isUntracked } = connections?.find(this.isOwn) ?? { isUntracked: false }
+    if (isUntracked === false && alwaysTrackedBy.includes(this.hostname)) return 'established'
+    if (!isUntracked && (!everTrackedBy || everTrackedBy.includes(this.hostname))) return undefined
     return protocol === 'udp' ? 'new' : 'invalid'
   }
 
@@ -216,5 +301,10 @@ export class NodeFilter {
 export function chainSteps(first: FilterStep, next: (packet: Packet) => FilterStep): FilterStep {
   if (first.stop) return first
   const second = next(first.packet)
-  return { ...second, warnings: [...first.warnings, ...second.warnings] }
+  return {
+    ...second,
+    warnings: [...first.warnings, ...second.warnings],
+    guess: first.guess ?? second.guess,
+    limit: first.limit ?? second.limit,
+  }
 }

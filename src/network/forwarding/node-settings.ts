@@ -1,4 +1,4 @@
-import type { Row } from '../../tables/core/table.ts'
+import type { Row, StoredRow } from '../../tables/core/table.ts'
 import { forwardingTable } from '../../tables/l3/forwarding.ts'
 import { packetFilterTable } from '../../tables/l3/packet-filter.ts'
 import { rulesetTable } from '../../tables/l3/ruleset.ts'
@@ -11,6 +11,12 @@ import { type PathWarning, pathWarnings } from './path-outcomes.ts'
 
 const NOT_REPORTED: Row = {}
 const BRIDGED_HOOKS: readonly unknown[] = ['prerouting', 'forward', 'postrouting']
+
+/** True if a row of the `filter` table is one of these base chains. */
+const isCollected = ({ kind, name }: Row, chains: readonly StoredRow[] = []): boolean =>
+  chains.some(
+    ({ row }) => row.hook && row.kind === kind && `${row.family} ${row.tableName} ${row.name}` === name,
+  )
 
 /**
  * The forwarding settings and packet filters of the nodes. Older agents report neither, so a packet is
@@ -50,13 +56,21 @@ export class NodeSettings {
     return find('interface', name).flatMap((link) => listBelow(link, 0))
   }
 
-  /** Filters set the marks that policy rules can match. */
-  mayMarkPackets(hostname: string): boolean {
-    const isReported = Boolean(this.snapshot.rows(forwardingTable, hostname)?.length)
-    const filters = this.snapshot.rows(packetFilterTable, hostname)
-    const mayMark = ({ entries }: Row) => entries === null || /mark/i.test(String(entries))
-    if (this.snapshot.rows(rulesetTable, hostname)?.some(({ row }) => mayMark(row))) return true
-    return !isReported || !filters || filters.some(({ row }) => row.kind !== 'qdisc')
+  /** True if something other than the node's known rules may mark a packet, such as a tc filter. */
+  mayMarkUnseen(hostname: string): boolean {
+    const [chains, filters] = [rulesetTable, packetFilterTable].map((table) =>
+      this.snapshot.rows(table, hostname),
+    )
+    const isReported = Boolean(chains?.length || this.snapshot.rows(forwardingTable, hostname)?.length)
+    return (
+      !isReported || !filters || filters.some(({ row }) => row.kind !== 'qdisc' && !isCollected(row, chains))
+    )
+  }
+
+  /** False if `rp_filter` is known to look up its routes without the packet's mark. */
+  mayValidateMarks(hostname: string): boolean {
+    const rows = this.snapshot.rows(forwardingTable, hostname)
+    return !rows?.length || rows.some(({ row }) => row.rpFilter !== null && row.srcValidMark !== false)
   }
 
   /** Returns the qdisc of an interface if it is dropping packets. */
@@ -72,8 +86,11 @@ export class NodeSettings {
     return worst && { qdisc: String(worst.name), isTotal: worst.drops === 'all' }
   }
 
-  /** Warns of the filters that a packet meets on a hop, and that are not evaluated. */
-  findFilterWarning(hop: TraceHop): PathWarning | undefined {
+  /**
+   * Warns of the filters that a packet meets on a hop, and that are not evaluated.
+   * @param isFrame true if only the MAC addresses are known, so that no chain is evaluated
+   */
+  findFilterWarning(hop: TraceHop, isFrame = false): PathWarning | undefined {
     const { hostname, inPort, inRouterIf, outRouterIf, outPort } = hop
     if (!this.snapshot.provides([rulesetTable, packetFilterTable], hostname))
       return findAccessListWarning(this.snapshot, hop)
@@ -84,11 +101,9 @@ export class NodeSettings {
       return pathWarnings.create('filter-unreadable', { hostname })
     // In an ASIC, and with br_netfilter, the IP hooks also see bridged frames, even on their way to a tunnel.
     const isBridged = inPort !== null && outPort !== null && (inRouterIf === null || outRouterIf === null)
-    const isEvaluated = ({ kind, name, hook }: Row) =>
-      !(isBridged && BRIDGED_HOOKS.includes(hook)) &&
-      chains?.some(
-        ({ row }) => row.hook && row.kind === kind && `${row.family} ${row.tableName} ${row.name}` === name,
-      )
+    const isEvaluated = (row: Row) =>
+      !(isFrame && (row.family === 'bridge' || (isBridged && BRIDGED_HOOKS.includes(row.hook)))) &&
+      isCollected(row, chains)
     const filters = (listing ?? [])
       .map(({ row }) => row)
       .filter((row) => row.kind !== 'qdisc' && (!row.interface || names.includes(String(row.interface))))

@@ -1,5 +1,5 @@
-import type { Translation } from '../filtering/hook-evaluator.ts'
-import type { Port } from '../filtering/rule.ts'
+import type { Mark } from '../filtering/marks.ts'
+import type { Port, Translation, Truth } from '../filtering/rule.ts'
 
 /** The header fields that forwarding depends on. By default it is a ping. */
 export interface Packet {
@@ -11,16 +11,27 @@ export interface Packet {
   readonly prefixLength?: number
   /** Set for a tunnel's outer packet. */
   readonly udpPort?: number
-  /** The firewall mark that the sending socket sets. It does not leave the node. */
-  readonly mark?: number
+  /** The firewall mark with which the sender first looks up a route. */
+  readonly mark?: number | undefined
+  /** The mark that a node's rules have given it. No mark leaves its node. */
+  readonly nodeMark?: { readonly hostname: string; readonly mark: Mark } | undefined
+  /** Selects one of the routes that undecided policy rules may give it. */
+  readonly branch?: number
+  /** Set for ARP in IPv4, and for neighbor discovery in IPv6. */
+  readonly resolution?: 'request' | 'reply'
   readonly transport?: Transport | undefined
   /** Set for a reply. */
   readonly request?: Request | undefined
   /** The nodes with rules whose connection tracking has seen the packet. */
   readonly trackedBy?: readonly string[]
   readonly translations?: readonly NodeTranslation[]
-  /** The first rules that cannot be evaluated and may have changed an address. */
-  readonly doubts?: { readonly source?: NodeRule; readonly destination?: NodeRule }
+  /** The nodes that have marked its connection, or may not track it. */
+  readonly connections?: readonly NodeConnection[] | undefined
+  /**
+   * The first rules that cannot be evaluated and may have changed an address. After a `guess`, each
+   * destination that the rule may give is followed.
+   */
+  readonly doubts?: { readonly source?: NodeRule; readonly destination?: NodeRule; readonly guess?: NodeRule }
 }
 
 export interface Transport {
@@ -32,9 +43,17 @@ export interface Transport {
   readonly size?: number | undefined
   /** Set for a tunnel whose connection either end may have opened. */
   readonly isLongLived?: true
+  /** The IP protocol number of a tunnel whose `protocol` is `any`, if it is known. */
+  readonly ipProtocol?: number | undefined
 }
 
 type NodeTranslation = Translation & { readonly hostname: string }
+
+interface NodeConnection {
+  readonly hostname: string
+  readonly mark: Mark
+  readonly isUntracked: Truth
+}
 
 export interface NodeRule {
   readonly hostname: string
@@ -45,6 +64,7 @@ export interface NodeRule {
 /** What the nodes remember of the packet that a reply answers. */
 interface Request {
   readonly translations: readonly NodeTranslation[]
+  readonly connections?: Packet['connections']
   /** The nodes that see it on every path, and on any. The latter is undefined unless all paths are known. */
   readonly alwaysTrackedBy: readonly string[]
   readonly everTrackedBy: readonly string[] | undefined
@@ -78,6 +98,10 @@ export function getTransport({ transport, udpPort }: Pick<Packet, 'transport' | 
     : { protocol: 'udp', destinationPort: udpPort, isLongLived: true }
 }
 
+/** True if the packet stands for all between two addresses, so that each branch of a rule is taken by some. */
+export const isEveryPacket = ({ transport }: Pick<Packet, 'transport'>): boolean =>
+  transport?.protocol === 'any' && !transport.isLongLived
+
 /** Returns the size in bytes, with the IP header; undefined if it is not known. */
 export function getPacketSize(packet: Packet): number | undefined {
   const { protocol, size, isLongLived } = getTransport(packet)
@@ -87,10 +111,13 @@ export function getPacketSize(packet: Packet): number | undefined {
   return packet.udpPort === undefined ? plain : plain + header + VXLAN_HEADER_BYTES
 }
 
-/** Gives a tunnel's outer packet the size that follows from its content. */
-export function encapsulate(outer: Packet, inner: Packet | undefined): Packet {
-  const [transport, size] = [getTransport(outer), inner && getPacketSize(inner)]
-  if (outer.udpPort === undefined || transport.isLongLived || size === undefined) return outer
+/** Gives a tunnel's outer packet the mark of its content, except in WireGuard, and the size that follows. */
+export function encapsulate(plain: Packet, inner: Packet | undefined): Packet {
+  const [transport, size] = [getTransport(plain), inner && getPacketSize(inner)]
+  if (plain.udpPort !== undefined && transport.isLongLived) return plain
+  const outer = { ...plain, nodeMark: inner?.nodeMark }
+  // GRE and IP-in-IP look up their route without the mark.
+  if (outer.udpPort === undefined) return { ...outer, mark: 0 }
   const overhead = countIpHeaderBytes(outer.destination) + VXLAN_HEADER_BYTES
-  return { ...outer, transport: { ...transport, size: size + overhead } }
+  return size === undefined ? outer : { ...outer, transport: { ...transport, size: size + overhead } }
 }

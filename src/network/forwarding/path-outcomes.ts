@@ -3,6 +3,7 @@
 import { type CatalogValue, defineCatalog, defineMessage } from '../../contracts/messages/catalog.ts'
 import { numberFactSchema, optionalField, safeNameSchema, safeTextSchema } from '../../contracts/schemas.ts'
 import { IMPLICIT_BRIDGE } from '../state/polled-links.ts'
+import type { NodeRule } from './packet.ts'
 import type { PartialPath, PathStop, TracePath } from './path.ts'
 
 const node = { hostname: safeNameSchema }
@@ -20,6 +21,9 @@ const tunnel = { ...node, vni: numberFactSchema }
 const tunnelTo = { ...port, ip: safeNameSchema }
 const filterRule = { ...node, chain: safeTextSchema, rule: safeTextSchema }
 const formatFilterRule = (f: { readonly chain: string; readonly rule: string }) => `${f.chain}: ${f.rule}`
+const resolutionRule = { ...filterRule, ip: safeNameSchema }
+const formatResolutionDrop = (f: NodeRule & { readonly ip: string }) =>
+  `a packet filter on ${f.hostname} drops ${f.ip.includes(':') ? 'neighbor discovery' : 'ARP'} for ${f.ip} (${formatFilterRule(f)})`
 const filters = { ...node, filters: safeTextSchema }
 
 /** Reasons why a packet is dropped. */
@@ -66,6 +70,7 @@ export const dropReasons = defineCatalog({
     filterRule,
     (f) => `a packet filter on ${f.hostname} drops it (${formatFilterRule(f)})`,
   ),
+  'resolution-filtered': defineMessage(resolutionRule, formatResolutionDrop),
   'rp-filter': defineMessage(
     { ...port, ip: safeNameSchema },
     (f) => `rp_filter on ${f.hostname} ${f.interface} rejects the source ${f.ip}`,
@@ -235,6 +240,11 @@ export const untraceableReasons = defineCatalog({
     (f) =>
       `the path depends on a rule on ${f.hostname} that may change the addresses, and cannot be evaluated (${formatFilterRule(f)})`,
   ),
+  'filter-limit': defineMessage(
+    filterRule,
+    (f) =>
+      `the packet filter on ${f.hostname} is too large or too deeply nested to evaluate (${formatFilterRule(f)})`,
+  ),
   'not-modeled': defineMessage(
     { ...port, kind: safeNameSchema },
     (f) => `${f.hostname} ${f.interface} belongs to a device of type ${f.kind}, which cannot be traced`,
@@ -360,6 +370,14 @@ export const pathWarnings = defineCatalog({
     filterRule,
     (f) => `${f.hostname} has a rule that cannot be evaluated (${formatFilterRule(f)})`,
   ),
+  'resolution-doubtful': defineMessage(
+    resolutionRule,
+    (f) => `${formatResolutionDrop(f)}, so the address may not stay resolved`,
+  ),
+  'rule-undecided': defineMessage(
+    rule,
+    (f) => `a policy rule on ${f.hostname} may or may not match, so both routes are followed (${f.rule})`,
+  ),
   'filter-unreadable': defineMessage(node, (f) => `the packet filter rules of ${f.hostname} are not known`),
   'acl-unknown': defineMessage(node, (f) => `${f.hostname} is polled, and its access lists are not known`),
   translated: defineMessage(
@@ -391,6 +409,7 @@ type DropReason = CatalogValue<typeof dropReasons>
 /** With one of these warnings, a delivered packet may in fact be dropped. */
 const UNVERIFIED_CODES: readonly string[] = [
   'filter-unverified',
+  'resolution-doubtful',
   'filter-unreadable',
   'acl-unknown',
   'filter-present',
@@ -404,7 +423,8 @@ const UNVERIFIED_CODES: readonly string[] = [
 export const findUnverifiedWarning = ({ warnings }: PartialPath) =>
   warnings.find(({ code }) => UNVERIFIED_CODES.includes(code))
 
-export const isFilterDrop = ({ reason }: PathStop): boolean => reason.code === 'filter-rule'
+export const isFilterDrop = ({ reason }: PathStop): boolean =>
+  reason.code === 'filter-rule' || reason.code === 'resolution-filtered'
 
 /** True if a path ends only because data is stale, or a limit kept it from being read. */
 export const isMissingData = ({ reason }: PathStop): boolean =>

@@ -1,5 +1,6 @@
 import type { MessageJson } from '../../contracts/messages/catalog.ts'
 import type { PortRef } from '../cabling/ports.ts'
+import type { Mark } from '../filtering/marks.ts'
 import type { Packet } from './packet.ts'
 
 /** One node on a path, with ingress and egress details. Fields that do not apply are null. */
@@ -40,6 +41,8 @@ export interface PartialPath {
   readonly packet?: Packet | undefined
   /** The cables that the packet crosses inside a tunnel, each by the index of the hop before it. */
   readonly tunneledCables?: readonly number[]
+  /** The mark that the outer packet of the last tunnel has at its far end, if any. */
+  readonly tunnelMark?: { readonly hopIndex: number; readonly mark: Mark } | undefined
 }
 
 /** The L3 interface by which a frame has left for a neighbor without an agent, and reached its port. */

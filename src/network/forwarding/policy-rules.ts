@@ -1,5 +1,6 @@
 import type { Row } from '../../tables/core/table.ts'
 import { containsSubnet, type IpPrefix, parsePrefix } from '../../text/net/ip.ts'
+import type { Mark } from '../filtering/marks.ts'
 import { getIpVersion, getTransport, type Packet, type RoutingPoint } from './packet.ts'
 import { LOCAL_TABLE, MAIN_TABLE, type ResolvedRoute, type RoutingTables } from './route-lookup.ts'
 
@@ -36,7 +37,8 @@ interface Selector {
 export type RuleOutcome =
   | ResolvedRoute
   | { readonly discardedBy: PolicyRule }
-  | { readonly undecidedBy: PolicyRule }
+  /** `branches` has the outcomes that are possible, unless they are too many. */
+  | { readonly undecidedBy: PolicyRule; readonly branches?: readonly RuleOutcome[] }
   | undefined
 
 /** The route types and rule actions that drop a packet. */
@@ -115,8 +117,7 @@ export interface RuleInput {
   readonly packet: Packet
   readonly at: RoutingPoint
   readonly tables: RoutingTables
-  /** False only if the node is known to have no packet filter. */
-  readonly mayMark: boolean
+  readonly mark: Mark
   /** Set for the lookup of `rp_filter`, whose `iif` is the interface that the packet is about to leave by. */
   readonly isReverse: boolean
 }
@@ -153,7 +154,12 @@ export function applyRules(
     const assume = (matches: boolean) => new Map(assumed).set(rule.packets, matches)
     const matched = outcome ?? applyRules(rules, input, next, assume(true))
     const skipped = applyRules(rules, input, i + 1, assume(false))
-    return getAction(matched) && getAction(matched) === getAction(skipped) ? matched : { undecidedBy: rule }
+    if (getAction(matched) && getAction(matched) === getAction(skipped)) return matched
+    const all = [matched, skipped].flatMap((one) => (one && 'undecidedBy' in one && one.branches) || [one])
+    const branches = [...new Map(all.map((one) => [getAction(one) ?? one, one])).values()]
+    return branches.some((one) => one && 'undecidedBy' in one)
+      ? { undecidedBy: rule }
+      : { undecidedBy: rule, branches }
   }
   return undefined
 }
@@ -231,8 +237,7 @@ function matchSelector({ field, value, prefix }: Selector, input: RuleInput): bo
     case 'dscp':
       return value === 'default' || Number(value) === 0
     case 'fwmark':
-      if (packet.mark !== undefined && at.ingress === undefined) return matchMark(value, packet.mark)
-      return input.mayMark ? undefined : Number(value.split('/')[0]) === 0
+      return matchMark(value, input.mark)
     case 'uidrange':
       // Forwarded packets count as root's.
       return at.ingress === undefined ? undefined : matchRange(value, 0)
@@ -258,9 +263,10 @@ function matchAddress(prefix: IpPrefix | undefined, ip: string | undefined): boo
   return address && containsSubnet(prefix!, address)
 }
 
-function matchMark(selector: string, mark: number): boolean {
+function matchMark(selector: string, mark: Mark): boolean | undefined {
   const [value = 0, mask = -1] = selector.split('/').map(Number)
-  return ((value ^ mark) & mask) === 0
+  if (((value ^ mark.value) & mask & ~mark.unknownBits) !== 0) return false
+  return (mask & mark.unknownBits) === 0 || undefined
 }
 
 function matchRange(range: string, value: number): boolean | undefined {

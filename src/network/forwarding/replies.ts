@@ -13,12 +13,13 @@ interface Reply {
 }
 
 /**
- * Returns one reply for each way in which NAT changes the delivered requests.
+ * Returns one reply for each way in which the nodes translate, mark or track the delivered requests.
  * @param sender the address that a request has if its sender has several to choose from
  */
 export function listReplies(sent: PacketTemplate, paths: readonly TracePath[], sender: string): Reply[] {
   const delivered = paths.filter(({ end }) => end.verdict === 'delivered')
-  const groups = [...Map.groupBy(delivered, ({ packet }) => JSON.stringify(packet?.translations)).values()]
+  const toKey = ({ packet }: TracePath) => JSON.stringify([packet?.translations, packet?.connections])
+  const groups = [...Map.groupBy(delivered, toKey).values()]
   return (groups.length > 0 ? groups : [[]]).map((group) => {
     const last = group[0]?.packet
     const translations = (last?.translations ?? []).map((one) => ({
@@ -31,6 +32,7 @@ export function listReplies(sent: PacketTemplate, paths: readonly TracePath[], s
     const findLast = (side: string) => translations.findLast((one) => one.side === side)?.to.ip
     const request = {
       translations,
+      connections: last?.connections,
       alwaysTrackedBy: trackers[0]?.filter((name) => trackers.every((names) => names.includes(name))) ?? [],
       everTrackedBy: delivered.length === paths.length ? trackers.flat() : undefined,
     }

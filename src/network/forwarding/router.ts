@@ -1,6 +1,7 @@
 import { addressTable } from '../../tables/l3/address.ts'
 import { ipRuleTable } from '../../tables/l3/ip-rule.ts'
 import { parsePrefix } from '../../text/net/ip.ts'
+import { type Mark, NO_MARK, toMark, UNKNOWN_MARK } from '../filtering/marks.ts'
 import type { NetworkTables } from './network-tables.ts'
 import { getIpVersion, type Packet, type RoutingPoint } from './packet.ts'
 import type { PathStop } from './path.ts'
@@ -21,19 +22,25 @@ import type { RouteAction } from './route-registry.ts'
 /** What a node does with a reply to a packet; undefined if it has no route. */
 export type ReverseRoute = RouteAction | 'unknown' | undefined
 
+const listBranches = (outcome: RuleOutcome) => (outcome && 'undecidedBy' in outcome && outcome.branches) || []
+
 /** The L3 decisions of one node, in the order of the kernel. Its routes must be loaded. */
 export class Router {
   private readonly network: NetworkTables
   private readonly hostname: string
   private readonly tables: RoutingTables
-  private readonly mayMark: boolean
+  /** The marks of a packet that no known rule has marked, and in the lookup of `rp_filter`. */
+  readonly marks: { readonly initial: Mark; readonly reverse: Mark }
   readonly rules: Readonly<Record<4 | 6, readonly PolicyRule[]>>
 
-  constructor(network: NetworkTables, hostname: string, tables: RoutingTables) {
+  /** @param setsMarks true if the node's filter rules may mark a packet */
+  constructor(network: NetworkTables, hostname: string, tables: RoutingTables, setsMarks: boolean) {
     this.network = network
     this.hostname = hostname
     this.tables = tables
-    this.mayMark = network.settings.mayMarkPackets(hostname)
+    const initial = network.settings.mayMarkUnseen(hostname) ? UNKNOWN_MARK : NO_MARK
+    const isValidated = (setsMarks || initial !== NO_MARK) && network.settings.mayValidateMarks(hostname)
+    this.marks = { initial, reverse: isValidated ? UNKNOWN_MARK : NO_MARK }
     const vrfs = new Map(
       [...network.links(hostname).values()].flatMap(({ name, type, tableId }) =>
         type === 'vrf' ? [name, String(tableId)].map((key) => [key, name] as const) : [],
@@ -52,7 +59,8 @@ export class Router {
 
   /** Returns a local or unicast route, or the reason why the packet goes no further. */
   selectRoute(at: RoutingPoint, packet: Packet): ResolvedRoute | PathStop {
-    const outcome = this.lookUp(at, packet)
+    const all = this.lookUp(at, packet)
+    const outcome = packet.branch === undefined ? all : listBranches(all)[packet.branch]
     const route = outcome && 'action' in outcome ? outcome : undefined
     if (route?.action.type === 'local') return route
     const { hostname, vrf, ingress = '' } = at
@@ -74,15 +82,20 @@ export class Router {
     return toUnknown(untraceableReasons.create('rule-unknown', this.describeRule(undecidedBy)))
   }
 
+  /** Returns the packet once for each outcome that undecided rules may have; none if they are too many. */
+  listBranches(at: RoutingPoint, packet: Packet): Packet[] {
+    return listBranches(this.lookUp(at, packet)).map((_, branch) => ({ ...packet, branch }))
+  }
+
   /**
    * Lists the tables that every packet is looked up in first. If they have a unicast route, `selectRoute`
    * finds the same. Any other result needs `selectRoute`.
    */
   listLeadingTables(at: RoutingPoint, version: 4 | 6): string[] {
     if (!this.isForwarding(at, version)) return []
-    const { tables, mayMark } = this
+    const { tables } = this
     const packet = { destination: version === 4 ? '0.0.0.0' : '::', source: undefined }
-    return listLeadingTables(this.rules[version], { packet, at, tables, mayMark, isReverse: false })
+    return listLeadingTables(this.rules[version], { packet, at, tables, mark: NO_MARK, isReverse: false })
   }
 
   /** False only if the node is known not to forward what it receives there. */
@@ -106,8 +119,9 @@ export class Router {
     { hostname, vrf }: RoutingPoint,
     source: string,
     destination: string | undefined,
+    mark = this.marks.reverse,
   ): ReverseRoute {
-    const outcome = this.lookUp({ hostname, vrf }, { source: destination, destination: source }, true)
+    const outcome = this.lookUp({ hostname, vrf }, { source: destination, destination: source }, mark)
     if (outcome && 'undecidedBy' in outcome) return 'unknown'
     return outcome && 'action' in outcome ? outcome.action : undefined
   }
@@ -123,15 +137,13 @@ export class Router {
     return this.getIngressSettings(at).rpFilter === 2 && this.hasIpv4Address(ingress)
   }
 
-  private lookUp(at: RoutingPoint, packet: Packet, isReverse = false): RuleOutcome {
-    const { tables, mayMark } = this
-    return applyRules(this.rules[getIpVersion(packet.destination)], {
-      packet,
-      at,
-      tables,
-      mayMark,
-      isReverse,
-    })
+  /** @param reverseMark set for the lookup of the route back to a source */
+  private lookUp(at: RoutingPoint, packet: Packet, reverseMark?: Mark): RuleOutcome {
+    const carried = packet.nodeMark?.hostname === this.hostname ? packet.nodeMark.mark : this.marks.initial
+    const mark =
+      reverseMark ?? (packet.mark !== undefined && at.ingress === undefined ? toMark(packet.mark) : carried)
+    const input = { packet, at, tables: this.tables, mark, isReverse: reverseMark !== undefined }
+    return applyRules(this.rules[getIpVersion(packet.destination)], input)
   }
 
   /** In a VRF too, `ip_rcv_finish` routes with the receiving interface, not with the VRF's device. */

@@ -87,6 +87,7 @@ export class Decider {
     if (compiled.dependsOnPacket && !packet) return BY_RULES
     const router = network.getRouter(state.node.hostname)
     const route = router.selectRoute(state.at, packet ?? { destination: ip, source: undefined })
+    if (!packet && !('action' in route) && route.reason.code === 'rule-unknown') return BY_RULES
     if (!('action' in route))
       return toEndDecision({ hostname: state.node.hostname, stop: route }, compiled.hasArrivalRules)
     if (route.action.type === 'local') return final

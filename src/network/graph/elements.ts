@@ -16,6 +16,10 @@ export interface FlowEnd {
   readonly stop?: PathStop
   /** Set if they are delivered, or leave the monitored network, after NAT. */
   readonly isTranslated?: true
+  /** The destination that NAT has given them, unless they are dropped. */
+  readonly translatedTo?: string | undefined
+  /** Set if only a trace can follow their replies: after NAT, a connection mark or an undecided rule. */
+  readonly needsTrace?: true
   /** The nodes of a routing loop. */
   readonly loop?: readonly string[]
   /** Set for replies that go on, and stop here only if this node has not seen their request. */
@@ -82,7 +86,6 @@ export interface HopLeg {
 /** The interface at which a hop ends, and what may refuse a packet on the way there. */
 export interface HopArrival extends RoutingPoint {
   readonly checkSource?: SourceCheck | undefined
-  readonly ports?: readonly FilteredPort[] | undefined
   /** True if `rp_filter` applies. */
   readonly validatesSources?: boolean
 }
@@ -93,6 +96,7 @@ export interface Edge {
   readonly legs: readonly HopLeg[]
   readonly to: State | FlowEnd
   readonly arrival: HopArrival | undefined
+  readonly ports?: readonly FilteredPort[] | undefined
   /** Set if it stands for the way of every VTEP to this one, through an L3 VNI. It then has no legs. */
   readonly vtep: { readonly hostname: string; readonly ip: string } | undefined
 }
@@ -155,12 +159,20 @@ export function withEdges(decision: Omit<Decision, 'edges' | 'slots'>, edges: re
   }
 }
 
-export const isGuarded = ({ arrival }: Edge): boolean =>
-  arrival !== undefined && Boolean(arrival.validatesSources || arrival.ports || arrival.checkSource)
+export const isGuarded = ({ arrival, ports }: Edge): boolean =>
+  Boolean(ports || arrival?.validatesSources || arrival?.checkSource)
 
 export const describeExit = (stop: PathStop | undefined): string =>
   stop?.exit ? `${stop.exit.hostname} ${stop.exit.interface} ${stop.exit.ip}` : ''
 
 /** Equal for the ends that mean the same. */
-export const describeEnd = ({ hostname, stop, isTranslated, needsRequest, mark }: FlowEnd): string =>
-  `${hostname} ${stop?.reason.sentence} ${describeExit(stop)} ${isTranslated} ${needsRequest} ${mark}`
+export const describeEnd = ({
+  hostname,
+  stop,
+  isTranslated,
+  translatedTo,
+  needsTrace,
+  needsRequest,
+  mark,
+}: FlowEnd): string =>
+  `${hostname} ${stop?.reason.sentence} ${describeExit(stop)} ${isTranslated} ${translatedTo} ${needsTrace} ${needsRequest} ${mark}`

@@ -1,12 +1,14 @@
+import { NO_MARK } from '../filtering/marks.ts'
 import type { FilterStep } from '../forwarding/node-filter.ts'
-import { getPacketSize, getTransport, type Packet } from '../forwarding/packet.ts'
+import { getPacketSize, getTransport, isEveryPacket, type Packet } from '../forwarding/packet.ts'
 import type { PathStop } from '../forwarding/path.ts'
+import { toUnknown, untraceableReasons } from '../forwarding/path-outcomes.ts'
 import { countUpTo } from './address-index.ts'
 import type { Edge, GraphNode, State } from './elements.ts'
 import type { NodeFacts, NodeIndex } from './node-index.ts'
 
 /** A packet apart from its addresses. By default it is a ping. */
-export interface PacketKind extends Pick<Packet, 'udpPort' | 'transport' | 'translations'> {
+export interface PacketKind extends Pick<Packet, 'udpPort' | 'transport' | 'translations' | 'connections'> {
   /** True for the reply of a connection that is established. */
   readonly isReply?: true
 }
@@ -26,19 +28,28 @@ export interface FlowAddress {
   readonly bits: bigint
 }
 
-export interface GuardResult extends FilterStep {
+/** A packet's mark on the node that it is on; undefined if no rule has set it. */
+export type NodeMark = Packet['nodeMark']
+
+export interface GuardResult extends Pick<FilterStep, 'stop' | 'guess' | 'limit' | 'isRerouted'> {
   /** Set if the node would drop this reply, had it not seen the request. */
   readonly untrackedStop: PathStop | undefined
+  readonly nodeMark: NodeMark
+  /** Set if the node has translated the packet, or remembers more of it than of a plain one. */
+  readonly changed: Packet | undefined
 }
 
-/** What is known to pass the rules of a node. */
+/** What the rules of a node are known to do. */
 interface NodeMemory {
   readonly facts: NodeFacts
   /** Rules can tell a node's own addresses from their neighbors. */
   readonly ownPositions: ReadonlyMap<string, number>
-  /** By state, kind of packet, stage and egress: the pairs of address positions. */
-  readonly passing: Map<State, WeakMap<PacketKind, Map<string, Set<number>>>>
+  /** By state, kind of packet, and place. */
+  readonly results: Map<State, WeakMap<PacketKind, Map<string, KnownResults>>>
 }
+
+/** By pair of address positions. */
+type KnownResults = Map<number, readonly GuardResult[] | undefined>
 
 /** Applies packet filters. Addresses that no rule of a node tells apart are evaluated once. */
 export class FilterGuards {
@@ -56,7 +67,7 @@ export class FilterGuards {
     return HOOKS[stage].some((hook) => hooks.has(hook) && (hook !== 'forward' || at.ingress !== undefined))
   }
 
-  /** Returns undefined if the packet passes unchanged. */
+  /** Returns one result for each branch, or undefined if the packet passes unchanged. */
   run(
     state: State,
     stage: FilterStage,
@@ -64,44 +75,67 @@ export class FilterGuards {
     kind: PacketKind,
     source: FlowAddress,
     destination: FlowAddress,
-  ): GuardResult | undefined {
+    nodeMark?: NodeMark,
+  ): readonly GuardResult[] | undefined {
     const memory = this.recall(state.node)
-    const { addressBounds } = memory.facts.ruleset!
+    const { addressBounds, readsRoutes } = memory.facts.ruleset!
     const locate = ({ ip, bits }: FlowAddress) =>
       memory.ownPositions.get(ip) ?? countUpTo(addressBounds, bits)
     const pair = locate(source) * (addressBounds.length + memory.ownPositions.size + 1) + locate(destination)
-    const passing = findPassing(memory, state, kind, edge ? `${stage} ${edge.nextHop?.interface}` : stage)
-    if (passing.has(pair)) return undefined
-    const packet = toPacket(kind, source.ip, destination.ip, state.node.hostname)
-    const step = this.evaluate(state, stage, edge, packet)
+    const createPacket = () => ({
+      ...toPacket(kind, source.ip, destination.ip, state.node.hostname),
+      nodeMark,
+    })
+    let place: string = edge ? `${stage} ${edge.nextHop?.interface}` : stage
+    if (nodeMark) place += JSON.stringify(nodeMark.mark)
+    for (const isStrict of readsRoutes ? [true, false] : [])
+      place += this.getFilter(state).hasReverseRoute(state.at, createPacket(), isStrict, NO_MARK)
+    const known = findResults(memory, state, kind, place)
+    if (known.has(pair)) return known.get(pair)
+    const packet = createPacket()
     const isTransit = state.at.ingress !== undefined && !memory.ownPositions.has(destination.ip)
     const untrackedStop =
-      kind.isReply && isTransit && !step.stop
-        ? this.evaluate(state, stage, edge, { ...packet, request: UNSEEN_REQUEST }).stop
+      kind.isReply && isTransit
+        ? this.evaluate(state, stage, edge, { ...packet, request: UNSEEN_REQUEST }).find(({ stop }) => stop)
+            ?.stop
         : undefined
-    const isTranslated = step.packet.translations !== kind.translations && !step.packet.doubts?.destination
-    if (step.stop || untrackedStop || isTranslated) return { ...step, untrackedStop }
-    passing.add(pair)
-    return undefined
+    const keepsMark = stage === 'receive' || stage === 'send' || isLeak(edge!)
+    const all = this.evaluate(state, stage, edge, packet).map((step) => ({
+      ...toResult(step, kind),
+      untrackedStop: step.stop ? undefined : untrackedStop,
+      nodeMark: keepsMark ? step.packet.nodeMark : nodeMark,
+    }))
+    const isPlain = (result: GuardResult) =>
+      result.nodeMark === nodeMark && !(result.stop || result.untrackedStop || result.limit || result.changed)
+    const results = all.every(isPlain) ? undefined : all
+    // A changed packet has the addresses of this pair.
+    if (!all.some(({ changed }) => changed)) known.set(pair, results)
+    return results
   }
 
   /** True if a node's rules leave alone whatever it sends over an edge from this address. */
   passesAll(state: State, edge: Edge, kind: PacketKind, source: string): boolean {
     const sample = toPacket(kind, source, source, state.node.hostname)
     const transport = { ...getTransport(sample), size: getPacketSize(sample) }
-    return (['send', 'transmit'] as const).every((stage) => {
-      if (!this.hasRules(state, stage)) return true
-      const { stop, warnings } = this.evaluate(state, stage, edge, { ...sample, transport, destination: '' })
-      return !stop && warnings.length === 0
-    })
+    return (['send', 'transmit'] as const).every(
+      (stage) =>
+        !this.hasRules(state, stage) ||
+        this.evaluate(state, stage, edge, { ...sample, transport, destination: '' }).every(
+          ({ stop, warnings, packet }) =>
+            !stop && warnings.length === 0 && !packet.nodeMark && !packet.connections,
+        ),
+    )
   }
 
-  private evaluate({ node, at }: State, stage: FilterStage, edge: Edge | undefined, packet: Packet) {
-    const filter = this.nodes.network.getFilter(node.hostname)!
-    if (stage === 'receive' || stage === 'deliver') return filter[stage](at, packet)
-    const isLeak = edge!.arrival !== undefined && edge!.arrival.ingress === undefined
+  private getFilter({ node }: State) {
+    return this.nodes.network.getFilter(node.hostname)!
+  }
+
+  private evaluate(state: State, stage: FilterStage, edge: Edge | undefined, packet: Packet): FilterStep[] {
+    const filter = this.getFilter(state)
+    if (stage === 'receive' || stage === 'deliver') return filter[stage](state.at, packet)
     const { interface: name, gateway } = edge!.nextHop ?? {}
-    return filter[stage](at, packet, { interface: isLeak ? undefined : name, gateway })
+    return filter[stage](state.at, packet, { interface: isLeak(edge!) ? undefined : name, gateway })
   }
 
   private recall(node: GraphNode): NodeMemory {
@@ -109,16 +143,35 @@ export class FilterGuards {
     if (this.memories.get(node)?.facts !== facts) {
       const first = facts.ruleset!.addressBounds.length + 1
       const ownPositions = new Map(facts.addresses.keys().map((ip, i) => [ip, first + i]))
-      this.memories.set(node, { facts, ownPositions, passing: new Map() })
+      this.memories.set(node, { facts, ownPositions, results: new Map() })
     }
     return this.memories.get(node)!
   }
 }
 
-function findPassing({ passing }: NodeMemory, state: State, kind: PacketKind, place: string): Set<number> {
-  const byKind = passing.get(state) ?? passing.set(state, new WeakMap()).get(state)!
+/** True for an edge into another VRF of the same node. */
+export const isLeak = ({ arrival }: Edge): boolean => arrival !== undefined && arrival.ingress === undefined
+
+/** A ping is taken to keep its addresses past a rule that may rewrite them. That proves nothing of all packets. */
+function toResult(
+  { packet, ...step }: FilterStep,
+  kind: PacketKind,
+): Omit<GuardResult, 'untrackedStop' | 'nodeMark'> {
+  const doubt = packet.doubts?.destination ?? (isEveryPacket(kind) ? packet.doubts?.source : undefined)
+  if (doubt && isEveryPacket(kind))
+    return {
+      stop: step.stop ?? toUnknown(untraceableReasons.create('nat-unknown', doubt)),
+      changed: undefined,
+    }
+  if (doubt) return { stop: step.stop, limit: step.limit, changed: undefined }
+  const isChanged = packet.translations !== kind.translations || packet.connections !== kind.connections
+  return { ...step, changed: isChanged && !step.stop ? packet : undefined }
+}
+
+function findResults({ results }: NodeMemory, state: State, kind: PacketKind, place: string): KnownResults {
+  const byKind = results.get(state) ?? results.set(state, new WeakMap()).get(state)!
   const byPlace = byKind.get(kind) ?? byKind.set(kind, new Map()).get(kind)!
-  return byPlace.get(place) ?? byPlace.set(place, new Set()).get(place)!
+  return byPlace.get(place) ?? byPlace.set(place, new Map()).get(place)!
 }
 
 const UNSEEN_REQUEST = { translations: [], alwaysTrackedBy: [], everTrackedBy: [] }

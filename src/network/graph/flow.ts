@@ -1,12 +1,16 @@
-import type { Packet } from '../forwarding/packet.ts'
-import { toDrop } from '../forwarding/path-outcomes.ts'
-import { crossPorts } from '../forwarding/port-filters.ts'
+import { isEveryPacket, type NodeRule, type Packet, VXLAN_UDP_PORT } from '../forwarding/packet.ts'
+import type { PathStop } from '../forwarding/path.ts'
+import { toDrop, toUnknown, untraceableReasons } from '../forwarding/path-outcomes.ts'
+import { crossPort } from '../forwarding/port-filters.ts'
 import type { Decision, Dependency, Edge, Fate, FlowEnd } from './elements.ts'
 import { State, toEndDecision } from './elements.ts'
 import {
   type FilterGuards,
   type FilterStage,
   type FlowAddress,
+  type GuardResult,
+  isLeak,
+  type NodeMark,
   type PacketKind,
   toPacket,
 } from './filter-guards.ts'
@@ -32,6 +36,9 @@ type Resumption =
   | { readonly isSent: boolean }
   | { readonly edge: Edge; readonly stages: readonly FilterStage[] }
 
+/** Each undecided rule on a path multiplies the work. */
+const MAX_NESTED_GUESSES = 4
+
 /**
  * Moves sets of sources through the junctions of one graph. The states between two junctions treat all
  * packets alike, so a set skips them.
@@ -47,8 +54,10 @@ export class Flow {
   private readonly kind: PacketKind
   private readonly destination: FlowAddress
   private readonly pending = new Map<State, SourceSet>()
-  /** The flow before NAT, and the state that translated it. */
-  private readonly origin: { readonly flow: Flow; readonly state: State } | undefined
+  /** The flow before NAT or an undecided rule, and the state that has it. */
+  private readonly origin:
+    | { readonly flow: Flow; readonly state: State; readonly guesses: number }
+    | undefined
 
   constructor(
     context: FlowContext,
@@ -84,7 +93,7 @@ export class Flow {
       state.at.ingress === undefined &&
       edges.every(
         (edge) =>
-          !edge.arrival?.ports &&
+          !edge.ports &&
           !edge.arrival?.checkSource &&
           !this.findRejected(edge)?.has(index) &&
           stages.every((stage) => !guards.run(state, stage, edge, this.kind, source, this.destination)),
@@ -96,56 +105,93 @@ export class Flow {
     // A map iterates over the entries that are added meanwhile. Only new sources go on, so a loop ends.
     for (const [state, incoming] of this.pending) {
       this.pending.delete(state)
-      const known = this.crossings.get(state)
-      const fresh = known ? incoming.subtract(known.arrived) : incoming
-      if (fresh.isEmpty) continue
-      if (known) known.arrived.addAll(fresh)
-      else this.crossings.set(state, { arrived: fresh.clone(), passed: new Map() })
-      this.dependencies.add(state.node)
-      this.route(state, this.filter(state, 'receive', undefined, fresh, { isSent: false }), false)
+      this.enter(state, incoming, undefined)
     }
     if (this.crossings.size > 0) this.endLoops()
     return this
   }
 
-  private route(state: State, sources: SourceSet, isSent: boolean): void {
+  private enter(state: State, incoming: SourceSet, mark: NodeMark): void {
+    const known = this.crossings.get(state)
+    const fresh = known ? incoming.subtract(known.arrived) : incoming
+    if (fresh.isEmpty) return
+    if (known) known.arrived.addAll(fresh)
+    else this.crossings.set(state, { arrived: fresh.clone(), passed: new Map() })
+    this.dependencies.add(state.node)
+    this.filter(state, 'receive', undefined, fresh, mark, { isSent: false })
+  }
+
+  private resume(state: State, rest: Resumption, sources: SourceSet, mark: NodeMark): void {
+    if (sources.isEmpty) return
+    if (!('edge' in rest)) this.route(state, sources, mark, rest.isSent)
+    else if (rest.stages.length === 0) this.leave(state, rest.edge, sources, mark)
+    else
+      this.filter(state, rest.stages[0]!, rest.edge, sources, mark, { ...rest, stages: rest.stages.slice(1) })
+  }
+
+  private route(state: State, sources: SourceSet, mark: NodeMark, isSent: boolean): void {
     const decision = this.graph.decide(state)
-    if (decision.kind !== 'rules') {
-      this.follow(state, decision, sources, isSent)
+    if (decision.kind !== 'rules' && !mark) {
+      this.follow(state, decision, sources, mark, isSent)
       return
     }
-    const bounds = listRuleBounds(
-      this.context.nodes.network.getRouter(state.node.hostname),
-      state.version,
-      'from',
-    )
+    const router = this.context.nodes.network.getRouter(state.node.hostname)
+    const bounds = listRuleBounds(router, state.version, 'from')
     for (const all of this.sources.classify(bounds, bounds.join())) {
       const first = sources.findFirst(all)
       if (first === undefined) continue
-      const packet = toPacket(this.kind, this.sources.items[first]!.ip, this.destination.ip, '')
-      this.follow(state, this.graph.decide(state, packet), sources.intersect(all), isSent)
+      const packet = {
+        ...toPacket(this.kind, this.sources.items[first]!.ip, this.destination.ip, ''),
+        nodeMark: mark,
+      }
+      const [own, members] = [this.graph.decide(state, packet), sources.intersect(all)]
+      const stop = own.kind === 'stop' ? (own.edges[0]!.to as FlowEnd).stop : undefined
+      const branches = stop?.reason.code === 'rule-unknown' ? router.listBranches(state.at, packet) : []
+      const toStart = (branch: Packet) => (flow: Flow) =>
+        flow.follow(state, this.graph.decide(state, branch), members, mark, isSent)
+      if (branches.length === 0) this.follow(state, own, members, mark, isSent)
+      else this.followEither(state, branches.map(toStart), members, stop!)
     }
   }
 
-  private follow(state: State, { kind, edges }: Decision, sources: SourceSet, isSent: boolean): void {
+  private follow(
+    state: State,
+    { kind, edges }: Decision,
+    sources: SourceSet,
+    mark: NodeMark,
+    isSent: boolean,
+  ): void {
     const stages = kind === 'deliver' ? DELIVERY : kind === 'stop' ? [] : DEPARTURE.slice(Number(isSent))
-    for (const edge of edges) this.depart(state, edge, stages, sources)
+    for (const edge of edges) this.resume(state, { edge, stages }, sources, mark)
   }
 
-  private depart(state: State, edge: Edge, stages: readonly FilterStage[], sources: SourceSet): void {
-    let passing = sources
-    for (const [i, stage] of stages.entries())
-      passing = this.filter(
-        state,
-        stage,
-        edge,
-        passing,
-        stage === 'send' ? { isSent: true } : { edge, stages: stages.slice(i + 1) },
-      )
-    passing = this.arrive(edge, passing)
-    if (passing.isEmpty) return
-    this.recordPassing(state, edge, passing)
-    this.send(this.graph.findFate(edge.to), passing)
+  private leave(state: State, edge: Edge, sources: SourceSet, mark: NodeMark): void {
+    const stop = mark && this.findMarkedTunnel(state, edge, mark)
+    if (stop) this.send([{ hostname: state.node.hostname, stop }], sources)
+    for (const [next, crossed] of stop ? [] : this.crossPorts(edge, sources, mark)) {
+      const passing = this.arrive(edge, crossed)
+      if (passing.isEmpty) continue
+      this.recordPassing(state, edge, passing)
+      if (next && edge.to instanceof State && edge.to.node.hostname === next.hostname)
+        this.enter(edge.to, passing, next)
+      else this.send(this.graph.findFate(edge.to), passing)
+    }
+  }
+
+  /** An edge follows an unmarked outer packet, but that of VXLAN is routed with the mark of its content. */
+  private findMarkedTunnel({ at }: State, { legs: [leg] }: Edge, nodeMark: NodeMark): PathStop | undefined {
+    if (!leg?.tunnel) return undefined
+    const [{ hostname }, packet] = [at, { ...leg.tunnel, udpPort: VXLAN_UDP_PORT }]
+    const [plain, marked] = [packet, { ...packet, nodeMark }].map((one) => {
+      const route = this.context.nodes.network
+        .getRouter(hostname)
+        .selectRoute({ hostname, vrf: 'default' }, one)
+      return 'action' in route && route.action
+    })
+    if (plain === marked) return undefined
+    return toUnknown(
+      untraceableReasons.create('not-followed', { hostname, way: 'VXLAN with a firewall mark' }),
+    )
   }
 
   private recordPassing(state: State, edge: Edge, sources: SourceSet): void {
@@ -153,42 +199,67 @@ export class Flow {
     passed?.set(edge, passed.get(edge)?.addAll(sources) ?? sources.clone())
   }
 
-  /** Applies a node's rules, and returns the sources that pass unchanged. */
+  /** Applies a node's rules, and does the rest with what passes. */
   private filter(
     state: State,
     stage: FilterStage,
     edge: Edge | undefined,
     sources: SourceSet,
+    mark: NodeMark,
     rest: Resumption,
-  ): SourceSet {
+  ): void {
     const { guards } = this.context
-    if (!guards.hasRules(state, stage)) return sources
-    const { hostname } = state.node
     let passing = sources
-    for (const all of this.classify(state, sources)) {
+    for (const all of guards.hasRules(state, stage) ? this.classify(state, sources) : []) {
       const first = sources.findFirst(all)
-      const result =
+      const results =
         first === undefined
           ? undefined
-          : guards.run(state, stage, edge, this.kind, this.toAddress(first), this.destination)
-      if (!result) continue
+          : guards.run(state, stage, edge, this.kind, this.toAddress(first), this.destination, mark)
+      if (!results) continue
       const members = sources.intersect(all)
-      if (result.untrackedStop) {
-        this.send([{ hostname, stop: result.untrackedStop, needsRequest: true }], members)
-        continue
-      }
       passing = passing.subtract(members)
-      if (result.stop) this.send([{ hostname, stop: result.stop }], members)
-      else this.followTranslated(state, rest, result.packet, members)
+      const starts = results.map((result) => (flow: Flow) => flow.apply(state, result, rest, members))
+      const guess = results.find((result) => result.guess)?.guess
+      if (guess)
+        this.followEither(state, starts, members, toUnknown(untraceableReasons.create('nat-unknown', guess)))
+      else for (const start of starts) start(this)
     }
-    return passing
+    this.resume(state, rest, passing, mark)
+  }
+
+  private apply(state: State, result: GuardResult, planned: Resumption, members: SourceSet): void {
+    const { hostname } = state.node
+    const { stop, limit, untrackedStop, changed, nodeMark } = result
+    const rest = result.isRerouted ? { isSent: true } : planned
+    if (untrackedStop) this.send([{ hostname, stop: untrackedStop, needsRequest: true }], members)
+    if (limit && !stop) this.sendToLimit(limit, members)
+    if (stop) this.send([{ hostname, stop }], members)
+    else if (changed) this.followChanged(state, rest, changed, members, nodeMark)
+    else this.resume(state, rest, members, nodeMark)
+  }
+
+  /** The packets also go on, so that a later drop is still found. */
+  private sendToLimit(rule: NodeRule, members: SourceSet): void {
+    this.send(
+      [{ hostname: rule.hostname, stop: toUnknown(untraceableReasons.create('filter-limit', rule)) }],
+      members,
+    )
   }
 
   /**
    * What a node sends has its own classes: the other sources come from another VRF, and were filtered there.
    */
   private classify({ node, at }: State, sources: SourceSet): readonly SourceSet[] {
-    const { addressBounds, addressKey } = this.context.nodes.getFacts(node).ruleset!
+    const { addressBounds, addressKey, readsRoutes } = this.context.nodes.getFacts(node).ruleset!
+    if (readsRoutes && at.ingress !== undefined) {
+      const byRoute = this.sources.classifyByRoute(node, at, this.destination)
+      this.dependencies.add(node.reverseRoutes!)
+      const byAddress = this.sources
+        .classify(addressBounds, addressKey)
+        .filter((all) => sources.findFirst(all) !== undefined)
+      return byAddress.flatMap((all) => byRoute.map((some) => all.intersect(some)))
+    }
     if (
       at.ingress !== undefined ||
       (this.origin?.state.node === node && this.origin.state.at.ingress === undefined)
@@ -200,38 +271,57 @@ export class Flow {
     })
   }
 
-  /** Applies what is on an edge itself: the filters of ports, a tunnel's gate, and `rp_filter`. */
-  private arrive(edge: Edge, sources: SourceSet): SourceSet {
-    const { arrival } = edge
-    if (!arrival) return sources
+  /** Applies the filters of an edge's ports, and returns the sources that pass, by the mark that they then have. */
+  private crossPorts(edge: Edge, sources: SourceSet, mark: NodeMark): (readonly [NodeMark, SourceSet])[] {
+    if (!edge.ports) return [[isLeak(edge) ? mark : undefined, sources]]
     const { nodes } = this.context
+    let groups = [[mark, sources] as const]
+    for (const port of edge.ports) {
+      const { hostname } = port
+      // During an update, a tunnel may be followed over edges that are about to be replaced.
+      const ruleset = nodes.network.getFilter(hostname)?.ruleset
+      this.dependencies.add(nodes.getNode(hostname))
+      if (!ruleset) continue
+      const classes = this.sources.classify(ruleset.addressBounds, ruleset.addressKey)
+      const passed = groups.flatMap(([nodeMark, some]) =>
+        classes.flatMap((all) => {
+          const first = some.findFirst(all)
+          if (first === undefined) return []
+          const packet = toPacket(this.kind, this.sources.items[first]!.ip, this.destination.ip, hostname)
+          const [step, members] = [
+            crossPort(nodes.network, port, { ...packet, nodeMark }),
+            some.intersect(all),
+          ]
+          if (step.stop) this.send([{ hostname, stop: step.stop }], members)
+          else if (step.limit) this.sendToLimit(step.limit, members)
+          return step.stop ? [] : [[step.packet.nodeMark, members] as const]
+        }),
+      )
+      groups = [...Map.groupBy(passed, ([one]) => JSON.stringify(one)).values()].map(
+        (alike) =>
+          [
+            alike[0]![0],
+            alike.reduce((set, [, some]) => set.addAll(some), this.sources.createSet()),
+          ] as const,
+      )
+    }
+    return groups
+  }
+
+  /** Applies what is at the end of an edge: a tunnel's gate, and `rp_filter`. */
+  private arrive(edge: Edge, sources: SourceSet): SourceSet {
+    if (!edge.arrival) return sources
+    const { hostname, ingress = '', checkSource } = edge.arrival
     let passing = sources
-    const stop = (
-      hostname: string,
-      all: SourceSet | undefined,
-      findStop: (ip: string) => FlowEnd['stop'],
-    ) => {
+    const stop = (all: SourceSet | undefined, findStop: (ip: string) => FlowEnd['stop']) => {
       const first = all && passing.findFirst(all)
       const found = first === undefined ? undefined : findStop(this.sources.items[first]!.ip)
       if (!found) return
       this.send([{ hostname, stop: found }], passing.intersect(all!))
       passing = passing.subtract(all!)
     }
-    for (const port of arrival.ports ?? []) {
-      const node = nodes.getNode(port.hostname)
-      // During an update, a tunnel may be followed over edges that are about to be replaced.
-      const ruleset = nodes.network.getFilter(port.hostname)?.ruleset
-      this.dependencies.add(node)
-      for (const all of ruleset ? this.sources.classify(ruleset.addressBounds, ruleset.addressKey) : [])
-        stop(
-          port.hostname,
-          all,
-          (ip) => crossPorts(nodes.network, [port], toPacket(this.kind, ip, this.destination.ip, '')).stop,
-        )
-    }
-    const { hostname, ingress = '', checkSource } = arrival
-    if (checkSource) stop(hostname, this.sources.findRefused(checkSource), checkSource)
-    stop(hostname, this.findRejected(edge), (ip) => toDrop('rp-filter', { hostname, interface: ingress, ip }))
+    if (checkSource) stop(this.sources.findRefused(checkSource), checkSource)
+    stop(this.findRejected(edge), (ip) => toDrop('rp-filter', { hostname, interface: ingress, ip }))
     return passing
   }
 
@@ -245,14 +335,54 @@ export class Flow {
     return rejected
   }
 
-  /** Continues with the packet that NAT has made, in the graph of its destination. */
-  private followTranslated(state: State, rest: Resumption, packet: Packet, members: SourceSet): void {
+  /** Follows the branches of an undecided rule. A drop stands only for the sources that each branch drops. */
+  private followEither(
+    state: State,
+    starts: readonly ((flow: Flow) => void)[],
+    members: SourceSet,
+    doubt: PathStop,
+  ): void {
+    const unknown = [{ hostname: state.node.hostname, stop: doubt }]
+    const guesses = (this.origin?.guesses ?? 0) + 1
+    if (guesses > MAX_NESTED_GUESSES) {
+      this.send(unknown, members)
+      return
+    }
+    const branches = starts.map((start) => {
+      const flow = new Flow(this.context, this.graph, this.sources, this.kind, { flow: this, state, guesses })
+      start(flow)
+      return [...flow.run().ends]
+    })
+    const isDrop = ({ stop }: FlowEnd) => stop?.verdict === 'dropped'
+    const dropped = (isEveryPacket(this.kind) ? [] : branches)
+      .map((ends) =>
+        ends.reduce((all, [end, some]) => (isDrop(end) ? all.addAll(some) : all), this.sources.createSet()),
+      )
+      .reduce((all, some) => all.intersect(some), members)
+    for (const [end, ended] of branches.flat()) {
+      const doubted = isDrop(end) && !end.needsRequest ? ended.subtract(dropped) : undefined
+      const certain = doubted ? ended.intersect(dropped) : ended
+      if (doubted?.isEmpty === false) this.send(unknown, doubted)
+      if (!certain.isEmpty) this.send([end.stop || end.mark ? end : { ...end, needsTrace: true }], certain)
+      if (!isDrop(end)) this.recordPassing(state, REDIRECTED, ended)
+    }
+  }
+
+  /** Continues with the packet that NAT or connection tracking has made, in the graph of its destination. */
+  private followChanged(
+    state: State,
+    rest: Resumption,
+    packet: Packet,
+    members: SourceSet,
+    mark: NodeMark,
+  ): void {
     const { context, sources } = this
     if (this.hasPassed(state, this.destination.ip)) {
       this.send([toLoopEnd([state])], members)
       return
     }
-    const { destination, transport, translations = [] } = packet
+    const { destination, transport, translations = [], connections } = packet
+    const isTranslated = translations.length > (this.kind.translations?.length ?? 0)
     const ip = translations.slice(this.kind.translations?.length).findLast(({ side }) => side === 'source')
       ?.to.ip
     const list =
@@ -266,14 +396,21 @@ export class Flow {
       context,
       this.findGraph(destination),
       list,
-      { ...this.kind, transport, translations },
-      { flow: this, state },
+      { ...this.kind, transport, translations, connections },
+      { flow: this, state, guesses: this.origin?.guesses ?? 0 },
     )
-    if ('edge' in rest) flow.depart(state, rest.edge, rest.stages, moving)
-    else flow.route(state, moving, rest.isSent)
+    flow.resume(state, rest, moving, mark)
     for (const [end, ended] of flow.run().ends) {
-      const reaching = ip === undefined ? ended : members
-      this.send([(end.stop && !end.stop.exit) || end.mark ? end : { ...end, isTranslated: true }], reaching)
+      const translatedTo = end.translatedTo ?? (destination === this.destination.ip ? undefined : destination)
+      const hasArrived = !end.stop || end.stop.exit !== undefined
+      const flags = isTranslated
+        ? ({ needsTrace: true, isTranslated } as const)
+        : ({ needsTrace: true } as const)
+      const noted = { ...end, translatedTo, ...(hasArrived && flags) }
+      this.send(
+        [end.stop?.verdict === 'dropped' || end.mark ? end : noted],
+        ip === undefined ? ended : members,
+      )
     }
     const mayArrive = flow.ends.keys().some(({ stop }) => stop?.verdict !== 'dropped')
     if (mayArrive) this.recordPassing(state, 'edge' in rest ? rest.edge : REDIRECTED, members)
@@ -285,8 +422,8 @@ export class Flow {
     return alteration?.apply(graph) ?? graph
   }
 
-  /** A node translates a packet at most twice, so a third time it has come back. */
-  private hasPassed(state: State, ip: string, times = 2): boolean {
+  /** A packet changes or branches at most twice at each of a node's two stages, so a fifth time it has come back. */
+  private hasPassed(state: State, ip: string, times = 4): boolean {
     const { origin } = this
     const remaining = times - Number(origin?.state === state && origin.flow.destination.ip === ip)
     return remaining === 0 || (origin?.flow.hasPassed(state, ip, remaining) ?? false)

@@ -142,11 +142,17 @@ export class HopCache {
 
   private send(from: string, { nextHop, version, ip = nextHop!.gateway! }: HopQuery): Edge[] {
     const { network } = this.nodes
-    const toEdge = (legs: readonly HopLeg[], to: Edge['to'], arrival?: HopArrival): Edge => ({
+    const toEdge = (
+      legs: readonly HopLeg[],
+      to: Edge['to'],
+      arrival?: HopArrival,
+      ports?: Edge['ports'],
+    ): Edge => ({
       nextHop,
       legs,
       to,
       arrival,
+      ports: ports?.length ? ports : undefined,
       vtep: undefined,
     })
     const blocker = network.findRoutingBlocker('', from)
@@ -168,7 +174,15 @@ export class HopCache {
       const { hostname } = getLastHop(path)
       // A frame that arrives may still be refused, and then has both an interface and an end.
       const end = 'end' in path ? path.end : undefined
-      if (end && end.verdict !== 'delivered') edges.push(toEdge(listLegs(path), { hostname, stop: end }))
+      if (end && end.verdict !== 'delivered')
+        edges.push(
+          toEdge(
+            listLegs(path),
+            { hostname, stop: end },
+            undefined,
+            end.exit && listFilteredPorts(network, path, 0),
+          ),
+        )
       else if ('interface' in path) {
         const vrf = path.vrf ?? network.links(hostname).get(path.interface)!.vrf
         const [at, ports] = [{ hostname, vrf, ingress: path.interface }, listFilteredPorts(network, path, 0)]
@@ -176,10 +190,9 @@ export class HopCache {
         const arrival = {
           ...at,
           checkSource: path.checkSource,
-          ports: ports.length > 0 ? ports : undefined,
           validatesSources: mayValidate && network.getRouter(hostname).validatesSources(at),
         }
-        edges.push(toEdge(listLegs(path), this.nodes.getState(at, version), arrival))
+        edges.push(toEdge(listLegs(path), this.nodes.getState(at, version), arrival, ports))
       }
     }
     // The copies of a flooded frame can all end without a verdict.
@@ -223,10 +236,9 @@ export function describeStop({ hostname, stop }: FlowEnd): string {
   return `${hostname} ${isStale ? (stop.reason.facts as { hostname: string }).hostname : stop?.reason.sentence}${describeExit(stop)}`
 }
 
-function describeTarget({ to, arrival }: Edge): string {
-  if (!(to instanceof State)) return describeStop(to)
-  const ports = arrival!.ports?.map(({ hostname, hook, port }) => `${hostname} ${hook} ${port}`)
-  return `${to.node.hostname} ${arrival!.ingress} ${to.key} ${ports}`
+function describeTarget({ to, arrival, ports }: Edge): string {
+  const target = to instanceof State ? `${to.node.hostname} ${arrival!.ingress} ${to.key}` : describeStop(to)
+  return ports ? `${target} ${JSON.stringify(ports.map((port) => ({ ...port, hopIndex: 0 })))}` : target
 }
 
 const describeEdge = (edge: Edge) => `${describeTarget(edge)} ${JSON.stringify(edge.legs)}`

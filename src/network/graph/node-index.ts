@@ -40,7 +40,7 @@ export function readNodeFacts(network: ForwardingView, hostname: string): NodeFa
     ),
     wireguardInterfaces: new Set(network.rowsIfKnown(wireguardTable, hostname).map((row) => row.interface)),
     routedVnis: mapRoutedVnis(network, hostname),
-    ruleText: `${vrfs} ${rules} ${network.settings.mayMarkPackets(hostname)}`,
+    ruleText: `${vrfs} ${rules} ${JSON.stringify(network.getRouter(hostname).marks)}`,
   }
 }
 
@@ -123,7 +123,8 @@ export class NodeIndex {
     const isForwarding = router.isForwarding(at, version)
     // A redirect takes the address of the interface.
     const mayRedirect = ruleset?.hooks.get('prerouting')?.some(({ isNat }) => isNat)
-    if (!isForwarding || mayRedirect || router.dependsOnIngress(version)) return `${name} ${isForwarding}`
+    if (!isForwarding || mayRedirect || ruleset?.readsRoutes || router.dependsOnIngress(version))
+      return `${name} ${isForwarding}`
     if (!ruleset) return ''
     const ports = this.network.settings.listSwitchPorts(node.hostname, name)
     return `rules ${JSON.stringify([name, ...ports].map(ruleset.listInterfaceMatches))}`

@@ -217,7 +217,7 @@ export class SenderGroups implements Dependency {
   /** Returns '' for an edge that stops none of a source's packets, and undefined if nothing can be said. */
   private describeFilters(state: State, edge: Edge, index: number, dependencies: Set<Dependency>) {
     const { arrival, nextHop } = edge
-    if (arrival?.ports || arrival?.checkSource) return undefined
+    if (edge.ports || arrival?.checkSource) return undefined
     if (arrival?.validatesSources) {
       const node = this.context.nodes.getNode(arrival.hostname)
       const rejected = this.sources.findRejected(node, arrival, ANY_ADDRESS)

@@ -71,25 +71,41 @@ export class SourceList {
 
   /** Returns the sources that `rp_filter` rejects on arrival at a node; undefined if there are none. */
   findRejected(node: GraphNode, arrival: HopArrival, destination: FlowAddress): SourceSet | undefined {
-    node.reverseRoutes ??= { changedAt: 0 }
-    const getRouter = () => this.nodes.network.getRouter(node.hostname)
-    let known = this.reverseRoutes.get(node)
-    if (!known || known.at < Math.max(node.changedAt, node.reverseRoutes.changedAt)) {
-      const bounds = listRuleBounds(getRouter(), this.version, 'from').sort((a, b) => Number(a - b))
-      known = { at: this.nodes.clock, byVrf: new Map(), bounds, rejected: [] }
-      this.reverseRoutes.set(node, known)
-    }
+    const known = this.recall(node)
     const position = countUpTo(known.bounds, destination.bits)
     known.rejected[position] ??= new WeakMap()
     if (known.rejected[position].has(arrival)) return known.rejected[position].get(arrival)
-    const [router, key] = [getRouter(), `${arrival.vrf} ${position}`]
-    if (!known.byVrf.has(key)) known.byVrf.set(key, this.groupByReverseRoute(router, arrival, destination.ip))
-    const ranges = [...known.byVrf.get(key)!].flatMap(([route, some]) =>
+    const router = this.nodes.network.getRouter(node.hostname)
+    const ranges = [...this.findReverseRoutes(node, arrival, destination)].flatMap(([route, some]) =>
       router.acceptsReverseRoute(arrival, route) ? [] : some,
     )
     const rejected = ranges.length > 0 ? this.toSet(ranges) : undefined
     known.rejected[position].set(arrival, rejected)
     return rejected
+  }
+
+  /** Groups the sources to which a node has the same route. */
+  classifyByRoute(node: GraphNode, at: HopArrival, destination: FlowAddress): SourceSet[] {
+    return [...this.findReverseRoutes(node, at, destination).values()].map((ranges) => this.toSet(ranges))
+  }
+
+  private recall(node: GraphNode): ReverseRoutes {
+    node.reverseRoutes ??= { changedAt: 0 }
+    const known = this.reverseRoutes.get(node)
+    if (known && known.at >= Math.max(node.changedAt, node.reverseRoutes.changedAt)) return known
+    const router = this.nodes.network.getRouter(node.hostname)
+    const bounds = listRuleBounds(router, this.version, 'from').sort((a, b) => Number(a - b))
+    return this.reverseRoutes
+      .set(node, { at: this.nodes.clock, byVrf: new Map(), bounds, rejected: [] })
+      .get(node)!
+  }
+
+  private findReverseRoutes(node: GraphNode, at: HopArrival, { ip, bits }: FlowAddress) {
+    const { byVrf, bounds } = this.recall(node)
+    const key = `${at.vrf} ${countUpTo(bounds, bits)}`
+    if (!byVrf.has(key))
+      byVrf.set(key, this.groupByReverseRoute(this.nodes.network.getRouter(node.hostname), at, ip))
+    return byVrf.get(key)!
   }
 
   /** One lookup serves all the sources between two bounds of the node's prefixes. */

@@ -40,7 +40,11 @@ export class TunnelUnderlay {
     const { context } = this
     const { source = '', destination, udpPort } = packet
     const { hostname } = getLastHop(path)
-    const isPlain = !packet.transport && ttl >= AMPLE_TTL && !this.isBusy
+    // The graph does not keep the mark that the far end passes on to the inner packet.
+    const mayBeMarked = context.nodes
+      .listOwners(destination)
+      .some((node) => context.nodes.getFacts(node).ruleset?.setsMarks)
+    const isPlain = !packet.transport && ttl >= AMPLE_TTL && !this.isBusy && !mayBeMarked
     const index = isPlain
       ? context.getVtepSolver(getIpVersion(source)).findSource(hostname, source)
       : undefined

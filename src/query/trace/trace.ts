@@ -113,7 +113,7 @@ export async function traceForward(network: ForwardingView, request: TraceReques
 }
 
 function warnOfFilters(network: ForwardingView, path: TracePath, size = 0): TracePath {
-  const warnings = path.hops.flatMap((hop) => network.settings.findFilterWarning(hop) ?? [])
+  const warnings = path.hops.flatMap((hop) => network.settings.findFilterWarning(hop, !path.packet) ?? [])
   const mtu = getPathMtu(path) ?? Infinity
   if (size > mtu) warnings.push(pathWarnings.create('exceeds-mtu', { size, mtu }))
   return { ...path, ...warnings.reduce(addPathWarning, path) }

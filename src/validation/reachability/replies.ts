@@ -127,13 +127,13 @@ class ReplyChecker {
     context.observations!.set(memory.key, { ...observed, working })
   }
 
-  /** The reply to a translated request is traced, for one source of each class. */
+  /** The reply to a translated or marked request is traced, for one source of each class. */
   private traceTranslated(target: number): void {
     const { context } = this
     const { requests, replies, targets } = this.trips
     const { outcome, memory } = targets[target]!
-    for (const [end, all] of this.hasNat ? outcome.ends : []) {
-      if (!end.isTranslated) continue
+    for (const [end, all] of outcome.ownEnds) {
+      if (!end.needsTrace) continue
       const wanted = context.observations ? all : all.intersect(memory.remembered)
       for (const sources of Map.groupBy(wanted.list(), (i) => this.classify(i)).values()) {
         const stop = context.hasTime()
@@ -186,7 +186,7 @@ class ReplyChecker {
     const { requests, replies, targets } = this.trips
     const [{ hostname }, delivered] = [replies.sources[target]!, requests.createSet()]
     for (const [end, sources] of targets[target]!.outcome.ends)
-      if (!end.stop && !end.isTranslated && end.hostname === hostname) delivered.addAll(sources)
+      if (!end.stop && !end.needsTrace && end.hostname === hostname) delivered.addAll(sources)
     this.delivered[target] = delivered.subtract(requests.listOwn(hostname))
     return this.delivered[target]
   }
