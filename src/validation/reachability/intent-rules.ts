@@ -1,5 +1,9 @@
 import type { IntentRule } from '../../contracts/settings/intent.ts'
-import { RuleJudge, type RuleProblem, type RuleResult } from '../../network/expectations/intent/rule-judge.ts'
+import {
+  RuleEvaluator,
+  type RuleProblem,
+  type RuleResult,
+} from '../../network/expectations/intent/rule-evaluator.ts'
 import { type RulePlan, RulePlanner } from '../../network/expectations/intent/rule-plan.ts'
 import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
 import { viewLoadedNetwork } from '../../network/graph/loaded-network.ts'
@@ -81,8 +85,9 @@ export async function selectIntentRows(
   const planner = new RulePlanner(routed, viewLoadedNetwork(routed))
   const ips = new Set<string>()
   for (const rule of rules) {
-    const { sources, destinations } = planner.plan(rule)
-    for (const { ip } of [...sources, ...destinations]) ips.add(ip)
+    const { sources, destinations, entrances } = planner.plan(rule)
+    const translated = entrances.map(({ destination }) => destination)
+    for (const { ip } of [...sources, ...destinations, ...entrances, ...translated]) ips.add(ip)
   }
   return selectReachabilityRows(routed, selector, { ...needs, ips: [...ips] })
 }
@@ -94,8 +99,8 @@ export function judgeRules(snapshot: NetworkState, rules: readonly IntentRule[])
   const paths = findPaths(snapshot)
   const planner = new RulePlanner(snapshot, paths.network)
   const plans = rules.map((rule) => planner.plan(rule))
-  const judge = new RuleJudge(snapshot, paths, plans)
-  return plans.map((plan) => ({ ...plan, ...judge.judge(plan) }))
+  const evaluator = new RuleEvaluator(snapshot, paths, plans)
+  return plans.map((plan) => ({ ...plan, ...evaluator.evaluate(plan) }))
 }
 
 const listRuleHosts = ({ sources, destinations }: RulePlan) => [

@@ -4,7 +4,7 @@ import { assessImpact } from '../../../src/network/analysis/impact.ts'
 import { formatPort, PortMap } from '../../../src/network/analysis/port-map.ts'
 import { findRedundancy } from '../../../src/network/analysis/redundancy.ts'
 import { toRouterKey, toVtepSource } from '../../../src/network/expectations/baseline-keys.ts'
-import { RuleJudge } from '../../../src/network/expectations/intent/rule-judge.ts'
+import { RuleEvaluator } from '../../../src/network/expectations/intent/rule-evaluator.ts'
 import { RulePlanner } from '../../../src/network/expectations/intent/rule-plan.ts'
 import { createPrefixFateLookup } from '../../../src/network/expectations/prefix-fates.ts'
 import {
@@ -162,19 +162,20 @@ function compareIntent({ network, snapshot, oracle, verify }: Comparison): void 
   const plans = (['reach', 'never'] as const).map((kind) =>
     planner.plan({ name: kind, kind, sources: names, targets: names }),
   )
-  const evaluator = new RuleJudge(snapshot, paths, plans)
+  const evaluator = new RuleEvaluator(snapshot, paths, plans)
   for (const plan of plans) {
     const verdicts = new Map<string, string>()
-    const { problems } = evaluator.judge(plan)
+    const { problems } = evaluator.evaluate(plan)
     // One source stands for the others that end as it does.
     for (const {
       verdict,
+      entrance,
       example: {
         source,
         destination: { ip },
       },
     } of plan.rule.kind === 'never' ? problems : []) {
-      const traced = oracle.ping(source, ip)
+      const traced = oracle.ping(source, entrance ?? ip)
       if (verdict === 'failed' && source.interface)
         verify(
           'violation',

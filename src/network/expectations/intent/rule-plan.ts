@@ -6,6 +6,7 @@ import type { ForwardingView } from '../../forwarding/forwarding-view.ts'
 import type { FlowEndpoint } from '../../graph/endpoints.ts'
 import type { NetworkState } from '../../state/network-state.ts'
 import { RouteHoldings } from '../route-holdings.ts'
+import { listEntrances, type RuleEntrance } from './entrances.ts'
 import { type NodeAddress, NodeAddresses } from './node-addresses.ts'
 import { isHostPrefix, type PrefixSample, RoutingBoundaries, SortedPrefixes } from './prefix-samples.ts'
 
@@ -40,6 +41,8 @@ export interface RulePlan {
   readonly rule: IntentRule
   readonly sources: readonly RuleSource[]
   readonly destinations: readonly RuleDestination[]
+  /** Only for `never`. */
+  readonly entrances: readonly RuleEntrance[]
   readonly gaps: readonly RuleGap[]
 }
 
@@ -88,7 +91,8 @@ export class RulePlanner {
         }
         destinations.push(destination)
       }
-    return { rule, sources, destinations, gaps }
+    const entrances = rule.kind === 'never' ? listEntrances(this.network, this.nodes, destinations) : []
+    return { rule, sources, destinations, entrances, gaps }
   }
 
   private selectNodes(item: string, gaps: RuleGap[]): readonly string[] {

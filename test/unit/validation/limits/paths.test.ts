@@ -25,7 +25,7 @@ const TRACES: [name: string, build: (count: number) => FakeNetwork, atLimit: str
   [
     'MAX_UNDECIDED_RULES',
     (count) =>
-      putChain(leafSpine(), 'leaf01', 'prerouting', ['tcp dport 22 meta mark set 0x00000001']).rules(
+      putChain(leafSpine(), 'leaf01', 'prerouting', ['meta mark set jhash ip saddr mod 256']).rules(
         'leaf01',
         ...listNumbers(count).map((n) => [`from all fwmark 0x${n + 1}`, 'lookup main'] as const),
       ),
@@ -132,11 +132,13 @@ describe('intent', () => {
           [1, 2].map((i) => `${linkLocal(far, `in${i}`)}: out${i}`),
         )
       }
-      putChain(network.address(`r${stages}`, 'lo', '10.0.0.2/32'), `r${stages}`, 'input', ['drop'])
+      putChain(network.address(`r${stages}`, 'lo', '10.0.0.2/32'), `r${stages}`, 'input', [
+        'limit rate 1/second drop',
+      ])
       return (await checkRule(network, 'never', 'r0', ['10.0.0.2'])).outcome
     }
-    const stages = Math.ceil(Math.log2(readLimit('MAX_TRACE_STEPS', 'rule-judge')))
-    expect([await check(stages - 6), await check(stages)]).toEqual(['passed', 'cut short'])
+    const stages = Math.ceil(Math.log2(readLimit('MAX_TRACE_STEPS', 'violation-search')))
+    expect([await check(stages - 6), await check(stages)]).toEqual(['unknown', 'cut short'])
   })
 
   it('is cut short after MAX_DURATION_MS', async () => {
@@ -146,7 +148,7 @@ describe('intent', () => {
       onTestFinished(() => fakeClock.mockRestore())
       return (await checkRule(withoutRoute('leaf01'), 'reach', 'server01', ['10.1.2.101'])).outcome
     }
-    const [at, past] = listSides('MAX_DURATION_MS', 'rule-judge')
+    const [at, past] = listSides('MAX_DURATION_MS', 'rule-evaluator')
     expect([await check(at), await check(past)]).toEqual(['failed', 'cut short'])
   })
 

@@ -35,7 +35,9 @@ describe('check reachability with packet filters', () => {
   })
 
   it('does not fail on a rule that it cannot evaluate', async () => {
-    const network = putChain(await leafSpine().learn(), 'leaf02', 'forward', ['meta mark 0x00000001 drop'])
+    const network = putChain(await leafSpine().learn(), 'leaf02', 'forward', [
+      'limit rate over 5/second drop',
+    ])
     expect(await check(network)).toEqual(['passed'])
   })
 
@@ -78,7 +80,8 @@ describe('check reachability with packet filters', () => {
     ['passed', 'never', [ONE_PAIR]],
     ['failed', 'never', ['tcp dport 22 drop']],
     ['unknown', 'never', ['tcp dport 22 accept', 'drop']],
-    ['unknown', 'never', ['meta mark 0x00000001 drop']],
+    ['unknown', 'never', ['limit rate over 5/second drop']],
+    ['failed', 'never', ['meta mark 0x00000001 drop']],
   ])('has %s a rule of the kind %s behind %j', async (verdict, kind, rules) => {
     const network = putChain(leafSpine(), 'leaf02', 'forward', rules)
     expect((await check(network, `from: server01, ${kind}: server02`))[0]).toBe(verdict)

@@ -1,17 +1,19 @@
+import { ipRuleTable } from '../../../tables/l3/ip-rule.ts'
 import { packetFilterTable } from '../../../tables/l3/packet-filter.ts'
 import { rulesetTable } from '../../../tables/l3/ruleset.ts'
-import { L3Forwarder } from '../../forwarding/l3-forwarding.ts'
 import type { LagJudge } from '../../forwarding/lag-judge.ts'
-import { type PathStop, startPath } from '../../forwarding/path.ts'
-import { findUnverifiedWarning, isFilterDrop } from '../../forwarding/path-outcomes.ts'
+import type { PathStop } from '../../forwarding/path.ts'
+import { isFilterDrop } from '../../forwarding/path-outcomes.ts'
 import type { FlowEnd, FlowStop } from '../../graph/elements.ts'
 import type { FlowEndpoint } from '../../graph/endpoints.ts'
+import type { PacketKind } from '../../graph/filter-guards.ts'
 import type { FlowOutcome, FlowSolver } from '../../graph/flow-solver.ts'
 import type { NetworkPaths } from '../../graph/path-model.ts'
 import { findReplyStop, mayTrackRequest } from '../../graph/round-trip.ts'
 import type { SourceSet } from '../../graph/source-set.ts'
 import type { NetworkState } from '../../state/network-state.ts'
 import type { RuleDestination, RulePlan, RuleSource } from './rule-plan.ts'
+import { getFact, isOnSubnet, mayEnter, ViolationSearch } from './violation-search.ts'
 
 /** Pairs of a rule that fail, or cannot be evaluated, for one reason. */
 export interface RuleProblem {
@@ -22,13 +24,15 @@ export interface RuleProblem {
   readonly stop?: PathStop
   /** Set if the verdict is unknown because the search reached its limit. */
   readonly isLimit?: true
+  /** Set if the packets are sent to another address, which NAT turns into the destination. */
+  readonly entrance?: string
   readonly pairs: number
   readonly example: { readonly source: RuleSource; readonly destination: RuleDestination }
   listSources(): readonly RuleSource[]
   listDestinations(): readonly RuleDestination[]
 }
 
-type Judgment = Pick<RuleProblem, 'verdict' | 'culprit' | 'reason' | 'stop'>
+type PairResult = Pick<RuleProblem, 'verdict' | 'culprit' | 'reason' | 'stop'>
 
 export interface RuleResult {
   readonly pairs: number
@@ -39,17 +43,12 @@ export interface RuleResult {
 
 /** Leaves time for the other tests before the whole query is canceled. */
 const MAX_DURATION_MS = 10_000
-/** Bounds the search of one rule for a delivered path without a packet filter. */
-const MAX_TRACE_STEPS = 50_000
+const ANY_PACKET: PacketKind = { transport: { protocol: 'any' } }
+const SUSPECTED: PairResult = { verdict: 'unknown', reason: '' }
 /** The packet was sent to a device without an agent. */
 const LEAVING_CODES: readonly string[] = ['no-agent', 'no-cable', 'mac-unmonitored']
 
 const toKey = ({ hostname, vrf, ip }: FlowEndpoint) => `${hostname} ${vrf} ${ip}`
-const getFact = ({ reason }: PathStop, name: string) =>
-  String((reason.facts as Record<string, unknown>)[name])
-/** True if the packet got to the router of its subnet, which knows no host with that address. */
-const isOnSubnet = (stop: PathStop, ip: string) =>
-  stop.reason.code === 'no-neighbor' && getFact(stop, 'ip') === ip
 
 /** The senders of one IP version, of all rules, so that the rules share the solver's routing decisions. */
 class SenderGroup {
@@ -80,14 +79,16 @@ class SenderGroup {
 }
 
 /** Follows the packets of rules. */
-export class RuleJudge {
+export class RuleEvaluator {
   private readonly paths: NetworkPaths
   private readonly groups: Readonly<Record<4 | 6, SenderGroup>>
   private readonly lag: LagJudge
   private readonly hasFilters: boolean
+  /** True if a packet may take another route than a ping. */
+  private readonly routesByPacket: boolean
+  /** True if a reply may depend on what a node has done to the request. */
   private readonly hasTranslations: boolean
   private readonly deadlineMs = performance.now() + MAX_DURATION_MS
-  private remainingSteps = 0
 
   constructor(snapshot: NetworkState, paths: NetworkPaths, plans: readonly RulePlan[]) {
     this.paths = paths
@@ -97,17 +98,22 @@ export class RuleJudge {
       ...(rule.kind === 'reach' ? destinations.flatMap(({ owner }) => owner ?? []) : []),
     ])
     this.groups = { 4: new SenderGroup(paths, senders, 4), 6: new SenderGroup(paths, senders, 6) }
-    this.hasTranslations = snapshot.allRows(rulesetTable).some(({ row }) => row.type === 'nat')
+    this.hasTranslations = paths.graphs.nodes.facts
+      .values()
+      .some(({ ruleset }) => ruleset?.hasNat || ruleset?.altersConnections)
+    this.routesByPacket = snapshot
+      .allRows(ipRuleTable)
+      .some(({ row }) => /ipproto|port/.test(String(row.packets)))
     this.hasFilters =
       snapshot.polledHostnames.length > 0 ||
       snapshot.allRows(rulesetTable).length > 0 ||
       snapshot.allRows(packetFilterTable).some(({ row }) => row.kind !== 'qdisc')
   }
 
-  judge(plan: RulePlan): RuleResult {
+  evaluate(plan: RulePlan): RuleResult {
     const result = { pairs: 0, problems: [] as RuleProblem[], skipped: [] as RuleDestination[] }
     const isNever = plan.rule.kind === 'never'
-    this.remainingSteps = MAX_TRACE_STEPS
+    const search = new ViolationSearch(this.paths.network, this.deadlineMs)
     for (const [version, destinations] of Map.groupBy(plan.destinations, (one) => one.version)) {
       const group = this.groups[version]
       const sources = plan.sources.filter((source) => source.version === version)
@@ -115,58 +121,86 @@ export class RuleJudge {
       const [all, withAddress] = [group.toSet(sources), group.toSet(addressed)]
       const byHost = Map.groupBy(sources, ({ hostname }) => hostname)
       const findOwn = (hostname = '') => group.toSet(byHost.get(hostname) ?? [])
-      for (const destination of destinations) {
-        if (performance.now() > this.deadlineMs) {
-          result.skipped.push(destination)
-          continue
-        }
+      /** Yields the ends of the packets to an address, with the sources on other nodes that end there. */
+      function* listEnds({ owner }: RuleDestination, ip: string, kind?: PacketKind) {
         // Two nodes talk in the IP versions that both have.
-        const senders = destination.owner ? withAddress : all
-        const others = senders.subtract(findOwn(destination.owner?.hostname))
-        result.pairs += others.size
-        for (const [end, ended] of group.solver.solve(destination.ip, senders).ends) {
-          const members = end.stop
-            ? ended.intersect(others)
-            : ended.intersect(others).subtract(findOwn(end.hostname))
-          const first = members.findFirst()
-          if (first === undefined) continue
-          // `rp_filter` cannot be evaluated for a node whose source address is not known.
-          const isGuess = end.stop?.reason.code === 'rp-filter' && members.intersect(withAddress).size === 0
-          const judgment: Judgment | undefined = isGuess
-            ? { verdict: 'unknown', reason: `rp_filter on ${end.hostname} needs a source address` }
-            : this[isNever ? 'judgeNever' : 'judgeReach'](end, destination)
-          if (!judgment) continue
-          const problem = {
-            ...judgment,
-            pairs: members.size,
-            example: { source: group.senders[first]!, destination },
-            listSources: () => group.list(members),
-            listDestinations: () => [destination],
-          }
-          const judged = isNever && problem.verdict === 'failed' ? this.doubtFiltered(problem) : problem
-          if (judged) result.problems.push(judged)
+        const senders = owner ? withAddress : all
+        const own = findOwn(owner?.hostname)
+        for (const [end, ended] of group.solver.solve(ip, senders, kind).ends) {
+          const members = ended.subtract(own).subtract(findOwn(end.stop ? undefined : end.hostname))
+          if (!members.isEmpty) yield [end, members] as const
         }
       }
-      if (!isNever) this.judgeReplies(group, addressed, destinations, result)
+      const toProblem = (
+        found: PairResult,
+        members: SourceSet,
+        destination: RuleDestination,
+      ): RuleProblem => ({
+        ...found,
+        pairs: members.size,
+        example: { source: group.senders[members.findFirst()!]!, destination },
+        listSources: () => group.list(members),
+        listDestinations: () => [destination],
+      })
+      const add = (problem: RuleProblem | undefined) => problem && result.problems.push(problem)
+      const isLate = (destination: RuleDestination) =>
+        performance.now() > this.deadlineMs && result.skipped.push(destination)
+      for (const destination of destinations) {
+        if (isLate(destination)) continue
+        const { ip, owner } = destination
+        result.pairs += (owner ? withAddress : all).subtract(findOwn(owner?.hostname)).size
+        const reported = group.solver.createSet()
+        for (const [end, members] of listEnds(destination, ip)) {
+          // `rp_filter` cannot be evaluated for a node whose source address is not known.
+          const isGuess = end.stop?.reason.code === 'rp-filter' && members.intersect(withAddress).size === 0
+          const found: PairResult | undefined = isGuess
+            ? { verdict: 'unknown', reason: `rp_filter on ${end.hostname} needs a source address` }
+            : this[isNever ? 'evaluateNever' : 'evaluateReach'](end, destination)
+          if (!found) continue
+          const problem = toProblem(found, members, destination)
+          add(
+            isNever && found.verdict === 'failed' && this.hasFilters ? search.confirmPing(problem) : problem,
+          )
+          reported.addAll(members)
+        }
+        if (!isNever || !(this.hasFilters || this.routesByPacket)) continue
+        const suspects = group.solver.createSet()
+        for (const [end, members] of listEnds(destination, ip, ANY_PACKET))
+          if (this.evaluateNever(end, destination)) suspects.addAll(members.subtract(reported))
+        if (!suspects.isEmpty) add(search.confirmOthers(toProblem(SUSPECTED, suspects, destination)))
+      }
+      for (const entrance of plan.entrances) {
+        const { ip, destination } = entrance
+        if (destination.version !== version || isLate(destination)) continue
+        for (const [end, members] of listEnds(destination, ip, ANY_PACKET))
+          if (mayEnter(entrance, end.translatedTo ?? ip, end.stop))
+            add(
+              search.confirmEntrance(
+                { ...toProblem(SUSPECTED, members, destination), entrance: ip },
+                entrance,
+              ),
+            )
+      }
+      if (!isNever) this.evaluateReplies(group, addressed, destinations, result)
     }
     if (!isNever) result.problems.push(...listVersionMismatches(plan))
     return result
   }
 
-  private judgeReach(
-    { hostname, stop, isTranslated }: FlowEnd,
+  private evaluateReach(
+    { hostname, stop, translatedTo }: FlowEnd,
     destination: RuleDestination,
-  ): Judgment | undefined {
+  ): PairResult | undefined {
     const { ip, owner, prefix, attached } = destination
     const isOutside = attached.length === 0
     if (!stop)
-      return !owner || owner.hostname === hostname || isTranslated
+      return !owner || owner.hostname === hostname || translatedTo
         ? undefined
         : { verdict: 'failed', culprit: hostname, reason: `delivered to ${hostname}, which also has ${ip}` }
     if (isOutside && LEAVING_CODES.includes(stop.reason.code)) return undefined
     if (prefix && isOutside && this.isUnusedPart(stop, prefix.length)) return undefined
     if (prefix && isOnSubnet(stop, ip)) return doubtWiderSubnet({ hostname, stop }, destination)
-    return toJudgment({ hostname, stop: this.lag.doubt(hostname, stop, ip) }, '')
+    return toResult({ hostname, stop: this.lag.doubt(hostname, stop, ip) }, '')
   }
 
   /** A router that announces an aggregate discards the unused rest of it. */
@@ -178,7 +212,7 @@ export class RuleJudge {
     return tables!.hasRouteWithin(getFact(stop, 'vrf'), discarded)
   }
 
-  private judgeNever({ hostname, stop }: FlowEnd, destination: RuleDestination): Judgment | undefined {
+  private evaluateNever({ hostname, stop }: FlowEnd, destination: RuleDestination): PairResult | undefined {
     const { ip, owner, prefix } = destination
     // Another tenant may use the target's address.
     if (!stop)
@@ -192,13 +226,11 @@ export class RuleJudge {
           reason: `delivered to the subnet on ${hostname} ${getFact(stop, 'interface')}`,
         }
       )
-    // `doubtFiltered` decides.
-    if (isFilterDrop(stop)) return { verdict: 'failed', reason: 'only pings are dropped', stop }
-    return stop.verdict === 'dropped' ? undefined : toJudgment({ hostname, stop }, '')
+    return stop.verdict === 'dropped' ? undefined : toResult({ hostname, stop }, '')
   }
 
   /** A node that must be reached must also be able to answer. */
-  private judgeReplies(
+  private evaluateReplies(
     group: SenderGroup,
     sources: readonly RuleSource[],
     destinations: readonly RuleDestination[],
@@ -219,11 +251,11 @@ export class RuleJudge {
         return
       }
       const index = group.findIndex(source)
-      const isTranslated = (target: RuleDestination) =>
+      const needsTrace = (target: RuleDestination) =>
         solveRequests(target)
           .ends.entries()
-          .some(([end, members]) => end.isTranslated && members.has(index))
-      const traced = new Set(this.hasTranslations ? nodes.values().filter(isTranslated) : [])
+          .some(([end, members]) => end.needsTrace && members.has(index))
+      const traced = new Set(this.hasTranslations ? nodes.values().filter(needsTrace) : [])
       for (const [{ hostname, stop, needsRequest }, ended] of solver.solveReplies(source.ip, repliers).ends) {
         const members = stop && ended.subtract(group.toSet(byHost.get(source.hostname) ?? []))
         const first = members?.findFirst()
@@ -237,10 +269,7 @@ export class RuleJudge {
           continue
         }
         result.problems.push({
-          ...toJudgment(
-            { hostname, stop: this.lag.doubt(hostname, stop, source.ip) },
-            'on the return path, ',
-          ),
+          ...toResult({ hostname, stop: this.lag.doubt(hostname, stop, source.ip) }, 'on the return path, '),
           pairs: members.size,
           example: { source, destination: nodes.get(toKey(group.senders[first]!))! },
           listSources: () => [source],
@@ -267,65 +296,12 @@ export class RuleJudge {
     if (!end) return []
     const lists = { listSources: () => [source], listDestinations: () => [destination] }
     return [
-      { ...toJudgment(end, 'on the return path, '), pairs: 1, example: { source, destination }, ...lists },
+      { ...toResult(end, 'on the return path, '), pairs: 1, example: { source, destination }, ...lists },
     ]
-  }
-
-  /**
-   * The solver follows a ping, and passes the rules that it cannot evaluate. A violation needs a path that is
-   * certain, and a dropped ping proves nothing about other packets. Returns undefined if the rule holds.
-   */
-  private doubtFiltered(problem: RuleProblem): RuleProblem | undefined {
-    if (!this.hasFilters) return problem
-    const { destination } = problem.example
-    const isPingDropped = problem.stop !== undefined
-    let filtered: string | undefined
-    for (const source of problem.listSources()) {
-      const found = this.findFilter(source, destination.ip, isPingDropped ? 'any' : 'icmp')
-      if (found === undefined) return { ...problem, example: { source, destination } }
-      filtered ??= found || undefined
-      if (this.remainingSteps < 0)
-        return {
-          ...problem,
-          verdict: 'unknown',
-          reason: 'too many paths to search for one that passes the packet filters',
-          isLimit: true,
-        }
-    }
-    if (isPingDropped && filtered === undefined) return undefined
-    const reason = isPingDropped
-      ? `pings are dropped, but other packets may pass the packet filter ${filtered}`
-      : `${problem.reason}, unless a packet filter ${filtered ?? 'on the way'} drops it`
-    return { ...problem, verdict: 'unknown', reason }
-  }
-
-  /**
-   * Describes where the paths that may arrive meet a filter that cannot be evaluated. Returns undefined if
-   * one arrives for certain, and '' if all are dropped.
-   */
-  private findFilter(source: RuleSource, ip: string, protocol: 'icmp' | 'any'): string | undefined {
-    const { network } = this.paths
-    const { hostname, vrf, interface: port } = source
-    const packet = {
-      source: port === undefined ? undefined : source.ip,
-      destination: ip,
-      transport: { protocol },
-    }
-    let found = ''
-    for (const path of new L3Forwarder(network).route(vrf, packet, startPath(hostname))) {
-      if (this.remainingSteps-- <= 0) return found || 'on the way'
-      if (!path || path.end.verdict === 'dropped') continue
-      const facts = findUnverifiedWarning(path)?.facts as { readonly hostname: string } | undefined
-      const node = facts ?? path.hops.find((hop) => network.settings.findFilterWarning(hop))
-      if (node) found ||= `on ${node.hostname}`
-      else if (path.end.verdict === 'delivered' || isOnSubnet(path.end, ip)) return undefined
-      else found ||= 'on the way'
-    }
-    return found
   }
 }
 
-function toJudgment({ hostname, stop }: FlowStop, lead: string): Judgment {
+function toResult({ hostname, stop }: FlowStop, lead: string): PairResult {
   const verdict = stop.verdict === 'dropped' ? 'failed' : 'unknown'
   return { verdict, culprit: hostname, reason: `${lead}${stop.reason.sentence}`, stop }
 }
@@ -334,7 +310,7 @@ function toJudgment({ hostname, stop }: FlowStop, lead: string): Judgment {
 function doubtWiderSubnet(
   { hostname, stop }: FlowStop,
   { ip, attached }: RuleDestination,
-): Judgment | undefined {
+): PairResult | undefined {
   if (attached.length === 0 || attached.some((one) => one.hostname === hostname)) return undefined
   const reason = `${hostname} ${getFact(stop, 'interface')} has a wider subnet for ${ip} than ${attached[0]!.hostname}`
   return { verdict: 'unknown', culprit: hostname, reason }

@@ -1,0 +1,150 @@
+import type { ForwardingView } from '../../forwarding/forwarding-view.ts'
+import { L3Forwarder } from '../../forwarding/l3-forwarding.ts'
+import type { Transport } from '../../forwarding/packet.ts'
+import { getLastHop, type PathStop, startPath, type TracePath } from '../../forwarding/path.ts'
+import { findUnverifiedWarning, isMissingData } from '../../forwarding/path-outcomes.ts'
+import type { RuleEntrance } from './entrances.ts'
+import type { RuleProblem } from './rule-evaluator.ts'
+import type { RuleSource } from './rule-plan.ts'
+
+/** Bounds the search of one rule for a delivered path without a packet filter. */
+const MAX_TRACE_STEPS = 50_000
+/** Whatever the destination, a packet that ends with one of these may go anywhere. */
+const OPEN_CODES: readonly string[] = ['nat-unknown', 'rule-unknown', 'filter-limit']
+
+export const getFact = ({ reason }: PathStop, name: string): string =>
+  String((reason.facts as Record<string, unknown>)[name])
+
+/** True if the packet got to the router of its subnet, which knows no host with that address. */
+export const isOnSubnet = (stop: PathStop, ip: string): boolean =>
+  stop.reason.code === 'no-neighbor' && getFact(stop, 'ip') === ip
+
+/**
+ * True if a packet to an entrance may arrive at the rule's destination.
+ * @param ip its destination where it ends
+ * @param stop undefined if it is delivered there
+ */
+export function mayEnter(
+  { destination, isLocal }: RuleEntrance,
+  ip: string,
+  stop: PathStop | undefined,
+): boolean {
+  if (stop?.verdict === 'dropped') return false
+  if (ip === destination.ip) return true
+  return stop !== undefined && (isLocal || isMissingData(stop) || OPEN_CODES.includes(stop.reason.code))
+}
+
+/**
+ * Confirms with traces what the solver suspects of one `never` rule. The solver passes the filter rules that it
+ * cannot evaluate, and a violation needs a path that is certain.
+ */
+export class ViolationSearch {
+  private readonly network: ForwardingView
+  private readonly deadlineMs: number
+  private remainingSteps = MAX_TRACE_STEPS
+
+  constructor(network: ForwardingView, deadlineMs: number) {
+    this.network = network
+    this.deadlineMs = deadlineMs
+  }
+
+  /** @param problem has pings that the solver delivers */
+  confirmPing(problem: RuleProblem): RuleProblem {
+    const { destination } = problem.example
+    let filtered: string | undefined
+    for (const source of problem.listSources()) {
+      for (const path of this.trace(source, destination.ip, { protocol: 'icmp' })) {
+        if (this.isCertain(path, destination.ip)) return { ...problem, example: { source, destination } }
+        filtered ??= this.findFilter(path)
+      }
+      if (this.isExhausted) return toLimit(problem)
+    }
+    const reason = `${problem.reason}, unless a packet filter on ${filtered ?? 'the way'} drops it`
+    return { ...problem, verdict: 'unknown', reason }
+  }
+
+  /** Returns undefined if every packet of the problem's pairs is dropped, as their pings are. */
+  confirmOthers(problem: RuleProblem): RuleProblem | undefined {
+    for (const source of problem.listSources()) {
+      const [path] = this.trace(source, problem.example.destination.ip, { protocol: 'any' })
+      if (this.isExhausted) return toLimit(problem)
+      if (!path) continue
+      const node = this.findFilter(path)
+      const reason = `pings are dropped, but other packets may ${node ? `pass the packet filter on ${node}` : 'take another route'}`
+      return { ...problem, reason, example: { ...problem.example, source } }
+    }
+    return undefined
+  }
+
+  /** Looks for a packet that an entrance lets in. Returns undefined if there is none. */
+  confirmEntrance(problem: RuleProblem, entrance: RuleEntrance): RuleProblem | undefined {
+    const { ip, hostname, destination } = entrance
+    const mayArrive = ({ packet, end }: TracePath) =>
+      packet?.doubts?.destination !== undefined ||
+      mayEnter(entrance, packet?.destination ?? ip, end.verdict === 'delivered' ? undefined : end)
+    const source = problem
+      .listSources()
+      .find((one) => this.trace(one, ip, { protocol: 'any' }).some(mayArrive))
+    if (!source) return this.isExhausted ? toLimit(problem) : undefined
+    const found = { ...problem, example: { source, destination } }
+    for (const transport of this.listTransports(hostname)) {
+      const path = this.trace(source, ip, transport).find(
+        (one) => one.packet?.destination === destination.ip && this.isCertain(one, destination.ip),
+      )
+      const translation = path?.warnings.findLast(
+        ({ code, facts }) => code === 'translated' && (facts as { side: string }).side === 'destination',
+      )
+      if (!translation) continue
+      const { protocol, destinationPort: port } = transport
+      const way = port ? `${ip} ${protocol.toUpperCase()} port ${port}` : ip
+      const reason = `delivered to ${getLastHop(path!).hostname} through ${way}: ${translation.sentence}`
+      return { ...found, verdict: 'failed', reason }
+    }
+    return { ...found, reason: `${hostname} may translate packets for ${ip}, so that they arrive` }
+  }
+
+  private get isExhausted(): boolean {
+    return this.remainingSteps < 0 || performance.now() > this.deadlineMs
+  }
+
+  /** Port 1 stands for those that no rule names. */
+  private listTransports(hostname: string): Transport[] {
+    const ports = [...this.network.getFilter(hostname)!.ruleset.listPorts(), 1]
+    const connections = (['tcp', 'udp'] as const).flatMap((protocol) =>
+      ports.map((destinationPort) => ({ protocol, destinationPort, sourcePort: 'ephemeral' }) as const),
+    )
+    return [{ protocol: 'icmp' }, ...connections]
+  }
+
+  /** Yields the paths that are not dropped, until the search is exhausted. */
+  private *trace(source: RuleSource, destination: string, transport: Transport): Generator<TracePath> {
+    const packet = { source: source.interface === undefined ? undefined : source.ip, destination, transport }
+    for (const path of new L3Forwarder(this.network).route(source.vrf, packet, startPath(source.hostname))) {
+      this.remainingSteps--
+      if (this.isExhausted) return
+      if (path && path.end.verdict !== 'dropped') yield path
+    }
+  }
+
+  private isCertain(path: TracePath, ip: string): boolean {
+    const { end, packet } = path
+    const arrives = end.verdict === 'delivered' || isOnSubnet(end, packet?.destination ?? ip)
+    return arrives && this.findFilter(path) === undefined
+  }
+
+  /** Returns a node on a path whose filter cannot be evaluated. A packet that reaches a host's port has arrived. */
+  private findFilter(path: TracePath): string | undefined {
+    const warnings = path.warnings.filter(({ code }) => code !== 'target-without-agent')
+    const facts = findUnverifiedWarning({ ...path, warnings })?.facts as
+      | { readonly hostname: string }
+      | undefined
+    return (facts ?? path.hops.find((hop) => this.network.settings.findFilterWarning(hop)))?.hostname
+  }
+}
+
+const toLimit = (problem: RuleProblem): RuleProblem => ({
+  ...problem,
+  verdict: 'unknown',
+  reason: 'too many paths to search for one that passes the packet filters',
+  isLimit: true,
+})
