@@ -19,7 +19,7 @@ import { isBelow, isEndHost } from './port-roles.ts'
 export function assessAttachments(context: ImpactContext): ImpactFinding[] {
   const { failure, findIsland } = context
   const byHost = Map.groupBy(failure.ports, ({ hostname }) => hostname)
-  return [...failure.nodes.union(byHost)].flatMap((hostname): ImpactFinding[] => {
+  const findings = [...failure.nodes.union(byHost)].flatMap((hostname): ImpactFinding[] => {
     const ports = byHost.get(hostname) ?? []
     if (!failure.nodes.has(hostname) && ports.some(carriesData) && findIsland(hostname).size === 1)
       return [{ result: 'cut', code: 'no-cabling', nodes: [hostname], reason: 'no cabling is left' }]
@@ -32,6 +32,10 @@ export function assessAttachments(context: ImpactContext): ImpactFinding[] {
       ...assessGateways(context, hostname),
     ]
   })
+  const nodes = context.hostGroups.flatMap(({ names, isDetached }) => (isDetached ? names : []))
+  if (nodes.length > 0)
+    findings.push({ result: 'cut', code: 'no-cabling', nodes, reason: 'no cabling is left' })
+  return findings
 }
 
 const keepsBundle = ({ ports, failure }: ImpactContext, port: Port) =>

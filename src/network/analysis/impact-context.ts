@@ -1,5 +1,6 @@
 import type { NetworkPaths } from '../graph/path-model.ts'
 import type { NetworkState } from '../state/network-state.ts'
+import type { HostGroup } from './agentless-impact.ts'
 import type { IslandFinder, RerouteTest } from './cabling-islands.ts'
 import type { FailedGraphs } from './failed-graph.ts'
 import type { Failure } from './failure.ts'
@@ -13,6 +14,7 @@ export interface ImpactContext extends NetworkPaths {
   readonly failed: FailedGraphs
   readonly findIsland: IslandFinder
   readonly mayReroute: RerouteTest
+  readonly hostGroups: readonly HostGroup[]
   /** The addresses that stand only for a failed node. Their loss is the failure itself. */
   readonly ownIps: ReadonlySet<string>
 }

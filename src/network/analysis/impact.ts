@@ -11,6 +11,7 @@ import { toBareAddress } from '../expectations/routing-ports.ts'
 import { PER_NODE_TABLES, ROUTING_TABLES } from '../forwarding/network-tables.ts'
 import { findPaths, type NetworkPaths } from '../graph/path-model.ts'
 import type { NetworkState } from '../state/network-state.ts'
+import { listHostGroups } from './agentless-impact.ts'
 import { assessAttachments } from './attachment-impact.ts'
 import { CablingIslands } from './cabling-islands.ts'
 import { FailedGraphs, type TrafficShift } from './failed-graph.ts'
@@ -61,6 +62,7 @@ export function* assessImpact(
     failed,
     findIsland: islands.split(failure),
     mayReroute: islands.createRerouteTest(failure),
+    hostGroups: listHostGroups(snapshot, paths, ports, failure),
     ownIps: listOwnIps(snapshot, paths, failure),
   }
   const local = [...assessAttachments(context), ...assessSessions(context)]

@@ -1,8 +1,9 @@
 import { getIpVersion } from '../forwarding/packet.ts'
-import type { FlowEndpoint } from '../graph/endpoints.ts'
+import { type FlowEndpoint, getEndpointName } from '../graph/endpoints.ts'
 import type { PacketKind } from '../graph/filter-guards.ts'
 import { type FlowSolver, PING } from '../graph/flow-solver.ts'
 import type { ForwardingGraph } from '../graph/forwarding-graph.ts'
+import type { HostGroup } from './agentless-impact.ts'
 import { FATE, isDoubtful } from './failed-graph.ts'
 import type { ImpactFinding, PairResult } from './failure.ts'
 import type { ImpactContext } from './impact-context.ts'
@@ -35,6 +36,8 @@ interface End {
   /** Its position among the solver's sources. */
   readonly index: number
   readonly isFailed: boolean
+  /** Set for hosts without an agent. */
+  readonly group: HostGroup | undefined
   /** The changes for the requests and the replies to it, by source. */
   requests: Uint8Array
   replies: Uint8Array
@@ -46,11 +49,14 @@ interface End {
 
 /** Lists the endpoints that the failure is assessed from. The management network is left out. */
 export function listAssessedEndpoints(
-  { endpoints, ports, ownIps }: ImpactContext,
+  { endpoints, ports, ownIps, hostGroups }: ImpactContext,
   version: 4 | 6,
 ): FlowEndpoint[] {
   const hosts = endpoints.hosts.filter((host) => !ports.find(host)[0]?.isManagement)
-  return [...endpoints.routers, ...hosts].filter(({ ip }) => getIpVersion(ip) === version && !ownIps.has(ip))
+  const agentless = hostGroups.flatMap(({ endpoint }) => endpoint ?? [])
+  return [...endpoints.routers, ...hosts, ...agentless].filter(
+    ({ ip }) => getIpVersion(ip) === version && !ownIps.has(ip),
+  )
 }
 
 /** Assesses the round trips among loopbacks, VTEPs and hosts that work now. */
@@ -63,7 +69,7 @@ export function* assessPairs(context: ImpactContext, onPair?: PairListener): Gen
     for (const owners of destinations) {
       const to = owners[0]!
       const byCode = new Map<PairCode, End[]>()
-      const isPlain = owners.length === 1 && !to.isFailed && !onPair
+      const isPlain = owners.length === 1 && !to.isFailed && !to.group?.isDetached && !onPair
       for (let i = 0; i < sources.length; i++) {
         const index = indexes[i]!
         // Nearly all pairs end here, without a look at their objects.
@@ -95,15 +101,15 @@ export function* assessPairs(context: ImpactContext, onPair?: PairListener): Gen
   }
   const findings = [...Map.groupBy(losses, ({ code }) => code)].map(([code, group]): ImpactFinding => {
     // The end on the smaller island, or else the one that loses more, is the one behind the failure.
-    const measure = ({ endpoint }: End) =>
-      code === 'no-cabling' ? context.findIsland(endpoint.hostname).size : 0
+    const measure = ({ endpoint, group }: End) =>
+      code === 'no-cabling' && !group?.isDetached ? context.findIsland(endpoint.hostname).size : 0
     const choose = (a: End, b: End) => ((measure(b) - measure(a) || a.losses - b.losses) > 0 ? a : b)
-    const nodes = new Set<string>()
-    for (const { to, sources } of group)
-      for (const from of sources) nodes.add(choose(from, to).endpoint.hostname)
+    const behind = new Set<End>()
+    for (const { to, sources } of group) for (const from of sources) behind.add(choose(from, to))
+    const nodes = new Set(behind.values().flatMap((end) => end.group?.names ?? [end.endpoint.hostname]))
     const pairs = group.reduce((sum, { sources }) => sum + sources.length, 0)
     const { to, sources } = group.at(-1)!
-    const example = `${sources.at(-1)!.endpoint.hostname} to ${to.endpoint.ip}`
+    const example = `${getEndpointName(sources.at(-1)!.endpoint)} to ${to.endpoint.ip}`
     return { ...OUTCOMES[code], code, nodes: [...nodes], pairs, example }
   })
   return { counts, findings, reportedIps: new Set(losses.map(({ to }) => to.endpoint.ip)) }
@@ -121,7 +127,7 @@ function assessPair(
   let failedReply = 0
   let isReplyCut = true
   for (const { endpoint, index, isFailed } of owners) {
-    if (endpoint.hostname === from.endpoint.hostname) return undefined
+    if (getEndpointName(endpoint) === getEndpointName(from.endpoint)) return undefined
     if (isFailed) failedReply |= from.replies[index]!
     else reply |= from.replies[index]!
     isReplyCut &&= isFailed || (from.replies[index]! & CHANGE.cut) !== 0
@@ -132,13 +138,14 @@ function assessPair(
   // After NAT, the reply goes to another address. The routes to that are assessed on their own.
   if (!(reply & MAY_ARRIVE) && request & CHANGE.translated) reply = FATE.unknown | CHANGE.avoided
   if (!(reply & MAY_ARRIVE)) return undefined
+  if (owners[0]!.group?.isDetached) return 'no-cabling'
   const both = request | reply
   if (both & CHANGE.lost) {
     const island = findIsland(from.endpoint.hostname)
     // A path that leaves the monitored network may end at another owner of the address.
     if (!(request & FATE.unknown) && !owners.some(({ endpoint }) => island.has(endpoint.hostname)))
       return 'no-cabling'
-    const isSevered = !(request & FATE.unknown) && !(request & reply & CHANGE.avoided)
+    const isSevered = request & FATE.delivered && !(request & reply & CHANGE.avoided)
     if (isSevered && !owners.some(({ endpoint }) => mayReroute(from.endpoint.hostname, endpoint.hostname)))
       return 'no-path'
   }
@@ -155,9 +162,11 @@ function* solveEnds(
   const { graphs, failure } = context
   const solver = graphs.getSolver(listAssessedEndpoints(context, version), version)
   const none = new Uint8Array()
+  const groups = new Map(context.hostGroups.map((group) => [group.endpoint?.name, group]))
   const ends = solver.sources.map((endpoint, index): End => {
     const isFailed = failure.nodes.has(endpoint.hostname)
-    return { endpoint, index, isFailed, requests: none, replies: none, losses: 0 }
+    const group = endpoint.name === undefined ? undefined : groups.get(endpoint.name)
+    return { endpoint, index, isFailed, group, requests: none, replies: none, losses: 0 }
   })
   const destinations = [...Map.groupBy(ends, ({ endpoint }) => endpoint.ip).values()]
   for (const owners of destinations) {
@@ -179,10 +188,11 @@ function* solveEnds(
   )
   const names = new Set(secondary.values().map(({ hostname, ip }) => `${hostname} ${ip}`))
   const sources = ends.filter(
-    ({ endpoint, isFailed }) => !isFailed && !names.has(`${endpoint.hostname} ${endpoint.ip}`),
+    ({ endpoint, isFailed, group }) =>
+      !isFailed && !group?.isDetached && !names.has(`${endpoint.hostname} ${endpoint.ip}`),
   )
-  const ids = new Map(ends.map(({ endpoint, index }) => [endpoint.hostname, index]))
-  return { sources, destinations, hostIds: ends.map(({ endpoint }) => ids.get(endpoint.hostname)!) }
+  const ids = new Map(ends.map(({ endpoint, index }) => [getEndpointName(endpoint), index]))
+  return { sources, destinations, hostIds: ends.map(({ endpoint }) => ids.get(getEndpointName(endpoint))!) }
 }
 
 /** Returns the bits of `CHANGE` for each source of a solver. */

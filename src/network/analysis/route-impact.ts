@@ -1,5 +1,7 @@
 import { formatShortList } from '../../text/format/short-list.ts'
 import { containsSubnet, type IpPrefix, parsePrefix } from '../../text/net/ip.ts'
+import { Baseline } from '../expectations/baseline.ts'
+import { toOutsideKey } from '../expectations/baseline-keys.ts'
 import { getExampleAddress } from '../expectations/route-paths.ts'
 import type { RoutingTables } from '../forwarding/route-lookup.ts'
 import type { RouteAction, RoutePrefix } from '../forwarding/route-registry.ts'
@@ -125,7 +127,9 @@ class RouteAssessor {
 
   /** True if the failure takes the only attachment of a subnet in a prefix, or the last way out. */
   private hasNoOrigin(hostname: string, prefix: RoutePrefix): boolean {
-    if (prefix.length === 0) return !this.context.mayReroute(hostname, OUTSIDE)
+    const { snapshot, mayReroute } = this.context
+    if (prefix.length === 0 || Baseline.of(snapshot.baseline).expectations.has(toOutsideKey(prefix.text)))
+      return !mayReroute(hostname, OUTSIDE)
     return this.lostSubnets.some((subnet) => containsSubnet(prefix, subnet))
   }
 

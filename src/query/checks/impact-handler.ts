@@ -10,6 +10,7 @@ import {
 } from '../../network/analysis/failure.ts'
 import { type Impact, summarizeImpact } from '../../network/analysis/impact.ts'
 import type { PairListener } from '../../network/analysis/pair-impact.ts'
+import { getEndpointName } from '../../network/graph/endpoints.ts'
 import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 import { formatTable, toPrintable } from '../../text/format/table.ts'
@@ -104,7 +105,14 @@ class PairListing {
   readonly add: PairListener = (from, to, result) => {
     const pairs = this.byResult.get(result)!
     if (pairs.length === MAX_LISTED_PAIRS) this.isTruncated = true
-    else pairs.push({ result, from: from.hostname, source: from.ip, to: to.hostname, destination: to.ip })
+    else
+      pairs.push({
+        result,
+        from: getEndpointName(from),
+        source: from.ip,
+        to: getEndpointName(to),
+        destination: to.ip,
+      })
   }
 }
 

@@ -296,6 +296,20 @@ describe('show impact', () => {
     expect(await assess(withBgp(centralGateway()), 'leaf02')).toContain('unknown gateway leaf02')
   })
 
+  it('names the remembered hosts without an agent that are cut off, and follows their paths', async () => {
+    const network = withBgp(leafSpine())
+    network.agents.delete('server01')
+    for (const table of ['link', 'address', 'route', 'neighbor', 'lldp'])
+      network.drop(table, ({ hostname }) => hostname === 'server01')
+    network.neighbor('leaf01', 'swp1', '10.1.1.102', '02:00:00:00:99:02')
+    await network.learn()
+    for (const subject of ['leaf01', 'leaf01 swp1'])
+      expect((await assess(network, subject))[0]).toBe('cut no-cabling 10.1.1.101,10.1.1.102')
+    const { result, pairs } = await showImpact(network, 'spine01')
+    expect(result).toBe('survives')
+    expect(pairs).toContainEqual(expect.objectContaining({ from: '10.1.1.101', to: 'server02', result }))
+  })
+
   it('keeps a monitored management switch out of the data paths', async () => {
     const network = withBgp(leafSpine()).node('oob').routed('oob', 'swp1', 'spine01', 'eth0')
     network.change('oob', 'swp1', { master: 'bridge' })
