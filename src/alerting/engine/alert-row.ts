@@ -120,7 +120,7 @@ export function describeAlert(
     hostname,
     severity: context.isSeverityByImpact ? impact.severity : impact.fixedSeverity,
     ...((isNew || isUnsent || isCorrected) && {
-      summary: formatTitle(subject.title, impact.affected, isFlapping(alert.recurrence)),
+      summary: formatTitle(subject.title, impact, isFlapping(alert.recurrence)),
     }),
     ...(isPlausible && { cause }),
     ...(labels && { labels }),

@@ -42,7 +42,13 @@ export class CauseSearch {
       // The effects would lead to changes on other nodes.
       const faults = [...conditions.values()].filter((member) => member.isOriginal && isOpen(member))
       const own = faults.filter(({ alertId }) => alertId === id)
-      const failures = own.flatMap(({ condition }) => (condition.source === 'check' ? condition : []))
+      const direct = listFailures(own)
+      // No test fails for a stopped daemon or a dead node itself. Only a change on that node explains it.
+      const isIndirect =
+        direct.length === 0 && own.some((one) => ['daemon', 'node-down'].includes(getKind(one)))
+      const failures = isIndirect
+        ? listFailures([...conditions.values()].filter((one) => one.alertId === id && isOpen(one)))
+        : direct
       const known = this.getCause(id)
       // A change on the node of a failed link or a drop is the answer, and searches have a small budget.
       const isFinal =
@@ -52,7 +58,13 @@ export class CauseSearch {
       if (failures.length === 0 || isFinal || (known && ageMs < SEARCH_DELAYS_MS.at(-1)!)) continue
       const recent = faults.filter(({ detectedAt }) => now - detectedAt <= MAX_ALERT_AGE_MS)
       this.running = { id, since: now }
-      void this.search(id, failures, ageMs, listHosts(recent).difference(listHosts(own)))
+      const [ownHosts, otherHosts] = [listHosts(own), listHosts(recent)]
+      void this.search(
+        id,
+        failures,
+        ageMs,
+        (host) => ownHosts.has(host) || !(isIndirect || otherHosts.has(host)),
+      )
       return
     }
   }
@@ -69,24 +81,29 @@ export class CauseSearch {
     this.abortController.abort()
   }
 
-  /** @param otherHosts those of other faults, whose changes `explain` may rank first as well */
+  /** @param mayBeCause false for the hosts of other faults, whose changes `explain` may rank first as well */
   private async search(
     id: string,
     failures: readonly AlertCondition[],
     ageMs: number,
-    otherHosts: ReadonlySet<string>,
+    mayBeCause: (hostname: string) => boolean,
   ): Promise<void> {
     const cause = await this.findCause(failures, this.abortController.signal).catch((error: unknown) => {
       this.log.debug(`found no cause for alert ${id}: ${errorMessage(error)}`)
       return undefined
     })
     this.results.set(id, {
-      cause: cause && !otherHosts.has(cause.hostname) ? cause : this.getCause(id),
+      cause: cause && mayBeCause(cause.hostname) ? cause : this.getCause(id),
       ageMs,
     })
     this.running = undefined
   }
 }
+
+const listFailures = (members: readonly TrackedCondition[]) =>
+  members.flatMap((one) =>
+    one.condition.source === 'check' && getKind(one) !== 'node-down' ? one.condition : [],
+  )
 
 const listHosts = (members: readonly TrackedCondition[]) =>
   new Set(members.flatMap(({ condition: { hostname, peer = hostname } }) => [hostname, peer]))

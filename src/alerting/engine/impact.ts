@@ -1,6 +1,8 @@
-import type { TrafficLoss } from '../../contracts/alerts/diagnosis.ts'
+import { isInternet, type TrafficLoss } from '../../contracts/alerts/diagnosis.ts'
+import { selectVictims } from '../../contracts/alerts/victims.ts'
 import { SEVERITIES, type Severity } from '../../contracts/events/notifications.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
+import { parsePrefix } from '../../text/net/ip.ts'
 import type { NetworkGraph } from './network-graph.ts'
 import { getDiagnosis, getKind, type TrackedCondition } from './tracked-condition.ts'
 
@@ -11,6 +13,8 @@ export interface Impact {
   readonly fixedSeverity: Severity
   /** The nodes that are cut off, end hosts first. */
   readonly affected: readonly string[]
+  /** True if they have lost the Internet, and no monitored node. */
+  readonly isInternetOnly: boolean
   /** The number of nodes at either end of a lost path. */
   readonly endCount: number
 }
@@ -47,10 +51,12 @@ export function measureExtent(members: readonly TrackedCondition[], graph: Netwo
   const spare = members.flatMap(({ condition }) => (getDiagnosis(condition).isSpare ? condition : []))
   const isOnSpareCable = ({ condition: { scope, hostname, interface: port } }: TrackedCondition) =>
     scope === 'link' && spare.some((other) => other.hostname === hostname && other.interface === port)
+  const targets = losses.flatMap(({ to }) => to)
   return {
     severity: losses.length > 0 ? 'CRITICAL' : members.every(isOnSpareCable) ? 'INFO' : fixedSeverity,
     fixedSeverity,
-    affected: listAffected(narrowToDeadNodes(losses, members, graph), isLocal).sort(
+    isInternetOnly: targets.some(isInternet) && targets.every((name) => parsePrefix(name)),
+    affected: selectVictims(narrowToDeadNodes(losses, members, graph), isLocal).sort(
       (a, b) => Number(graph.endHosts.has(b)) - Number(graph.endHosts.has(a)) || naturalCompare(a, b),
     ),
     // Probes repeat what the model shows, some seconds later, so they are counted only on their own.
@@ -77,23 +83,9 @@ function narrowToDeadNodes(
     !main.has(node) || graph.listAttachments(node).some((name) => dead.has(name))
   return losses.map((loss) => {
     if (!loss.from.some((node) => dead.has(node))) return loss
-    return { from: [...new Set([...loss.from, ...loss.to])].filter(isBehind), to: [] }
+    // The graph has no host without an agent.
+    const victims = new Set(loss.victims ?? loss.from)
+    const ends = [...new Set([...loss.from, ...loss.to])]
+    return { from: ends.filter((name) => (parsePrefix(name) ? victims.has(name) : isBehind(name))), to: [] }
   })
-}
-
-/** Of the two ends of each loss, names the one at the fault, or else the one that has lost more paths. */
-function listAffected(losses: readonly TrafficLoss[], isLocal: (node: string) => boolean): string[] {
-  const paths = new Map<string, number>()
-  for (const { from, to } of losses) {
-    for (const node of from) paths.set(node, (paths.get(node) ?? 0) + to.length)
-    for (const node of to) paths.set(node, (paths.get(node) ?? 0) + from.length)
-  }
-  const average = (nodes: readonly string[]) =>
-    nodes.reduce((sum, node) => sum + paths.get(node)!, 0) / nodes.length
-  const chooseEnd = ({ from, to }: TrafficLoss) => {
-    const bias = Number(from.every(isLocal)) - Number(to.every(isLocal)) || average(from) - average(to)
-    // It is not the Internet that is cut off.
-    return to.every((name) => name.endsWith('/0')) || bias > 0 ? from : to
-  }
-  return [...new Set(losses.flatMap(chooseEnd))]
 }

@@ -103,17 +103,23 @@ function relateGap(facts: Facts, { graph, edges }: CutFinder): Relations {
   // A node that is cut off from most others may keep a neighbor whose link does not carry these routes.
   const cut = cutBy === undefined ? undefined : edges.find(({ id }) => id === cutBy)
   const cutOff = ends.filter((node) => cut?.ends.includes(node))
+  // Without its route, a destination's packets may follow a default route out of sight.
+  const lost = toKeys('route', loss!.receivers ?? loss!.to)
   const carrier = kind === 'loopback-gap' ? 'evpn' : 'overlay'
   return {
     needs: cutBy === undefined ? toKeys('node', [hostname]) : [cutBy],
     impairs: isHarmless
-      ? []
+      ? lost
       : [
+          ...lost,
           ...toKeys('overlay', loss!.from.length > nodes.length ? ends : graph.listAttachments(hostname)),
           ...toKeys('routing', cutOff),
         ],
     suspects: new Map(toSuspects(gap!.isUnderlay ? ['routing'] : ['routing', carrier], ends)),
-    twins: [`gap ${gap!.target}`, ...(kind === 'host-gap' ? toKeys('hosts', ends) : [])],
+    twins: [
+      ...toKeys('gap', [gap!.target, gap!.within]),
+      ...(kind === 'host-gap' ? toKeys('hosts', ends) : []),
+    ],
     bursts: [`routes ${hostname}`, `routes ${nodes.toSorted()}`, `between ${[...nodes, ...origins].sort()}`],
   }
 }
@@ -286,6 +292,7 @@ const RULES: Readonly<Record<FaultKind, (facts: Facts, cuts: CutFinder) => Relat
       needs: [`boot ${hostname}`],
       suspects: new Map([
         ...toSuspects(['links', 'sessions', 'routing', 'overlay', 'transport'], nodes),
+        ...toSuspects(['route'], doubt?.to ?? []),
         // The owner of the next hop is known from a neighbor's rows.
         ...toSuspects(['agent', 'lldp'], [...nodes, ...graph.listNeighbors(hostname)]),
       ]),

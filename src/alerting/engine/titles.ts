@@ -4,6 +4,7 @@ import { getSeverityRank } from '../../contracts/events/notifications.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
+import type { Impact } from './impact.ts'
 import { getCausalRank, getDiagnosis } from './tracked-condition.ts'
 
 /** The names of the affected nodes give way to their number in a longer title. */
@@ -158,13 +159,18 @@ export function describeSubject(
 }
 
 /** Adds whom a fault affects, unless the title names them already. */
-export function formatTitle(title: string, affected: readonly string[], isFlapping: boolean): string {
+export function formatTitle(
+  title: string,
+  { affected, isInternetOnly }: Pick<Impact, 'affected' | 'isInternetOnly'>,
+  isFlapping: boolean,
+): string {
   const words = new Set(title.split(/[\s,:()]+/))
   const unnamed = affected.filter((name) => !words.has(name))
   const text = `${truncatePrintable(title, TITLE_CHARS)}${isFlapping ? ' (flapping)' : ''}`
   if (unnamed.length === 0) return text
-  const full = `${text}; affects ${formatNames(unnamed, 2)}`
+  const lead = `${text}; affects ${isInternetOnly ? 'Internet access from ' : ''}`
+  const full = `${lead}${formatNames(unnamed, 2)}`
   return full.length <= TITLE_CHARS || unnamed.length === 1
     ? full
-    : `${text}; affects ${pluralize(affected.length, 'node')}`
+    : `${lead}${pluralize(affected.length, 'node')}`
 }

@@ -1,5 +1,6 @@
 import { mayIncludeNode, shortenNodes, toNodeList, uniteNodes } from '../../contracts/outages/node-list.ts'
 import type { OutageState, PathCoverage, RecordingGap } from '../../contracts/outages/outage.ts'
+import type { UnverifiedPaths } from './loss-selection.ts'
 import { createRowId, expireRows } from './recent-rows.ts'
 
 /** Nodes share a row if they fell silent within the same period of this length. */
@@ -19,8 +20,7 @@ export class GapRecorder {
     this.evaluatedUntil = recordedUntil
   }
 
-  /** @param unverified the ends of the expected paths that are unknown, each with the time since when */
-  step(coverage: PathCoverage | undefined, unverified: Map<string, number>, now: number): void {
+  step(coverage: PathCoverage | undefined, unverified: UnverifiedPaths, now: number): void {
     expireRows(this.rows, ({ end }) => end, now)
     if (!coverage) return
     const start = this.evaluatedUntil ?? 0
@@ -33,7 +33,12 @@ export class GapRecorder {
       this.add({ ...range, reason, ...(nodes.count > 0 && { nodes: shortenNodes(nodes) }) }, now)
     }
     this.followUnknownHosts(new Map(coverage.unknownHosts), { reason: 'no-data' }, now)
-    this.followUnknownHosts(unverified, { reason: 'no-data', isUnverified: true }, now)
+    this.followUnknownHosts(new Map(unverified.ends), { reason: 'no-data', isUnverified: true }, now)
+    for (const [id, gap] of this.rows) {
+      if (!gap.isUnverified || gap.end !== undefined) continue
+      const focus = shortenNodes(uniteNodes([gap.focus ?? toNodeList([]), toNodeList(unverified.focus)]))
+      if (focus.count !== gap.focus?.count) this.rows.set(id, { ...gap, focus })
+    }
   }
 
   private followUnknownHosts(unknown: Map<string, number>, kind: GapKind, now: number): void {

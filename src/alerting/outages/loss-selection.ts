@@ -26,6 +26,16 @@ export interface UserLoss {
   readonly loss: TrafficLoss
 }
 
+/** The expected paths whose verdict is unknown. */
+export interface UnverifiedPaths {
+  /** Both ends, each with the earliest time at which that may have begun. */
+  readonly ends: ReadonlyMap<string, number>
+  /** One end of each path. */
+  readonly focus: ReadonlySet<string>
+  /** The start of those that are too recent to be among them. */
+  readonly pendingSince: number
+}
+
 export const isProbe = ({ member }: UserLoss): boolean => getKind(member) === 'probe'
 
 const getReportedKey = ({ key, diagnosis }: AlertCondition): string => diagnosis?.partOf ?? key
@@ -66,20 +76,23 @@ export class LossSelector {
     return losses.filter((one) => !isProbe(one) || !trailsModel(one))
   }
 
-  /** Returns both ends of the expected paths that are unknown, each with the earliest time that may be so. */
-  selectUnverified({ conditions }: TrackerState, now: number): Map<string, number> {
-    const ends = new Map<string, number>()
+  selectUnverified({ conditions }: TrackerState, graph: NetworkGraph, now: number): UnverifiedPaths {
+    const paths = { ends: new Map<string, number>(), focus: new Set<string>(), pendingSince: Infinity }
     for (const member of conditions.values()) {
       const { doubt } = getDiagnosis(member.condition)
       if (!doubt || !isOpen(member) || member.isAccepted) continue
+      if (!member.isOriginal && graph.isIncidental(doubt)) continue
       const { time, uncertaintyMs = 0 } = this.findStart(member, now)
-      const since = Math.min(time, member.detectedAt)
       // Two agents report one change at slightly different times.
-      if (now - since < MIN_OUTAGE_MS) continue
+      if (now - Math.min(time, member.detectedAt) < MIN_OUTAGE_MS) {
+        paths.pendingSince = Math.min(paths.pendingSince, time)
+        continue
+      }
+      for (const name of selectSmallerEnd(doubt)) paths.focus.add(name)
       for (const name of [...selectSmallerEnd(doubt), ...doubt.from, ...doubt.to])
-        ends.set(name, Math.min(time - uncertaintyMs, ends.get(name) ?? now))
+        paths.ends.set(name, Math.min(time - uncertaintyMs, paths.ends.get(name) ?? now))
     }
-    return ends
+    return paths
   }
 
   /** Call after the step, which may still request the end of a condition that has just been deleted. */

@@ -59,11 +59,9 @@ export class OutageRecorder {
       if (!builder.isDraft && !this.rows.has(builder.outage.id)) this.builders.delete(builder)
       if (this.builders.has(builder)) this.publish(builder, context)
     }
-    this.gaps.step(coverage, this.selector.selectUnverified(state, now), now)
-    this.doubtedSince = state.conditions
-      .values()
-      .filter(({ condition, detectedAt }) => condition.diagnosis?.doubt && now - detectedAt < MIN_OUTAGE_MS)
-      .reduce((since, member) => Math.min(since, this.selector.findStart(member, now).time), Infinity)
+    const unverified = this.selector.selectUnverified(state, graph, now)
+    this.doubtedSince = unverified.pendingSince
+    this.gaps.step(coverage, unverified, now)
     this.selector.expire(state, now)
   }
 

@@ -39,22 +39,32 @@ export interface PortName {
   readonly interface: string
 }
 
-/** The nodes whose packets are lost. The first of each list form a lost pair. */
+/**
+ * The nodes whose packets are lost. The first of each list form a lost pair. An end without an agent is an
+ * address or a prefix.
+ */
 export interface TrafficLoss {
   readonly from: readonly string[]
   /** For a prefix: the nodes that it is on or behind. */
   readonly to: readonly string[]
   /** Set if the packets are for what lies behind those nodes. */
   readonly prefix?: string
+  /** If both directions are lost, so that the lists overlap: the ends that are cut off from the rest. */
+  readonly victims?: readonly string[]
   /** For a prefix: the hosts whose gateway is one of `from`, by gateway. */
   readonly senders?: Readonly<Record<string, readonly string[]>>
   /** For a prefix: the nodes that have an address in it, and the prefix itself unless it is their subnet. */
   readonly receivers?: readonly string[]
 }
 
+/** True for the end of a path that stands for all that a default route leads to. */
+export const isInternet = (name: string): boolean => name === '0.0.0.0/0' || name === '::/0'
+
 export interface RouteGap {
   /** The address or prefix, as a title names it. */
   readonly target: string
+  /** For an address: the prefix whose route is expected to lead to it, named like a target. */
+  readonly within?: string
   /** The nodes that lack it, and those that should announce it. */
   readonly nodes: readonly string[]
   readonly origins: readonly string[]

@@ -76,6 +76,8 @@ export interface RecordingGap {
   readonly reason: keyof typeof GAP_REASONS
   /** Stands for the reason `unverified`, which is stored as `no-data` so that release 0.3.0 can show it. */
   readonly isUnverified?: true
+  /** Each unverified path began or ended at one of these. */
+  readonly focus?: NodeList
   /** Only the paths through these nodes are unknown. Absent for the whole network. */
   readonly nodes?: NodeList
 }

@@ -38,7 +38,7 @@ function addOutage({ range, scope, report }: GateContext, outage: Outage): void 
 }
 
 function addGap({ range, scope, report }: GateContext, gap: RecordingGap): void {
-  const { end = range.to, reason, nodes } = gap
+  const { end = range.to, reason, nodes, focus = nodes } = gap
   const start = Math.max(gap.start, range.from)
   const where = nodes ? ` on ${formatNodes(nodes, MAX_NAMED_NODES)}` : ''
   const detail = `${GAP_REASONS[reason]}${where}, for ${formatLength(end - start)} from ${formatIsoSeconds(start)}`
@@ -52,7 +52,7 @@ function addGap({ range, scope, report }: GateContext, gap: RecordingGap): void 
     // A node of the change may restart, but one that was never visible leaves the change unverified.
     const excuse = isOld
       ? scope.findExcuse(subject)
-      : scope.findSharedExcuse(subject, (matches) => nodes !== undefined && hasOnlyNodes(nodes, matches))
+      : scope.findSharedExcuse(subject, (matches) => focus !== undefined && hasOnlyNodes(focus, matches))
     report.addUnlessExpected('outages', 'unknown', subject, excuse)
   }
 }

@@ -210,6 +210,7 @@ function mergeLosses(a: Diagnosis, b: Diagnosis): Diagnosis {
     ...x,
     from: unite(x.from, y.from),
     to: unite(x.to, y.to),
+    ...(x.victims && { victims: unite(x.victims, y.victims ?? y.to) }),
     ...(y.senders && { senders: { ...x.senders, ...y.senders } }),
     ...((x.receivers ?? y.receivers) && { receivers: unite(x.receivers ?? x.to, y.receivers ?? y.to) }),
   })

@@ -1,3 +1,4 @@
+import { selectVictims } from '../../contracts/alerts/victims.ts'
 import { formatLossId, type Loss } from '../../network/expectations/baseline.ts'
 import type { BaselineSource, DestinationKey } from '../../network/expectations/baseline-keys.ts'
 import type { LagJudge } from '../../network/forwarding/lag-judge.ts'
@@ -16,6 +17,7 @@ import { formatShortList } from '../../text/format/short-list.ts'
 import type { FindingPart, HostTestOutcome, TestFinding } from '../engine/types.ts'
 import {
   diagnoseDrop,
+  findExpectedPrefix,
   getFact,
   groupIntoParts,
   isGap,
@@ -24,6 +26,8 @@ import {
   listStopNodes,
 } from './stop-diagnosis.ts'
 import { isAwaitingData, toUnverifiedPart } from './unverified-paths.ts'
+
+const MAX_SOURCE_GROUPS = 200
 
 /** The sources that the baseline has for a destination. */
 export interface PairMemory {
@@ -183,28 +187,38 @@ export class CulpritTally {
     const loss = listEnds(flows)
     if (!isGap(stop, this.snapshot)) {
       const drop = diagnoseDrop(stop)
-      return { ...drop, diagnosis: { ...drop.diagnosis, loss } }
+      const isMutual = !new Set(loss.from).isDisjointFrom(new Set(loss.to))
+      const victims = isMutual ? listVictims(flows) : undefined
+      return { ...drop, diagnosis: { ...drop.diagnosis, loss: { ...loss, ...(victims && { victims }) } } }
     }
     const targets = flows.map((flow) => this.findUnrouted(flow))
     const anycast = findEndpoints(this.snapshot).routers.filter(({ ip }) => ip === targets[0]!.ip)
     const starts = flows.map(({ end }) => ({ hostname: end.hostname, vrf: getFact(end.stop, 'vrf') }))
+    const within = findExpectedPrefix(this.snapshot, starts[0]!, targets[0]!.ip)
     const gap = {
+      ...(within && { within }),
       ...findLastEdges(findPaths(this.snapshot).graphs, { ip: targets[0]!.ip, isPrefix: false }, starts),
       target: this.identifyPart(first),
       nodes: listDistinct(flows.map(({ end }) => end.hostname)),
       origins: listDistinct([...targets, ...anycast].map(({ hostname }) => hostname)),
       ...(this.vteps.has(this.findUnrouted(first).ip) && { isUnderlay: true as const }),
     }
-    const kind = 'vnis' in this.findUnrouted(first) ? 'loopback-gap' : 'host-gap'
+    const kind = 'vnis' in targets[0]! && !within ? 'loopback-gap' : 'host-gap'
     const isLoop = stop.reason.code === 'routing-loop'
+    const packets = flows.every(({ isReply }) => isReply) ? { from: loss.to, to: loss.from } : loss
     return {
-      diagnosis: { kind, loss, gap, ...(isLoop && { title: `${stop.reason.sentence} for ${gap.target}` }) },
+      diagnosis: {
+        kind,
+        loss: packets,
+        gap,
+        ...(isLoop && { title: `${stop.reason.sentence} for ${gap.target}` }),
+      },
     }
   }
 
-  /** Returns the address that has no route: the destination, or the VTEP of a tunnel on the path. */
-  private findUnrouted({ end, destination }: FailedFlow): FlowEndpoint {
-    return this.vteps.get(getFact(end.stop, 'ip')) ?? destination
+  /** Returns the address that has no route: the destination, the source for a reply, or a tunnel's VTEP. */
+  private findUnrouted({ end, destination, sources, members, isReply }: FailedFlow): FlowEndpoint {
+    return this.vteps.get(getFact(end.stop, 'ip')) ?? (isReply ? sources[members.findFirst()!]! : destination)
   }
 
   private describeWithdrawal(flows: readonly FailedFlow[]): string {
@@ -238,6 +252,14 @@ const listEnds = (flows: readonly FailedFlow[]) => ({
   from: listSourceHosts(flows),
   to: listDistinct(flows.flatMap(listDestinations).map(getEndpointName)),
 })
+
+/** Returns undefined if the destinations have too many different sets of sources. */
+function listVictims(flows: readonly FailedFlow[]): string[] | undefined {
+  const groups = [...Map.groupBy(flows, ({ sources }) => sources).values()].flatMap((some) => [
+    ...Map.groupBy(some, ({ members }) => members.key).values(),
+  ])
+  return groups.length > MAX_SOURCE_GROUPS ? undefined : selectVictims(groups.map(listEnds))
+}
 
 /** The source of the first flow comes first. */
 function listSourceHosts(flows: readonly FailedFlow[]): string[] {

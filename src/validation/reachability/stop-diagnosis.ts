@@ -1,12 +1,18 @@
 import type { Diagnosis } from '../../contracts/alerts/diagnosis.ts'
 import { Baseline } from '../../network/expectations/baseline.ts'
 import { toDiscardKey, toRouteKey } from '../../network/expectations/baseline-keys.ts'
+import type { RoutingPoint } from '../../network/forwarding/packet.ts'
 import type { PathStop } from '../../network/forwarding/path.ts'
+import { findPaths } from '../../network/graph/path-model.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
+import { formatVrfSuffix } from '../../tables/core/event-builder.ts'
 import type { FindingPart } from '../engine/types.ts'
 
 /** Beyond this number, the rest of a finding is one part. A cut-off leaf lacks a route to every other. */
 const MAX_PARTS = 20
+
+/** Linux trusts an entry for up to 45 s, waits 5 s, and then sends three requests. */
+const NEIGHBOR_TIMEOUT_MS = 53_000
 
 /** The drops that show that something is missing, but not why. Routers also loop while they converge. */
 const GAP_CODES: readonly string[] = ['mac-nowhere', 'routing-loop']
@@ -44,6 +50,15 @@ export function isGap(stop: PathStop, { baseline }: NetworkState): boolean {
   )
 }
 
+/** Names the prefix by which a node is expected to forward an address, unless that is a host route. */
+export function findExpectedPrefix(snapshot: NetworkState, at: RoutingPoint, ip: string): string | undefined {
+  const [baseline, vrf] = [Baseline.of(snapshot.baseline), at.vrf || 'default']
+  const prefix = findPaths(snapshot)
+    .network.routes.registry.listCovering(ip)
+    .find(({ text }) => baseline.getSources(toRouteKey(vrf, text)).has(at.hostname))
+  return prefix && !prefix.isHost ? `${prefix.text}${formatVrfSuffix(vrf)}` : undefined
+}
+
 /** Names the rule, route, setting or interface that drops a packet. */
 export function diagnoseDrop(stop: PathStop): Pick<FindingPart, 'subject' | 'interface' | 'diagnosis'> {
   const { code, sentence } = stop.reason
@@ -56,6 +71,7 @@ export function diagnoseDrop(stop: PathStop): Pick<FindingPart, 'subject' | 'int
     signatures: [signature === code ? `${code} ${getFact(stop, 'hostname')}` : signature],
     title: formatDropTitle(stop) ?? sentence,
     ...(vni && { vnis: [vni] }),
+    ...(code === 'next-hop-dead' && { timeoutMs: NEIGHBOR_TIMEOUT_MS }),
     ...(code === 'vtep-address-missing' && { isVtepMissing: true }),
   }
   return { subject, ...(port && { interface: port }), diagnosis }

@@ -32,10 +32,14 @@ const listCritical = ({ pages }) => pages.filter((page) => page.startsWith('CRIT
 test('a withdrawn default route affects the servers behind those that lack it, and not the exit', async () => {
   const withExit = (network) => {
     network.link('leaf02', 'swp9')
+    for (const n of [1, 2])
+      network.route('leaf01', `10.0.0.2${n}/32`, [`${linkLocal(`spine0${n}`, 'swp1')}: swp5${n}`])
     return network.route('leaf02', '0.0.0.0/0', ['192.0.2.1: swp9'], { protocol: 'static' })
   }
   const pipeline = await change(withExit(createNetwork(LAN, '0.0.0.0/0')), withExit(createNetwork(LAN)))
-  expect(pipeline.pages).toEqual([expect.stringMatching(/^CRITICAL .*; affects server01/)])
+  expect(pipeline.pages).toEqual([
+    expect.stringMatching(/^CRITICAL .*; affects Internet access from server01/),
+  ])
   const [{ affected, paths }] = listOutages(pipeline)
   expect(affected.names).toEqual(['server01', 'leaf01', 'spine01', 'spine02'])
   expect(paths.flatMap(({ to }) => to.names)).toEqual(['0.0.0.0/0'])
@@ -76,4 +80,26 @@ test('the subnet of a link between two routers goes down with it, and that is no
   }
   const pipeline = await change(addLink(createNetwork(LAN, LINK), 'up'), addLink(createNetwork(LAN), 'down'))
   expect([pipeline.pages, listOutages(pipeline)]).toEqual([[expect.stringMatching(/^ERROR .*swp7/)], []])
+})
+
+describe('a host without an agent', () => {
+  const createHost = (...prefixes) => {
+    const network = createNetwork(...prefixes)
+    network.link('leaf02', 'swp3')
+    network.address('leaf02', 'swp3', '10.1.3.1/24')
+    return network.neighbor('leaf02', 'swp3', '10.1.3.50', '02:00:00:00:10:50')
+  }
+  const learnHost = async (network) => (await network.learn()).learn()
+
+  test('is the only one affected by its port, although both directions are lost', async () => {
+    const shut = createHost(AGGREGATE).change('leaf02', 'swp3', { state: 'down', adminState: 'down' })
+    const pipeline = await change(await learnHost(createHost(AGGREGATE)), shut)
+    expect(pipeline.pages).toEqual(['CRITICAL leaf02 swp3 is shut down; affects 10.1.3.50'])
+    expect(listOutages(pipeline)[0].affected.names).toEqual(['10.1.3.50'])
+  })
+
+  test('is named when the route to its subnet is withdrawn', async () => {
+    const pipeline = await change(await learnHost(createHost(LAN, '10.1.3.0/24')), createHost(LAN))
+    expect(pipeline.pages).toEqual([expect.stringMatching(/^CRITICAL .*; affects .*10.1.3.50$/)])
+  })
 })

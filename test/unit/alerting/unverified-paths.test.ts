@@ -26,7 +26,11 @@ test('a path that turns unknown warns once, also through a failover, and is an u
   expect(listPeriods(scenario)).toEqual(['9 to now leaf01,leaf03'])
   expect(await scenario.keep(12)).toMatchObject({ pages: [PAGE], open: [] })
   expect(listPeriods(scenario)).toEqual(['9 to 50 leaf01,leaf03'])
-  expect(scenario.recorder.getState().outages.size).toBe(0)
+  const { outages, gaps } = scenario.recorder.getState()
+  expect([outages.size, [...gaps.values()].flatMap(({ focus }) => focus?.names ?? [])]).toEqual([
+    0,
+    ['leaf03'],
+  ])
 })
 
 test('a brief one is recorded without a page, and the record is never final over it', async () => {

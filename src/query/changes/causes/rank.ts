@@ -237,7 +237,11 @@ function demoteSideEffects(onHost: readonly RankedChange[]): RankedChange[] {
     const maxDelayMs = status === 'active' ? POLL_DELAY_MS : BURST_MS
     if (Math.abs(change.changed - trigger.changed) > maxDelayMs) return false
     if (trigger.table.name === 'services')
-      return change.table.name === 'config' && !change.after && change.before!.row.source === 'frr'
+      return (
+        change.table.name === 'config' &&
+        !isAddedLine(change) &&
+        (change.before ?? change.after)!.row.source === 'frr'
+      )
     const name = trigger.before!.row.interface
     return [change.before, change.after].some((stored) =>
       Object.values(stored?.row ?? {}).some((value) =>
@@ -251,11 +255,14 @@ function demoteSideEffects(onHost: readonly RankedChange[]): RankedChange[] {
     const { change, layer, isToFailedPort } = entry
     const score = entry.score - (isToFailedPort ? PENALTIES.failedPort : 0)
     const isEdit = LAYER_WEIGHTS[layer] <= LAYER_WEIGHTS['admin state'] && change.table.name !== 'link'
-    const isFrrEdit = change.table.name === 'config' && change.after !== undefined
-    if (!isEdit || isFrrEdit || !triggers.some((trigger) => explains(trigger, change))) return entry
+    if (!isEdit || isAddedLine(change) || !triggers.some((trigger) => explains(trigger, change))) return entry
     return { ...entry, layer: 'route', score: score - LAYER_WEIGHTS[layer] + LAYER_WEIGHTS.route }
   })
 }
+
+/** The agent adds a comment for a daemon that has stopped. */
+const isAddedLine = ({ table, after }: ParsedChange) =>
+  table.name === 'config' && after !== undefined && !String(after.row.line).startsWith('! ')
 
 function isInterfaceLost({ table, before, after }: ParsedChange): boolean {
   if (table.name !== 'link' || !before) return false

@@ -21,3 +21,17 @@ test('searches again for a cause that shows late, and does not take that of anot
   }
   expect([answers, search.getCause('1')]).toEqual([[], { hostname: 'leaf01' }])
 })
+
+test('explains a stopped daemon by its effects, but only with a change on its own node', async () => {
+  const [, daemon] = fault('1', 'leaf01')
+  daemon.condition = { ...daemon.condition, source: 'event', diagnosis: { kind: 'daemon' } }
+  const effect = { ...fault('1', 'spine01')[1], isOriginal: undefined }
+  const conditions = new Map(Object.entries({ daemon, effect }))
+  const answers = [{ hostname: 'spine01' }, { hostname: 'leaf01' }, { hostname: 'spine01' }]
+  const search = new CauseSearch(async () => answers.shift(), createLog('test', 'error'))
+  for (let second = 0; second < 60; second++) {
+    search.startNext({ ...state, conditions }, 1000 * second)
+    await setImmediate()
+  }
+  expect(search.getCause('1')).toEqual({ hostname: 'leaf01' })
+})

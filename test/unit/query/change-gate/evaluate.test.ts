@@ -201,13 +201,15 @@ describe('outages', () => {
   })
 
   it.each([
-    [DURING, 'unknown'],
-    [BEGIN - HOUR, 'passed'],
-  ])('with paths that are unverified since %i: %s', async (start, verdict) => {
+    ['leaf01', DURING, 'unknown'],
+    ['spine01', DURING, 'passed'],
+    ['leaf01', BEGIN - HOUR, 'passed'],
+  ])('with paths to %s that are unverified since %i: %s', async (end, start, verdict) => {
     const gap = {
       start,
       reason: 'no-data',
       isUnverified: true,
+      focus: toNodeList([end]),
       nodes: toNodeList(['spine01', 'leaf01']),
     } as const
     record = { ...record, gaps: new Map([['a', gap]]) }

@@ -1,0 +1,23 @@
+import { isInternet, type TrafficLoss } from './diagnosis.ts'
+
+/**
+ * Of the two ends of each loss, names the one at the fault, or else the one that has lost more paths. It is
+ * never the Internet that is cut off.
+ */
+export function selectVictims(
+  losses: readonly TrafficLoss[],
+  isLocal: (node: string) => boolean = () => false,
+): string[] {
+  const paths = new Map<string, number>()
+  for (const { from, to } of losses) {
+    for (const node of from) paths.set(node, (paths.get(node) ?? 0) + to.length)
+    for (const node of to) paths.set(node, (paths.get(node) ?? 0) + from.length)
+  }
+  const average = (nodes: readonly string[]) =>
+    nodes.reduce((sum, node) => sum + paths.get(node)!, 0) / nodes.length
+  const chooseEnd = ({ from, to, victims }: TrafficLoss) => {
+    const bias = Number(from.every(isLocal)) - Number(to.every(isLocal)) || average(from) - average(to)
+    return victims ?? (to.length === 0 || to.some(isInternet) || bias > 0 ? from : to)
+  }
+  return [...new Set(losses.flatMap(chooseEnd))]
+}
