@@ -74,6 +74,7 @@ const SECTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
       neighbor has one entry per level.`,
     rip: `RIP and RIPng instances. \`interfaces\` are up and send updates. \`neighbors\` are the addresses from which
       updates arrive. Times are in seconds.`,
+    neighbor_state: `The ARP and NDP entries of gateways that have \`failed\`, and up to 100 \`permanent\` entries.`,
     bgp_ranges: 'The prefixes from which FRR accepts BGP sessions without a configured neighbor.',
     bfd: `BFD sessions. \`state\` is \`up\`, \`down\`, \`init\` or \`shutdown\`. \`diagnostic\` and
       \`peerDiagnostic\` are the local and remote reasons for going down. Intervals and \`detectionTime\` are in

@@ -19,7 +19,7 @@ export function testAtScale(name: string, run: () => unknown, timeoutMs?: number
   if (!quick) test(name, run, timeoutMs)
 }
 
-/** Stops the clock of the checks' deadlines until the test ends, so the machine's speed decides no verdict. */
+/** Stops the clock of the checks' deadlines until the test ends, so that speed decides no verdict. */
 export function suspendDeadlines(): void {
   const [{ now }, frozenMs] = [performance, performance.now()]
   performance.now = () => frozenMs

@@ -66,6 +66,12 @@ export const builtinQueries = withNames({
     summary: 'Show the paths and routes that have worked and so are expected, or the pairs that never have',
     queryClass: 'compared',
   },
+  endpoints: {
+    usage: 'show endpoints [<ip>|<ip/prefixlen>] [summary] [around <text-time>] [json]',
+    summary:
+      'Show the loopbacks, the hosts with and without an agent and the outside, and which are verified',
+    queryClass: 'compared',
+  },
   impact: {
     usage:
       'show impact [interface <physical-port>] [nodes <hostnames>] [links <links>] [detail] [around <text-time>] [json]',
@@ -292,7 +298,9 @@ export function usesLiveModel(request: QueryRequest): boolean {
   const { question, args } = request
   if (question === CONTINUOUS_CHECKS_QUERY || question === EDIT_BASELINE_QUERY) return true
   const isCheck = question.startsWith('check-') && question !== checkSpecs.cluster.name
-  const solvesPairs = question === builtinQueries.baseline.name && args['never-worked'] === true
+  const solvesPairs =
+    question === builtinQueries.endpoints.name ||
+    (question === builtinQueries.baseline.name && args['never-worked'] === true)
   if (!isCheck && !solvesPairs && question !== builtinQueries.impact.name) return false
   return classifyQuery(request) === 'compared' && !args['mac-consistency'] && !args.vrf
 }

@@ -3,10 +3,10 @@ import { formatIp, parsePrefix } from '../../text/net/ip.ts'
 import { listExitsTo } from '../forwarding/gaps.ts'
 import type { FlowEndpoint } from '../graph/endpoints.ts'
 import type { NetworkPaths } from '../graph/path-model.ts'
+import type { AgentlessGateway, Attachment } from '../state/edge-memory.ts'
 import type { NetworkState } from '../state/network-state.ts'
-import type { Attachment, Baseline } from './baseline.ts'
+import type { Baseline } from './baseline.ts'
 import type { DestinationKey } from './baseline-keys.ts'
-import type { AgentlessGateway } from './edge-memory.ts'
 
 /**
  * The addresses that stand for the Internet in the model. No packet is sent to them. They are IANA's, since
@@ -48,7 +48,7 @@ export function recallAgentless({ network }: NetworkPaths, baseline: Baseline): 
   }
 }
 
-/** Returns an address of a prefix. It is the one with which `Expected Routes` follows it, bar the Internet. */
+/** Returns the address that stands for a prefix. `Expected Routes` uses the same, and shares its graph. */
 export function getSampleAddress(text: string): string {
   const prefix = parsePrefix(text)!
   if (prefix.length === 0) return INTERNET_ADDRESSES[prefix.version]

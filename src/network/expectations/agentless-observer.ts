@@ -9,6 +9,7 @@ import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import type { RoutePrefix } from '../forwarding/route-registry.ts'
 import { findSubnetOwners, listInterfaceSubnets } from '../graph/endpoints.ts'
 import type { NetworkPaths } from '../graph/path-model.ts'
+import type { AgentlessGateway } from '../state/edge-memory.ts'
 import type { NetworkState } from '../state/network-state.ts'
 import {
   type AgentlessKey,
@@ -19,13 +20,12 @@ import {
 import type { Baseline } from './baseline.ts'
 import { toAgentlessKey, toGatewayKey, toOutsideKey } from './baseline-keys.ts'
 import type { Observations } from './baseline-learner.ts'
-import type { AgentlessGateway } from './edge-memory.ts'
 import { HostCensus } from './host-census.ts'
 import { SortedPrefixes } from './intent/prefix-samples.ts'
 import { getFirstAddress, RouteHoldings } from './route-holdings.ts'
 
 /** The shortest ones become endpoints. `Expected Routes` watches the routes of all. */
-export const MAX_OUTSIDE_PREFIXES = 100
+export const MAX_OUTSIDE_ENDPOINTS = 100
 /** An MLAG pair has two. */
 const MAX_PORTS_PER_HOST = 4
 
@@ -64,7 +64,7 @@ export function observeAgentless(
   const outside = [...Map.groupBy(selectOutside(snapshot, network, routes), ({ prefix }) => prefix)]
   for (const [prefix, exits] of outside
     .sort(([a], [b]) => a.length - b.length || naturalCompare(a.text, b.text))
-    .slice(0, MAX_OUTSIDE_PREFIXES))
+    .slice(0, MAX_OUTSIDE_ENDPOINTS))
     places.set(toOutsideKey(prefix.text), {
       attachment: { ports: [], gateways: [], isLearned: exits.some(({ isLearned }) => isLearned) },
       origins: [...new Set(exits.map(({ gateway }) => gateway.hostname))].sort(),

@@ -7,6 +7,8 @@ import {
 } from '../../contracts/protocol/baseline.ts'
 import { parsePrefix } from '../../text/net/ip.ts'
 import type { PortRef } from '../cabling/ports.ts'
+import { type Attachment, EdgeMemory } from '../state/edge-memory.ts'
+import type { NetworkState } from '../state/network-state.ts'
 import {
   type BaselineSource,
   type DestinationKey,
@@ -31,18 +33,6 @@ export interface Expectation {
   readonly size?: TableSize | undefined
   /** Set for an `endpoint`, an `outside` prefix and a `gateway`. */
   readonly attachment?: Attachment | undefined
-}
-
-/** Where something without an agent was last seen. */
-export interface Attachment {
-  readonly mac?: string | undefined
-  readonly subnet?: string | undefined
-  /** The ports that a host is behind. */
-  readonly ports: readonly PortRef[]
-  /** The interfaces that may route the packets of a host, the likeliest first. */
-  readonly gateways: readonly PortRef[]
-  /** True for a prefix that a routing protocol announces. */
-  readonly isLearned?: boolean | undefined
 }
 
 /** Numbers of routes, without the default and host routes. */
@@ -114,6 +104,7 @@ export class Baseline {
   readonly includesReplies: boolean
   /** True if a row is corrupt, or from a later release. Such a baseline is never edited. */
   readonly isUnreadable: boolean
+  readonly edges: EdgeMemory
   private isQualified: boolean | undefined
   private byKind: Map<DestinationKind, [DestinationKey, Expectation][]> | undefined
 
@@ -129,6 +120,10 @@ export class Baseline {
     this.isFull = revision?.isFull === true
     this.includesReplies = revision?.includesReplies === true || this.expectations.size === 0
     this.isUnreadable = revision?.version !== FORMAT_VERSION || groups.includes(undefined)
+    this.edges = new EdgeMemory(
+      this.list('endpoint').map(([{ vrf, ip }, { attachment }]) => ({ ...attachment!, vrf, ip })),
+      this.list('gateway').map(([key, { attachment }]) => ({ ...key, mac: attachment!.mac })),
+    )
   }
 
   static of(rows: BaselineRows): Baseline {
@@ -249,6 +244,10 @@ export class Baseline {
     }
   }
 }
+
+/** Returns a copy of a snapshot that has the baseline, and so knows where the hosts without an agent are. */
+export const addBaseline = (snapshot: NetworkState, rows: BaselineRows): NetworkState =>
+  snapshot.with({ baseline: rows, edges: Baseline.of(rows).edges })
 
 /** Discard routes come first, because one that is left out would seem new. Defaults and tables are next. */
 function rankDestination(key: DestinationKey): number {

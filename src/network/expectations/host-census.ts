@@ -6,6 +6,8 @@ import { viewLoadedNetwork } from '../graph/loaded-network.ts'
 import type { RowSelector } from '../state/network-model.ts'
 import type { NetworkState } from '../state/network-state.ts'
 
+import { addBaseline } from './baseline.ts'
+
 /** Each host may need a graph with a decision of each node, so a larger network remembers fewer. */
 const HOST_LIMITS = { max: 2000, min: 250, decisions: 200_000 }
 /** An update reads about this many rows, and leaves the other nodes to the next one. */
@@ -29,7 +31,7 @@ export class HostCensus {
   async update(small: NetworkState, selector: RowSelector, maxRows = MAX_ROWS_PER_UPDATE): Promise<boolean> {
     const { candidates } = this
     const before = new Set(candidates.keys())
-    const network = viewLoadedNetwork(small.with({ baseline: await selector.readBaseline() }))
+    const network = viewLoadedNetwork(addBaseline(small, await selector.readBaseline()))
     const memory = network.recall()
     for (const [ip, hostname] of candidates)
       if (memory.listHosts(ip).length > 0 || !small.hasAgent(hostname)) candidates.delete(ip)

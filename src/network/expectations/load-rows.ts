@@ -14,8 +14,7 @@ import type { NetworkState } from '../state/network-state.ts'
 import { createRouteFilter } from '../state/route-filter.ts'
 import { RouteOverflow } from '../state/route-overflow.ts'
 import { INTERNET_ADDRESSES } from './agentless-endpoints.ts'
-import { Baseline } from './baseline.ts'
-import { EdgeMemory } from './edge-memory.ts'
+import { addBaseline, Baseline } from './baseline.ts'
 import { HostCensus } from './host-census.ts'
 
 /** The routes that are held whole: of one node, and on average of all. Larger tables are filtered. */
@@ -79,11 +78,11 @@ async function loadSelection(
   { loadRows, readBaseline }: RowSelector,
   { ips: extraIps = [], prefixes: extraPrefixes = [], ranges = [] }: FurtherDestinations,
 ): Promise<NetworkState> {
-  const small = withoutBaseline.with({ baseline: await readBaseline() })
+  const small = addBaseline(withoutBaseline, await readBaseline())
   const { hostnames } = small
   const endpoints = findEndpoints(small)
   const baseline = Baseline.of(small.baseline)
-  const remembered = EdgeMemory.of(baseline).hosts
+  const remembered = baseline.edges.hosts
   const ips = [
     ...[...endpoints.routers, ...endpoints.hosts, ...remembered].map(({ ip }) => ip),
     ...small.keep(HostCensus).addresses,

@@ -32,7 +32,8 @@ export interface IngressPoint extends PortRef {
 export function findIngressPoints(network: ForwardingView, ip: string): readonly IngressPoint[] {
   // This is the fallback when no node owns the address, so the address table must be loaded first.
   const addresses = network.allRows(addressTable)
-  if (!addresses) return []
+  // The sender may have an agent after all, whose data is not current.
+  if (!addresses || (network.findPortsByIp(ip).length === 0 && network.mayOwnAddress(ip))) return []
   const neighbors = network.searchRows(neighborTable, 'ipAddress', ip)
   if (!neighbors) return []
   const macs = [...new Set(neighbors.map(({ row }) => String(row.macAddress)))]

@@ -1,6 +1,7 @@
 import { addressTable } from '../../tables/l3/address.ts'
 import { neighborTable } from '../../tables/l3/neighbor.ts'
 import { wireguardTable } from '../../tables/l3/wireguard.ts'
+import { linkTable } from '../../tables/link/link.ts'
 import { isPrivate } from '../../text/net/ip.ts'
 import type { PortRef } from '../cabling/ports.ts'
 import { isGateway, listSubnetPorts } from './agentless-source.ts'
@@ -16,7 +17,13 @@ import {
   type PathStream,
   type TracePath,
 } from './path.ts'
-import { addPathWarning, markDelivered, type PathWarning, pathWarnings } from './path-outcomes.ts'
+import {
+  addPathWarning,
+  markDelivered,
+  markUntraceable,
+  type PathWarning,
+  pathWarnings,
+} from './path-outcomes.ts'
 
 /** Routes the packet on from where these frames arrive. `start` is the index of the hop that sends them. */
 export type FrameReceiver = (frames: L2Stream, start?: number) => PathStream
@@ -80,6 +87,8 @@ function* passGateway(
     const hasCrossed = path.warnings.some(({ code }) => code === 'gap-crossed')
     const entered = enter(left, exit.ip, pathWarnings.create('gap-crossed', facts))
     const branches = (hasCrossed ? [] : listReentries(network, exit, destination)).map((at) => {
+      const blocker = network.findBlocker(at.hostname, linkTable)
+      if (blocker) return receive(toStream(markUntraceable(entered, blocker)))
       const arrived = appendHop(entered, { hostname: at.hostname, inPort: at.interface, inVlan: null })
       return receive(toStream({ ...arrived, interface: at.interface }), arrived.hops.length - 1)
     })

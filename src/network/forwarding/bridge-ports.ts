@@ -1,8 +1,17 @@
 import type { PortRef, TraceInterface } from '../cabling/ports.ts'
 import type { ForwardingView } from './forwarding-view.ts'
-import type { EndedPath } from './l2-forwarding.ts'
-import type { PathStop } from './path.ts'
+import type { PathStop, TracePath } from './path.ts'
 import { toDrop } from './path-outcomes.ts'
+
+/**
+ * Most copies of a flooded frame are meant to be dropped. A clue marks a drop that may explain why none
+ * arrived: at the port of the destination's `owner`, or in a `tunnel`.
+ */
+export type EndedPath = TracePath & { readonly clue?: 'owner' | 'tunnel' }
+
+/** True if the frame left by a port that is up, to a device without an agent. */
+export const isLeaving = ({ end }: TracePath): boolean =>
+  end.verdict === 'unknown' && ['no-agent', 'no-cable', 'mac-unmonitored'].includes(end.reason.code)
 
 /** Returns why a bridge port passes no frames in either direction, if so. */
 export function findPortStateDrop(

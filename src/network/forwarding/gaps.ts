@@ -1,7 +1,7 @@
 /** Where a packet comes back after a router without an agent. The trace and the graph share these rules. */
 
 import { formatPort, isManagementPort, type PortRef } from '../cabling/ports.ts'
-import type { AgentlessGateway } from '../expectations/edge-memory.ts'
+import type { AgentlessGateway } from '../state/edge-memory.ts'
 import type { ForwardingView } from './forwarding-view.ts'
 import { getIpVersion } from './packet.ts'
 import type { NetworkExit, PathStop, PathStream, TracePath } from './path.ts'

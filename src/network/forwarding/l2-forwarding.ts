@@ -9,11 +9,13 @@ import { isInRanges } from '../../text/parse/number-ranges.ts'
 import { formatPort, isManagementPort, type PortRef, type TraceInterface } from '../cabling/ports.ts'
 import { IMPLICIT_BRIDGE } from '../state/polled-links.ts'
 import {
+  type EndedPath,
   explainFlood,
   findEgressDrop,
   findFloodingDrop,
   findPortStateDrop,
   isBystander,
+  isLeaving,
 } from './bridge-ports.ts'
 import type { ForwardingView } from './forwarding-view.ts'
 import {
@@ -68,16 +70,6 @@ export interface L2DeliveredPath extends PartialPath {
   /** Set if the interface accepts only some source addresses. Returns why it refuses one. */
   readonly checkSource?: (source: string | undefined) => PathStop | undefined
 }
-
-/**
- * Most copies of a flooded frame are meant to be dropped. A clue marks a drop that may explain why none
- * arrived: at the port of the destination's `owner`, or in a `tunnel`.
- */
-export type EndedPath = TracePath & { readonly clue?: 'owner' | 'tunnel' }
-
-/** True if the frame left by a port that is up, to a device without an agent. */
-export const isLeaving = ({ end }: TracePath): boolean =>
-  end.verdict === 'unknown' && ['no-agent', 'no-cable', 'mac-unmonitored'].includes(end.reason.code)
 
 export type L2Stream = PathStream<EndedPath | L2DeliveredPath>
 /** A VLAN ID; null if untagged. */

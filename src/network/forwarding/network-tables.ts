@@ -21,8 +21,7 @@ import { isStandbyVrrpLink } from '../../tables/routing/vrrp.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { isLinkLocal } from '../../text/net/ip.ts'
 import type { PortRef, TraceInterface } from '../cabling/ports.ts'
-import { Baseline } from '../expectations/baseline.ts'
-import { EdgeMemory } from '../expectations/edge-memory.ts'
+import type { EdgeMemory } from '../state/edge-memory.ts'
 import type { SnapshotLoadState } from '../state/load-state.ts'
 import type { NetworkState } from '../state/network-state.ts'
 import { IMPLICIT_BRIDGE } from '../state/polled-links.ts'
@@ -88,7 +87,7 @@ export class NetworkTables {
   private ipOwners: ReadonlyMap<unknown, readonly StoredRow[]> | undefined
   private macOwners: ReadonlyMap<unknown, readonly StoredRow[]> | undefined
   private readonly activePorts = new Map<readonly StoredRow[], readonly PortRef[]>()
-  private silentNodes: readonly string[] | undefined
+  private readonly silentNodes = new Map<Table, readonly string[]>()
   readonly settings: NodeSettings
 
   constructor(snapshot: NetworkState, loadState: SnapshotLoadState) {
@@ -358,21 +357,19 @@ export class NetworkTables {
   }
 
   private hasLastKnown(table: Table, matches: (row: Row) => boolean): boolean {
-    if (!this.loadState.hasTables(linkTable, addressTable)) return true
+    if (!this.loadState.hasTables(table)) return true
     const snapshot = this.snapshot.unobserved
-    this.silentNodes ??= snapshot.hostnames.filter((name) =>
-      snapshot.explainStale([linkTable, addressTable], name),
-    )
-    return this.silentNodes.some((name) =>
-      snapshot.getLastKnownRows(table, name).some(({ row }) => matches(row)),
-    )
+    const silent =
+      this.silentNodes.get(table) ?? snapshot.hostnames.filter((name) => !snapshot.rows(table, name))
+    this.silentNodes.set(table, silent)
+    return silent.some((name) => snapshot.getLastKnownRows(table, name).some(({ row }) => matches(row)))
   }
 
   /** @param address the IP or MAC address that it is asked for, so that a kept result depends on it */
   recall(address?: string): EdgeMemory {
     if (address !== undefined) this.loadState.onOwnerLookup?.(address)
     this.loadState.hasBaseline()
-    return EdgeMemory.of(Baseline.of(this.snapshot.baseline))
+    return this.snapshot.edges
   }
 
   /**

@@ -4,15 +4,10 @@ import type { Nexthop } from '../../tables/l3/route.ts'
 import { isInSubnet, isLinkLocal } from '../../text/net/ip.ts'
 import type { PortRef, TraceInterface } from '../cabling/ports.ts'
 import { filterResolution } from './address-resolution.ts'
+import { type EndedPath, isLeaving } from './bridge-ports.ts'
 import type { ForwardingView } from './forwarding-view.ts'
 import { IpTunnels } from './ip-tunnel.ts'
-import {
-  type EndedPath,
-  isLeaving,
-  type L2DeliveredPath,
-  L2Forwarder,
-  type L2Stream,
-} from './l2-forwarding.ts'
+import { type L2DeliveredPath, L2Forwarder, type L2Stream } from './l2-forwarding.ts'
 import {
   getLastHop,
   lowerLastHopMtu,

@@ -1,6 +1,6 @@
-import type { AgentlessGateway } from '../expectations/edge-memory.ts'
 import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import { isHandedOver, listReentries, selectOutcomes } from '../forwarding/gaps.ts'
+import type { AgentlessGateway } from '../state/edge-memory.ts'
 import type { FlowEnd } from './elements.ts'
 import type { PacketKind } from './filter-guards.ts'
 import type { FlowSolver } from './flow-solver.ts'
@@ -9,9 +9,14 @@ import { partition, type SourceSet } from './source-set.ts'
 
 export type EndedSources = readonly [end: FlowEnd, sources: SourceSet]
 
+interface GapContext {
+  readonly network: ForwardingView
+  readonly agentless: { readonly gateways: readonly AgentlessGateway[] }
+}
+
 /** Follows the packets that a router without an agent has taken from where they come back. */
 export function crossGap(
-  { network, gateways }: { readonly network: ForwardingView; readonly gateways: readonly AgentlessGateway[] },
+  { network, agentless: { gateways } }: GapContext,
   solver: FlowSolver,
   graph: ForwardingGraph,
   [end, sources]: EndedSources,

@@ -16,6 +16,7 @@ import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import { normalizeHostname } from '../../text/net/hostname.ts'
 import { HostResolver } from '../../text/net/neighbor-identity.ts'
 import { type AgentLiveness, evaluateLiveness, getLastContact, isPolled } from './agent-liveness.ts'
+import { EdgeMemory } from './edge-memory.ts'
 import {
   type HostTable,
   type HostTables,
@@ -64,6 +65,7 @@ interface SnapshotData {
   readonly hostnames: readonly string[]
   readonly derived: DerivedData
   readonly baseline?: BaselineRows
+  readonly edges?: EdgeMemory
   readonly unheldRoutes?: ReadonlyMap<string, readonly UnheldRoutes[]>
   readonly servers?: ClusterView
   /** The result of each test loader, keyed by the loader. */
@@ -106,6 +108,7 @@ const CHANGES_LOST: AgentLiveness = { status: 'Waiting', reason: 'its changes of
 const USABLE_IN_PART: readonly string[] = ['link', 'bgp', 'ospf', 'sensors', 'neighbor', 'mac']
 
 const NO_HOSTS: ReadonlyMap<string, HostTable> = new Map()
+const NO_EDGES = new EdgeMemory()
 const NO_BASELINE: BaselineRows = new Map()
 
 /**
@@ -223,7 +226,7 @@ export class NetworkState {
   with(
     extra: Pick<
       SnapshotData,
-      'servers' | 'loaded' | 'onRead' | 'ignoresHosts' | 'onRows' | 'baseline' | 'unheldRoutes'
+      'servers' | 'loaded' | 'onRead' | 'ignoresHosts' | 'onRows' | 'baseline' | 'edges' | 'unheldRoutes'
     >,
   ): NetworkState {
     return new NetworkState({ ...this.data, ...(extra.onRead && { ignoresHosts: false }), ...extra })
@@ -276,6 +279,10 @@ export class NetworkState {
 
   get baseline(): BaselineRows {
     return this.data.baseline ?? NO_BASELINE
+  }
+
+  get edges(): EdgeMemory {
+    return this.data.edges ?? NO_EDGES
   }
 
   listUnheldRoutes(hostname: string): readonly UnheldRoutes[] {

@@ -14,6 +14,7 @@ import { showChangesHandler } from '../changes/show-changes.ts'
 import { showEventsHandler } from '../changes/show-events.ts'
 import { baselineHandler } from '../checks/baseline-handler.ts'
 import { checkAllHandler } from '../checks/check-all-handler.ts'
+import { endpointsHandler } from '../checks/endpoints-handler.ts'
 import { createCheckHandler } from '../checks/handler.ts'
 import { impactHandler } from '../checks/impact-handler.ts'
 import { ALL_CHECKS } from '../checks/index.ts'
@@ -64,6 +65,7 @@ const builtinHandlers: Readonly<Record<keyof typeof builtinQueries, QueryHandler
   outages: outagesHandler,
   topology: topologyHandler,
   baseline: baselineHandler,
+  endpoints: endpointsHandler,
   impact: impactHandler,
   'learned-intent': learnedIntentHandler,
   audit: auditLogHandler,

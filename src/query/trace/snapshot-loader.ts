@@ -1,6 +1,7 @@
 import type { BaselineRows } from '../../contracts/protocol/baseline.ts'
 import type { AgentRecord, StoreReader } from '../../contracts/queries/store-reader.ts'
 import type { ParsedChange } from '../../history/read/parsed-change.ts'
+import { addBaseline } from '../../network/expectations/baseline.ts'
 import { ForwardingView } from '../../network/forwarding/forwarding-view.ts'
 import { PER_NODE_TABLES } from '../../network/forwarding/network-tables.ts'
 import { findRecursiveGateway, MAX_RECURSION_DEPTH } from '../../network/forwarding/polled-routes.ts'
@@ -141,7 +142,7 @@ export class SnapshotLoader {
         searches: new Map(),
         others: new Set(),
       }
-      if (this.baseline) this.snapshot = this.snapshot.with({ baseline: this.baseline })
+      if (this.baseline) this.snapshot = addBaseline(this.snapshot, this.baseline)
       const result = await walk(createNetwork(this.snapshot, this.trackMissing(missing)))
       cpuMs += readThreadCpuMs() - cpuStartMs
       const isComplete = Object.values(missing).every(({ size }) => size === 0)

@@ -146,9 +146,10 @@ function* generatePaths(
   }
   const starts = findTraceStarts(network, from, vrf)
   if ('end' in starts) return yield* (sent && (yield* sendFromBeyond(network, forwarder, sent))) || [starts]
-  for (const start of starts) {
+  const selected = starts.filter(({ hostname }) => hostnames?.includes(hostname) !== false)
+  // The last node on the way to a host without an agent need not be the one that takes its packets.
+  for (const start of selected.length === 0 ? starts.filter(({ ingress }) => ingress) : selected) {
     const { path, hostname } = start
-    if (hostnames && !hostnames.includes(hostname)) continue
     if ('ip' in to)
       yield* start.ingress
         ? sendFromHost(network, forwarder, start.ingress, sent!, path)
@@ -203,13 +204,11 @@ export async function traceReturn(
       const exits = [
         ...new Map(reply.paths.flatMap(({ exit }) => (exit ? [[formatPort(exit), exit]] : []))).values(),
       ]
-      // A reply from a host without an agent starts where it is attached, which the request need not show.
-      const isOwned = reply.paths.some(({ end }) => end.verdict === 'delivered' && end.interface !== '')
       const request = { from: reply.from ?? to.ip, to: { ip: reply.to ?? ip }, packet: reply.packet }
       results.push(
         await traceForward(network, {
           ...request,
-          ...(isOwned ? { hostnames: repliers } : exits.length > 0 && { exits }),
+          ...(exits.length > 0 ? { exits } : repliers.length > 0 && { hostnames: repliers }),
         }),
       )
     }

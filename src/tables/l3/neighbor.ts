@@ -24,9 +24,9 @@ export const neighborTable: Table = {
 /** The entries that a trace cannot take as learned. `state` is `permanent` or, of a gateway, `failed`. */
 export const neighborStateTable: Table = {
   name: 'neighbor-state',
+  title: 'neighbor',
   fields: ['ipAddress', 'interface', 'state'],
   keys: ['ipAddress', 'interface'],
-  isInternal: true,
   shows: [],
 }
 

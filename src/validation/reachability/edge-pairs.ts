@@ -12,35 +12,22 @@ import { type BaselineSource, qualifySource } from '../../network/expectations/b
 import { SetAlgebra } from '../../network/expectations/set-algebra.ts'
 import { isHandedOver, MAX_REENTRIES } from '../../network/forwarding/gaps.ts'
 import { getIpVersion } from '../../network/forwarding/packet.ts'
-import { toDrop } from '../../network/forwarding/path-outcomes.ts'
+import type { TracePath } from '../../network/forwarding/path.ts'
+import { isFilterDrop, toDrop } from '../../network/forwarding/path-outcomes.ts'
 import type { FlowEnd, FlowStop } from '../../network/graph/elements.ts'
 import { getEndpointName, type HostEndpoint } from '../../network/graph/endpoints.ts'
-import { type FlowOutcome, PING } from '../../network/graph/flow-solver.ts'
-import type { ForwardingGraph } from '../../network/graph/forwarding-graph.ts'
-import { crossGap, type EndedSources } from '../../network/graph/gap-crossing.ts'
-import { findReplyStop, mayTrackRequest } from '../../network/graph/round-trip.ts'
+import { PING } from '../../network/graph/flow-solver.ts'
+import { crossGap } from '../../network/graph/gap-crossing.ts'
+import { findReplyStop } from '../../network/graph/round-trip.ts'
 import type { SourceSet } from '../../network/graph/source-set.ts'
 import { addressTable } from '../../tables/l3/address.ts'
+import { rulesetTable } from '../../tables/l3/ruleset.ts'
 import { isPrivate } from '../../text/net/ip.ts'
 import type { PairMemory } from './culprits.ts'
+import { listUnanswered } from './edge-replies.ts'
 import { toEndpointKey } from './gateways.ts'
-import { isUnresolved, judgeFlow, type PairContext } from './pair-context.ts'
-import { type PairEnd, PairGroup, type PairTarget } from './pair-groups.ts'
-
-/** The requests from one group to one target. */
-interface Requests {
-  readonly target: PairTarget
-  readonly graph: ForwardingGraph
-  readonly outcome: FlowOutcome
-  /** The sources that were followed, with the target's own. */
-  readonly attempted: SourceSet
-  /** Those of them whose packets no router sees, or that are the target. */
-  readonly skipped: SourceSet
-  readonly arrivals: EndedSources[]
-  /** The sources with a path that does not arrive, or whose reply does not. */
-  readonly stopped: SourceSet
-  readonly gapped: SourceSet
-}
+import { judgeFlow, type PairContext } from './pair-context.ts'
+import { type PairEnd, PairGroup, type PairTarget, type Requests } from './pair-groups.ts'
 
 /** Returns the group of the endpoints without an agent, and of the hosts behind a router without one. */
 export function groupOthers(context: PairContext, hosts: readonly HostEndpoint[], version: 4 | 6): PairGroup {
@@ -111,14 +98,12 @@ class EdgePairChecker {
   private readonly from: PairGroup
   private readonly to: PairGroup
   private readonly none: SourceSet
-  private readonly gaps: Parameters<typeof crossGap>[0]
 
   constructor(context: PairContext, from: PairGroup, to: PairGroup) {
     this.context = context
     this.from = from
     this.to = to
     this.none = from.solver.createSet()
-    this.gaps = { network: context.network, gateways: context.agentless.gateways }
   }
 
   /** Reports the requests that do not arrive. Returns undefined if no source sends any. */
@@ -146,7 +131,7 @@ class EdgePairChecker {
       const isOutside = target.agentless?.isAttached === false
       const farEnds =
         isHanded && !isOutside
-          ? crossGap(this.gaps, solver, graph, [end, sources], PING)
+          ? crossGap(this.context, solver, graph, [end, sources], PING)
           : [[end, sources] as const]
       const crossing =
         isHanded && !(isOutside && this.isIntendedExit(target, end)) ? sources.clone() : solver.createSet()
@@ -168,7 +153,7 @@ class EdgePairChecker {
   private selectSources({ end: { tenant, subnet }, key }: PairTarget): SourceSet {
     if (key.kind === 'outside') return this.from.select('all', () => true)
     // Each of that many servers would leave by an exit of its own, and no gap would be crossed.
-    if (this.gaps.gateways.length <= MAX_REENTRIES)
+    if (this.context.agentless.gateways.length <= MAX_REENTRIES)
       return this.from.select(`vrf ${tenant}`, (end) => !tenant || !end.tenant || end.tenant === tenant)
     return this.from.select(`vrf ${tenant} ${subnet}`, (end) =>
       tenant ? end.tenant === tenant : end.subnet === subnet,
@@ -194,7 +179,7 @@ class EdgePairChecker {
     )
   }
 
-  /** Fails the private sources that NAT used to translate, unless another exit may leave that to its provider. */
+  /** Fails the private sources that NAT used to translate. Another exit may leave that to its provider. */
   private checkTranslations(requests: Requests): void {
     const { target, arrivals } = requests
     const memory = this.recall(target, 'nat')
@@ -217,86 +202,41 @@ class EdgePairChecker {
   }
 
   checkReplies(all: readonly Requests[]): void {
-    const { context, from, to } = this
-    const byReplier = new Map(
-      all.flatMap((requests) => requests.target.repliers.map((i) => [i, requests] as const)),
-    )
-    const arrivals = new Map(
-      [...byReplier].map(([i, requests]) => [i, this.listArrived(requests, to.ends[i]!)]),
-    )
-    // Only the exits depend on the paths, so that a fault leaves the other replies' results as they are.
-    const toAsking = ([i, { target, attempted }]: [number, Requests]) =>
-      target.agentless?.isAttached === false ? arrivals.get(i)! : attempted
-    const repliers: (SourceSet | undefined)[] = []
-    for (const same of Map.groupBy(byReplier, (entry) => toAsking(entry).key).values()) {
-      const some = same.reduce((set, [i]) => set.add(i), to.solver.createSet())
-      for (const source of toAsking(same[0]!).list())
-        repliers[source] = repliers[source]?.clone().addAll(some) ?? some
-    }
-    const reached = arrivals
-      .entries()
-      .reduce((set, [i, sources]) => (sources.isEmpty ? set : set.add(i)), to.solver.createSet())
-    const unanswered = new Map<
-      string,
-      { requests: Requests; replier: number; end: FlowStop; sources: SourceSet }
-    >()
-    for (const [source, only] of repliers.entries()) {
-      if (!only || !context.hasTime()) continue
-      const { ip, subnet } = from.ends[source]!
-      const graph = context.graphs.getGraph(ip)
-      const asked = reached.subtract(to.solver.listOwn(getEndpointName(from.ends[source]!)))
-      const ends = [...to.solver.solveReplies(graph, only).ends].flatMap(([end, sources]): EndedSources[] => {
-        if (!end.stop || end.stop.exit?.isHost) return []
-        const ended = [end, sources.intersect(asked)] as const
-        return end.stop.exit ? crossGap(this.gaps, to.solver, graph, ended, to.solver.replyKind) : [ended]
-      })
-      for (const [{ hostname, stop, needsRequest }, some] of ends)
-        for (const replier of stop && (stop.verdict === 'dropped' || isUnresolved(stop, ip))
-          ? some.list()
-          : []) {
-          const [requests, end] = [byReplier.get(replier)!, to.ends[replier]!]
-          if (
-            !arrivals.get(replier)!.has(source) ||
-            (end.name && subnet !== undefined && end.subnet === subnet)
-          )
-            continue
-          if (
-            needsRequest &&
-            mayTrackRequest(from.solver, requests.graph, requests.outcome, hostname, source)
-          )
-            continue
-          const id = `${replier} ${stop!.reason.sentence}`
-          if (!unanswered.has(id))
-            unanswered.set(id, {
-              requests,
-              replier,
-              end: { hostname, stop: stop! },
-              sources: from.solver.createSet(),
-            })
-          unanswered.get(id)!.sources.add(source)
-        }
-    }
-    for (const { requests, replier, end, sources } of unanswered.values())
-      if (this.isConfirmed(requests, sources, to.ends[replier]!))
+    const { context, from } = this
+    const { network, snapshot, baseline } = context
+    // Only a node that routes the request on can translate its source.
+    const hasKnownRules = ({ hops }: TracePath) =>
+      hops.every(({ hostname, outRouterIf }) => outRouterIf === null || snapshot.rows(rulesetTable, hostname))
+    const traced = new Map<string, FlowStop | undefined>()
+    for (const { requests, replier, end, sources } of listUnanswered(context, from, this.to, all)) {
+      const first = sources.findFirst()!
+      const isTranslated = requests.arrivals.some(([one, some]) => one.isTranslated && some.has(first))
+      // Only a trace knows where NAT sends a reply, and whether a rule that cannot be evaluated may.
+      const trace = () => {
+        const id = `${end.stop.reason.sentence} ${isTranslated && replier.ip}`
+        if (!traced.has(id)) traced.set(id, findReplyStop(network, from.ends[first]!, replier, hasKnownRules))
+        return traced.get(id)
+      }
+      if (isTranslated && !trace()) continue
+      requests.stopped.addAll(sources)
+      const { key, names, remembered } = this.recall(requests.target)
+      const mayNeedTrace =
+        end.stop.verdict === 'dropped' && !isFilterDrop(end.stop) && !requests.gapped.has(first)
+      if (!baseline.includesReplies)
+        context.mislearned?.push([key, names.toNames(sources.intersect(remembered))])
+      else if (
+        !mayNeedTrace ||
+        !this.isRemembered(requests.target, sources) ||
+        trace()?.stop.verdict === 'dropped'
+      )
         this.report(requests, end, sources, sources, true)
+    }
   }
 
-  /** Of several exits, the one that a request leaves by gets its reply. */
-  private listArrived({ target, arrivals }: Requests, { hostname, ingress }: PairEnd): SourceSet {
-    const isOwn = ({ stop }: FlowEnd) =>
-      target.agentless?.isAttached !== false ||
-      (stop?.exit?.hostname === hostname && stop.exit.interface === ingress)
-    return arrivals.reduce(
-      (set, [end, sources]) => (isOwn(end) ? set.addAll(sources) : set),
-      this.none.clone(),
+  private isRemembered(target: PairTarget, sources: SourceSet): boolean {
+    return ([undefined, 'gap'] as const).some(
+      (kind) => sources.findFirst(this.recall(target, kind).remembered) !== undefined,
     )
-  }
-
-  /** Only a trace knows where the reply to a translated request goes. */
-  private isConfirmed({ arrivals }: Requests, sources: SourceSet, replier: PairEnd): boolean {
-    const first = sources.findFirst()!
-    if (!arrivals.some(([end, some]) => end.isTranslated && some.has(first))) return true
-    return findReplyStop(this.context.network, this.from.ends[first]!, replier)?.stop.verdict === 'dropped'
   }
 
   /** Counts the pairs, and returns the names of the sources that work. */
@@ -318,11 +258,6 @@ class EdgePairChecker {
     const [plain, gap] = [this.recall(target).remembered, this.recall(target, 'gap').remembered]
     const checked = working.clone().addAll(plain).addAll(gap).removeAll(skipped).removeAll(covered)
     context.tally.countPairs(target.end.hostname, checked.size)
-    context.onPairs?.(target, {
-      verified: working.subtract(gapped).removeAll(covered).size,
-      gapped: working.intersect(gapped).size,
-      stopped: stopped.intersect(plain.clone().addAll(gap)).size,
-    })
     if (!context.observations) return []
     // With the sources that were skipped, the hosts of all subnets share one set.
     const verified = working

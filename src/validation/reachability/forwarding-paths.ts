@@ -69,10 +69,7 @@ export const createTally = (snapshot: NetworkState): CulpritTally =>
 
 export function evaluatePairs(
   snapshot: NetworkState,
-  outputs: Pick<
-    PairContext,
-    'observations' | 'neverWorked' | 'mislearned' | 'onMirroredLoss' | 'onPairs'
-  > = {},
+  outputs: Pick<PairContext, 'observations' | 'neverWorked' | 'mislearned' | 'onMirroredLoss'> = {},
 ): CulpritTally {
   const deadlineMs = performance.now() + MAX_DURATION_MS
   const tally = createTally(snapshot)

@@ -20,6 +20,8 @@ export interface AttachedHost extends HostEndpoint {
   readonly tenant: string | undefined
 }
 
+type GatewayContext = Omit<PairContext, 'agentless' | 'handedOver'>
+
 export const toEndpointKey = (host: HostEndpoint): DestinationKey<'host'> =>
   toHostKey(host.hostname, host.interface, host.subnetText)
 
@@ -27,7 +29,7 @@ const loopbackOwners = new WeakMap<object, ReadonlySet<string>>()
 
 /** False for a management port, and for the links of a router that has a loopback. */
 export function standsForNode(
-  { endpoints }: PairContext,
+  { endpoints }: GatewayContext,
   host: HostEndpoint & Partial<AttachedHost>,
 ): boolean {
   if (!loopbackOwners.has(endpoints)) {
@@ -45,7 +47,7 @@ export function standsForNode(
  * Checks the path from each host to its gateways. A gateway without an agent, as on most management networks,
  * is not checked.
  */
-export function evaluateGateways(context: PairContext, hosts: readonly HostEndpoint[]): AttachedHost[] {
+export function evaluateGateways(context: GatewayContext, hosts: readonly HostEndpoint[]): AttachedHost[] {
   const { network } = context
   const nextHops = new Map(hosts.map((host) => [host, recallGatewayHops(context, host)]))
   const isMonitored = (ip: string) => network.findPortsByIp(ip).length > 0
@@ -86,12 +88,12 @@ const getGatewayMemory = memoizeByHost(
   () => new WeakMap<HostEndpoint, Nexthop[]>(),
 )
 
-function recallGatewayHops(context: PairContext, host: HostEndpoint): Nexthop[] {
+function recallGatewayHops(context: GatewayContext, host: HostEndpoint): Nexthop[] {
   const memory = getGatewayMemory(context.snapshot, host.hostname)
   return memory.get(host) ?? memory.set(host, listGatewayHops(context, host)).get(host)!
 }
 
-function listGatewayHops({ snapshot }: PairContext, host: HostEndpoint): Nexthop[] {
+function listGatewayHops({ snapshot }: GatewayContext, host: HostEndpoint): Nexthop[] {
   // WireGuard ignores the gateway, and its subnet is not one segment.
   if (snapshot.findRows(wireguardTable, host.hostname, 'interface', host.interface).length > 0) return []
   const best = listBestRoutes(snapshot, host.hostname).filter(
@@ -125,7 +127,7 @@ function listGatewayHops({ snapshot }: PairContext, host: HostEndpoint): Nexthop
  * @param usual a monitored gateway that hosts in this subnet use
  */
 function evaluateGateway(
-  context: PairContext,
+  context: GatewayContext,
   host: HostEndpoint,
   hop: Nexthop,
   usual: string | undefined,

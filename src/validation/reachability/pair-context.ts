@@ -9,10 +9,7 @@ import type { SourceSet } from '../../network/graph/source-set.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { hasOldAgent } from '../engine/old-agents.ts'
 import { type CulpritTally, type FailedFlow, listLosses, type PairMemory } from './culprits.ts'
-import type { PairTarget } from './pair-groups.ts'
 import { getFact } from './stop-diagnosis.ts'
-
-export type PairCounts = Readonly<Record<'verified' | 'gapped' | 'stopped', number>>
 
 /** True if a node asks for the MAC address of a destination that is not on that link. */
 export const isUnresolved = (stop: PathStop, ip: string): boolean =>
@@ -26,8 +23,6 @@ export interface PairContext extends NetworkPaths {
   readonly agentless: AgentlessNetwork
   /** The destinations to which some packets leave for a router without an agent. */
   readonly handedOver: Set<string>
-  /** Called for each target of `evaluateEdgePairs` and each group of sources. */
-  readonly onPairs?: ((target: PairTarget, counts: PairCounts) => void) | undefined
   /** If set, it receives what works. */
   readonly observations?: Observations | undefined
   /** If set, it receives the dropped pairs that are no failure. */

@@ -6,7 +6,9 @@ import {
   qualifySource,
 } from '../../network/expectations/baseline-keys.ts'
 import type { FlowEndpoint } from '../../network/graph/endpoints.ts'
-import type { FlowSolver } from '../../network/graph/flow-solver.ts'
+import type { FlowOutcome, FlowSolver } from '../../network/graph/flow-solver.ts'
+import type { ForwardingGraph } from '../../network/graph/forwarding-graph.ts'
+import type { EndedSources } from '../../network/graph/gap-crossing.ts'
 import { SourceNames, SourceSet } from '../../network/graph/source-set.ts'
 
 /** One end of a pair. */
@@ -26,6 +28,21 @@ export interface PairTarget {
   /** The sources of its group whose pairs another part of the test checks. */
   readonly covered?: SourceSet | undefined
   readonly agentless?: AgentlessEndpoint
+}
+
+/** The requests from one group to one target. */
+export interface Requests {
+  readonly target: PairTarget
+  readonly graph: ForwardingGraph
+  readonly outcome: FlowOutcome
+  /** The sources that were followed, with the target's own. */
+  readonly attempted: SourceSet
+  /** Those of them whose packets no router sees, or that are the target. */
+  readonly skipped: SourceSet
+  readonly arrivals: EndedSources[]
+  /** The sources with a path that does not arrive, or whose reply does not. */
+  readonly stopped: SourceSet
+  readonly gapped: SourceSet
 }
 
 /** The endpoints that share a solver: the routers, the hosts, or all others. */

@@ -35,6 +35,8 @@ export class AlertPipeline {
   readonly events = []
   readonly silenced = new Set<string>()
   readonly accepted = new Set<string>()
+  /** The tables whose changes the agents report. */
+  tables = TABLES
   /** The intent. */
   rules = []
   /** The polled devices, each with the time until its links and sessions are read. Its tables take longer. */
@@ -89,7 +91,7 @@ export class AlertPipeline {
         continue
       }
       this.deadSince.delete(host)
-      for (const table of TABLES) {
+      for (const table of this.tables) {
         const pollMs = this.pollDelaysMs.get(host)
         const delayMs =
           pollMs === undefined ? getDelayMs(table) : pollMs + (/link|bgp/.test(table) ? 0 : 45_000)

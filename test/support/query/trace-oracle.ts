@@ -28,8 +28,17 @@ export class TraceOracle {
     this.forwarder = new L3Forwarder(viewLoadedNetwork(snapshot))
   }
 
-  trace({ hostname, vrf, ip }: FlowEndpoint, destination: string, packet?: Partial<Packet>): TracePath[] {
-    const paths = this.forwarder.route(vrf, { source: ip, destination, ...packet }, startPath(hostname))
+  trace(
+    { hostname, vrf, ip, ingress }: FlowEndpoint,
+    destination: string,
+    packet?: Partial<Packet>,
+  ): TracePath[] {
+    const paths = this.forwarder.route(
+      vrf,
+      { source: ip, destination, ...packet },
+      startPath(hostname),
+      ingress,
+    )
     return [...paths].filter((path) => path !== undefined)
   }
 
@@ -41,8 +50,17 @@ export class TraceOracle {
       const replies = listReplies({}, requests, source.ip).flatMap(
         ({ from = ip, to = source.ip, ...reply }) => {
           if (reply.paths.length === 0) return []
-          const { hostname } = getLastHop(reply.paths[0]!)
-          return this.trace({ hostname, vrf: 'default', ip: from }, to, reply.packet)
+          // The outside answers through each exit that the request has taken.
+          const starts = reply.paths.map((path) => path.exit ?? { hostname: getLastHop(path).hostname })
+          return [...new Map(starts.map((at) => [`${at.hostname} ${at.interface}`, at])).values()]
+            .slice(0, reply.paths[0]!.exit ? undefined : 1)
+            .flatMap((at) =>
+              this.trace(
+                { hostname: at.hostname, ingress: at.interface, vrf: 'default', ip: from },
+                to,
+                reply.packet,
+              ),
+            )
         },
       )
       const all = [...requests, ...replies]

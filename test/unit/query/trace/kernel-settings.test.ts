@@ -347,12 +347,9 @@ describe('what the trace does not model', () => {
     ])
   })
 
-  it('a macvlan in a container is unknown', async () => {
+  it('a macvlan in a container is reached at the port of its host', async () => {
     const network = leafSpine().neighbor('leaf02', 'swp1', '10.1.2.50', '02:00:00:00:be:ef')
-    expect(await listEnds(network, '10.1.2.50', 'leaf02')).toEqual([
-      'mac-unmonitored(server02, 02:00:00:00:be:ef)',
-      'exit 2',
-    ])
+    expect(await listEnds(network, '10.1.2.50', 'leaf02')).toEqual(['exit 0'])
   })
 })
 

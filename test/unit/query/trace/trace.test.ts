@@ -414,9 +414,11 @@ describe('a server with a bond to two switches', () => {
       '2  leaf02 -- leaf02:br10',
     ])
     expect(await tracePaths(network, '172.16.10.101', 'leaf01')).toEqual([
-      '1  leaf01 -- leaf01:swp1',
-      '   incomplete: no-agent(server01)',
-      'exit 2',
+      '1  leaf01 -- leaf01:swp1 -- 172.16.10.101',
+      '',
+      'Warnings:',
+      '  target-without-agent(172.16.10.101, leaf01, swp1)',
+      'exit 0',
     ])
   })
 })

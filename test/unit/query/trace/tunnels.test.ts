@@ -158,7 +158,7 @@ describe('a provider without an agent', () => {
     ['192.0.2.2', 'site1', 'up', 'delivered'],
     ['192.0.2.2', 'site1', 'idle', 'unknown'],
     ['192.0.2.2', 'h1', 'up', 'unknown'],
-    ['192.0.2.1', 'site1', 'up', 'unknown'],
+    ['192.0.2.1', 'site1', 'up', 'delivered'],
   ])('to %s from %s, with a tunnel that is %s: %s', async (to, from, state, verdict) => {
     const network = twoSites('wireguard', false, { state, allowedIps: ['0.0.0.0/0'] }, { state })
     expect((await traceJson(network, to, from, { bidir: true })).verdict).toBe(verdict)
@@ -183,15 +183,15 @@ describe('a container', () => {
   it('is reached through its veth, and replies through the same host', async () => {
     const { body, exit } = await trace(createHosts(), IP, 'dock1', { bidir: true })
     expect(body).toContain(`1  dock1 -- dock1:veth1 -- ${IP}\n`)
-    expect(body).toContain('not verified')
+    expect(body).toContain(`target-without-agent(${IP}, dock1, veth1)`)
     expect(body).not.toContain('dock2')
     expect(exit).toBe(0)
   })
 
-  it('is not delivered to on a neighbor entry alone', async () => {
+  it('is delivered to only at the port that has learned it', async () => {
     const getExit = async (network: FakeNetwork) => (await trace(network, IP, 'dock1')).exit
     expect(await getExit(createHosts().change('dock1', 'veth1', { state: 'down' }))).toBe(1)
-    expect(await getExit(createHosts().change('dock1', 'veth1', { type: 'eth' }))).toBe(2)
+    expect(await getExit(createHosts().change('dock1', 'veth1', { type: 'eth' }))).toBe(0)
     expect(await getExit(createHosts().drop('mac', () => true))).toBe(2)
     const withAgent = createHosts().node('c1')
     withAgent.link('c1', 'eth0', { macAddress: MAC })

@@ -280,7 +280,9 @@ describe('subnets', () => {
 
   it('fail when a host loses its default route', async () => {
     const network = (await createNetwork().learn()).drop('route', isRoute('0.0.0.0/0', 'server01'))
-    expect(await listFailures(network)).toContain('server01: server01 has no route to 10.1.2.101')
+    expect(await listFailures(network)).toContain(
+      'server01: server01 has no route to 10.0.0.11 (and similar)',
+    )
   })
 
   it('fail for as long as a host has no address, unless that has moved', async () => {

@@ -162,7 +162,7 @@ describe('hosts', () => {
   it('fail if one direction between two subnets loses its route', async () => {
     const network = (await leafSpine().learn()).drop('route', isRoute('10.1.2.0/24', 'leaf01'))
     expect((await check(network)).failed).toEqual([
-      'leaf01 1: leaf01 has no route to 10.1.2.101',
+      'leaf01 3: leaf01 has no route to 10.1.2.101',
       'leaf01 1: 10.1.2.0/24 is no longer reachable from leaf01',
     ])
   })

@@ -1,5 +1,19 @@
-import type { PortRef } from '../cabling/ports.ts'
-import type { Attachment, Baseline } from './baseline.ts'
+interface PortRef {
+  readonly hostname: string
+  readonly interface: string
+}
+
+/** Where something without an agent was last seen. */
+export interface Attachment {
+  readonly mac?: string | undefined
+  readonly subnet?: string | undefined
+  /** The ports that a host is behind. */
+  readonly ports: readonly PortRef[]
+  /** The interfaces that may route the packets of a host, the likeliest first. */
+  readonly gateways: readonly PortRef[]
+  /** True for a prefix that a routing protocol announces. */
+  readonly isLearned?: boolean | undefined
+}
 
 export interface RememberedHost extends Attachment {
   readonly vrf: string
@@ -13,8 +27,6 @@ export interface AgentlessGateway extends PortRef {
   readonly mac?: string | undefined
 }
 
-const memories = new WeakMap<Baseline, EdgeMemory>()
-
 /** Where the devices without an agent were last seen. It outlasts their ARP, NDP and FDB entries. */
 export class EdgeMemory {
   readonly hosts: readonly RememberedHost[]
@@ -23,21 +35,12 @@ export class EdgeMemory {
   private readonly hostsByMac: ReadonlyMap<string | undefined, readonly RememberedHost[]>
   private readonly gatewaysByIp: ReadonlyMap<string, readonly AgentlessGateway[]>
 
-  private constructor(baseline: Baseline) {
-    this.hosts = baseline
-      .list('endpoint')
-      .map(([{ vrf, ip }, { attachment }]) => ({ ...attachment!, vrf, ip }))
-    this.gateways = baseline
-      .list('gateway')
-      .map(([key, { attachment }]) => ({ ...key, mac: attachment!.mac }))
+  constructor(hosts: readonly RememberedHost[] = [], gateways: readonly AgentlessGateway[] = []) {
+    this.hosts = hosts
+    this.gateways = gateways
     this.hostsByIp = Map.groupBy(this.hosts, ({ ip }) => ip)
     this.hostsByMac = Map.groupBy(this.hosts, ({ mac }) => mac)
     this.gatewaysByIp = Map.groupBy(this.gateways, ({ ip }) => ip)
-  }
-
-  static of(baseline: Baseline): EdgeMemory {
-    if (!memories.has(baseline)) memories.set(baseline, new EdgeMemory(baseline))
-    return memories.get(baseline)!
   }
 
   /** Several VRFs may have the address. */

@@ -1,0 +1,137 @@
+import { isManagementPort, type PortRef } from '../../network/cabling/ports.ts'
+import { listAgentlessEndpoints, recallAgentless } from '../../network/expectations/agentless-endpoints.ts'
+import { Baseline } from '../../network/expectations/baseline.ts'
+import {
+  type BaselineSource,
+  type DestinationKey,
+  qualifySource,
+  toRouterKey,
+} from '../../network/expectations/baseline-keys.ts'
+import { findPaths } from '../../network/graph/path-model.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
+import { evaluatePairs } from './forwarding-paths.ts'
+import { toEndpointKey } from './gateways.ts'
+
+export const ENDPOINT_KINDS = ['loopback', 'host', 'host without agent', 'outside'] as const
+/**
+ * - `partly verified`: some paths to it cross a router without an agent.
+ * - `not verified`: no path to it has worked yet.
+ * - `off`: its port has no carrier, or its prefix is withdrawn.
+ */
+export const ENDPOINT_STATES = [
+  'lost',
+  'unknown',
+  'not verified',
+  'partly verified',
+  'off',
+  'verified',
+] as const
+
+export interface EndpointCoverage {
+  readonly name: string
+  readonly kind: (typeof ENDPOINT_KINDS)[number]
+  readonly address: string
+  readonly vrf: string | null
+  readonly mac: string | null
+  /** Its own interface, or the ports that it is behind. */
+  readonly ports: readonly PortRef[]
+  readonly nodes: readonly string[]
+  readonly state: (typeof ENDPOINT_STATES)[number]
+  /** The numbers of sources whose round trips to it are expected, and are verified now. */
+  readonly paths: number
+  readonly verifiedPaths: number
+  readonly reason: string | null
+}
+
+type Subject = Pick<EndpointCoverage, 'name' | 'kind' | 'address' | 'vrf' | 'mac' | 'ports' | 'nodes'>
+
+/** Tells for each endpoint how much of the way to it is verified. */
+export function listEndpointCoverage(snapshot: NetworkState): EndpointCoverage[] {
+  const [paths, baseline] = [findPaths(snapshot), Baseline.of(snapshot.baseline)]
+  const tally = evaluatePairs(snapshot)
+  const findings = Map.groupBy(
+    tally.listByDestination(),
+    ({ destination }) => destination.name ?? destination.ip,
+  )
+  const agentless = recallAgentless(paths, baseline)
+  const present = new Set(listAgentlessEndpoints(snapshot, paths, agentless).map(({ key }) => key))
+  const byKind = new Map<
+    ReadonlySet<BaselineSource>,
+    Readonly<Record<string, readonly unknown[] | undefined>>
+  >()
+  const describe = (key: DestinationKey, subject: Subject, own?: BaselineSource): EndpointCoverage => {
+    const sources = baseline.getSources(key)
+    if (!byKind.has(sources))
+      byKind.set(
+        sources,
+        Object.groupBy(sources, (one) => (typeof one === 'string' ? 'node' : one.kind)),
+      )
+    const { gap = [], nat = [] } = byKind.get(sources)!
+    const isOwnGap = key.kind === 'host' && sources.has(qualifySource('gap', key))
+    const gapped = gap.length - Number(isOwnGap)
+    const whole = sources.size - gap.length - nat.length - Number(own !== undefined && sources.has(own))
+    const found = (findings.get(subject.address) ?? []).map(({ finding }) => finding)
+    const worst = found.find(({ verdict }) => verdict === 'failed') ?? found[0]
+    const isOff = (key.kind === 'endpoint' || key.kind === 'outside') && !present.has(key)
+    const usual = isOff
+      ? 'off'
+      : whole + gapped === 0
+        ? 'not verified'
+        : gapped > 0
+          ? 'partly verified'
+          : 'verified'
+    const state = worst?.verdict === 'failed' ? 'lost' : worst || !tally.isComplete ? 'unknown' : usual
+    const stopped =
+      isOff || !tally.isComplete ? whole : found.reduce((sum, { about }) => sum + Number(about.pairs), 0)
+    const counts = { paths: isOff ? 0 : whole + gapped, verifiedPaths: Math.max(0, whole - stopped) }
+    return { ...subject, state, ...counts, reason: worst?.reason ?? null }
+  }
+  const { routers, hosts } = paths.endpoints
+  const toSubject = ({ hostname, ip, vrf }: (typeof routers | typeof hosts)[number]) => ({
+    name: hostname,
+    address: ip,
+    vrf,
+    mac: null,
+    nodes: [hostname],
+  })
+  // A management port, and a router's link, count only once another host has reached them.
+  const loopbacks = routers.filter(({ isPrimary }) => isPrimary)
+  const routerNames = new Set(loopbacks.map(({ hostname }) => hostname))
+  return [
+    ...loopbacks.map((one) =>
+      describe(toRouterKey(one.ip), { ...toSubject(one), kind: 'loopback', ports: [] }, one.hostname),
+    ),
+    ...hosts.flatMap((one) => {
+      const [key, ports] = [toEndpointKey(one), [{ hostname: one.hostname, interface: one.interface }]]
+      const coverage = describe(key, { ...toSubject(one), kind: 'host', ports }, key)
+      return coverage.state === 'not verified' &&
+        (isManagementPort(one.interface) || routerNames.has(one.hostname))
+        ? []
+        : coverage
+    }),
+    ...[...agentless.places].map(
+      ([
+        key,
+        {
+          attachment: { mac = null, ports },
+          origins: nodes,
+        },
+      ]) =>
+        key.kind === 'endpoint'
+          ? describe(
+              key,
+              { name: key.ip, kind: 'host without agent', address: key.ip, vrf: key.vrf, mac, ports, nodes },
+              key,
+            )
+          : describe(key, {
+              name: key.prefix.endsWith('/0') ? 'Internet' : key.prefix,
+              kind: 'outside',
+              address: key.prefix,
+              vrf: null,
+              mac,
+              ports,
+              nodes,
+            }),
+    ),
+  ]
+}

@@ -1,0 +1,308 @@
+import { describe, expect, it } from 'vitest'
+import { Baseline } from '../../../../src/network/expectations/baseline.ts'
+import { BaselineLearner } from '../../../../src/network/expectations/baseline-learner.ts'
+import { countHostSlots, HostCensus } from '../../../../src/network/expectations/host-census.ts'
+import { NetworkModel } from '../../../../src/network/state/network-model.ts'
+import { loadReachability } from '../../../../src/query/checks/baseline-handler.ts'
+import { addressTable } from '../../../../src/tables/l3/address.ts'
+import { planLearning } from '../../../../src/validation/reachability/baseline-edits.ts'
+import { listNumbers, listSides, readLimit, runCheck } from '../../../support/limits.ts'
+import { AlertPipeline } from '../../../support/notifier/alert-pipeline.ts'
+import {
+  ageOut,
+  attachHost,
+  createEdgeNetwork,
+  createSites,
+  DB,
+  PROVIDER,
+} from '../../../support/query/edge-network.ts'
+import type { FakeNetwork } from '../../../support/query/fake-network.ts'
+import { healthy, NOW, show } from '../../../support/query/fake-reader.ts'
+import { putChain } from '../../../support/query/fake-rulesets.ts'
+import { suspendDeadlines, testAtScale } from '../../../support/thorough.ts'
+import { traceJson } from '../../query/trace/helpers.ts'
+
+type Change = (network: FakeNetwork) => FakeNetwork
+
+const check = (network: FakeNetwork) => runCheck(network, 'reachability')
+const getBaseline = (network: FakeNetwork) => Baseline.of(network.baseline)
+const showEndpoints = async (network: FakeNetwork, args = {}) =>
+  JSON.parse(
+    (await show({ question: 'endpoints', args: { json: true, ...args } }, network.reader(), NOW)).body,
+  )
+const getState = async (network: FakeNetwork, name: string) =>
+  (await showEndpoints(network)).endpoints.find((one) => one.name === name)?.state
+
+async function traceBoth(network: FakeNetwork, to: string, from: string): Promise<string> {
+  const { verdict, paths, back } = await traceJson(network, to, from, { bidir: true })
+  return [...paths, ...back.paths].some(({ unverified }) => unverified) && verdict === 'delivered'
+    ? 'not verified'
+    : verdict
+}
+
+function createPipeline(network: FakeNetwork): AlertPipeline {
+  const pipeline = new AlertPipeline(network)
+  pipeline.tables = [...pipeline.tables, 'neighbor', 'neighbor-state', 'mac', 'ruleset']
+  return pipeline
+}
+
+/** Returns the pages of a change, once the live checks have learned the healthy network. */
+async function listPages(create: () => FakeNetwork, change: Change): Promise<string[]> {
+  const pipeline = await createPipeline(await create().learn()).run(5)
+  const { pages } = await pipeline.report(change(create())).run(25)
+  return pages.filter((page) => !page.startsWith('INFO'))
+}
+
+const dropForwarded =
+  (rule: string): Change =>
+  (network) =>
+    putChain(network, 'leaf02', 'forward', [rule])
+const setEntryState = (network: FakeNetwork, ip: string, name: string, state: string) =>
+  network.put('neighbor-state', 'leaf02', { ipAddress: ip, interface: name, state })
+const toHost = (n: number) => ({
+  ip: `172.17.${n >> 8}.${n & 255}`,
+  mac: `02:98:00:00:0${(n >> 8).toString(16)}:${(n & 255).toString(16).padStart(2, '0')}`,
+})
+
+describe('a host without an agent', () => {
+  it('is reached at its port, and is a source', async () => {
+    const network = await createEdgeNetwork().learn()
+    expect(await traceBoth(network, DB.ip, 'server01')).toBe('delivered')
+    expect(await traceBoth(network, '10.1.1.101', DB.ip)).toBe('delivered')
+    expect((await showEndpoints(network, { 'ip/prefixlen': '172.16.10.0/25' })).endpoints).toContainEqual(
+      expect.objectContaining({ name: DB.ip, mac: DB.mac, attachedTo: ['leaf02 swp7'], state: 'verified' }),
+    )
+    expect(await traceBoth(ageOut(network), DB.ip, 'server01')).toBe('not verified')
+  })
+
+  it.for<[string, Change, RegExp]>([
+    [
+      'its port joins another bridge',
+      (one) => ageOut(one).change('leaf02', 'swp7', { master: 'br20' }),
+      /leaf02 swp7/,
+    ],
+    [
+      'its port is shut down',
+      (one) => ageOut(one).change('leaf02', 'swp7', { state: 'down', adminState: 'down' }),
+      /leaf02 swp7/,
+    ],
+    ['a filter drops what it gets', dropForwarded(`ip daddr ${DB.ip} drop`), /packet filter on leaf02/],
+    [
+      'a filter drops only what it asks',
+      dropForwarded(`ip saddr ${DB.ip} ct state new drop`),
+      /packet filter on leaf02/,
+    ],
+    [
+      'a route discards it',
+      (one) => one.route('spine01', `${DB.ip}/32`, [], { type: 'blackhole' }),
+      /spine01 drops/,
+    ],
+  ])('pages, and is named, when %s', async ([, change, title]) => {
+    const pages = await listPages(createEdgeNetwork, change)
+    expect(pages).toEqual([expect.stringMatching(title)])
+    expect(pages[0]).toMatch(/^CRITICAL .*172\.16\.10\.50/)
+  })
+
+  it.for<[string, Change]>([
+    ['ages out', ageOut],
+    ['moves', (one) => attachHost(ageOut(one), DB, 'swp8').change('leaf02', 'swp7', { master: 'br20' })],
+    ['is switched off', (one) => ageOut(one).change('leaf02', 'swp7', { state: 'down' })],
+    ['gets another MAC address', (one) => attachHost(ageOut(one), { ...DB, mac: '02:99:00:00:00:51' })],
+    [
+      'gets a neighbor that a filter keeps apart',
+      (one) =>
+        dropForwarded('ip daddr 172.16.10.60 drop')(
+          attachHost(one, { ip: '172.16.10.60', mac: '02:99:00:00:00:60' }),
+        ),
+    ],
+  ])('pages no one when it %s', async ([, change]) => {
+    expect(await listPages(createEdgeNetwork, change)).toEqual([])
+    expect((await check(await change(await createEdgeNetwork().learn()).learn())).outcome).toBe('passed')
+  })
+
+  it('is not verified once a permanent entry has another MAC address', async () => {
+    const network = await createEdgeNetwork().learn()
+    expect((await check(setEntryState(network, DB.ip, 'br10', 'permanent'))).outcome).toBe('passed')
+    await ageOut(network).neighbor('leaf02', 'br10', DB.ip, '02:de:ad:00:00:01').learn()
+    expect((await check(network)).unknownNodes).toMatchObject([
+      { reason: expect.stringContaining('permanent ARP entry') },
+    ])
+  })
+
+  it('stays lost until that is accepted', async () => {
+    const network = ageOut(await createEdgeNetwork().learn()).change('leaf02', 'swp7', { master: 'br20' })
+    expect(await getState(await network.learn(), DB.ip)).toBe('lost')
+    await network.editBaseline({ accept: 'all' })
+    expect((await check(await network.learn())).outcome).toBe('passed')
+  })
+
+  it('is forgotten after MAX_ABSENCE_MS, unless it is cut off', async () => {
+    const countAfter = async (absenceMs: number, change: Change = ageOut) => {
+      const [network, learner] = [change(await createEdgeNetwork().learn()), new BaselineLearner()]
+      for (const now of [0, absenceMs])
+        network.save(planLearning(await loadReachability({ store: network.reader() }, NOW), learner, now))
+      return getBaseline(network).edges.listHosts(DB.ip).length
+    }
+    const limitMs = readLimit('MAX_ABSENCE_MS')
+    const cutOff: Change = (one) => ageOut(one).change('leaf02', 'swp7', { master: 'br20' })
+    expect([
+      await countAfter(limitMs - 1),
+      await countAfter(limitMs),
+      await countAfter(limitMs, cutOff),
+    ]).toEqual([1, 0, 1])
+  })
+
+  it('keeps its place when its switch is renamed', async () => {
+    const network = await createEdgeNetwork().learn()
+    network.save(getBaseline(network).planRename('leaf02', 'border'))
+    expect(getBaseline(network).edges.listPorts(DB.mac)).toEqual([{ hostname: 'border', interface: 'swp7' }])
+  })
+
+  it('is remembered at up to MAX_PORTS_PER_HOST ports', async () => {
+    const [network, limit] = [ageOut(createEdgeNetwork()), readLimit('MAX_PORTS_PER_HOST')]
+    for (const n of listNumbers(limit + 1)) {
+      network.link('leaf02', `swp2${n}`, { master: 'br10' })
+      network.learned('leaf02', DB.mac, `swp2${n}`, { bridge: 'br10', vlan: n + 1 })
+    }
+    await network.neighbor('leaf02', 'br10', DB.ip, DB.mac).learn()
+    expect(getBaseline(network).edges.listPorts(DB.mac)).toHaveLength(limit)
+  })
+
+  it('is never a container whose address other hosts have too', async () => {
+    const network = createEdgeNetwork()
+    for (const [n, host] of ['server01', 'server02'].entries()) {
+      network.link(host, 'docker0', { type: 'bridge' })
+      network.address(host, 'docker0', '172.17.0.1/16').neighbor(host, 'docker0', '172.17.0.2', toHost(n).mac)
+    }
+    expect(getBaseline(await network.learn()).edges.listHosts('172.17.0.2')).toEqual([])
+  })
+
+  it('is learned by the live checks, and pages no one while hosts come and go', async () => {
+    const pipeline = Object.assign(createPipeline(createEdgeNetwork()), { isDated: true })
+    for (const minute of listNumbers(30)) {
+      const network = createEdgeNetwork()
+      for (const n of listNumbers(8).filter((n) => (minute + n) % 7 < 4))
+        attachHost(
+          network,
+          { ip: `172.16.10.${100 + n}`, mac: toHost(n).mac },
+          (minute + n) % 5 < 2 ? 'swp7' : 'swp8',
+        )
+      await pipeline.report(network).run(60, () => (pipeline.isChanged = true))
+    }
+    expect(getBaseline(pipeline.network).edges.hosts).toHaveLength(10)
+    expect(pipeline.pages).toEqual([])
+  })
+})
+
+describe('the census', () => {
+  async function takeCensus(network: FakeNetwork, updates: number): Promise<readonly string[]> {
+    const [model, store, census] = [new NetworkModel(), network.reader(), new HostCensus()]
+    const context = { agents: [...network.agents.values()], health: healthy, at: NOW }
+    for (const _ of listNumbers(updates))
+      await census.update(
+        await model.takeSnapshot(store, [addressTable], context),
+        model.createSelector(store),
+      )
+    return census.addresses
+  }
+
+  it('gives every subnet a host before its bound is reached', async () => {
+    const network = createEdgeNetwork().address('leaf01', 'swp1', '172.17.0.1/16')
+    for (const n of listNumbers(countHostSlots(6)))
+      network.neighbor('leaf01', 'swp1', toHost(n + 2).ip, toHost(n).mac)
+    const addresses = await takeCensus(network, 1)
+    expect([addresses.length, addresses.includes(DB.ip)]).toEqual([countHostSlots(6), true])
+    expect([countHostSlots(100), countHostSlots(400), countHostSlots(5000)]).toEqual([2000, 500, 250])
+  })
+
+  testAtScale('leaves the nodes past MAX_ROWS_PER_UPDATE to its next update', async () => {
+    const network = createEdgeNetwork()
+    for (const n of listNumbers(readLimit('MAX_ROWS_PER_UPDATE')))
+      network.neighbor('leaf01', 'swp1', `10.9.${n >> 8}.${n & 255}`, DB.mac, true)
+    expect([
+      (await takeCensus(network, 1)).includes(DB.ip),
+      (await takeCensus(network, 2)).includes(DB.ip),
+    ]).toEqual([false, true])
+  })
+})
+
+describe('the outside', () => {
+  const createWithNat = () => createEdgeNetwork({ hasNat: true })
+
+  it('is reached at the exit, and a private source without NAT is not verified', async () => {
+    expect(await traceBoth(await createWithNat().learn(), '198.51.100.7', 'server01')).toBe('delivered')
+    expect(await traceBoth(await createEdgeNetwork().learn(), '198.51.100.7', 'server01')).toBe(
+      'not verified',
+    )
+    expect(await getState(await createWithNat().learn(), 'Internet')).toBe('verified')
+  })
+
+  it.for<[string, Change, RegExp]>([
+    ['the exit drops what leaves', dropForwarded('oifname "swp9" drop'), /packet filter on leaf02/],
+    ['the exit drops the replies', dropForwarded('iifname "swp9" drop'), /packet filter on leaf02/],
+    ['the NAT rule is gone', () => createEdgeNetwork(), /private source address/],
+    [
+      'the next hop stops answering',
+      (one) => setEntryState(ageOut(one, PROVIDER), PROVIDER.ip, 'swp9', 'failed'),
+      /203\.0\.113\.1 .* does not answer ARP/,
+    ],
+  ])('pages when %s', async ([, change, title]) => {
+    const pages = await listPages(createWithNat, change)
+    expect(pages).toEqual([expect.stringMatching(title)])
+    expect(pages[0]).toMatch(/^CRITICAL .*Internet/)
+  })
+
+  it.for<[string, Change]>([
+    ['the entry of an idle next hop ages out', (one) => ageOut(one, PROVIDER)],
+    ['a scanner is banned', dropForwarded('ip saddr 198.51.100.1 drop')],
+    ['the exit refuses new connections from outside', dropForwarded('iifname "swp9" ct state new drop')],
+  ])('pages no one when %s', async ([, change]) => {
+    expect(await listPages(createWithNat, change)).toEqual([])
+  })
+
+  it('has at most MAX_OUTSIDE_ENDPOINTS prefixes, the shortest first', async () => {
+    const [network, limit] = [createEdgeNetwork(), readLimit('MAX_OUTSIDE_ENDPOINTS')]
+    for (const n of listNumbers(limit)) network.route('leaf02', `11.0.${n}.0/24`, [`${PROVIDER.ip}: swp9`])
+    const prefixes = getBaseline(await network.learn())
+      .list('outside')
+      .map(([{ prefix }]) => prefix)
+    expect([prefixes.length, prefixes.includes('0.0.0.0/0')]).toEqual([limit, true])
+  })
+})
+
+describe('across a router without an agent', () => {
+  it('a trace resumes where the packet comes back, and marks the gap', async () => {
+    const network = await createSites().learn()
+    const { paths } = await traceJson(network, '192.168.2.10', 'h1')
+    expect(paths.map(({ hops }) => hops.map(({ hostname }) => hostname))).toEqual([
+      ['h1', 'r1', '10.0.1.1', 'r2', 'h2'],
+    ])
+    expect(await traceBoth(network, '192.168.2.10', 'h1')).toBe('not verified')
+    expect([(await check(network)).outcome, await getState(network, 'h2')]).toEqual([
+      'passed',
+      'partly verified',
+    ])
+  })
+
+  it.for(['r1', 'r2'])('a drop on %s is certain, and pages', async (router) => {
+    const change: Change = (network) => putChain(network, router, 'forward', ['ip daddr 192.168.2.10 drop'])
+    expect(await traceBoth(change(await createSites().learn()), '192.168.2.10', 'h1')).toBe('dropped')
+    expect(await listPages(createSites, change)).toEqual([
+      expect.stringMatching(`^CRITICAL a packet filter on ${router}`),
+    ])
+  })
+
+  it('a path that no longer comes back is unknown, and warns', async () => {
+    const change: Change = (network) =>
+      network.route('r2', '192.168.2.10/32', ['10.0.2.1: swp1'], { protocol: 'static' })
+    expect((await listPages(createSites, change)).join()).toMatch(/WARNING cannot verify/)
+  })
+
+  testAtScale('no gap is crossed among more than MAX_REENTRIES gateways', async () => {
+    suspendDeadlines()
+    const [at, past] = listSides('MAX_REENTRIES')
+    const traceAmong = async (count: number) =>
+      traceBoth(await createSites(count).learn(), '192.168.2.10', 'h1')
+    expect([await traceAmong(at), await traceAmong(past)]).toEqual(['not verified', 'unknown'])
+  })
+})
