@@ -236,6 +236,16 @@ export const queryWarnings = defineCatalog({
     (f) =>
       `NOTE: the baseline has only the number of the outside prefixes on ${f.nodes}, so their loss is noticed once more than half are gone. To require one of them, declare it as intent.`,
   ),
+  'gaps-crossed': defineMessage(
+    { nodes: safeTextSchema },
+    (f) =>
+      `NOTE: some paths cross a router without an agent, next to ${f.nodes}, and are checked only on both sides of it. To list their endpoints, run: netq show endpoints`,
+  ),
+  'hosts-bounded': defineMessage(
+    { hosts: numberFactSchema },
+    (f) =>
+      `NOTE: ${f.hosts} hosts without an agent are watched, which is the limit. The loss of another is noticed only with that of its subnet. To require one, declare it as intent.`,
+  ),
   'discard-feed': defineMessage(
     { nodes: safeTextSchema },
     (f) =>

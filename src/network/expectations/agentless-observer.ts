@@ -61,6 +61,9 @@ export function observeAgentless(
       findOrigins: () => [hostname],
       attachment: { mac, ports: [], gateways: [] },
     })
+  // The paths past a router matter, and not those to its address on the link.
+  const routers = new Set(gateways.map(({ ip }) => ip))
+  for (const key of places.keys()) if (key.kind === 'endpoint' && routers.has(key.ip)) places.delete(key)
   const outside = [...Map.groupBy(selectOutside(snapshot, network, routes), ({ prefix }) => prefix)]
   for (const [prefix, exits] of outside
     .sort(([a], [b]) => a.length - b.length || naturalCompare(a.text, b.text))

@@ -114,8 +114,9 @@ export class BaselineLearner {
         if (still.size === 0) continue
         unclaimed = sets.apply('difference', unclaimed, still)
         candidates.push({ sources: still, since })
-        // A discard route must be known before the prefix around it is.
-        if (key.kind === 'discard' || hasLasted(since)) sources = sets.apply('union', sources, still)
+        // A discard route must be known before the prefix around it is, and a gateway before the paths past it.
+        if (key.kind === 'discard' || key.kind === 'gateway' || hasLasted(since))
+          sources = sets.apply('union', sources, still)
       }
       // A candidate stays until the store has it.
       if (candidates.length > 0) this.candidates.set(key, candidates)

@@ -88,6 +88,7 @@ const revisionSchema = z.object({
   includesReplies: z.boolean().optional(),
 })
 
+const qualifiedSources = new WeakMap<object, Readonly<Record<'gap' | 'nat', ReadonlySet<BaselineSource>>>>()
 const parsedBaselines = new WeakMap<BaselineRows, Baseline>()
 
 /** What has worked, and so is expected to. It is immutable. */
@@ -105,7 +106,6 @@ export class Baseline {
   /** True if a row is corrupt, or from a later release. Such a baseline is never edited. */
   readonly isUnreadable: boolean
   readonly edges: EdgeMemory
-  private isQualified: boolean | undefined
   private byKind: Map<DestinationKind, [DestinationKey, Expectation][]> | undefined
 
   private constructor(rows: BaselineRows) {
@@ -131,12 +131,28 @@ export class Baseline {
     return parsedBaselines.get(rows)!
   }
 
-  /** True if some source is expected across a gap or through NAT. */
-  get hasQualifiedSources(): boolean {
-    this.isQualified ??= new Set(this.expectations.values().map(({ sources }) => sources))
-      .values()
-      .some((sources) => sources.values().some((source) => toPlainSource(source) !== source))
-    return this.isQualified
+  /** Returns the plain sources that are expected across a gap, or through NAT. */
+  getQualified(key: DestinationKey, kind: 'gap' | 'nat'): ReadonlySet<BaselineSource> {
+    const sources = this.getSources(key)
+    const select = (wanted: string) =>
+      new Set(
+        sources
+          .values()
+          .filter((one) => typeof one !== 'string' && one.kind === wanted)
+          .map(toPlainSource),
+      )
+    if (!qualifiedSources.has(sources))
+      qualifiedSources.set(sources, { gap: select('gap'), nat: select('nat') })
+    return qualifiedSources.get(sources)![kind]
+  }
+
+  /** True if the path between some two endpoints crosses a router without an agent. */
+  get hasGaps(): boolean {
+    const hasOther = (key: DestinationKey) =>
+      this.getQualified(key, 'gap')
+        .values()
+        .some((source) => source !== key)
+    return this.edges.gateways.length > 0 && this.expectations.keys().some(hasOther)
   }
 
   getSources(key: DestinationKey): ReadonlySet<BaselineSource> {

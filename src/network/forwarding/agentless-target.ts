@@ -8,7 +8,7 @@ import { isGateway, listSubnetPorts } from './agentless-source.ts'
 import type { ForwardingView } from './forwarding-view.ts'
 import { listReentries, selectBranches } from './gaps.ts'
 import type { L2DeliveredPath, L2Stream } from './l2-forwarding.ts'
-import type { Packet } from './packet.ts'
+import { getTransport, type Packet } from './packet.ts'
 import {
   appendHop,
   getLastHop,
@@ -44,7 +44,11 @@ export function* followBeyondAgents(
     const exit = frame && 'end' in frame && frame.end.verdict === 'unknown' ? frame.end.exit : undefined
     const path = frame as TracePath
     const crossed = exit && !exit.isHost ? crossProvider(network, exit, packet, path) : undefined
-    if (!exit || isOuter || crossed) yield* receive(toStream(crossed ?? frame))
+    // The other tunnels have evidence of their own for an underlay that cannot be followed.
+    const isVxlan =
+      isOuter && exit?.isHost === false && packet.udpPort !== undefined && !getTransport(packet).isLongLived
+    if (!crossed && isVxlan) yield* crossGap(network, exit, packet, path, receive)
+    else if (!exit || isOuter || crossed) yield* receive(toStream(crossed ?? frame))
     else if (exit.isHost || exit.ip === packet.destination) yield deliverToHost(network, exit, path)
     else yield* passGateway(network, exit, packet, path, receive)
   }
@@ -83,22 +87,37 @@ function* passGateway(
   const isInside =
     network.mayOwnAddress(destination) ||
     listSubnetPorts(addresses, destination).some((port) => isGateway(network, port, destination))
-  if (isInside) {
-    const hasCrossed = path.warnings.some(({ code }) => code === 'gap-crossed')
-    const entered = enter(left, exit.ip, pathWarnings.create('gap-crossed', facts))
-    const branches = (hasCrossed ? [] : listReentries(network, exit, destination)).map((at) => {
-      const blocker = network.findBlocker(at.hostname, linkTable)
-      if (blocker) return receive(toStream(markUntraceable(entered, blocker)))
-      const arrived = appendHop(entered, { hostname: at.hostname, inPort: at.interface, inVlan: null })
-      return receive(toStream({ ...arrived, interface: at.interface }), arrived.hops.length - 1)
-    })
-    return yield* (yield* selectBranches(branches)) ?? [path]
-  }
+  if (isInside) return yield* crossGap(network, exit, packet, path, receive)
   // A provider carries no private addresses, so that such a packet depends on routers that netq does not see.
   const [uplink] = network.findRows(addressTable, exit.hostname, 'interface', exit.interface)
   const lacksNat = !source.includes(':') && isPrivate(source) && !isPrivate(String(uplink?.address))
   const code = isPrivate(destination) || lacksNat ? 'gap-crossed' : 'target-outside'
   yield { ...markDelivered(enter(left, exit.ip, pathWarnings.create(code, facts)), ''), exit }
+}
+
+/** Resumes a packet where it comes back. Past a second router without an agent, its path stays unknown. */
+function* crossGap(
+  network: ForwardingView,
+  exit: NetworkExit,
+  { destination }: Packet,
+  path: TracePath,
+  receive: FrameReceiver,
+): PathStream {
+  const { end: _, ...left } = path
+  const warning = pathWarnings.create('gap-crossed', {
+    hostname: exit.hostname,
+    interface: exit.interface,
+    ip: exit.ip,
+  })
+  const entered = enter(left, exit.ip, warning)
+  const hasCrossed = path.warnings.some(({ code }) => code === 'gap-crossed')
+  const branches = (hasCrossed ? [] : listReentries(network, exit, destination)).map((at) => {
+    const blocker = network.findBlocker(at.hostname, linkTable)
+    if (blocker) return receive(toStream(markUntraceable(entered, blocker)))
+    const arrived = appendHop(entered, { hostname: at.hostname, inPort: at.interface, inVlan: null })
+    return receive(toStream({ ...arrived, interface: at.interface }), arrived.hops.length - 1)
+  })
+  yield* (yield* selectBranches(branches)) ?? [path]
 }
 
 /** WireGuard's handshakes show that a provider carries packets between the two endpoints, and no others. */

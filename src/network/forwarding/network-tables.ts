@@ -21,7 +21,7 @@ import { isStandbyVrrpLink } from '../../tables/routing/vrrp.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { isLinkLocal } from '../../text/net/ip.ts'
 import type { PortRef, TraceInterface } from '../cabling/ports.ts'
-import type { EdgeMemory } from '../state/edge-memory.ts'
+import { ANY_GATEWAY, type EdgeMemory } from '../state/edge-memory.ts'
 import type { SnapshotLoadState } from '../state/load-state.ts'
 import type { NetworkState } from '../state/network-state.ts'
 import { IMPLICIT_BRIDGE } from '../state/polled-links.ts'
@@ -366,8 +366,8 @@ export class NetworkTables {
   }
 
   /** @param address the IP or MAC address that it is asked for, so that a kept result depends on it */
-  recall(address?: string): EdgeMemory {
-    if (address !== undefined) this.loadState.onOwnerLookup?.(address)
+  recall(address = ANY_GATEWAY): EdgeMemory {
+    this.loadState.onOwnerLookup?.(address)
     this.loadState.hasBaseline()
     return this.snapshot.edges
   }

@@ -125,6 +125,8 @@ export class NextHopSender {
         : this.network.recall(ip).findMac(neighbor, this.network.findInterface(neighbor)!.vrf)
     if (entry) {
       const mac = String(entry.macAddress)
+      const owner = state === 'permanent' ? this.findOtherOwner(neighbor, mac) : undefined
+      if (owner) return yield markDropped(path, 'wrong-neighbor', { ...toFacts(neighbor), mac, owner })
       if (state === 'permanent' && (recall() ?? mac) !== mac)
         return yield markUntraceable(
           path,
@@ -135,7 +137,7 @@ export class NextHopSender {
     const remembered = recall()
     const isArpOff = this.network.settings.get(hostname, name).arp === false
     if (isArpOff && remembered) return yield markDropped(path, 'arp-off', { hostname, interface: name })
-    if (state === 'failed' && !neighbor.isHost && !this.isMonitored(neighbor))
+    if (state === 'failed' && !neighbor.isHost && (isLinkLocal(ip) || !this.isMonitored(neighbor)))
       return yield markDropped(path, 'next-hop-dead', toFacts(neighbor))
     // An idle neighbor's entry ages out.
     if (remembered) return yield* this.sendToMac(neighbor, { mac: remembered, source }, path)
@@ -167,6 +169,18 @@ export class NextHopSender {
     if (!isLinkLocal(neighbor.ip)) return network.mayOwnAddress(neighbor.ip)
     const isPeer = ({ hostname }: PortRef) => network.resolveHost(hostname) !== undefined
     return network.cabling.listPeersBelow(neighbor).some(isPeer)
+  }
+
+  /** Returns the node that has an address, if no node has the MAC address that an entry gives it. */
+  private findOtherOwner(neighbor: Neighbor, mac: string): string | undefined {
+    const { network } = this
+    const owners = isLinkLocal(neighbor.ip)
+      ? network.cabling.listPeersBelow(neighbor)
+      : this.listOtherOwners(neighbor)
+    const [hostname] = owners.map((owner) => network.resolveHost(owner.hostname))
+    return owners.length === 1 && hostname && !network.isPolled(hostname) && !network.mayOwnMac(mac)
+      ? hostname
+      : undefined
   }
 
   private findEntryState({ hostname, interface: name, ip }: Neighbor): unknown {

@@ -95,6 +95,10 @@ export const dropReasons = defineCatalog({
     (f) =>
       `${f.hostname} ${f.interface}, the port of ${f.mac}, is no longer in the VLAN or bridge of ${f.sender}`,
   ),
+  'ttl-expired': defineMessage(
+    { ...port, ttl: numberFactSchema },
+    (f) => `the TTL of ${f.ttl} that ${f.hostname} ${f.interface} gives it expires on the way`,
+  ),
   untranslated: defineMessage(
     port,
     (f) =>

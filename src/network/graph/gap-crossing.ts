@@ -35,7 +35,7 @@ export function crossGap(
     const selected = selectOutcomes(
       outcomes.map((ends) => ends.flatMap(([one, some]) => (some.has(first) ? one : []))),
       (ends) => ends.some(({ stop }) => isHandedOver(stop)),
-      (ends) => ends.every(({ stop }) => !stop || stop.exit),
+      (ends) => ends.every(({ stop }) => !stop || stop.exit || stop.isTunnelGap),
     )
     return (selected.length > 0 ? selected.flat() : [end]).map((one) => [one, alike] as const)
   })

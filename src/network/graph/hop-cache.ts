@@ -2,7 +2,7 @@ import { addressTable } from '../../tables/l3/address.ts'
 import type { Nexthop } from '../../tables/l3/route.ts'
 import { NextHopSender } from '../forwarding/next-hop.ts'
 import { getIpVersion, type RoutingPoint } from '../forwarding/packet.ts'
-import { getLastHop, type PartialPath, startPath } from '../forwarding/path.ts'
+import { getLastHop, type NetworkExit, type PartialPath, startPath } from '../forwarding/path.ts'
 import { toUnknown, untraceableReasons } from '../forwarding/path-outcomes.ts'
 import { listFilteredPorts, markTunneledCables } from '../forwarding/port-filters.ts'
 import type { Underlay } from '../forwarding/vxlan-tunnel.ts'
@@ -174,6 +174,11 @@ export class HopCache {
       const { hostname } = getLastHop(path)
       // A frame that arrives may still be refused, and then has both an interface and an end.
       const end = 'end' in path ? path.end : undefined
+      const gap = path.warnings.find(({ code }) => code === 'gap-crossed')?.facts as NetworkExit | undefined
+      if (gap && end?.verdict !== 'dropped') {
+        const stop = toUnknown(untraceableReasons.create('no-agent', { hostname: gap.ip }))
+        edges.push(toEdge(listLegs(path), { hostname: gap.hostname, stop: { ...stop, isTunnelGap: true } }))
+      }
       if (end && end.verdict !== 'delivered')
         edges.push(
           toEdge(

@@ -1,3 +1,4 @@
+import { isHandedOver } from '../forwarding/gaps.ts'
 import { L3Forwarder } from '../forwarding/l3-forwarding.ts'
 import { getIpVersion, type Packet } from '../forwarding/packet.ts'
 import { appendHop, getLastHop, type PartialPath, type PathStream } from '../forwarding/path.ts'
@@ -57,6 +58,8 @@ export class TunnelUnderlay {
     if (!used.tunnels.has(input)) used.tunnels.set(input, { hostname, source, text: describeEnds(ends) })
     this.used.set(key, used)
     context.recorder.record(input)
+    if (ends.some(({ stop }) => isHandedOver(stop)))
+      return yield* new L3Forwarder(context.nodes.network, true).route(vrf, packet, path)
     for (const { hostname: last, stop } of ends) {
       const ended = appendHop(path, { hostname: last, inPort: null, inVlan: null })
       yield stop ? { ...ended, end: stop } : markDelivered(ended, 'lo')

@@ -27,6 +27,9 @@ export interface AgentlessGateway extends PortRef {
   readonly mac?: string | undefined
 }
 
+/** Stands for the address of every gateway. */
+export const ANY_GATEWAY = '*'
+
 /** Where the devices without an agent were last seen. It outlasts their ARP, NDP and FDB entries. */
 export class EdgeMemory {
   readonly hosts: readonly RememberedHost[]
@@ -68,7 +71,12 @@ export class EdgeMemory {
   /** Lists the IP and MAC addresses of which another memory knows something else. */
   listDifferences(other: EdgeMemory): string[] {
     const index = ({ hosts, gateways }: EdgeMemory) =>
-      new Map([...hosts, ...gateways].map((one) => [JSON.stringify(one), [one.ip, one.mac ?? '']]))
+      new Map(
+        [...hosts, ...gateways].map((one) => [
+          JSON.stringify(one),
+          [one.ip, one.mac ?? '', 'ports' in one ? '' : ANY_GATEWAY],
+        ]),
+      )
     const [own, theirs] = other === this ? [new Map(), new Map()] : [index(this), index(other)]
     return [...own, ...theirs].flatMap(([text, addresses]) =>
       own.has(text) && theirs.has(text) ? [] : addresses,

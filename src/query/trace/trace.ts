@@ -10,10 +10,12 @@ import {
   type NetworkExit,
   type PathStream,
   startPath,
+  type TraceHop,
   type TracePath,
 } from '../../network/forwarding/path.ts'
 import {
   addPathWarning,
+  markDropped,
   markUntraceable,
   pathWarnings,
   untraceableReasons,
@@ -97,7 +99,7 @@ export async function traceForward(network: ForwardingView, request: TraceReques
   for (const path of generatePaths(network, resolved)) {
     isTruncated = path !== undefined && paths.length === MAX_PATHS
     if (isTruncated) break
-    if (path) paths.push(doubtUnprovenTunnel(path))
+    if (path) paths.push(checkTtl(network, doubtUnprovenTunnel(path)))
     const now = performance.now()
     if (now - lastYieldMs < TIME_SLICE_MS) continue
     isTruncated = readThreadCpuMs() - cpuStartMs > MAX_TRACE_CPU_MS || now - startedMs > MAX_TRACE_WALL_MS
@@ -110,6 +112,21 @@ export async function traceForward(network: ForwardingView, request: TraceReques
     warnOfFilters(network, path, request.packet?.transport?.size),
   )
   return { ...resolved, paths: annotated.sort((a, b) => rank(a) - rank(b)), isTruncated }
+}
+
+/** Each router on the way takes one from the TTL that the sender gives its packets. */
+function checkTtl(network: ForwardingView, path: TracePath): TracePath {
+  const [{ hostname, inRouterIf, outRouterIf }, ...others] = path.hops as [TraceHop, ...TraceHop[]]
+  const isOwn = inRouterIf === null && !path.warnings.some(({ code }) => code === 'source-without-agent')
+  if (path.end.verdict !== 'delivered' || !isOwn || outRouterIf === null || path.tunnels.length > 0)
+    return path
+  const ttl = network.settings.get(hostname, outRouterIf)[
+    path.packet?.destination.includes(':') ? 'ipv6HopLimit' : 'ipv4Ttl'
+  ]
+  const routers = others.filter((hop) => hop.outRouterIf !== null).length
+  return typeof ttl === 'number' && ttl <= routers
+    ? markDropped(path, 'ttl-expired', { hostname, interface: outRouterIf, ttl })
+    : path
 }
 
 function warnOfFilters(network: ForwardingView, path: TracePath, size = 0): TracePath {

@@ -36,9 +36,10 @@ export const forwardingTable: Table = {
     ...['arp', 'arpIgnore', 'proxyArp'],
     ...['portState', 'isolated', 'locked', 'hairpin', 'portLearning', 'flood', 'broadcastFlood'],
     ...['neighborSuppression', 'udpPort', 'ttl', 'underlay', 'bridgeNetfilter', 'srcValidMark'],
+    ...['ipv4Ttl', 'ipv6HopLimit'],
   ],
   types: {
-    integer: ['rpFilter', 'arpIgnore', 'udpPort', 'ttl'],
+    integer: ['rpFilter', 'arpIgnore', 'udpPort', 'ttl', 'ipv4Ttl', 'ipv6HopLimit'],
     boolean: [
       ...['ipv4Forwarding', 'ipv6Forwarding', 'ipv6Disabled', 'arp', 'proxyArp', 'isolated', 'locked'],
       ...['hairpin', 'portLearning', 'flood', 'broadcastFlood', 'neighborSuppression', 'srcValidMark'],

@@ -4,7 +4,8 @@ import type { Table } from '../core/table.ts'
  * The netfilter rules that traces and checks evaluate: one row per chain, and per named set or map.
  *
  * - `kind` is `nftables`, which includes iptables-nft, `iptables` for the legacy tables, or `ipset`. The
- *   `tableName` of an ipset is its type, such as `hash:net`.
+ *   `tableName` of an ipset is its type, such as `hash:net`. A `sysctl` chain stands for a setting that
+ *   drops pings.
  * - `hook` starts with `arp-` or `bridge-` in those families, so that no release takes it for an IP hook.
  * - `type` is `filter`, `route` or `nat` for a base chain, `chain` for any other, or `set`.
  * - `entries` has the rules as `nft` or `iptables-save` prints them, without counters, or the elements of a

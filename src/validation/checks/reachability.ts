@@ -1,6 +1,7 @@
 import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
 import { checkSpecs } from '../../contracts/queries/check-specs.ts'
 import { Baseline } from '../../network/expectations/baseline.ts'
+import { countHostSlots } from '../../network/expectations/host-census.ts'
 import { RouteHoldings } from '../../network/expectations/route-holdings.ts'
 import { PER_NODE_TABLES } from '../../network/forwarding/network-tables.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
@@ -13,6 +14,7 @@ import { type CheckDefinition, NODE_SUMMARY_COUNTERS } from '../engine/types.ts'
 import { announcedBridgesTest } from '../reachability/announced-bridges.ts'
 import { expectedRoutesTest } from '../reachability/expected-routes.ts'
 import { forwardingTest } from '../reachability/forwarding-paths.ts'
+import { harmfulSettingsTest } from '../reachability/harmful-settings.ts'
 import { createIntentTest, unreadIntentTest } from '../reachability/intent-rules.ts'
 import { listLossWarnings } from '../reachability/lost-adjacencies.ts'
 import { PROBE_TEST_TABLES, probeTest } from '../reachability/probe-results.ts'
@@ -32,6 +34,7 @@ export const reachabilityCheck: CheckDefinition = {
     unreadIntentTest,
     announcedBridgesTest,
     queueDropsTest,
+    harmfulSettingsTest,
   ],
   async prepare({ intent }) {
     const intentTest = await intent().then(createIntentTest, () => unreadIntentTest)
@@ -54,7 +57,10 @@ export function listBaselineLimits({ baseline }: NetworkState): string[] {
 
 /** @param snapshot if its routes have been evaluated */
 export function listBaselineWarnings(baseline: Baseline, snapshot?: NetworkState): QueryWarning[] {
-  const describe = (code: 'prefixes-counted' | 'discard-feed', hostnames: readonly string[] = []) => {
+  const describe = (
+    code: 'prefixes-counted' | 'discard-feed' | 'gaps-crossed',
+    hostnames: readonly string[] = [],
+  ) => {
     const nodes = formatShortList([...new Set(hostnames)].sort(naturalCompare))
     return hostnames.length > 0 ? [queryWarnings.create(code, { nodes })] : []
   }
@@ -65,6 +71,13 @@ export function listBaselineWarnings(baseline: Baseline, snapshot?: NetworkState
       'prefixes-counted',
       baseline.list('table').map(([key]) => key.hostname),
     ),
+    ...describe(
+      'gaps-crossed',
+      baseline.hasGaps ? baseline.edges.gateways.map(({ hostname }) => hostname) : [],
+    ),
+    ...(snapshot && baseline.edges.hosts.length >= countHostSlots(snapshot.hostCount)
+      ? [queryWarnings.create('hosts-bounded', { hosts: baseline.edges.hosts.length })]
+      : []),
     ...describe('discard-feed', snapshot?.keep(RouteHoldings).listFeedNodes()),
   ]
 }

@@ -127,6 +127,11 @@ class EdgePairChecker {
     for (const [end, all] of outcome.ends) {
       const sources = all.subtract(skipped)
       if (sources.isEmpty) continue
+      if (end.stop?.isTunnelGap) {
+        gapped.addAll(sources)
+        this.judge(requests, end as FlowStop, sources.subtract(covered), this.recall(target))
+        continue
+      }
       const isHanded = isHandedOver(end.stop)
       const isOutside = target.agentless?.isAttached === false
       const farEnds =
@@ -136,7 +141,9 @@ class EdgePairChecker {
       const crossing =
         isHanded && !(isOutside && this.isIntendedExit(target, end)) ? sources.clone() : solver.createSet()
       for (const [far, some] of farEnds)
-        if (!far.stop || far.stop.exit?.isHost || (isOutside && isHanded)) requests.arrivals.push([far, some])
+        if (far.stop?.isTunnelGap) continue
+        else if (!far.stop || far.stop.exit?.isHost || (isOutside && isHanded))
+          requests.arrivals.push([far, some])
         else {
           crossing.removeAll(some)
           this.report(requests, far as FlowStop, far === end ? some.subtract(covered) : some, some)
@@ -210,14 +217,16 @@ class EdgePairChecker {
     const traced = new Map<string, FlowStop | undefined>()
     for (const { requests, replier, end, sources } of listUnanswered(context, from, this.to, all)) {
       const first = sources.findFirst()!
-      const isTranslated = requests.arrivals.some(([one, some]) => one.isTranslated && some.has(first))
+      const needsTrace = requests.arrivals.some(
+        ([one, some]) => (one.needsTrace || one.isTranslated) && some.has(first),
+      )
       // Only a trace knows where NAT sends a reply, and whether a rule that cannot be evaluated may.
       const trace = () => {
-        const id = `${end.stop.reason.sentence} ${isTranslated && replier.ip}`
+        const id = `${end.stop.reason.sentence} ${needsTrace && replier.ip}`
         if (!traced.has(id)) traced.set(id, findReplyStop(network, from.ends[first]!, replier, hasKnownRules))
         return traced.get(id)
       }
-      if (isTranslated && !trace()) continue
+      if (needsTrace && !trace()) continue
       requests.stopped.addAll(sources)
       const { key, names, remembered } = this.recall(requests.target)
       const mayNeedTrace =
@@ -311,9 +320,13 @@ class EdgePairChecker {
   }
 
   private recall({ key }: PairTarget, kind?: 'gap' | 'nat'): PairMemory {
-    const { baseline } = this.context
-    const isEmpty = kind !== undefined && !baseline.hasQualifiedSources
-    const names = this.from.getNames(isEmpty ? undefined : kind)
-    return { key, names, remembered: isEmpty ? this.none : names.toSources(baseline.getSources(key)) }
+    const {
+      context: { baseline },
+      from,
+    } = this
+    const remembered = from
+      .getNames()
+      .toSources(kind ? baseline.getQualified(key, kind) : baseline.getSources(key))
+    return { key, names: from.getNames(remembered.isEmpty ? undefined : kind), remembered }
   }
 }

@@ -1,3 +1,4 @@
+import { isHandedOver } from '../../network/forwarding/gaps.ts'
 import type { FlowEnd, FlowStop } from '../../network/graph/elements.ts'
 import { getEndpointName } from '../../network/graph/endpoints.ts'
 import { crossGap, type EndedSources } from '../../network/graph/gap-crossing.ts'
@@ -49,13 +50,15 @@ export function listUnanswered(
             !(to.ends[i]!.name && sender.subnet && to.ends[i]!.subnet === sender.subnet),
         )
     const ends = [...solver.solveReplies(graph, only).ends].flatMap(([end, some]): EndedSources[] => {
-      if (!end.stop?.exit || end.stop.exit.isHost) return [[end, some]]
+      if (!isHandedOver(end.stop) && !end.stop?.isTunnelGap) return [[end, some]]
       const asked = listAsked(some)
       for (const i of asked) repliers.get(i)!.requests.gapped.add(source)
-      return asked.length > 0 ? crossGap(context, solver, graph, [end, some], solver.replyKind) : []
+      return asked.length > 0 && end.stop!.exit
+        ? crossGap(context, solver, graph, [end, some], solver.replyKind)
+        : []
     })
     for (const [{ hostname, stop, needsRequest }, some] of ends)
-      for (const i of stop && !stop.exit?.isHost ? listAsked(some) : []) {
+      for (const i of stop && !stop.exit?.isHost && !stop.isTunnelGap ? listAsked(some) : []) {
         const { requests } = repliers.get(i)!
         if (needsRequest && mayTrackRequest(from.solver, requests.graph, requests.outcome, hostname, source))
           continue

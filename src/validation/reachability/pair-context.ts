@@ -42,12 +42,17 @@ export interface PairContext extends NetworkPaths {
 export function judgeFlow(
   { snapshot, baseline, tally, neverWorked, mislearned, handedOver }: PairContext,
   flow: FailedFlow,
-  required: SourceSet,
+  offered: SourceSet,
   memory?: PairMemory,
 ): SourceSet {
   const { hostname, stop } = flow.end
-  if (isHandedOver(stop))
-    for (const { destination } of [flow, ...(flow.peers ?? [])]) handedOver.add(destination.ip)
+  const isGap = isHandedOver(stop) || stop.isTunnelGap === true
+  // What has worked on both sides of a gap is checked by `evaluateEdgePairs`, and stated as not verified.
+  const required =
+    isGap && memory
+      ? offered.subtract(memory.names.toSources(baseline.getQualified(memory.key, 'gap')))
+      : offered
+  if (isGap) for (const { destination } of [flow, ...(flow.peers ?? [])]) handedOver.add(destination.ip)
   const isRevealed =
     isFilterDrop(stop) && baseline.oldAgents.has(hostname) && !hasOldAgent(snapshot, hostname)
   const wrong = memory && isRevealed ? flow.members.intersect(memory.remembered) : undefined

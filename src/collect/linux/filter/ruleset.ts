@@ -1,8 +1,9 @@
-import { defineScriptSource } from '../../../tables/core/source-definitions.ts'
+import { defineScriptSource, defineSysctlSource } from '../../../tables/core/source-definitions.ts'
 import type { Row } from '../../../tables/core/table.ts'
 import { rulesetTable } from '../../../tables/l3/ruleset.ts'
 import { maskFilterRule } from '../config/secrets.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
+import { parseSysctls } from '../core/sysctl.ts'
 import { ipsetSource, parseIpsets } from './ipset.ts'
 import {
   formatChainName,
@@ -43,9 +44,25 @@ esac`,
   },
 )
 
+/** These settings do what a rule would, and so are reported as one. */
+const PING_SETTINGS = [
+  { family: 'ip', path: 'net/ipv4/icmp_echo_ignore_all', rule: 'icmp type echo-request drop' },
+  { family: 'ip6', path: 'net/ipv6/icmp/echo_ignore_all', rule: 'icmpv6 type echo-request drop' },
+]
+const pingSource = defineSysctlSource(
+  'ping',
+  PING_SETTINGS.map(({ path }) => path),
+)
+
+const listPingChains = (output: string | undefined): Row[] =>
+  PING_SETTINGS.filter(({ path }) => parseSysctls(output).get(path)).map(({ family, path, rule }) => ({
+    ...{ kind: 'sysctl', family, tableName: 'net', type: 'filter', name: path.split('/').at(-1)! },
+    ...{ hook: 'input', priority: 1000, devices: [], policy: 'accept', entries: [rule] },
+  }))
+
 export const linuxRulesetTable = defineLinuxTable(rulesetTable, {
-  sources: [rulesetSource, legacyIptablesSource, ipsetSource],
-  parse([output = '', legacy, ipsets = '']) {
+  sources: [rulesetSource, legacyIptablesSource, ipsetSource, pingSource],
+  parse([output = '', legacy, ipsets = '', ping]) {
     const [full = '', terse] = output.split(/^# terse\n/m)
     const [listing = '', ...saved] = (terse ?? full).split(/^(?=# ip6?tables-nft-save$)/m)
     const chains = [
@@ -66,6 +83,7 @@ export const linuxRulesetTable = defineLinuxTable(rulesetTable, {
     return applyLimits([
       ...rows.filter((row) => used.has(`${row.kind} ${row.family} ${row.tableName}`)),
       ...parseIpsets(ipsets, rules),
+      ...listPingChains(ping),
     ])
   },
 })

@@ -17,8 +17,11 @@ const FORWARDING_SYSCTLS: readonly string[] = [
   ...['forwarding', 'rp_filter', 'arp_ignore', 'proxy_arp', 'src_valid_mark'].map(
     (name) => `net/ipv4/conf/*/${name}`,
   ),
-  ...['all/forwarding', '*/force_forwarding', '*/disable_ipv6'].map((name) => `net/ipv6/conf/${name}`),
+  ...['all/forwarding', '*/force_forwarding', '*/disable_ipv6', '*/hop_limit'].map(
+    (name) => `net/ipv6/conf/${name}`,
+  ),
   ...Object.values(BRIDGE_SYSCTLS),
+  'net/ipv4/ip_default_ttl',
 ]
 
 /** The kernel does not announce `arp_ignore`, and `disable_ipv6` only by removing addresses. */
@@ -67,6 +70,8 @@ function toForwardingRow(link: LinuxLink, sysctls: ReadonlyMap<string, number>):
     underlay: getString(vxlan, 'link') ?? null,
     bridgeNetfilter: link.kind === 'bridge' ? listFilteredFrames(link, sysctls) : null,
     srcValidMark: toFlag(readWithAll('src_valid_mark')),
+    ipv4Ttl: sysctls.get('net/ipv4/ip_default_ttl') ?? null,
+    ipv6HopLimit: read('ipv6', 'hop_limit'),
   }
 }
 

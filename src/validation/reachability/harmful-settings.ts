@@ -1,0 +1,59 @@
+import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
+import { findPaths } from '../../network/graph/path-model.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
+import type { Row, StoredRow } from '../../tables/core/table.ts'
+import { macTable } from '../../tables/l2/mac.ts'
+import { forwardingTable } from '../../tables/l3/forwarding.ts'
+import { neighborTable } from '../../tables/l3/neighbor.ts'
+import type { CheckTest, TestFinding } from '../engine/types.ts'
+
+const isSuspect = ({ row }: StoredRow): boolean =>
+  row.hairpin === true || row.ipv4Ttl === 1 || row.ipv6HopLimit === 1
+
+/** Fails the settings that cut a node off from its gateway's far side in ways that the graph does not model. */
+export const harmfulSettingsTest: CheckTest = {
+  name: 'Forwarding Settings',
+  needs: [],
+  selectRows: async (snapshot, selector) =>
+    snapshot.allRows(forwardingTable).some(isSuspect) ? selectReachabilityRows(snapshot, selector) : snapshot,
+  createEvaluator: (snapshot) => (hostname) => {
+    const suspects = snapshot.rows(forwardingTable, hostname)?.filter(isSuspect) ?? []
+    const findings = suspects.flatMap(({ row, agentTime: since }): TestFinding | [] => {
+      const reason = describeHarm(snapshot, hostname, row)
+      if (reason === undefined) return []
+      const [port, subject] = [String(row.interface), `settings ${row.interface}`]
+      const diagnosis = { kind: 'drop', object: subject, title: reason } as const
+      return {
+        verdict: 'failed',
+        about: {},
+        reason,
+        since,
+        listParts: () => [{ subject, interface: port, diagnosis }],
+      }
+    })
+    return { checked: findings.length, findings }
+  },
+}
+
+function describeHarm(snapshot: NetworkState, hostname: string, row: Row): string | undefined {
+  const { network } = findPaths(snapshot)
+  const port = String(row.interface)
+  const hops =
+    network
+      .getRoutes(hostname)
+      ?.listGatewayActions()
+      .flatMap(({ nextHops }) => nextHops) ?? []
+  const hasGateway = (isIpv6: boolean) =>
+    hops.some((hop) => hop?.interface === port && hop.gateway?.includes(':') === isIpv6)
+  if ((row.ipv4Ttl === 1 && hasGateway(false)) || (row.ipv6HopLimit === 1 && hasGateway(true)))
+    return `${hostname} ${port} sends packets with a TTL of 1, which no router forwards`
+  const isBehindPort = (gateway = '') =>
+    network
+      .findRows(neighborTable, hostname, 'ipAddress', gateway)
+      .flatMap(({ macAddress }) => network.findRows(macTable, hostname, 'macAddress', String(macAddress)))
+      .some(({ egressPort }) => egressPort === port)
+  // The switch upstream learns the sender of each reflected broadcast on the wrong port.
+  if (row.hairpin === true && hops.some((hop) => isBehindPort(hop?.gateway)))
+    return `the uplink ${hostname} ${port} is in hairpin mode, and reflects the frames of its segment`
+  return undefined
+}
