@@ -2,7 +2,7 @@ import { neighborStateTable, neighborTable } from '../../tables/l3/neighbor.ts'
 import type { Nexthop } from '../../tables/l3/route.ts'
 import { vrrpTable } from '../../tables/routing/vrrp.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
-import { isInSubnet, parsePrefix } from '../../text/net/ip.ts'
+import { isInSubnet, isLinkLocal, parsePrefix } from '../../text/net/ip.ts'
 import { formatPort, isManagementPort, type PortRef } from '../cabling/ports.ts'
 import { findIngressPoints } from '../forwarding/agentless-source.ts'
 import type { ForwardingView } from '../forwarding/forwarding-view.ts'
@@ -134,26 +134,33 @@ function listExitRoutes(
 ): ExitRoute[] {
   const known = network.recall().gateways.filter((one) => one.hostname === hostname)
   const tables = network.getRoutes(hostname)
-  const entries = (snapshot.rows(neighborTable, hostname) ?? []).filter(
-    ({ row }) => !isManagementPort(String(row.interface)) && !network.mayOwnMac(String(row.macAddress)),
-  )
-  if (!tables || entries.length + known.length === 0) return []
+  const hasStranger = snapshot
+    .rows(neighborTable, hostname)
+    ?.some(
+      ({ row }) => !isManagementPort(String(row.interface)) && !network.mayOwnMac(String(row.macAddress)),
+    )
+  if (!tables || (!hasStranger && known.length === 0)) return []
   const gateways = new Map<string, AgentlessGateway | undefined>()
   const identify = (hop: Nexthop): AgentlessGateway | undefined => {
     const gateway = { hostname, interface: hop.interface, ip: hop.gateway! }
     const earlier = known.find((one) => one.interface === hop.interface && one.ip === gateway.ip)
-    const entry = entries.find(({ row }) => row.interface === hop.interface && row.ipAddress === gateway.ip)
+    const entry = network
+      .findRows(neighborTable, hostname, 'ipAddress', gateway.ip)
+      .find((row) => row.interface === hop.interface)
     const state = getEntryState(network, gateway, gateway.ip)
-    if (earlier && (!entry || state === 'permanent'))
+    // FRR keeps the permanent entry of an unnumbered peer current.
+    if (earlier && (!entry || (state === 'permanent' && !isLinkLocal(gateway.ip))))
       return network.mayOwnAddress(gateway.ip)
         ? undefined
         : { ...gateway, mac: state === 'failed' ? undefined : earlier.mac }
     const isExit =
       entry &&
+      !isManagementPort(hop.interface) &&
+      !network.mayOwnMac(String(entry.macAddress)) &&
       hops
         .listEdges(graphs.nodes.getNode(hostname), hop, gateway.ip)
         .some(({ to }) => 'stop' in to && to.stop?.exit)
-    return isExit ? { ...gateway, mac: String(entry.row.macAddress) } : undefined
+    return isExit ? { ...gateway, mac: String(entry.macAddress) } : undefined
   }
   const routes: ExitRoute[] = []
   tables.forEachDifference(undefined, (vrf, prefix, action) => {

@@ -1,33 +1,64 @@
 /** Where a packet comes back after a router without an agent. The trace and the graph share these rules. */
 
+import { addressTable } from '../../tables/l3/address.ts'
+import { isLinkLocal, isPrivate } from '../../text/net/ip.ts'
 import { formatPort, isManagementPort, type PortRef } from '../cabling/ports.ts'
 import type { AgentlessGateway } from '../state/edge-memory.ts'
 import type { ForwardingView } from './forwarding-view.ts'
 import { getIpVersion } from './packet.ts'
 import type { NetworkExit, PathStop, PathStream, TracePath } from './path.ts'
+import type { ResolvedRoute } from './route-lookup.ts'
 
 /** With more gateways, as when servers each use a router without an agent, no gap is crossed. */
-export const MAX_REENTRIES = 256
+export const MAX_REENTRIES = 128
 
 /** Lists the interfaces on which the router behind an exit may hand back a packet for an address. */
 export function listReentries(
   network: ForwardingView,
   exit: NetworkExit,
   ip: string,
-  gateways: readonly AgentlessGateway[] = network.recall().gateways,
+  takers = listTakers(network, ip),
 ): PortRef[] {
-  if (isManagementPort(exit.interface) || gateways.length > MAX_REENTRIES) return []
-  const others = gateways.filter(
-    (one) => getIpVersion(one.ip) === getIpVersion(exit.ip) && formatPort(one) !== formatPort(exit),
-  )
-  const ports = [...new Map(others.map((one) => [formatPort(one), one])).values()]
+  if (isManagementPort(exit.interface) || takers.length === 0) return []
   const findRouter = (port: PortRef) =>
     network.cabling.listPeersBelow(port).find(({ hostname }) => !network.resolveHost(hostname))?.hostname
+  const usable = takers.filter((port) => formatPort(port) !== formatPort(exit))
+  if (usable.length === 0) return []
   const router = findRouter(exit)
-  const usable = ports.filter((port) => mayTake(network, port, ip, gateways))
-  // By LLDP, a router's own neighbors are the likeliest. An uplink without LLDP leads to another network.
-  const same = usable.filter((port) => findRouter(port) === router)
-  return same.length > 0 || router === undefined ? same : usable.filter(findRouter)
+  const same = usable.filter((port) => router !== undefined && findRouter(port) === router)
+  if (same.length > 0) return same
+  // Without LLDP, the routes show who else is on that network: those that lead back to the exit's node.
+  const isDefault = findExitRoute(network, exit, ip)?.prefix.length === 0
+  const isUplink = isDefault && !isPrivate(exit.ip) && !isLinkLocal(exit.ip)
+  const addresses = network
+    .rowsIfKnown(addressTable, exit.hostname)
+    .filter((row) => !isManagementPort(String(row.interface)) && !isLinkLocal(String(row.address)))
+    .map((row) => String(row.address).split('/')[0]!)
+    .filter((address) => getIpVersion(address) === getIpVersion(ip))
+  const leadsBack = (port: AgentlessGateway, address: string) => {
+    const length = findExitRoute(network, port, address)?.prefix.length
+    return length !== undefined && (length === 0 ? isDefault || isPrivate(port.ip) : !isUplink)
+  }
+  return usable.filter((port) => addresses.some((address) => leadsBack(port, address)))
+}
+
+/** Returns a node's route for an address, if it leaves by this interface. */
+export function findExitRoute(network: ForwardingView, exit: PortRef, ip: string): ResolvedRoute | undefined {
+  const link = network.findRoutingBlocker(ip, exit.hostname) ? undefined : network.findInterface(exit)
+  const route = link && network.getRoutes(exit.hostname)!.lookUp(link.vrf, ip)
+  return route?.action.nextHops.some((hop) => hop?.gateway && hop.interface === exit.interface)
+    ? route
+    : undefined
+}
+
+/** Lists the candidates for an address, which are the same for every exit. */
+export function listTakers(
+  network: ForwardingView,
+  ip: string,
+  gateways = network.recall().gateways,
+): AgentlessGateway[] {
+  const ports = new Map(gateways.length > MAX_REENTRIES ? [] : gateways.map((one) => [formatPort(one), one]))
+  return [...ports.values()].filter((port) => mayTake(network, port, ip, gateways))
 }
 
 /** False for a neighbor that does not forward, or whose own route leads straight out again. */
@@ -62,12 +93,9 @@ export function listExitsTo(
   ip: string,
   gateways: readonly AgentlessGateway[] = network.recall().gateways,
 ): AgentlessGateway[] {
-  return gateways.filter((gateway) => {
-    const { hostname, interface: name } = gateway
-    const link = network.findRoutingBlocker(ip, hostname) ? undefined : network.findInterface(gateway)
-    const route = link && network.getRoutes(hostname)!.lookUp(link.vrf, ip)
-    return route?.action.nextHops.some((hop) => hop?.gateway === gateway.ip && hop.interface === name)
-  })
+  return gateways.filter((gateway) =>
+    findExitRoute(network, gateway, ip)?.action.nextHops.some((hop) => hop?.gateway === gateway.ip),
+  )
 }
 
 /** True if a packet has left for a router without an agent. */

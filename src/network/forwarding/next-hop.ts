@@ -127,7 +127,7 @@ export class NextHopSender {
       const mac = String(entry.macAddress)
       const owner = state === 'permanent' ? this.findOtherOwner(neighbor, mac) : undefined
       if (owner) return yield markDropped(path, 'wrong-neighbor', { ...toFacts(neighbor), mac, owner })
-      if (state === 'permanent' && (recall() ?? mac) !== mac)
+      if (state === 'permanent' && (recall() ?? mac) !== mac && !this.isConfirmed(neighbor, mac))
         return yield markUntraceable(
           path,
           untraceableReasons.create('pinned-neighbor', { ...toFacts(neighbor), mac }),
@@ -181,6 +181,14 @@ export class NextHopSender {
     return owners.length === 1 && hostname && !network.isPolled(hostname) && !network.mayOwnMac(mac)
       ? hostname
       : undefined
+  }
+
+  /** FRR copies the MAC address of an unnumbered peer from a learned entry into a permanent one. */
+  private isConfirmed({ hostname, interface: name, ip }: Neighbor, mac: string): boolean {
+    const entries = this.network.findRows(neighborTable, hostname, 'macAddress', mac)
+    return (
+      entries.some((row) => row.interface === name && row.ipAddress !== ip) || this.network.mayOwnMac(mac)
+    )
   }
 
   private findEntryState({ hostname, interface: name, ip }: Neighbor): unknown {

@@ -8,7 +8,7 @@ import type { ForwardingGraph } from './forwarding-graph.ts'
 import type { HopCache } from './hop-cache.ts'
 import { SenderGroups } from './sender-groups.ts'
 import { SourceList } from './source-list.ts'
-import type { SourceSet } from './source-set.ts'
+import { SourceSet } from './source-set.ts'
 import { SourceSorter } from './source-sorter.ts'
 import { findAbsentSources, type SubnetOutcome } from './subnet-outcome.ts'
 
@@ -99,6 +99,7 @@ export class FlowSolver {
   private readonly groups = new Map<PacketKind, SenderGroups>()
   private readonly outcomes = new WeakMap<ForwardingGraph, Kept<KeptOutcome>[]>()
   private readonly subnets = new WeakMap<ForwardingGraph, Kept<SubnetOutcome>[]>()
+  private readonly resumed = new Map<State, WeakMap<ForwardingGraph, Kept<FlowOutcome['ends']>[]>>()
   private readonly none: SourceSet
   private indexes: ReadonlyMap<string, number> | undefined
   private lastOwn: { readonly hostname: string; readonly own: SourceSet } | undefined
@@ -200,16 +201,18 @@ export class FlowSolver {
     return { flow: flow.run(), hostRouted: sorter.hostRouted ?? this.none, subnet }
   }
 
-  /** Returns where some sources end that arrive at a point, whatever their own routes. It keeps nothing. */
-  resume(
-    graph: ForwardingGraph,
-    at: RoutingPoint,
-    sources: SourceSet,
-    kind: PacketKind,
-  ): FlowOutcome['ends'] {
-    const flow = new Flow(this.context, graph, this.list, kind)
-    flow.send(graph.findFate(this.context.nodes.getState(at, this.list.version)), sources)
-    return mergeEnds(flow.run().ends)
+  /** Returns where all sources would end if they arrived at a point, whatever their own routes. */
+  resume(graph: ForwardingGraph, at: RoutingPoint, kind: PacketKind): FlowOutcome['ends'] {
+    const state = this.context.nodes.getState(at, this.list.version)
+    if (!this.resumed.has(state)) this.resumed.set(state, new WeakMap())
+    return this.keep(this.resumed.get(state)!, graph, undefined, kind, () => {
+      const flow = new Flow(this.context, graph, this.list, kind)
+      flow.send(
+        graph.findFate(state),
+        SourceSet.of(this.sources, () => true),
+      )
+      return [mergeEnds(flow.run().ends), [...flow.dependencies, state.node]]
+    })
   }
 
   /** Returns undefined unless an address fares like the rest of its subnet. */

@@ -1,5 +1,5 @@
 import type { ForwardingView } from '../forwarding/forwarding-view.ts'
-import { isHandedOver, listReentries, selectOutcomes } from '../forwarding/gaps.ts'
+import { isHandedOver, listReentries, listTakers, selectOutcomes } from '../forwarding/gaps.ts'
 import type { AgentlessGateway } from '../state/edge-memory.ts'
 import type { FlowEnd } from './elements.ts'
 import type { PacketKind } from './filter-guards.ts'
@@ -14,22 +14,28 @@ interface GapContext {
   readonly agentless: { readonly gateways: readonly AgentlessGateway[] }
 }
 
+const takers = new WeakMap<GapContext, Map<string, AgentlessGateway[]>>()
+
 /** Follows the packets that a router without an agent has taken from where they come back. */
 export function crossGap(
-  { network, agentless: { gateways } }: GapContext,
+  context: GapContext,
   solver: FlowSolver,
   graph: ForwardingGraph,
   [end, sources]: EndedSources,
   kind: PacketKind,
 ): EndedSources[] {
+  const [{ network, agentless }, { ip }] = [context, graph.destination]
+  const byIp = takers.get(context) ?? takers.set(context, new Map()).get(context)!
+  if (!byIp.has(ip)) byIp.set(ip, listTakers(network, ip, agentless.gateways))
   // The graph does not keep the addresses that NAT has given them.
-  const reentries = end.isTranslated
-    ? []
-    : listReentries(network, end.stop!.exit!, graph.destination.ip, gateways)
+  const reentries = end.isTranslated ? [] : listReentries(network, end.stop!.exit!, ip, byIp.get(ip))
   const outcomes = reentries.map(({ hostname, interface: ingress }) => {
     const vrf = network.findInterface({ hostname, interface: ingress })?.vrf ?? 'default'
-    return [...solver.resume(graph, { hostname, vrf, ingress }, sources, kind)]
+    return [...solver.resume(graph, { hostname, vrf, ingress }, kind)].map(
+      ([one, all]) => [one, all.intersect(sources)] as const,
+    )
   })
+  if (outcomes.length === 0) return [[end, sources]]
   return partition([sources, ...outcomes.flat().map(([, some]) => some)]).flatMap((alike) => {
     const first = alike.findFirst()!
     const selected = selectOutcomes(

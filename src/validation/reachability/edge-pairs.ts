@@ -10,7 +10,7 @@ import {
 import { NO_SOURCES } from '../../network/expectations/baseline.ts'
 import { type BaselineSource, qualifySource } from '../../network/expectations/baseline-keys.ts'
 import { SetAlgebra } from '../../network/expectations/set-algebra.ts'
-import { isHandedOver, MAX_REENTRIES } from '../../network/forwarding/gaps.ts'
+import { findExitRoute, isHandedOver, MAX_REENTRIES } from '../../network/forwarding/gaps.ts'
 import { getIpVersion } from '../../network/forwarding/packet.ts'
 import type { TracePath } from '../../network/forwarding/path.ts'
 import { isFilterDrop, toDrop } from '../../network/forwarding/path-outcomes.ts'
@@ -178,12 +178,7 @@ class EdgePairChecker {
 
   /** A default route is no way to a private prefix that has a route of its own. */
   private isIntendedExit({ end: { ip } }: PairTarget, { stop }: FlowEnd): boolean {
-    const { network } = this.context
-    const exit = stop!.exit!
-    return (
-      !isPrivate(ip) ||
-      network.getRoutes(exit.hostname)?.lookUp(network.findInterface(exit)!.vrf, ip)?.prefix.length !== 0
-    )
+    return !isPrivate(ip) || findExitRoute(this.context.network, stop!.exit!, ip)?.prefix.length !== 0
   }
 
   /** Fails the private sources that NAT used to translate. Another exit may leave that to its provider. */

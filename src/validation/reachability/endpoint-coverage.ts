@@ -9,6 +9,7 @@ import {
 } from '../../network/expectations/baseline-keys.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
+import { isPrivate } from '../../text/net/ip.ts'
 import { evaluatePairs } from './forwarding-paths.ts'
 import { toEndpointKey } from './gateways.ts'
 
@@ -68,8 +69,13 @@ export function listEndpointCoverage(snapshot: NetworkState): EndpointCoverage[]
       )
     const { gap = [], nat = [] } = byKind.get(sources)!
     const isOwnGap = key.kind === 'host' && sources.has(qualifySource('gap', key))
-    const gapped = gap.length - Number(isOwnGap)
-    const whole = sources.size - gap.length - nat.length - Number(own !== undefined && sources.has(own))
+    // The routers between an exit and a private prefix are the network's own, unlike the Internet.
+    const isBeyond =
+      (key.kind === 'outside' && isPrivate(key.prefix)) ||
+      (key.kind === 'endpoint' && baseline.expectations.get(key)!.attachment!.gateways.length === 0)
+    const plain = sources.size - gap.length - nat.length - Number(own !== undefined && sources.has(own))
+    const whole = isBeyond ? 0 : plain
+    const gapped = gap.length - Number(isOwnGap) + plain - whole
     const found = (findings.get(subject.address) ?? []).map(({ finding }) => finding)
     const worst = found.find(({ verdict }) => verdict === 'failed') ?? found[0]
     const isOff = (key.kind === 'endpoint' || key.kind === 'outside') && !present.has(key)

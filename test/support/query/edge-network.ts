@@ -40,15 +40,20 @@ export function createEdgeNetwork({ hasNat = false } = {}): FakeNetwork {
   return hasNat ? putChain(network, 'leaf02', 'postrouting', ['oifname "swp9" masquerade'], 'nat') : network
 }
 
-/** Fake sites, each with a router and a server, around one router without an agent. */
+/**
+ * Two fake sites, each with a router and a server, around one router without an agent.
+ * @param count the gateways in all; a third router has the further ones
+ */
 export function createSites(count = 2): FakeNetwork {
   const network = new FakeNetwork()
   for (let n = 1; n <= count; n++) {
-    const [router, server, id] = [`r${n}`, `h${n}`, `${n >> 8}.${n & 255}`]
+    const [router, server, id] = [`r${Math.min(n, 3)}`, `h${n}`, `${n >> 8}.${n & 255}`]
     const toMac = (kind: number) => `02:0${kind}:00:00:0${n >> 8}:${(n & 255).toString(16).padStart(2, '0')}`
-    network.node(router).link(router, 'swp1', { macAddress: toMac(1) })
-    network.address(router, 'swp1', `10.${id}.2/30`).neighbor(router, 'swp1', `10.${id}.1`, toMac(2))
-    network.route(router, '0.0.0.0/0', [`10.${id}.1: swp1`], STATIC)
+    if (n <= 3) network.node(router, n === 3 ? '10.9.0.3' : undefined)
+    const port = n > 2 ? `swp${n}` : 'swp1'
+    network.link(router, port, { macAddress: toMac(1) })
+    network.address(router, port, `10.${id}.2/30`).neighbor(router, port, `10.${id}.1`, toMac(2))
+    network.route(router, n > 2 ? `10.1.${n}.0/24` : '0.0.0.0/0', [`10.${id}.1: ${port}`], STATIC)
     if (n > 2) continue
     const [lan, nic] = [network.link(router, 'swp2'), network.node(server).link(server, 'eth1')]
     network.address(router, 'swp2', `192.168.${n}.1/24`).address(server, 'eth1', `192.168.${n}.10/24`)
