@@ -13,7 +13,7 @@ import { toBareAddress } from '../expectations/routing-ports.ts'
 import type { ImpactFinding } from './failure.ts'
 import type { ImpactContext } from './impact-context.ts'
 import { carriesData, formatPort, type Port } from './port-map.ts'
-import { isBelow, isEndHost } from './port-roles.ts'
+import { getKnownLinks, isBelow, isEndHost } from './port-roles.ts'
 
 /** Assesses what depends on the failed ports and nodes, and has no route or agent to show it. */
 export function assessAttachments(context: ImpactContext): ImpactFinding[] {
@@ -126,7 +126,7 @@ function assessVrrp(context: ImpactContext, hostname: string): ImpactFinding[] {
 }
 
 /**
- * A node can be the gateway of hosts on other nodes. If it also has an anycast address, netq still cannot tell
+ * A node can be the gateway of hosts on other nodes. If it also has an anycast address, netq cannot tell
  * which of the two a host without an agent uses.
  */
 function assessGateways(context: ImpactContext, hostname: string): ImpactFinding[] {
@@ -153,7 +153,7 @@ function assessGateways(context: ImpactContext, hostname: string): ImpactFinding
 
 /** Returns the bridge, or its VLAN interface, that an address is on. */
 function findSvi({ network }: ImpactContext, port: PortRef): TraceInterface | undefined {
-  const links = network.links(port.hostname)
+  const links = getKnownLinks(network, port.hostname)
   const link = links.get(port.interface)
   const svi = link?.type === 'macvlan' ? links.get(link.parent ?? '') : link
   return (links.get(svi?.parent ?? '') ?? svi)?.type === 'bridge' ? svi : undefined
@@ -168,7 +168,7 @@ function hasUnseenHosts(
 ): boolean {
   const { network, snapshot, failure, endpoints } = context
   const listMembers = (node: string, upper: TraceInterface | undefined) =>
-    [...network.links(node).values()].filter(
+    [...getKnownLinks(network, node).values()].filter(
       (link) => upper && link.master && isBelow(network, node, link, upper),
     )
   const isMonitored = ({ peer }: Port) =>
@@ -188,7 +188,7 @@ function hasUnseenHosts(
     if (twin) return isOpen(node, findSvi(context, twin))
     // A VTEP can bridge the segment without an address in it.
     const [links, row] = [
-      network.links(node),
+      getKnownLinks(network, node),
       network.rowsIfKnown(vxlanTable, node).find(({ vni }) => vnis.has(vni)),
     ]
     return row !== undefined && isOpen(node, links.get(links.get(String(row.interface))?.master ?? ''))

@@ -35,7 +35,7 @@ export const FATE = {
   doubtful: 64,
 } as const
 
-export const toFate = ({ mark, stop }: FlowEnd): number =>
+const toFate = ({ mark, stop }: FlowEnd): number =>
   mark ?? FATE[!stop || stop.exit?.isHost ? 'delivered' : stop.verdict]
 
 export const uniteEnds = (ends: Iterable<FlowEnd>): number =>

@@ -4,6 +4,7 @@ import type { PacketKind } from '../graph/filter-guards.ts'
 import { type FlowSolver, PING } from '../graph/flow-solver.ts'
 import type { ForwardingGraph } from '../graph/forwarding-graph.ts'
 import type { HostGroup } from './agentless-impact.ts'
+import { OUTSIDE } from './cabling-islands.ts'
 import { FATE, isDoubtful } from './failed-graph.ts'
 import type { ImpactFinding, PairResult } from './failure.ts'
 import type { ImpactContext } from './impact-context.ts'
@@ -145,7 +146,8 @@ function assessPair(
     // A path that leaves the monitored network may end at another owner of the address.
     if (!(request & FATE.unknown) && !owners.some(({ endpoint }) => island.has(endpoint.hostname)))
       return 'no-cabling'
-    const isSevered = request & FATE.delivered && !(request & reply & CHANGE.avoided)
+    const mayEndOutside = !(request & FATE.delivered) && mayReroute(from.endpoint.hostname, OUTSIDE)
+    const isSevered = !mayEndOutside && !(request & reply & CHANGE.avoided)
     if (isSevered && !owners.some(({ endpoint }) => mayReroute(from.endpoint.hostname, endpoint.hostname)))
       return 'no-path'
   }

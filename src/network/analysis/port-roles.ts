@@ -1,6 +1,7 @@
 /** What a node does with the packets on its ports. */
 
 import { stpTable } from '../../tables/l2/stp.ts'
+import { linkTable } from '../../tables/link/link.ts'
 import { isInRanges } from '../../text/parse/number-ranges.ts'
 import type { TraceInterface } from '../cabling/ports.ts'
 import { isisAdjacencies, ospfAdjacencies, ripAdjacencies } from '../expectations/routing-ports.ts'
@@ -12,7 +13,14 @@ import { carriesData, type Port } from './port-map.ts'
 
 export type CablingContext = Pick<ImpactContext, 'snapshot' | 'network' | 'endpoints' | 'ports'>
 
-/** True if a node passes on no packets but its own. A router does, unless its forwarding is known to be off. */
+/** Returns no interfaces for a node whose table is not current. */
+export const getKnownLinks = (
+  network: ForwardingView,
+  hostname: string,
+): ReadonlyMap<string, TraceInterface> =>
+  network.findBlocker(hostname, linkTable) ? new Map() : network.links(hostname)
+
+/** True if a node passes on no packets but its own. A router counts only if its forwarding is off. */
 export function isEndHost({ ports, endpoints, network }: CablingContext, hostname: string): boolean {
   const isRouter = endpoints.routerNames.has(hostname)
   const isPlain = ({ isBridged, bundle }: Port) => {
@@ -39,9 +47,9 @@ export function isBelow(
   )
 }
 
-/** Lists the ports of a router that routing or a spanning tree could move traffic to. The rest lead to hosts. */
+/** Lists the ports of a router that routing or STP could move traffic to. The others lead to hosts. */
 export function listRoutingPorts({ snapshot, network, ports }: CablingContext, hostname: string): Port[] {
-  const [links, routes] = [network.links(hostname), network.getRoutes(hostname)]
+  const [links, routes] = [getKnownLinks(network, hostname), network.getRoutes(hostname)]
   if (!routes || network.isPolled(hostname)) return [...ports.list(hostname)]
   const names = new Set([
     ...[ospfAdjacencies, isisAdjacencies, ripAdjacencies]

@@ -14,6 +14,7 @@ import type { ImpactFinding } from './failure.ts'
 import type { ImpactContext } from './impact-context.ts'
 import { CHANGE, listAssessedEndpoints, listChanges } from './pair-impact.ts'
 import type { Port } from './port-map.ts'
+import { getKnownLinks } from './port-roles.ts'
 
 /** The model stops for these reasons within the monitored network. */
 const BLIND_CODES: readonly string[] = ['not-followed', 'not-modeled', 'not-read', 'no-interface']
@@ -228,7 +229,7 @@ function listLostSubnets({ snapshot, network, failure, ownIps }: ImpactContext):
   const owners = findSubnetOwners(snapshot)
   return [...failure.nodes]
     .flatMap((hostname) =>
-      [...network.links(hostname).keys()]
+      [...getKnownLinks(network, hostname).keys()]
         .filter((name) => !network.getRoutes(hostname)?.hasGatewayOn(name))
         .flatMap((name) => listInterfaceSubnets(snapshot, hostname, name)),
     )

@@ -19,6 +19,8 @@ const ELECTION_MS = 6000
 /** The protocol's limit for one virtual router. */
 const MAX_ADDRESSES = 255
 
+const SERVICE_LINK_TYPES: readonly unknown[] = ['loopback', 'dummy', 'ipip']
+
 const toSubject = (row: Row) => ({
   interface: `${row.interface}`,
   vrid: `${row.vrid}`,
@@ -92,8 +94,7 @@ const masterTest = createIndexedRowTest('Master', ROUTERS, (snapshot) => {
       .flatMap((hostname) => snapshot.rows(addressTable, hostname) ?? [])
       // With direct routing, each real server behind a balancer has the address, and is not a gateway.
       .filter(
-        ({ hostname, row }) =>
-          !/^(loopback|dummy|ipip)$/.test(`${snapshot.findLink(hostname, row.interface)?.type}`),
+        ({ hostname, row }) => !SERVICE_LINK_TYPES.includes(snapshot.findLink(hostname, row.interface)?.type),
       )
       .map(({ row }) => String(row.address).split('/')[0]!)
       .filter((ip) => !isLinkLocal(ip)),

@@ -344,12 +344,15 @@ describe('show impact', () => {
       row.nexthops = row.nexthops.filter((hop) => !hop.endsWith('swp51'))
     for (const table of ['lldp', 'bgp'])
       network.drop(table, ({ hostname, row }) => hostname === 'spine01' || row.peerHostname === 'spine01')
-    // A server with a port on each leaf does not forward, and no routing runs toward the hosts without an agent.
+    // A server with a port on each leaf does not forward, and no routing runs toward the other hosts.
     network.routed('server01', 'eth2', 'leaf02', 'swp2')
     for (const n of [1, 2]) network.address(`leaf0${n}`, 'swp7', `10.7.${n}.1/24`).link(`leaf0${n}`, 'swp7')
     const { result, pairCounts } = await showImpact(network, 'spine02')
     expect([result, pairCounts.reconvergence]).toEqual(['cut', 0])
-    for (const n of [1, 2]) addSession(network, `leaf0${n}`, 'swp7', 'backup', ['ipv4Unicast'])
+    addSession(network, 'leaf02', 'swp7', 'backup', ['ipv4Unicast'])
+    const { pairs } = await showImpact(network, 'spine02')
+    expect(pairs).toContainEqual(expect.objectContaining({ from: 'leaf01', to: 'leaf02', result: 'cut' }))
+    addSession(network, 'leaf01', 'swp7', 'backup', ['ipv4Unicast'])
     expect((await showImpact(network, 'spine02')).result).toBe('reconvergence')
   })
 
@@ -414,6 +417,11 @@ describe('show impact', () => {
     network.drop('route', ({ hostname, row }) => !hostname.endsWith('01') && row.prefix === '10.1.1.0/24')
     const { pairs } = await showImpact(network, 'leaf02 swp1')
     expect(pairs).toContainEqual(expect.objectContaining({ from: 'server01', to: 'server02', result: 'cut' }))
+  })
+
+  it.each(['leaf01', 'leaf02'])('is not safe while %s cannot read its links', async (node) => {
+    const network = withBgp(centralGateway()).silent(node, { link: { since: NOW - HOUR, why: 'timeout' } })
+    expect(await assess(network, 'leaf02')).toContain(`unknown not-current ${node}`)
   })
 
   it('needs a new master for VRRP', async () => {
