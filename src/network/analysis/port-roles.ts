@@ -1,10 +1,11 @@
 /** What a node does with the packets on its ports. */
 
+import { toListItems } from '../../tables/core/table.ts'
 import { stpTable } from '../../tables/l2/stp.ts'
 import { linkTable } from '../../tables/link/link.ts'
+import { ROUTING_PROTOCOL_TABLES } from '../../tables/routing/protocols.ts'
 import { isInRanges } from '../../text/parse/number-ranges.ts'
 import type { TraceInterface } from '../cabling/ports.ts'
-import { isisAdjacencies, ospfAdjacencies, ripAdjacencies } from '../expectations/routing-ports.ts'
 import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import { listInterfaceSubnets } from '../graph/endpoints.ts'
 import { listSessions } from './bgp-sessions.ts'
@@ -52,9 +53,9 @@ export function listRoutingPorts({ snapshot, network, ports }: CablingContext, h
   const [links, routes] = [getKnownLinks(network, hostname), network.getRoutes(hostname)]
   if (!routes || network.isPolled(hostname)) return [...ports.list(hostname)]
   const names = new Set([
-    ...[ospfAdjacencies, isisAdjacencies, ripAdjacencies]
-      .flatMap((source) => source.listPorts(snapshot, hostname))
-      .flatMap((port) => (port.neighbors.length > 0 ? port.interface : [])),
+    ...ROUTING_PROTOCOL_TABLES.flatMap((table) => network.rowsIfKnown(table, hostname))
+      .filter(({ neighbors }) => toListItems(neighbors).length > 0)
+      .flatMap((row) => [row.interface, ...toListItems(row.interfaces)]),
     ...listSessions(snapshot, hostname).map(
       ({ vrf, peerIp, peerName }) =>
         (peerIp && routes.lookUp(vrf, peerIp)?.action.nextHops[0]?.interface) ?? peerName.split('%').at(-1),
