@@ -2,7 +2,7 @@ import { isInternet, type TrafficLoss } from '../../contracts/alerts/diagnosis.t
 import { selectVictims } from '../../contracts/alerts/victims.ts'
 import { SEVERITIES, type Severity } from '../../contracts/events/notifications.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
-import { parsePrefix } from '../../text/net/ip.ts'
+import { isPointToPointSubnet, parsePrefix } from '../../text/net/ip.ts'
 import type { NetworkGraph } from './network-graph.ts'
 import { getDiagnosis, getKind, type TrackedCondition } from './tracked-condition.ts'
 
@@ -13,8 +13,8 @@ export interface Impact {
   readonly fixedSeverity: Severity
   /** The nodes that are cut off, end hosts first. */
   readonly affected: readonly string[]
-  /** True if they have lost the Internet, and no monitored node. */
-  readonly isInternetOnly: boolean
+  /** True if they have lost the Internet, and still reach most of each other. */
+  readonly isInternetOutage: boolean
   /** The number of nodes at either end of a lost path. */
   readonly endCount: number
 }
@@ -25,6 +25,9 @@ export function findUserLoss(member: TrackedCondition, graph: NetworkGraph): Tra
   const isByLink = !member.isOriginal || getKind(member) === 'link-down'
   if (!loss || (isByLink && graph.isIncidental(loss))) return undefined
   const { senders = {}, receivers } = loss
+  // No host is on the link between two routers.
+  const isRouter = (name: string) => !graph.endHosts.has(name) && !parsePrefix(name)
+  if (isPointToPointSubnet(loss.prefix ?? '') && receivers?.every(isRouter)) return undefined
   const listSenders = (node: string) => (Object.hasOwn(senders, node) ? senders[node]! : [])
   if (receivers)
     return { from: [...new Set([...loss.from.flatMap(listSenders), ...loss.from])], to: receivers }
@@ -51,11 +54,18 @@ export function measureExtent(members: readonly TrackedCondition[], graph: Netwo
   const spare = members.flatMap(({ condition }) => (getDiagnosis(condition).isSpare ? condition : []))
   const isOnSpareCable = ({ condition: { scope, hostname, interface: port } }: TrackedCondition) =>
     scope === 'link' && spare.some((other) => other.hostname === hostname && other.interface === port)
-  const targets = losses.flatMap(({ to }) => to)
+  // The bridge of such a port may go down with it.
+  const isHostOff = (member: TrackedCondition) =>
+    member.isOriginal
+      ? ['link-down', 'link-flaps'].includes(getKind(member)) && graph.isHostOff(member.condition)
+      : member.condition.scope === 'link' && faulty.size > 0
+  const isHarmless = members.every(isOnSpareCable) || members.every(isHostOff)
+  const senders = new Set(losses.flatMap(({ from, to }) => (to.some(isInternet) ? from : [])))
+  const lostNodes = new Set(losses.flatMap(({ to }) => to.filter((name) => !parsePrefix(name))))
   return {
-    severity: losses.length > 0 ? 'CRITICAL' : members.every(isOnSpareCable) ? 'INFO' : fixedSeverity,
+    severity: losses.length > 0 ? 'CRITICAL' : isHarmless ? 'INFO' : fixedSeverity,
     fixedSeverity,
-    isInternetOnly: targets.some(isInternet) && targets.every((name) => parsePrefix(name)),
+    isInternetOutage: senders.size > 2 * lostNodes.size,
     affected: selectVictims(narrowToDeadNodes(losses, members, graph), isLocal).sort(
       (a, b) => Number(graph.endHosts.has(b)) - Number(graph.endHosts.has(a)) || naturalCompare(a, b),
     ),

@@ -23,12 +23,14 @@ export class NetworkGraph {
   readonly routers: ReadonlySet<string>
   readonly endHosts: ReadonlySet<string>
   readonly transitRouters: ReadonlySet<string>
+  private readonly hostPorts: ReadonlySet<string>
   private readonly ports = new Map<string, Map<string, LinkEnd>>()
 
   constructor(wiring: Wiring) {
     this.wiring = wiring
     this.routers = new Set(wiring.routers)
     this.endHosts = new Set(wiring.endHosts)
+    this.hostPorts = new Set(wiring.hostPorts)
     this.transitRouters = new Set(wiring.transitRouters)
     const add = (hostname: string, port: string, end: LinkEnd) =>
       this.ports.set(hostname, (this.ports.get(hostname) ?? new Map()).set(port, end))
@@ -99,6 +101,13 @@ export class NetworkGraph {
     if (peer === undefined || (!this.routers.has(peer) && peerInterface === undefined)) return outside
     // A session across other nodes, or across a LAN, is no edge.
     return peerInterface !== undefined || this.listNeighbors(hostname).includes(peer) ? peer : undefined
+  }
+
+  /** True if a port has lost its carrier as it does when its one host, without an agent, is switched off. */
+  isHostOff(condition: AlertCondition): boolean {
+    const { hostname, interface: port, peer = '' } = condition
+    const isCabledToNode = this.routers.has(peer) || this.endHosts.has(peer)
+    return this.hostPorts.has(`${hostname} ${port}`) && !isCabledToNode && !getDiagnosis(condition).shutPort
   }
 
   /** True if only a spine's own packets, or the subnet of a link between routers, are lost. */

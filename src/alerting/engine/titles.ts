@@ -161,14 +161,14 @@ export function describeSubject(
 /** Adds whom a fault affects, unless the title names them already. */
 export function formatTitle(
   title: string,
-  { affected, isInternetOnly }: Pick<Impact, 'affected' | 'isInternetOnly'>,
+  { affected, isInternetOutage }: Pick<Impact, 'affected' | 'isInternetOutage'>,
   isFlapping: boolean,
 ): string {
   const words = new Set(title.split(/[\s,:()]+/))
   const unnamed = affected.filter((name) => !words.has(name))
   const text = `${truncatePrintable(title, TITLE_CHARS)}${isFlapping ? ' (flapping)' : ''}`
   if (unnamed.length === 0) return text
-  const lead = `${text}; affects ${isInternetOnly ? 'Internet access from ' : ''}`
+  const lead = `${text}; affects ${isInternetOutage ? 'Internet access from ' : ''}`
   const full = `${lead}${formatNames(unnamed, 2)}`
   return full.length <= TITLE_CHARS || unnamed.length === 1
     ? full

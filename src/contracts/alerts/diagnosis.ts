@@ -144,6 +144,8 @@ export interface Wiring {
   readonly transitRouters: readonly string[]
   /** The nodes that pass no traffic from one of their links to another. */
   readonly endHosts: readonly string[]
+  /** The ports that lead to a single host without an agent, as `<hostname> <port>`. */
+  readonly hostPorts?: readonly string[]
 }
 
 export const NO_WIRING: Wiring = { links: [], routers: [], transitRouters: [], endHosts: [] }

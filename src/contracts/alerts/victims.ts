@@ -1,3 +1,4 @@
+import { parsePrefix } from '../../text/net/ip.ts'
 import { isInternet, type TrafficLoss } from './diagnosis.ts'
 
 /**
@@ -20,4 +21,20 @@ export function selectVictims(
     return victims ?? (to.length === 0 || to.some(isInternet) || bias > 0 ? from : to)
   }
   return [...new Set(losses.flatMap(chooseEnd))]
+}
+
+/**
+ * Sums up losses if the Internet is among them, and no two ends inside have lost each other.
+ * @param gateways the addresses of the providers' routers, which are outside too
+ */
+export function toInternetLoss(
+  losses: readonly TrafficLoss[],
+  gateways: readonly string[],
+): TrafficLoss | undefined {
+  const senders = new Set(losses.flatMap(({ from, to }) => (to.some(isInternet) ? from : [])))
+  const isInside = (name: string) => (senders.has(name) && !gateways.includes(name)) || !parsePrefix(name)
+  if (senders.size === 0 || losses.some(({ from, to }) => from.some(isInside) && to.some(isInside)))
+    return undefined
+  const ends = [...new Set(losses.flatMap(({ from, to }) => [...from, ...to]))]
+  return { from: ends.filter(isInside), to: ends.filter((name) => !isInside(name)) }
 }

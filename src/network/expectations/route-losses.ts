@@ -1,6 +1,7 @@
 import { linkTable } from '../../tables/link/link.ts'
 import { vrrpTable } from '../../tables/routing/vrrp.ts'
 import { containsSubnet } from '../../text/net/ip.ts'
+import { formatPort } from '../cabling/ports.ts'
 import type { RoutePrefix } from '../forwarding/route-registry.ts'
 import { findSubnetOwners, listInterfaceSubnets } from '../graph/endpoints.ts'
 import type { NetworkPaths } from '../graph/path-model.ts'
@@ -46,7 +47,8 @@ export function compareExpectedRoutes(
         !network.findRoutingBlocker('', hostname),
     )
     const route = { key, vrf, prefix, ...expected, missing: new Map() }
-    if (known.length === 0 || isOnDeadCable(snapshot, route)) return route
+    if (known.length === 0 || isOnDeadCable(snapshot, route) || isSwitchedOff(snapshot, route, baseline))
+      return route
     const lookups = new Map<RoutePrefix, ReturnType<typeof createPrefixFateLookup>>()
     const findFate = (some: RoutePrefix, hostname: string) => {
       if (!lookups.has(some)) lookups.set(some, createPrefixFateLookup(paths, some, owners.has(some.text)))
@@ -80,6 +82,23 @@ function listAggregateParts(
     ...network.getRoutes(hostname)!.listRoutesWithin(vrf, prefix),
   ])
   return [...new Set([...expected, ...current])]
+}
+
+/** A router withdraws a subnet whose hosts, each on its own port and without an agent, are all off. */
+function isSwitchedOff(
+  snapshot: NetworkState,
+  { prefix, origins }: ExpectedRoute,
+  { edges }: Baseline,
+): boolean {
+  const ports = edges.hosts.flatMap((host) => (host.subnet === prefix.text ? host.ports : []))
+  const owners = findSubnetOwners(snapshot).get(prefix.text) ?? []
+  if (ports.length === 0 || owners.length === 0 || owners.some((name) => !origins.includes(name)))
+    return false
+  const single = new Set(edges.listSingleHostPorts())
+  return ports.every((port) => {
+    const link = snapshot.findLink(port.hostname, port.interface)
+    return single.has(formatPort(port)) && link?.state === 'down' && link.adminState === 'up'
+  })
 }
 
 /** The subnet of a link between two routers has only their own addresses, which go down with it. */

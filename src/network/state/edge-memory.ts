@@ -51,6 +51,16 @@ export class EdgeMemory {
     return this.hostsByIp.get(ip) ?? []
   }
 
+  /** Lists the ports, as `<hostname> <port>`, behind which only one host was seen, and no gateway. */
+  listSingleHostPorts(): string[] {
+    const attached = this.hosts.flatMap((host) =>
+      host.ports.map((port) => ({ port: `${port.hostname} ${port.interface}`, host })),
+    )
+    return [...Map.groupBy(attached, ({ port }) => port)].flatMap(([port, all]) =>
+      all.every(({ host }) => host.mac === all[0]!.host.mac && !this.gatewaysByIp.has(host.ip)) ? port : [],
+    )
+  }
+
   listPorts(mac: string): readonly PortRef[] {
     return this.hostsByMac.get(mac)?.[0]?.ports ?? []
   }

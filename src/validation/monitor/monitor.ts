@@ -161,7 +161,10 @@ export class CheckMonitor {
     if (reports.some((report) => this.tests.get(report.id)!.test.selectRows)) this.baseline.markChanged()
     const getSnapshot = async () => (snapshot ??= await this.loadSnapshot(model, sources.store, at))
     const isRewired = this.wiring.isDue(now, this.context!.agents.length)
-    const wiring = isRewired ? this.wiring.describe(await getSnapshot(), now) : undefined
+    const { readBaseline } = model.createSelector(sources.store)
+    const wiring = isRewired
+      ? this.wiring.describe(await getSnapshot(), await readBaseline(), now)
+      : undefined
     const selector = model.createSelector(sources.store)
     const loadReachability = async () => selectReachabilityRows(await getSnapshot(), selector)
     const hostnames = this.context!.agents.map(({ hostname }) => hostname)

@@ -1,7 +1,9 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Wiring } from '../../contracts/alerts/diagnosis.ts'
+import type { BaselineRows } from '../../contracts/protocol/baseline.ts'
 import { WIRING_TABLES } from '../../network/cabling/data-ports.ts'
 import { describeWiring } from '../../network/cabling/wiring.ts'
+import { Baseline } from '../../network/expectations/baseline.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 
 /**
@@ -16,7 +18,8 @@ export class WiringWatcher {
   private describedAt = -Infinity
 
   markChanged(inputs: ReadonlySet<string> | 'all'): void {
-    this.isChanged ||= inputs === 'all' || WIRING_TABLES.some(({ name }) => inputs.has(name))
+    this.isChanged ||=
+      inputs === 'all' || inputs.has('baseline') || WIRING_TABLES.some(({ name }) => inputs.has(name))
   }
 
   isDue(now: number, agentCount: number): boolean {
@@ -24,8 +27,12 @@ export class WiringWatcher {
   }
 
   /** Returns undefined if the notifier has this wiring already. */
-  describe(snapshot: NetworkState, now: number): Wiring | undefined {
-    const [previous, wiring] = [this.sent, describeWiring(snapshot)]
+  describe(snapshot: NetworkState, baseline: BaselineRows, now: number): Wiring | undefined {
+    const hostPorts = Baseline.of(baseline).edges.listSingleHostPorts()
+    const [previous, wiring] = [
+      this.sent,
+      { ...describeWiring(snapshot), ...(hostPorts.length > 0 && { hostPorts }) },
+    ]
     this.sent = wiring
     this.isChanged = false
     this.describedAt = now

@@ -1,5 +1,7 @@
-import { selectVictims } from '../../contracts/alerts/victims.ts'
-import { formatLossId, type Loss } from '../../network/expectations/baseline.ts'
+import type { TrafficLoss } from '../../contracts/alerts/diagnosis.ts'
+import { selectVictims, toInternetLoss } from '../../contracts/alerts/victims.ts'
+import { INTERNET_ADDRESSES } from '../../network/expectations/agentless-endpoints.ts'
+import { Baseline, formatLossId, type Loss } from '../../network/expectations/baseline.ts'
 import type { BaselineSource, DestinationKey } from '../../network/expectations/baseline-keys.ts'
 import type { LagJudge } from '../../network/forwarding/lag-judge.ts'
 import type { PathStop } from '../../network/forwarding/path.ts'
@@ -26,8 +28,6 @@ import {
   listStopNodes,
 } from './stop-diagnosis.ts'
 import { isAwaitingData, toUnverifiedPart } from './unverified-paths.ts'
-
-const MAX_SOURCE_GROUPS = 200
 
 /** The sources that the baseline has for a destination. */
 export interface PairMemory {
@@ -187,9 +187,7 @@ export class CulpritTally {
     const loss = listEnds(flows)
     if (!isGap(stop, this.snapshot)) {
       const drop = diagnoseDrop(stop)
-      const isMutual = !new Set(loss.from).isDisjointFrom(new Set(loss.to))
-      const victims = isMutual ? listVictims(flows) : undefined
-      return { ...drop, diagnosis: { ...drop.diagnosis, loss: { ...loss, ...(victims && { victims }) } } }
+      return { ...drop, diagnosis: { ...drop.diagnosis, loss: separateEnds(loss, flows, this.snapshot) } }
     }
     const targets = flows.map((flow) => this.findUnrouted(flow))
     const anycast = findEndpoints(this.snapshot).routers.filter(({ ip }) => ip === targets[0]!.ip)
@@ -253,12 +251,15 @@ const listEnds = (flows: readonly FailedFlow[]) => ({
   to: listDistinct(flows.flatMap(listDestinations).map(getEndpointName)),
 })
 
-/** Returns undefined if the destinations have too many different sets of sources. */
-function listVictims(flows: readonly FailedFlow[]): string[] | undefined {
+/** If both directions are lost, the lists of ends overlap, and only the flows show which side is cut off. */
+function separateEnds(loss: TrafficLoss, flows: readonly FailedFlow[], snapshot: NetworkState): TrafficLoss {
+  if (new Set(loss.from).isDisjointFrom(new Set(loss.to))) return loss
   const groups = [...Map.groupBy(flows, ({ sources }) => sources).values()].flatMap((some) => [
     ...Map.groupBy(some, ({ members }) => members.key).values(),
   ])
-  return groups.length > MAX_SOURCE_GROUPS ? undefined : selectVictims(groups.map(listEnds))
+  const parts = groups.map(listEnds)
+  const gateways = Baseline.of(snapshot.baseline).edges.gateways.map(({ ip }) => ip)
+  return toInternetLoss(parts, gateways) ?? { ...loss, victims: selectVictims(parts) }
 }
 
 /** The source of the first flow comes first. */
@@ -277,7 +278,10 @@ function describeStop(stop: PathStop, snapshot: NetworkState): string {
   const hostname = getFact(stop, 'hostname')
   const isSilent = stop.reason.code === 'not-current' && !snapshot.isFresh(hostname)
   const why = isSilent ? snapshot.explainUnknown([linkTable], hostname) : undefined
-  return (why ? toUnknown(untraceableReasons.create('not-current', { hostname, why })) : stop).reason.sentence
+  if (why) return toUnknown(untraceableReasons.create('not-current', { hostname, why })).reason.sentence
+  const ip = getFact(stop, 'ip')
+  const { sentence } = stop.reason
+  return Object.values(INTERNET_ADDRESSES).includes(ip) ? sentence.replace(ip, 'the Internet') : sentence
 }
 
 function describeStops(flows: readonly FailedFlow[], snapshot: NetworkState): string {

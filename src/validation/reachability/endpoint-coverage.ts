@@ -15,12 +15,14 @@ import { toEndpointKey } from './gateways.ts'
 
 export const ENDPOINT_KINDS = ['loopback', 'host', 'host without agent', 'outside'] as const
 /**
+ * - `partly lost`: some paths to it are lost, and others are verified.
  * - `partly verified`: some paths to it cross a router without an agent.
  * - `not verified`: no path to it has worked yet.
  * - `off`: its port has no carrier, or its prefix is withdrawn.
  */
 export const ENDPOINT_STATES = [
   'lost',
+  'partly lost',
   'unknown',
   'not verified',
   'partly verified',
@@ -90,7 +92,8 @@ export function listEndpointCoverage(snapshot: NetworkState): EndpointCoverage[]
     const stopped =
       isOff || !tally.isComplete ? whole : found.reduce((sum, { about }) => sum + Number(about.pairs), 0)
     const counts = { paths: isOff ? 0 : whole + gapped, verifiedPaths: Math.max(0, whole - stopped) }
-    return { ...subject, state, ...counts, reason: worst?.reason ?? null }
+    const isPartial = worst?.verdict === 'failed' && counts.verifiedPaths > 0
+    return { ...subject, state: isPartial ? 'partly lost' : state, ...counts, reason: worst?.reason ?? null }
   }
   const { routers, hosts } = paths.endpoints
   const toSubject = ({ hostname, ip, vrf }: (typeof routers | typeof hosts)[number]) => ({

@@ -1,8 +1,10 @@
 import type { TrafficLoss } from '../../contracts/alerts/diagnosis.ts'
+import { listAgentlessEndpoints, recallAgentless } from '../../network/expectations/agentless-endpoints.ts'
 import { Baseline } from '../../network/expectations/baseline.ts'
 import type { DestinationKey } from '../../network/expectations/baseline-keys.ts'
 import { getFirstAddress, type VrfPrefix } from '../../network/expectations/route-holdings.ts'
 import { getExampleAddress } from '../../network/expectations/route-paths.ts'
+import { getIpVersion } from '../../network/forwarding/packet.ts'
 import type { PathStop } from '../../network/forwarding/path.ts'
 import { toDrop } from '../../network/forwarding/path-outcomes.ts'
 import { DISCARD_TYPES } from '../../network/forwarding/policy-rules.ts'
@@ -86,7 +88,7 @@ function toLoss(problems: readonly RouteProblem[], snapshot: NetworkState): Traf
   const from = listDistinct(problems.flatMap(({ nodes }) => nodes))
   const loss = { from, to: listDistinct(problems.flatMap((problem) => problem.origins)) }
   if (prefix.isHost && origins.length > 0) return loss
-  const hosts = listAttachedHosts(snapshot).filter(({ subnet }) => subnet.version === prefix.version)
+  const hosts = listHosts(snapshot).filter(({ ip }) => getIpVersion(ip) === prefix.version)
   const pairs = hosts.flatMap(({ hostname, gateways, subnetText }) =>
     gateways.flatMap((one) =>
       one.vrf === vrf && subnetText !== prefix.text ? { ...one, sender: hostname } : [],
@@ -100,14 +102,14 @@ function toLoss(problems: readonly RouteProblem[], snapshot: NetworkState): Traf
   return { ...loss, prefix: prefix.text, senders: Object.fromEntries(senders), receivers }
 }
 
-/** The exit for a prefix from outside has lost nothing, and neither has a host that a longer route reaches. */
+/** The exit for an outside prefix has lost nothing, and neither has a host that a longer route reaches. */
 function listReceivers(
   { vrf, prefix, nodes, origins }: RouteProblem,
-  hosts: readonly AttachedHost[],
+  hosts: readonly Host[],
   snapshot: NetworkState,
 ): string[] {
   const tables = findPaths(snapshot).network.getRoutes(nodes[0]!)
-  const isLost = ({ ip, tenant = vrf }: AttachedHost) =>
+  const isLost = ({ ip, tenant = vrf }: Host) =>
     tenant === vrf &&
     containsSubnet(prefix, parsePrefix(ip)!) &&
     (tables?.lookUp(vrf, ip)?.prefix.length ?? 0) <= prefix.length
@@ -119,16 +121,35 @@ function listReceivers(
   ]
 }
 
-const attachedHosts = new WeakMap<NetworkState, readonly AttachedHost[]>()
+/** The hostname of one without an agent is its address. */
+type Host = Pick<AttachedHost, 'hostname' | 'ip' | 'subnetText' | 'gateways' | 'tenant'>
 
-function listAttachedHosts(snapshot: NetworkState): readonly AttachedHost[] {
-  if (!attachedHosts.has(snapshot)) {
-    const context = { ...findPaths(snapshot), snapshot, baseline: Baseline.of(snapshot.baseline) }
-    const tally = createTally(snapshot)
-    attachedHosts.set(
-      snapshot,
-      evaluateGateways({ ...context, tally, hasTime: () => true }, context.endpoints.hosts),
-    )
+const hostsBySnapshot = new WeakMap<NetworkState, readonly Host[]>()
+
+function listHosts(snapshot: NetworkState): readonly Host[] {
+  if (hostsBySnapshot.has(snapshot)) return hostsBySnapshot.get(snapshot)!
+  const [paths, baseline] = [findPaths(snapshot), Baseline.of(snapshot.baseline)]
+  const agentless = recallAgentless(paths, baseline)
+  const context = {
+    ...paths,
+    snapshot,
+    baseline,
+    agentless,
+    handedOver: new Set<string>(),
+    hasTime: () => true,
   }
-  return attachedHosts.get(snapshot)!
+  const routerIps = new Set(agentless.gateways.map(({ ip }) => ip))
+  const hosts = [
+    ...evaluateGateways({ ...context, tally: createTally(snapshot) }, paths.endpoints.hosts),
+    ...listAgentlessEndpoints(snapshot, paths, agentless)
+      .filter(({ isAttached, ip }) => isAttached && !routerIps.has(ip))
+      .map(({ ip, vrf, entries, attachment }) => ({
+        hostname: ip,
+        ip,
+        subnetText: attachment.subnet ?? '',
+        gateways: entries,
+        tenant: vrf,
+      })),
+  ]
+  return hostsBySnapshot.set(snapshot, hosts).get(snapshot)!
 }

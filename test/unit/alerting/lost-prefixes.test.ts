@@ -98,6 +98,21 @@ describe('a host without an agent', () => {
     expect(listOutages(pipeline)[0].affected.names).toEqual(['10.1.3.50'])
   })
 
+  test.each([
+    ['INFO leaf02 swp3 is down', []],
+    ['CRITICAL', ['10.1.3.51']],
+  ])('whose port loses its carrier, and its subnet the route, is %s beside %j', async (page, others) => {
+    const create = (...prefixes) =>
+      others.reduce(
+        (one, ip) => one.neighbor('leaf02', 'swp3', ip, '02:00:00:00:10:51'),
+        createHost(...prefixes),
+      )
+    const off = create(LAN).change('leaf02', 'swp3', { state: 'down' })
+    const { pages } = await change(await learnHost(create(LAN, '10.1.3.0/24')), off)
+    expect(pages).toContainEqual(expect.stringMatching(`^${page}`))
+    expect(pages.every((one) => one.startsWith('INFO'))).toBe(others.length === 0)
+  })
+
   test('is named when the route to its subnet is withdrawn', async () => {
     const pipeline = await change(await learnHost(createHost(LAN, '10.1.3.0/24')), createHost(LAN))
     expect(pipeline.pages).toEqual([expect.stringMatching(/^CRITICAL .*; affects .*10.1.3.50$/)])

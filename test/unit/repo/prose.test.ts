@@ -55,6 +55,7 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
   'src/query/topology/tiers.ts': { why: 'names of ports and hosts', literals: ['*'] },
   'src/network/forwarding/router.ts': { why: 'selectors of ip rule', literals: ['from all l3mdev set'] },
   'src/network/expectations/routing-ports.ts': { why: "vendors' OSPF states", literals: ['/^full$/i'] },
+  'src/validation/monitor/finding-diagnosis.ts': { why: "BGP daemons' reasons", literals: ['/hold timer/i'] },
   'src/validation/checks/addresses.ts': { why: 'interface names', literals: ['*'] },
   'src/validation/checks/interfaces.ts': { why: 'interface names', literals: ['/^(management|mgmt)/i'] },
   'src/network/filtering/fields.ts': { why: 'syntax of nft and iptables', literals: ['*'] },
