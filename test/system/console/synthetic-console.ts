@@ -32,7 +32,7 @@ import { HistoryFixture } from '../../support/query/history-fixture.ts'
 
 /** The history stands in for the live store, but these queries read other sources for the past. */
 const SAMPLE_QUERIES = ['resource-util', 'interface-utilization', 'dom']
-const PATH_QUERIES = ['trace', 'impact', 'check-redundancy']
+const PATH_QUERIES = ['trace', 'impact', 'check-redundancy', 'endpoints']
 
 export const BEGIN = NOW - 48 * HOUR
 

@@ -4,6 +4,7 @@ import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vit
 import { openBrowser, openPage } from '../../../lab/util/browser.ts'
 import { ALERT_KEY_PREFIX } from '../../../src/contracts/alerts/alert.ts'
 import { findA11yViolations, hasBrowser, needsBrowser } from '../../support/browser.ts'
+import { ageOut, createEdgeNetwork, DB } from '../../support/query/edge-network.ts'
 import { HOUR, NOW } from '../../support/query/fake-reader.ts'
 import { buildInterfaceSample, createFakeSamples } from '../../support/query/fake-samples.ts'
 import { createAlert, createCondition } from '../../support/query/sample-alerts.ts'
@@ -128,4 +129,26 @@ it('zooms and pans, keeps the view while polling, and leaves the wheel to the pa
   await expect.poll(() => page.evaluate('document.documentElement.scrollWidth')).toBe(390)
   await reset.click()
   await expectZoom(100)
+})
+
+it('follows a lost host without an agent from the overview to the map and the search', async () => {
+  const network = await createEdgeNetwork({ hasNat: true }).learn()
+  synthetic.traceNetwork = ageOut(network).change('leaf02', 'swp7', { master: 'br20' }).reader()
+  onTestFinished(() => {
+    synthetic.traceNetwork = undefined
+  })
+  const page = await visitTopology()
+  const nodes = page.getByRole('list', { name: 'Nodes' })
+  await nodes.getByRole('link', { name: 'Internet' }).waitFor()
+  await nodes.getByRole('link', { name: `${DB.ip} lost` }).click()
+  const list = page.getByLabel('Endpoints without an agent')
+  await list.getByText('Behind leaf02 swp7: lost').waitFor()
+  expect(await findA11yViolations(page)).toEqual([])
+  await list.getByRole('link', { name: DB.ip }).click()
+  await page.getByText(`${DB.ip} is a host without an agent, behind leaf02 swp7`).waitFor()
+  await page.goto('/')
+  const status = page.getByLabel('Network status')
+  await status.getByText(/Verified: \d+ of \d+ endpoints, \d+ of \d+ paths/).waitFor()
+  await status.getByRole('link', { name: /^Show the other/ }).click()
+  await page.getByRole('row').filter({ hasText: DB.ip }).filter({ hasText: 'lost' }).first().waitFor()
 })

@@ -159,7 +159,7 @@ test('a verdict without probes says that it rests on the model alone', () => {
   expect(evaluate({ alerts: pollAlerts({ probesOn: false }) })).toMatchObject({
     level: 'good',
     headline: 'The network is healthy, by the model alone',
-    doubts: [expect.stringContaining('Probes are off')],
+    doubts: [],
   })
   expect(evaluate({ alerts: pollAlerts({ probesOn: true }) })).toMatchObject({
     headline: 'The network is healthy',
@@ -183,14 +183,11 @@ test.each([
   ['bad', 'Rotten', 'unreachable', '1 device unreachable: fw1'],
   ['bad', 'Rotten', 'login-refused', '1 device refusing the login: fw1'],
   ['unknown', 'Waiting', 'poller-down', '1 device without a poller: fw1'],
-] as const)(
-  'the verdict is %s with a %s device that is %s, and says what polls miss',
-  (level, status, state, finding) => {
-    const device = { hostname: 'fw1', status, lastChanged: 1, device: { state } }
-    const verdict = evaluate({
-      agents: { data: { agents: [...pollAgents('Fresh').data.agents, device] }, ageMs: 0 },
-    })
-    expect(verdict).toMatchObject({ level, doubts: [expect.stringContaining('do not provide')] })
-    expect(verdict.findings.filter((text) => /fw1|device/.test(text))).toEqual([finding])
-  },
-)
+] as const)('the verdict is %s with a %s device that is %s', (level, status, state, finding) => {
+  const device = { hostname: 'fw1', status, lastChanged: 1, device: { state } }
+  const verdict = evaluate({
+    agents: { data: { agents: [...pollAgents('Fresh').data.agents, device] }, ageMs: 0 },
+  })
+  expect(verdict).toMatchObject({ level, doubts: [] })
+  expect(verdict.findings.filter((text) => /fw1|device/.test(text))).toEqual([finding])
+})

@@ -45,6 +45,7 @@ const QUERIES_BY_SUBJECT: Readonly<Record<string, readonly string[]>> = {
     'trace',
     'trace-history',
     'impact',
+    'endpoints',
     'baseline',
     'learned-intent',
     'forwarding',

@@ -1,3 +1,4 @@
+import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
 import { LoadingIndicator, PageLink, StatusIcon } from '../../components/common.tsx'
 import { LiveIndicator, RequestFailure } from '../../components/poll-status.tsx'
@@ -17,6 +18,7 @@ import { useClusterStatus } from '../cluster/cluster-status.ts'
 import { AgentsCard } from './agents-card.tsx'
 import { ChangesCard } from './changes-card.tsx'
 import { ChecksCard } from './checks-card.tsx'
+import { Coverage } from './coverage.tsx'
 import { LinkCards } from './link-cards.tsx'
 import { OverviewCard } from './overview-card.tsx'
 import { ServersCard } from './servers-card.tsx'
@@ -44,7 +46,8 @@ export function OverviewPage() {
   const alerts = useAlerts()
   const agents = useQuery<AgentsResponse>(buildUrl('/api/v1/agents'), AGENTS_POLL_INTERVAL_MS, isPast)
   const [requestedTime, setRequestedTime] = useState<string>()
-  const isLarge = (agents.data?.agents.length ?? 0) > MAX_AGENTS_CHECKED_UNASKED
+  const nodeCount = agents.data?.agents.length ?? 0
+  const isLarge = nodeCount > MAX_AGENTS_CHECKED_UNASKED
   const runsChecks = isPast && agents.data !== undefined && (!isLarge || requestedTime === around)
   const checksUrl = runsChecks ? buildUrl('/api/v1/check-all') : undefined
   const pastChecks = useQuery<CheckAllResponse>(checksUrl, CHECKS_RETRY_INTERVAL_MS, true)
@@ -54,11 +57,17 @@ export function OverviewPage() {
     !isOutdated(poll) &&
     (isPast || cluster.data?.state !== 'no writes') &&
     !listDoubts(poll.data).some(({ code }) => STALE_STORE_CODES.includes(code))
+  const verdict = evaluateNetwork(inputs)
   const worstPoll = [alerts, agents].find(isOutdated) ?? alerts
   return (
     <>
       <h1 class="overview-heading">Overview</h1>
-      <VerdictBanner verdict={evaluateNetwork(inputs)} poll={worstPoll} />
+      <VerdictBanner verdict={verdict} poll={worstPoll}>
+        {/* The key has the paths counted again when the verdict changes. */}
+        {nodeCount > 0 && isCurrent(alerts) && (!isPast || runsChecks) && (
+          <Coverage key={verdict.level} nodeCount={nodeCount} isPast={isPast} />
+        )}
+      </VerdictBanner>
       <RequestFailure error={worstPoll.error} />
       <div class="overview">
         <div>
@@ -92,7 +101,9 @@ export function OverviewPage() {
 function VerdictBanner({
   verdict,
   poll,
+  children,
 }: {
+  readonly children: ComponentChildren
   readonly verdict: NetworkVerdict
   readonly poll: PollState<unknown>
 }) {
@@ -113,6 +124,7 @@ function VerdictBanner({
         {doubts.map((doubt, i) => (
           <p key={i}>{doubt}</p>
         ))}
+        {children}
       </div>
       {!isOutdated(poll) && <LiveIndicator poll={poll} isOutdated={false} />}
     </section>

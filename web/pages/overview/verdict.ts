@@ -58,10 +58,6 @@ const DEVICE_FINDINGS: Partial<Record<DeviceState, string>> = {
   'login-refused': 'refusing the login',
   'poller-down': 'without a poller',
 }
-const POLLED_DOUBT =
-  'The data of polled devices is sampled and up to a minute old, and checks skip the tables that they do not provide.'
-const PROBES_OFF_DOUBT =
-  'Probes are off, so this verdict rests on the model alone: no packets verify it. To turn them on, run: netq config ts set probes on'
 
 /** Returns the results of the checks that apply to the network, or undefined if there are none to be had. */
 export function selectCheckResults({
@@ -116,12 +112,7 @@ export function evaluateNetwork(inputs: VerdictInputs): NetworkVerdict {
     warnings.filter((warning) => !gaps.includes(warning)),
   )
   const isModelOnly = alerts.data.probesOn === false
-  const doubts = [
-    ...blockers,
-    ...gaps.map(({ sentence }) => sentence),
-    ...(devices.length > 0 ? [POLLED_DOUBT] : []),
-    ...(isModelOnly ? [PROBES_OFF_DOUBT] : []),
-  ]
+  const doubts = [...blockers, ...gaps.map(({ sentence }) => sentence)]
   const [has, is, need] = pastChecks ? ['had', 'was', 'needed'] : ['has', 'is', 'need']
   const toVerdict = (level: NetworkVerdict['level'], headline: string) => ({
     level,
@@ -187,7 +178,7 @@ function describeNames(names: readonly string[], noun: string, state: string): s
   return [`${pluralize(names.length, noun)} ${state}: ${names.slice(0, MAX_NAMES).join(', ')}${more}`]
 }
 
-/** The findings name these agents and devices already, and POLLED_DOUBT says what devices lack. */
+/** The findings name these agents and devices already. What devices lack is not counted as verified. */
 const AGENT_STATUS_CODES = ['rotten', 'waiting', 'device-stale', 'not-provided']
 
 /** These concern single hosts, so the results for the rest of the network hold. */

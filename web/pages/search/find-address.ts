@@ -1,4 +1,5 @@
 import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
+import { ENDPOINT_LEVELS, type EndpointRow, parseAttachment } from '../../lib/endpoints.ts'
 import {
   describeCabling,
   isEdge,
@@ -73,11 +74,12 @@ export async function findIp(ip: string, reader: SearchReader): Promise<Finding>
     reader.read(`${family}-neighbors`, { ip }),
   ])
   const isRouted = !isLinkLocal(ip)
-  const [owners, routes] = await Promise.all([
+  const [owners, routes, endpoints] = await Promise.all([
     readDistinctOwners(addresses, reader),
     addresses.length === 0 && isRouted
       ? reader.read(`${family}-routes`, { ip }).then(selectLongestPrefixes)
       : [],
+    addresses.length === 0 && isRouted ? reader.read('endpoints', { ip }) : [],
   ])
   const owned = owners.flatMap(({ location }) => location ?? [])
   // An unknown MAC address may be that of an owner that was not read. And a node answers ARP for its loopback
@@ -102,7 +104,7 @@ export async function findIp(ip: string, reader: SearchReader): Promise<Finding>
     answers:
       addresses.length > 0
         ? [answerOwned(ip, addresses, owners, foreignTexts)]
-        : answerUnowned(ip, foreignMacs.length, foreignTexts),
+        : [...endpoints.flatMap(answerEndpoint), ...answerUnowned(ip, foreignMacs.length, foreignTexts)],
     evidence: [
       toAddressEvidence('Configured on', addresses, linkQuery(`${family}-addresses`, { ip })),
       ...locations.map(toMacEvidence),
@@ -192,6 +194,27 @@ function answerOwned(
       ...owners.map(({ text }) => text),
       ...conflictDetails,
     ],
+  }
+}
+
+/** netq remembers such a host after its ARP or ND entry has aged out. */
+function answerEndpoint({
+  kind,
+  address,
+  attachedTo,
+  state,
+  paths,
+  verifiedPaths,
+  reason,
+}: EndpointRow): Answer | [] {
+  if (kind !== 'host without agent') return []
+  const ports = listPhrases(attachedTo.map((text) => linkPort(parseAttachment(text))))
+  const level = ENDPOINT_LEVELS[state] ?? 'unknown'
+  const counts = `${verifiedPaths} of ${pluralize(paths, 'path')} to it verified`
+  return {
+    level: level === 'good' ? undefined : level,
+    headline: phrase`${address} is a host without an agent, behind ${ports}`,
+    details: [[`State: ${state}, with ${counts}.`], ...(reason ? [[reason]] : [])],
   }
 }
 

@@ -1,3 +1,4 @@
+import type { EndpointRow } from '../../lib/endpoints.ts'
 import type { ApiNote } from '../../lib/notes.ts'
 
 type Params = Readonly<Record<string, string>>
@@ -113,6 +114,7 @@ interface QueryRows {
   evpn: EvpnRow
   'vlan-ports': VlanRow
   resolve: InterfaceRef
+  endpoints: EndpointRow
   'mac-history': AddressEventRow
   'address-history': AddressEventRow
 }
@@ -125,8 +127,9 @@ const HARMLESS_NOTE_CODES = [
   'unknown-value',
   'clocks-wrong',
   'clock-behind',
+  ...['baseline-empty', 'prefixes-counted', 'discard-feed'],
 ]
-const UNPAGED_QUERIES = ['resolve', 'mac-history', 'address-history']
+const UNPAGED_QUERIES = ['resolve', 'endpoints', 'mac-history', 'address-history']
 /** The largest page of the REST API. */
 const MAX_ROWS = 10_000
 

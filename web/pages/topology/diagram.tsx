@@ -13,6 +13,7 @@ import { ZoomFrame } from './zoom-frame.tsx'
 
 /** More nodes would be unreadable and slow to render. */
 export const MAX_DRAWN_NODES = 1500
+const MAX_ENDPOINTS_IN_TOOLTIP = 10
 /** Room for an arc between two nodes of the top row, for the icons on nodes, and for the names of racks. */
 const MARGIN_PX = { top: 44, bottom: 24 }
 
@@ -91,7 +92,16 @@ const SHORT_DEVICE_LABELS: Partial<Record<DeviceState, string>> = {
 }
 
 /** Returns the word or two that fit beside a node's name. */
-function toStatusLabel({ agentStatus, deviceState, lossPercent, problems: [worst] }: MapNode): string {
+function toStatusLabel({
+  agentStatus,
+  deviceState,
+  lossPercent,
+  problems: [worst],
+  endpoints,
+  isLearned,
+}: MapNode): string {
+  const state = endpoints?.[0]?.state
+  if (isLearned) return state === 'verified' ? '' : state!
   if (agentStatus === undefined) return 'no agent'
   if (agentStatus !== 'Fresh')
     return deviceState ? (SHORT_DEVICE_LABELS[deviceState] ?? deviceState) : agentStatus.toLowerCase()
@@ -119,6 +129,9 @@ function NodeBox({ node, layout, isFound, hasTroubledLink, silenceLabel, onPoint
     ...(node.deviceState ? ['Polled device: its state is sampled'] : []),
     ...(node.labels ? [formatLabels(node.labels)] : []),
     ...problems.map(({ message }) => message),
+    ...(node.endpoints ?? [])
+      .slice(0, MAX_ENDPOINTS_IN_TOOLTIP)
+      .map(({ address, state }) => `${address}: ${state}`),
     ...(utilization === null ? [] : [`Busiest port: ${formatUtilization(utilization)}`]),
   ]
   const [enter, leave] = [() => onPoint(hostname), () => onPoint(undefined)]

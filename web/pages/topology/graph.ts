@@ -7,10 +7,15 @@ import {
 } from '../../../src/contracts/protocol/topology.ts'
 import type { HostPair } from '../../../src/text/net/neighbor-map.ts'
 import { bindNodeMatcher, isLabelSelector } from '../../../src/text/net/node-selector.ts'
+import type { EndpointRow } from '../../lib/endpoints.ts'
 
 export interface MapNode extends Omit<TopologyNode, 'agentStatus'> {
   /** Undefined for a node without an agent. */
   readonly agentStatus: NonNullable<TopologyNode['agentStatus']> | undefined
+  /** The endpoints without an agent that it is or leads to, the worst first. */
+  readonly endpoints?: readonly EndpointRow[]
+  /** True if it stands only for those, and is known from no cable. */
+  readonly isLearned?: boolean
 }
 
 /** All links between two nodes, with the state of the worst and the utilization of the busiest. */
@@ -18,6 +23,8 @@ export interface LinkBundle extends HostPair {
   readonly links: readonly TopologyLink[]
   readonly state: LinkState
   readonly utilization: number | null
+  /** True if it leads to a learned node. */
+  readonly isLearned?: boolean
 }
 
 export interface MapGraph {
@@ -59,7 +66,9 @@ export function filterGraph({ nodes, bundles }: MapGraph, find: string): Subgrap
   if (needle === '') return { nodes, bundles, found: new Set() }
   const matches = isLabelSelector(needle)
     ? bindNodeMatcher(needle, [...nodes.values()])
-    : (name: string) => name.includes(needle)
+    : (name: string) =>
+        name.toLowerCase().includes(needle) ||
+        nodes.get(name)!.endpoints?.some(({ address }) => address === needle)
   const found = new Set(nodes.has(needle) ? [needle] : [...nodes.keys()].filter(matches))
   const incident = bundles.filter(({ hosts }) => hosts.some((name) => found.has(name)))
   const visible = new Set([...found, ...incident.flatMap(({ hosts }) => hosts)])

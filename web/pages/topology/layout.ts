@@ -75,7 +75,9 @@ export function layOutTopology(
 ): TopologyLayout {
   const width = Math.max(availableWidth, NODE_WIDTH_PX.min + 2 * RACK_PADDING_PX)
   const lengths = [...tiers.keys()].map((name) => name.length).sort((a, b) => b - a)
-  const [longest = 0, typical = 0] = [lengths[0], lengths[Math.floor(lengths.length * MAX_CLIPPED_FRACTION)]]
+  const [longest = 0, usual = 0] = [lengths[0], lengths[Math.floor(lengths.length * MAX_CLIPPED_FRACTION)]]
+  // The start of an address does not identify its host.
+  const typical = Math.max(usual, ...[...tiers.keys()].map((name) => /^[\d.]*/.exec(name)![0].length + 1))
   const racks = groupIntoRacks(tiers, bundles, getLabels)
   const layouts = [
     longest * CHAR_WIDTH_PX + STATUS_WIDTH_PX,

@@ -3,6 +3,7 @@ import { useState } from 'preact/hooks'
 import { DEVICE_STATE_LABELS } from '../../../src/contracts/devices/device-state.ts'
 import type { LossyPath } from '../../../src/contracts/protocol/topology.ts'
 import { HostLink, PageLink, StatusBadge } from '../../components/common.tsx'
+import { ENDPOINT_LEVELS, type EndpointRow } from '../../lib/endpoints.ts'
 import { buildUrl } from '../../lib/router.ts'
 import type { MapNode } from './graph.ts'
 import { type Destination, describeLoss, listDestinations } from './problems.ts'
@@ -137,6 +138,30 @@ export function ProbeLoss({
             <PageLink to="/network/probes">{omittedCount} more pairs of nodes lose packets</PageLink>
           </p>
         ))}
+    </section>
+  )
+}
+
+export function EndpointList({ endpoints }: { readonly endpoints: readonly EndpointRow[] }) {
+  const [shown, moreButton] = useGrowingList(endpoints, INITIAL_ROWS)
+  if (shown.length === 0) return null
+  return (
+    <section aria-label="Endpoints without an agent">
+      <h2>Endpoints without an agent</h2>
+      <ul class="topology-list">
+        {shown.map(({ name, address, state, attachedTo, reason }) => (
+          <li key={`${address} ${attachedTo}`}>
+            <StatusBadge level={ENDPOINT_LEVELS[state] ?? 'unknown'}>
+              <PageLink to={buildUrl('/search', { q: address })}>{name}</PageLink>
+            </StatusBadge>
+            <p>
+              Behind {attachedTo.join(', ')}: {state}
+              {reason && `; ${reason}`}
+            </p>
+          </li>
+        ))}
+      </ul>
+      {moreButton}
     </section>
   )
 }

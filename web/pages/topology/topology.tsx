@@ -2,14 +2,17 @@ import { useMemo } from 'preact/hooks'
 import type { FullTopology } from '../../../src/contracts/protocol/topology.ts'
 import { HostLink, LoadingIndicator, PageLink, WarningBanner } from '../../components/common.tsx'
 import { LiveIndicator, RequestFailure } from '../../components/poll-status.tsx'
+import { type EndpointsResponse, getEndpointsIntervalMs } from '../../lib/endpoints.ts'
 import { buildUrl, navigate, useLocation } from '../../lib/router.ts'
+import { useQuery } from '../../lib/use-query.ts'
 import { Diagram, MAX_DRAWN_NODES } from './diagram.tsx'
+import { addEndpoints } from './endpoint-nodes.ts'
 import { filterGraph, type Subgraph } from './graph.ts'
 import { MAX_DRAWN_LINKS } from './layout.ts'
 import { Legend } from './legend.tsx'
 import { isBusy } from './link-lines.tsx'
 import { LinkTable } from './link-table.tsx'
-import { ProbeLoss, TroubledNodes } from './problem-list.tsx'
+import { EndpointList, ProbeLoss, TroubledNodes } from './problem-list.tsx'
 import { listCaveats } from './problems.ts'
 import { useTopology } from './use-topology.ts'
 
@@ -22,13 +25,22 @@ export function TopologyPage() {
   const poll = useTopology(around)
   const { data, error, isStale } = poll
   const find = search.get('find') ?? ''
-  const subgraph = useMemo(() => data && filterGraph(data.graph, find), [data, find])
+  const intervalMs = getEndpointsIntervalMs(data?.counts.nodes ?? 0)
+  const learned = useQuery<EndpointsResponse>(
+    data && buildUrl('/api/v1/endpoints'),
+    intervalMs,
+    around !== undefined,
+  )
+  const endpoints = learned.error ? undefined : learned.data?.endpoints
+  const graph = useMemo(() => data && addEndpoints(data.graph, endpoints ?? []), [data, endpoints])
+  const subgraph = useMemo(() => graph && filterGraph(graph, find), [graph, find])
   // Memoized, because the age changes every second and the rest does not.
   const body = useMemo(
     () => subgraph && data && <Body topology={data} subgraph={subgraph} find={find} />,
     [subgraph],
   )
   if (!data || !subgraph) return error ? <RequestFailure error={poll.error} /> : <LoadingIndicator />
+  const only = subgraph.found.size === 1 ? subgraph.nodes.get([...subgraph.found][0]!) : undefined
   const hiddenCount = subgraph.nodes.size - MAX_DRAWN_NODES
   return (
     <>
@@ -41,6 +53,7 @@ export function TopologyPage() {
         messages={[
           ...(isStale ? ['The data shown is stale.'] : []),
           ...data.warnings,
+          ...(learned.error ? ['The hosts without an agent could not be loaded.'] : []),
           ...(hiddenCount > 0 ? [`${hiddenCount} nodes are not shown. Search for a host to find it.`] : []),
         ]}
       />
@@ -48,7 +61,7 @@ export function TopologyPage() {
         <input
           type="search"
           aria-label="Find a host and its neighbors"
-          placeholder="Find a host or label"
+          placeholder="Find a host, address or label"
           value={find}
           onInput={(event) => navigate(buildUrl(path, { find: event.currentTarget.value }), false)}
         />
@@ -61,9 +74,9 @@ export function TopologyPage() {
         {subgraph.bundles.length > MAX_DRAWN_LINKS && (
           <span class="muted">Point at a node to show its healthy links.</span>
         )}
-        {subgraph.found.size === 1 && (
+        {only && !only.isLearned && (
           <span>
-            Node details: <HostLink name={[...subgraph.found][0]!} />
+            Node details: <HostLink name={only.hostname} />
           </span>
         )}
         {find !== '' && <PageLink to={path}>All nodes</PageLink>}
@@ -75,7 +88,7 @@ export function TopologyPage() {
 
 function LinkCounts({ bundles }: Pick<Subgraph, 'bundles'>) {
   return useMemo(() => {
-    const links = bundles.flatMap((bundle) => bundle.links)
+    const links = bundles.flatMap((bundle) => (bundle.isLearned ? [] : bundle.links))
     const counts = [...Map.groupBy(links, ({ state }) => state)].map(([state, { length }]) => [state, length])
     return <Legend counts={Object.fromEntries(counts)} busyCount={links.filter(isBusy).length} />
   }, [bundles])
@@ -97,10 +110,21 @@ function Body({ topology: { counts, lossyPaths }, subgraph, find }: BodyProps) {
     <LinkTable
       key="links"
       title={isFiltered ? 'Links' : 'Link problems'}
-      bundles={bundles}
+      bundles={bundles.filter(({ isLearned }) => !isLearned)}
       problemsOnly={!isFiltered}
     />,
-    <TroubledNodes key="nodes" nodes={[...nodes.values()]} />,
+    <TroubledNodes
+      key="nodes"
+      nodes={[...nodes.values()].filter(({ agentStatus, endpoints }) => agentStatus || !endpoints)}
+    />,
+    <EndpointList
+      key="endpoints"
+      endpoints={[...nodes.values()].flatMap(({ hostname, endpoints = [] }) =>
+        endpoints.filter(
+          ({ state }) => found.has(hostname) || ['lost', 'partly lost', 'unknown'].includes(state),
+        ),
+      )}
+    />,
     <ProbeLoss
       key="loss"
       paths={lossyPaths.filter(({ hostname, peerHostname }) => isFound(hostname) || isFound(peerHostname))}

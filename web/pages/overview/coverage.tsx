@@ -1,0 +1,24 @@
+import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
+import { PageLink } from '../../components/common.tsx'
+import { type EndpointsResponse, getEndpointsIntervalMs } from '../../lib/endpoints.ts'
+import { buildUrl } from '../../lib/router.ts'
+import { useQuery } from '../../lib/use-query.ts'
+
+/** Says how much of the network the verdict rests on, and links to the rest. */
+export function Coverage({ nodeCount, isPast }: { readonly nodeCount: number; readonly isPast: boolean }) {
+  const url = buildUrl('/api/v1/endpoints', { summary: 'true' })
+  const { data, error } = useQuery<EndpointsResponse>(url, getEndpointsIntervalMs(nodeCount), isPast)
+  if (error) return <p>The number of verified endpoints is unknown.</p>
+  if (!data) return <p>Counting the verified endpoints.</p>
+  const { endpointCount, verifiedEndpointCount, pathCount, verifiedPathCount } = data
+  const rest = endpointCount - verifiedEndpointCount
+  return (
+    <p>
+      Verified: {verifiedEndpointCount} of {pluralize(endpointCount, 'endpoint')}, {verifiedPathCount} of{' '}
+      {pluralize(pathCount, 'path')}.{' '}
+      <PageLink to="/network/endpoints">
+        {rest > 0 ? `Show the other ${rest}` : 'Show the endpoints'}
+      </PageLink>
+    </p>
+  )
+}
