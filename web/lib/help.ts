@@ -35,6 +35,7 @@ export const QUERIES_BY_GUIDE: Readonly<Record<string, string>> = {
   'guides/devices': 'devices device-candidates',
   'guides/history': 'changes key-changes events diff mac-history address-history',
   'guides/impact': 'impact check-redundancy',
+  'guides/endpoints': 'endpoints',
   'guides/intent': 'learned-intent',
   'guides/labels': 'labels',
   'guides/maintenance': 'silences',

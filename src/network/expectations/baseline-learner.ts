@@ -114,7 +114,7 @@ export class BaselineLearner {
         if (still.size === 0) continue
         unclaimed = sets.apply('difference', unclaimed, still)
         candidates.push({ sources: still, since })
-        // A discard route must be known before the prefix around it is, and a gateway before the paths past it.
+        // A discard route must be known before the prefix around it, and a gateway before the paths past it.
         if (key.kind === 'discard' || key.kind === 'gateway' || hasLasted(since))
           sources = sets.apply('union', sources, still)
       }

@@ -103,8 +103,8 @@ export function* sendFromBeyond(
   const { gateways } = network.recall()
   if (!parsePrefix(source) || gateways.length > MAX_REENTRIES || network.mayOwnAddress(source))
     return undefined
-  const entries = listExitsTo(network, source).filter((entry) =>
-    mayTake(network, entry, destination, gateways),
+  const entries = [...listExitsTo(network, source), ...gateways.filter(({ ip }) => ip === source)].filter(
+    (entry) => mayTake(network, entry, destination, gateways),
   )
   return yield* selectBranches(entries.map((entry) => sendFromOutside(network, forwarder, entry, packet)))
 }

@@ -2,13 +2,13 @@ import { addressTable } from '../../tables/l3/address.ts'
 import { neighborTable } from '../../tables/l3/neighbor.ts'
 import { wireguardTable } from '../../tables/l3/wireguard.ts'
 import { linkTable } from '../../tables/link/link.ts'
-import { isPrivate } from '../../text/net/ip.ts'
+import { isLinkLocal, isPrivate } from '../../text/net/ip.ts'
 import type { PortRef } from '../cabling/ports.ts'
 import { isGateway, listSubnetPorts } from './agentless-source.ts'
 import type { ForwardingView } from './forwarding-view.ts'
-import { listReentries, selectBranches } from './gaps.ts'
+import { listExitsTo, listReentries, MAX_REENTRIES, selectBranches } from './gaps.ts'
 import type { L2DeliveredPath, L2Stream } from './l2-forwarding.ts'
-import { getTransport, type Packet } from './packet.ts'
+import { getIpVersion, getTransport, type Packet } from './packet.ts'
 import {
   appendHop,
   getLastHop,
@@ -79,7 +79,7 @@ function* passGateway(
   path: TracePath,
   receive: FrameReceiver,
 ): PathStream {
-  const { destination, source = '' } = packet
+  const { destination } = packet
   const { end: _, ...left } = path
   const addresses = network.allRows(addressTable)
   const facts = { hostname: exit.hostname, interface: exit.interface, ip: exit.ip }
@@ -88,11 +88,25 @@ function* passGateway(
     network.mayOwnAddress(destination) ||
     listSubnetPorts(addresses, destination).some((port) => isGateway(network, port, destination))
   if (isInside) return yield* crossGap(network, exit, packet, path, receive)
-  // A provider carries no private addresses, so that such a packet depends on routers that netq does not see.
-  const [uplink] = network.findRows(addressTable, exit.hostname, 'interface', exit.interface)
-  const lacksNat = !source.includes(':') && isPrivate(source) && !isPrivate(String(uplink?.address))
-  const code = isPrivate(destination) || lacksNat ? 'gap-crossed' : 'target-outside'
+  const code = isProvider(network, exit, packet) ? 'target-outside' : 'gap-crossed'
   yield { ...markDelivered(enter(left, exit.ip, pathWarnings.create(code, facts)), ''), exit }
+}
+
+/** False if a packet still depends on routers of the network's own, which netq does not see. */
+function isProvider(
+  network: ForwardingView,
+  exit: NetworkExit,
+  { source = '', destination }: Packet,
+): boolean {
+  const isPublic = (ip: string) => !isPrivate(ip) && !isLinkLocal(ip)
+  if (!isPublic(destination)) return false
+  // A provider carries no private source, unless its own router translates it.
+  if (isPublic(exit.ip)) return source.includes(':') || !isPrivate(source)
+  const forwards =
+    network.settings.get(exit.hostname, exit.interface)[`ipv${getIpVersion(destination)}Forwarding`] !== false
+  const { gateways } = network.recall()
+  const exits = gateways.length > MAX_REENTRIES ? gateways : listExitsTo(network, destination)
+  return forwards && !exits.some(({ ip }) => isPublic(ip))
 }
 
 /** Resumes a packet where it comes back. Past a second router without an agent, its path stays unknown. */

@@ -113,7 +113,8 @@ export function listEndpointCoverage(snapshot: NetworkState): EndpointCoverage[]
     ...hosts.flatMap((one) => {
       const [key, ports] = [toEndpointKey(one), [{ hostname: one.hostname, interface: one.interface }]]
       const coverage = describe(key, { ...toSubject(one), kind: 'host', ports }, key)
-      return coverage.state === 'not verified' &&
+      return coverage.paths === 0 &&
+        coverage.reason === null &&
         (isManagementPort(one.interface) || routerNames.has(one.hostname))
         ? []
         : coverage

@@ -10,7 +10,7 @@ import type { CheckTest, TestFinding } from '../engine/types.ts'
 const isSuspect = ({ row }: StoredRow): boolean =>
   row.hairpin === true || row.ipv4Ttl === 1 || row.ipv6HopLimit === 1
 
-/** Fails the settings that cut a node off from its gateway's far side in ways that the graph does not model. */
+/** Fails the settings that lose traffic in ways that the graph does not model. */
 export const harmfulSettingsTest: CheckTest = {
   name: 'Forwarding Settings',
   needs: [],

@@ -19,6 +19,11 @@ const OSPF_WITHOUT_LLDPD = 'OSPF routers and a host without lldpd'
 const COUNTERS = ['firewall that starts to count drops', 'spanning tree that counts a change']
 const NEWLY_FOUND = ['one-way fiber', 'wrong prefix length', 'VXLAN port mismatch']
 
+const UNCABLED_HOST: Differences = {
+  'a host without LLDP or a gateway is checked too, so there is a pair to check': {
+    'check reachability: 2 unknown -> 0 passed': ['bridged host without lldpd'],
+  },
+}
 const WITHOUT_AGENT: Differences = {
   'a link to a device without an agent is a warning, and only fails check coverage': {
     'check interfaces: 2 unknown -> 0 passed': ['neighbor without an agent'],
@@ -58,6 +63,7 @@ const DIFFERENCES: Record<string, Differences> = {
   },
   '0.2.0': {
     ...WITHOUT_AGENT,
+    ...UNCABLED_HOST,
     'a port that a healthy network leaves unverified is a warning, and passes as in 0.1.0': {
       'check mtu: 2 unknown -> 0 passed': [...WITHOUT_LLDPD, OSPF_WITHOUT_LLDPD],
       'check interfaces: 2 unknown -> 0 passed': HALF_READABLE,
@@ -69,7 +75,7 @@ const DIFFERENCES: Record<string, Differences> = {
       'check reachability: 0 passed -> 1 failed': ['wrong subnet'],
     },
   },
-  '0.3.0': WITHOUT_AGENT,
+  '0.3.0': { ...WITHOUT_AGENT, ...UNCABLED_HOST },
 }
 
 const runner = {

@@ -189,7 +189,7 @@ describe('a host without an agent', () => {
         )
       await pipeline.report(network).run(60, () => (pipeline.isChanged = true))
     }
-    expect(getBaseline(pipeline.network).edges.hosts).toHaveLength(10)
+    expect(getBaseline(pipeline.network).edges.hosts).toHaveLength(9)
     expect(pipeline.pages).toEqual([])
   })
 })
