@@ -38,7 +38,10 @@ export interface AgentlessEndpoint extends FlowEndpoint, Place {
   readonly isAttached: boolean
 }
 
-export function recallAgentless({ network }: NetworkPaths, baseline: Baseline): AgentlessNetwork {
+export function recallAgentless(
+  { network }: Pick<NetworkPaths, 'network'>,
+  baseline: Baseline,
+): AgentlessNetwork {
   const entries = [...baseline.list('endpoint'), ...baseline.list('outside')]
   return {
     places: new Map(
@@ -61,7 +64,7 @@ export function getSampleAddress(text: string): string {
 /** Leaves out the hosts that are switched off or have got an agent, and the prefixes that are withdrawn. */
 export function listAgentlessEndpoints(
   snapshot: NetworkState,
-  { network }: NetworkPaths,
+  { network }: Pick<NetworkPaths, 'network'>,
   { places, gateways }: AgentlessNetwork,
 ): AgentlessEndpoint[] {
   const endpoints = [...places].flatMap(([key, place]) => {

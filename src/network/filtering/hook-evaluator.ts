@@ -1,5 +1,6 @@
 import { type ChainVerdict, evaluateChain } from './chain-evaluator.ts'
 import { PROTOCOLS } from './fields.ts'
+import type { Mark } from './marks.ts'
 import {
   type FilterPacket,
   isArp,
@@ -31,8 +32,8 @@ export interface HookResult {
   /** Set if some rules were too many to collect or to follow. */
   limit?: RuleRef | undefined
   translation?: Translation
-  /** Set if a new mark makes the node look up the route of its own packet again. */
-  isRerouted?: true
+  /** Set if the node looks up the route of its own packet again, with this mark. */
+  routeMark?: Mark
 }
 
 const CONNTRACK_PRIORITY = -200
@@ -59,6 +60,7 @@ export function evaluateHook(
       !otherFamilies.includes(family) &&
       (devices.length === 0 || devices.some((name) => ports?.includes(name))),
   )
+  let notrack: RuleRef | undefined
   const run = (chain: BaseChain) => {
     const before = result.packet
     const isEarly = (hook === 'prerouting' || hook === 'output') && chain.priority <= CONNTRACK_PRIORITY
@@ -74,7 +76,8 @@ export function evaluateHook(
     // `notrack` comes too late for a packet that has its connection.
     const { isUntracked } = isEarly || !isIpHook(hook) ? verdict.packet : before
     result.packet = { ...before, mark, connectionMark, isUntracked }
-    if (chain.isRoute && JSON.stringify(mark) !== JSON.stringify(before.mark)) result.isRerouted = true
+    if (chain.isRoute && JSON.stringify(mark) !== JSON.stringify(before.mark)) result.routeMark = mark
+    if (isUntracked !== before.isUntracked) notrack ??= { chain: chain.name, rule: 'notrack' }
     if (verdict.type === 'drop' && !result.rewrite) result.drop ??= verdict.by
     if (verdict.type !== 'unknown') return verdict
     result.limit ??= verdict.endings.find(({ action }) => action.type === 'limit')?.by
@@ -89,7 +92,7 @@ export function evaluateHook(
   for (const chain of early) if (!result.drop) run(chain)
   if (!point || result.drop) return result
   const { isUntracked } = result.packet
-  if (packet.isReply && !isUntracked) reverseTranslation(result, point.side)
+  if (packet.isReply) reverseTranslation(result, point.side, notrack)
   // Only the first packet of a connection sees the NAT chains, and the first translation ends them.
   else if (!isUntracked)
     for (const chain of chains.filter(({ isNat }) => isNat)) {
@@ -98,6 +101,8 @@ export function evaluateHook(
       if (verdict.type === 'nat' && isUntracked === undefined) addDoubt(result, verdict.by, true)
       if (verdict.type !== 'accept') break
     }
+  if (hook === 'output' && result.packet.destination !== packet.destination)
+    result.routeMark = result.packet.mark
   for (const chain of filters.slice(early.length)) if (!result.drop) run(chain)
   return result
 }
@@ -157,9 +162,12 @@ function translate(
 }
 
 /** The destination of a reply is the translated source of the request, and the other way around. */
-function reverseTranslation(result: HookResult, side: NatAction['side']): void {
-  const found = result.packet.translations.find(
-    (one) => one.side !== side && one.to.ip === result.packet[side],
-  )
-  if (found) result.packet = writeSide(result.packet, side, found.from)
+function reverseTranslation(result: HookResult, side: NatAction['side'], notrack: RuleRef | undefined): void {
+  const { packet } = result
+  const found = packet.translations.find((one) => one.side !== side && one.to.ip === packet[side])
+  if (!found) return
+  // Without its connection, a reply keeps the addresses that its client does not know.
+  if (packet.isUntracked && side === 'destination') result.drop = notrack ?? found.by
+  else if (packet.isUntracked !== false) addDoubt(result, notrack ?? found.by, false)
+  if (!packet.isUntracked) result.packet = writeSide(packet, side, found.from)
 }

@@ -5,7 +5,7 @@ import type { ForwardingView } from './forwarding-view.ts'
 import type { L2DeliveredPath } from './l2-forwarding.ts'
 import { chainSteps, type FilterStep } from './node-filter.ts'
 import { getIpVersion, type NodeRule, type Packet } from './packet.ts'
-import { getLastHop, type PartialPath, type PathStop, type TracePath } from './path.ts'
+import { EMPTY_HOP, getLastHop, type PartialPath, type PathStop, type TracePath } from './path.ts'
 import { addPathWarning, markDropped, pathWarnings } from './path-outcomes.ts'
 import { crossPorts, cutPath, type FilteredPort, listFilteredPorts } from './port-filters.ts'
 import { listSourceAddresses } from './source-address.ts'
@@ -45,11 +45,16 @@ export function filterResolution(
   const owner =
     'end' in frame ? undefined : { hostname: getLastHop(frame).hostname, interface: frame.interface }
   const ports = owner || (end as PathStop).exit ? listFilteredPorts(network, frame, first) : []
+  const returning = owner ? listFilteredPorts(network, reversePath(frame, first), 0) : []
   const steps = sources.map((source) =>
     chainSteps(
       carry(network, neighbor, owner, ports, { source, destination: toGroup(ip), resolution: 'request' }),
       () =>
-        carry(network, owner, neighbor, [], { source: ip, destination: source ?? ip, resolution: 'reply' }),
+        carry(network, owner, neighbor, returning, {
+          source: ip,
+          destination: source ?? ip,
+          resolution: 'reply',
+        }),
     ),
   )
   const rule = steps.find(({ stop }) => stop)?.stop?.reason.facts as NodeRule | undefined
@@ -66,6 +71,21 @@ export function filterResolution(
     ? [pathWarnings.create('resolution-doubtful', { ...rule, ip })]
     : steps.flatMap((step) => step.warnings)
   return { ...frame, ...warnings.reduce<PartialPath>(addPathWarning, frame) }
+}
+
+/** Returns the way back to the hop `first`. Tunnels keep their cables. */
+function reversePath(path: PartialPath, first: number): PartialPath {
+  const hops = path.hops
+    .slice(first)
+    .reverse()
+    .map((hop, i, { length }) => ({
+      ...EMPTY_HOP,
+      hostname: hop.hostname,
+      ...(i > 0 && { inPort: hop.outPort, inVlan: hop.outVlan, inTunnel: hop.outTunnel }),
+      ...(i < length - 1 && { outPort: hop.inPort, outVlan: hop.inVlan, outTunnel: hop.inTunnel }),
+    }))
+  const tunneledCables = (path.tunneledCables ?? []).map((i) => path.hops.length - 2 - i)
+  return { ...path, hops, tunneledCables, tunnelMark: undefined }
 }
 
 /** Returns the address to which the request for an address is sent. */

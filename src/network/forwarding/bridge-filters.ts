@@ -122,7 +122,13 @@ function doubtStep(
   isRedirected: boolean,
 ): FilterStep {
   const translation = warnings.find(({ code }) => code === 'translated')
-  const facts = (stop?.reason ?? translation)?.facts as NodeRule | undefined
+  const reversed =
+    packet.destination === before.destination
+      ? undefined
+      : before.request?.translations.findLast(({ to }) => to.ip === before.destination)
+  const facts =
+    ((stop?.reason ?? translation)?.facts as NodeRule | undefined) ??
+    (reversed && { ...reversed.by, hostname: reversed.hostname })
   const rule = facts && { hostname: facts.hostname, chain: facts.chain, rule: facts.rule }
   const doubts = rule && isRedirected ? { doubts: { destination: rule, ...before.doubts } } : {}
   return {

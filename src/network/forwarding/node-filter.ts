@@ -54,6 +54,8 @@ export interface Egress {
 }
 
 const MAX_RULE_CHARS = 200
+/** A solicitation or an advertisement, with its option for an Ethernet address. */
+const NEIGHBOR_DISCOVERY_BYTES = 72
 const SOCKET_FIELDS = ['source', 'destination', 'sourcePort', 'destinationPort'] as const
 const rulesets = new WeakMap<object, Ruleset>()
 
@@ -102,10 +104,7 @@ export class NodeFilter {
   send(at: RoutingPoint, { mark, ...unmarked }: Packet, egress: Egress): FilterStep[] {
     const socketMark = mark === undefined ? undefined : { hostname: this.hostname, mark: toMark(mark) }
     const packet = { ...unmarked, nodeMark: unmarked.nodeMark ?? socketMark }
-    return listBranches((choose) => this.run(['output'], { at, egress }, packet, choose)).map((step) => ({
-      ...step,
-      isRerouted: step.isRerouted || step.packet.destination !== packet.destination,
-    }))
+    return listBranches((choose) => this.run(['output'], { at, egress }, packet, choose))
   }
 
   transmit(at: RoutingPoint, packet: Packet, egress: Egress): FilterStep[] {
@@ -168,7 +167,7 @@ export class NodeFilter {
     const result = evaluateHook(this.ruleset, hook, seen, listAddresses)
     if (result.drop)
       return { packet: before, warnings: [], stop: toDrop('filter-rule', this.describe(result.drop)) }
-    const { translation, doubt, rewrite, isRerouted } = result
+    const { translation, doubt, rewrite, routeMark } = result
     const [guess, limit] = [result.guess, result.limit].map((rule) => rule && this.describe(rule))
     const warnings = doubt ? [pathWarnings.create('filter-unverified', this.describe(rewrite ?? doubt))] : []
     let packet = this.applyChanges(before, seen, result)
@@ -186,10 +185,10 @@ export class NodeFilter {
       packet = { ...packet, doubts: { [side]: this.describe(rewrite), ...packet.doubts } }
       if (side === 'source') packet = { ...packet, source: undefined }
     }
-    return { packet, warnings, guess, limit, isRerouted }
+    return { packet, warnings, guess, limit, isRerouted: routeMark !== undefined }
   }
 
-  private applyChanges(before: Packet, seen: FilterPacket, { packet: after }: HookResult): Packet {
+  private applyChanges(before: Packet, seen: FilterPacket, { packet: after, routeMark }: HookResult): Packet {
     const { hostname } = this
     const { source, destination = '', sourcePort, destinationPort, mark, connectionMark, isUntracked } = after
     let packet = before
@@ -200,7 +199,8 @@ export class NodeFilter {
         destination,
         transport: { ...getTransport(packet), sourcePort, destinationPort },
       }
-    if (!isDeepStrictEqual(mark, seen.mark)) packet = { ...packet, nodeMark: { hostname, mark } }
+    if (routeMark || !isDeepStrictEqual(mark, seen.mark))
+      packet = { ...packet, nodeMark: { hostname, mark, ...(routeMark && { routeMark }) } }
     if (isUntracked === seen.isUntracked && isDeepStrictEqual(connectionMark, seen.connectionMark))
       return packet
     const others = packet.connections?.filter((one) => !this.isOwn(one)) ?? []
@@ -233,7 +233,7 @@ export class NodeFilter {
             : PROTOCOLS[protocol === 'icmp' && version === 6 ? 'icmpv6' : protocol],
       sourcePort,
       destinationPort,
-      size: resolution ? undefined : getPacketSize(packet),
+      size: isArp ? undefined : resolution ? NEIGHBOR_DISCOVERY_BYTES : getPacketSize(packet),
       isReply: protocol === 'any' ? undefined : request !== undefined,
       state: this.findState(packet),
       isUntracked: connection ? connection.isUntracked : resolution !== undefined,

@@ -14,7 +14,7 @@ export interface Packet {
   /** The firewall mark with which the sender first looks up a route. */
   readonly mark?: number | undefined
   /** The mark that a node's rules have given it. No mark leaves its node. */
-  readonly nodeMark?: { readonly hostname: string; readonly mark: Mark } | undefined
+  readonly nodeMark?: NodeMark | undefined
   /** Selects one of the routes that undecided policy rules may give it. */
   readonly branch?: number
   /** Set for ARP in IPv4, and for neighbor discovery in IPv6. */
@@ -48,6 +48,13 @@ export interface Transport {
 }
 
 type NodeTranslation = Translation & { readonly hostname: string }
+
+interface NodeMark {
+  readonly hostname: string
+  readonly mark: Mark
+  /** The mark that it had when the node last looked up its route again. */
+  readonly routeMark?: Mark
+}
 
 interface NodeConnection {
   readonly hostname: string
@@ -115,7 +122,10 @@ export function getPacketSize(packet: Packet): number | undefined {
 export function encapsulate(plain: Packet, inner: Packet | undefined): Packet {
   const [transport, size] = [getTransport(plain), inner && getPacketSize(inner)]
   if (plain.udpPort !== undefined && transport.isLongLived) return plain
-  const outer = { ...plain, nodeMark: inner?.nodeMark }
+  const outer = {
+    ...plain,
+    nodeMark: inner?.nodeMark && { hostname: inner.nodeMark.hostname, mark: inner.nodeMark.mark },
+  }
   // GRE and IP-in-IP look up their route without the mark.
   if (outer.udpPort === undefined) return { ...outer, mark: 0 }
   const overhead = countIpHeaderBytes(outer.destination) + VXLAN_HEADER_BYTES

@@ -139,7 +139,10 @@ export class Router {
 
   /** @param reverseMark set for the lookup of the route back to a source */
   private lookUp(at: RoutingPoint, packet: Packet, reverseMark?: Mark): RuleOutcome {
-    const carried = packet.nodeMark?.hostname === this.hostname ? packet.nodeMark.mark : this.marks.initial
+    const carried =
+      packet.nodeMark?.hostname === this.hostname
+        ? (packet.nodeMark.routeMark ?? packet.nodeMark.mark)
+        : this.marks.initial
     const mark =
       reverseMark ?? (packet.mark !== undefined && at.ingress === undefined ? toMark(packet.mark) : carried)
     const input = { packet, at, tables: this.tables, mark, isReverse: reverseMark !== undefined }

@@ -87,7 +87,7 @@ export class FilterGuards {
       nodeMark,
     })
     let place: string = edge ? `${stage} ${edge.nextHop?.interface}` : stage
-    if (nodeMark) place += JSON.stringify(nodeMark.mark)
+    if (nodeMark) place += JSON.stringify(nodeMark)
     for (const isStrict of readsRoutes ? [true, false] : [])
       place += this.getFilter(state).hasReverseRoute(state.at, createPacket(), isStrict, NO_MARK)
     const known = findResults(memory, state, kind, place)

@@ -6,6 +6,7 @@ import {
 } from '../../network/expectations/intent/rule-evaluator.ts'
 import { type RulePlan, RulePlanner } from '../../network/expectations/intent/rule-plan.ts'
 import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
+import { getEndpointName } from '../../network/graph/endpoints.ts'
 import { viewLoadedNetwork } from '../../network/graph/loaded-network.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
 import type { RowSelector } from '../../network/state/network-model.ts'
@@ -181,21 +182,28 @@ function toRuleFinding(
   const { source, destination } = example
   // With ECMP, the same pairs can end in several places.
   const byPairs = new Map(
-    problems.map((one) => [`${one.example.source.hostname} ${one.example.destination.ip}`, one.pairs]),
+    problems.map((one) => [
+      `${getEndpointName(one.example.source)} ${one.example.destination.ip}`,
+      one.pairs,
+    ]),
   )
   const about = {
     pairs: String(byPairs.values().reduce((sum, count) => sum + count, 0)),
-    example: `${source.hostname} to ${destination.ip}${formatVrfSuffix(source.vrf)}`,
+    example: `${getEndpointName(source)} to ${destination.ip}${formatVrfSuffix(source.vrf)}`,
     rule: name,
   }
-  const claim = `${source.hostname} must ${kind === 'never' ? 'never ' : ''}reach ${destination.target}`
+  const claim = `${getEndpointName(source)} must ${kind === 'never' ? 'never ' : ''}reach ${destination.target}`
   const more = problems.some((other) => other.reason !== reason) ? ' (and similar)' : ''
   return {
     verdict,
     about,
     reason: `rule ${name}: ${claim}: ${reason}${more}`,
     namedNodes: [...listStopNodes(stop), ...destination.attached.map(({ hostname }) => hostname)],
-    examplePath: { from: source.hostname, to: destination.ip, vrf: source.vrf },
+    examplePath: {
+      from: getEndpointName(source),
+      to: problems[0]!.entrance ?? destination.ip,
+      vrf: source.vrf,
+    },
     ...(problems.some((one) => one.stop?.reason.code === 'not-sampled') && { isPending: true }),
     ...(problems.some((one) => one.isLimit) && { cutShortBy: 'limit' }),
     ...(problems.some((one) => one.stop?.reason.code === 'not-read') && { cutShortBy: 'deadline' }),
@@ -214,8 +222,10 @@ function toRulePart(rule: IntentRule, problem: RuleProblem, snapshot: NetworkSta
     subject: `${rule.name} ${target}`,
     finding: toRuleFinding(rule, [problem], snapshot),
   }
-  const to = listDistinct(problem.listDestinations().flatMap(({ owner }) => owner?.hostname ?? []))
-  const from = listDistinct(problem.listSources().map((source) => source.hostname))
+  const to = listDistinct(
+    problem.listDestinations().flatMap(({ owner, host }) => owner?.hostname ?? host?.name ?? []),
+  )
+  const from = listDistinct(problem.listSources().map(getEndpointName))
   const loss = { from, to, ...(to.length === 0 && { prefix: target }) }
   if (problem.verdict === 'unknown') {
     const doubt = rule.kind === 'reach' ? { from, to: to.length > 0 ? to : [target] } : undefined

@@ -87,6 +87,7 @@ function formatDropTitle(stop: PathStop): string | undefined {
       return `${hostname} drops ${prefix}${vrf === 'default' ? '' : ` in VRF ${vrf}`} (${type} route)`
     case 'rule-discards':
       return `policy rule ${rule!.split(':')[0]} on ${hostname} drops traffic`
+    case 'resolution-filtered':
     case 'filter-rule':
       return `a packet filter on ${hostname} drops traffic (${rule})`
     case 'gateway-unknown':

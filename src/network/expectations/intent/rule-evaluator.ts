@@ -5,7 +5,7 @@ import type { LagJudge } from '../../forwarding/lag-judge.ts'
 import type { PathStop } from '../../forwarding/path.ts'
 import { isFilterDrop } from '../../forwarding/path-outcomes.ts'
 import type { FlowEnd, FlowStop } from '../../graph/elements.ts'
-import type { FlowEndpoint } from '../../graph/endpoints.ts'
+import { type FlowEndpoint, getEndpointName } from '../../graph/endpoints.ts'
 import type { PacketKind } from '../../graph/filter-guards.ts'
 import type { FlowOutcome, FlowSolver } from '../../graph/flow-solver.ts'
 import type { NetworkPaths } from '../../graph/path-model.ts'
@@ -49,6 +49,10 @@ const SUSPECTED: PairResult = { verdict: 'unknown', reason: '' }
 const LEAVING_CODES: readonly string[] = ['no-agent', 'no-cable', 'mac-unmonitored']
 
 const toKey = ({ hostname, vrf, ip }: FlowEndpoint) => `${hostname} ${vrf} ${ip}`
+const getReplier = ({ owner, host }: RuleDestination): RuleSource | undefined => owner ?? host
+const getOwnName = (destination: RuleDestination) => destination.owner?.hostname ?? destination.host?.name
+/** True if the packet has reached the port of its destination, which has no agent. */
+const isAtHost = ({ exit }: PathStop, ip: string) => exit !== undefined && (exit.isHost || exit.ip === ip)
 
 /** The senders of one IP version, of all rules, so that the rules share the solver's routing decisions. */
 class SenderGroup {
@@ -95,7 +99,7 @@ export class RuleEvaluator {
     this.lag = paths.network.createLagJudge(snapshot)
     const senders = plans.flatMap(({ rule, sources, destinations }) => [
       ...sources,
-      ...(rule.kind === 'reach' ? destinations.flatMap(({ owner }) => owner ?? []) : []),
+      ...(rule.kind === 'reach' ? destinations.flatMap((one) => getReplier(one) ?? []) : []),
     ])
     this.groups = { 4: new SenderGroup(paths, senders, 4), 6: new SenderGroup(paths, senders, 6) }
     this.hasTranslations = paths.graphs.nodes.facts
@@ -119,13 +123,13 @@ export class RuleEvaluator {
       const sources = plan.sources.filter((source) => source.version === version)
       const addressed = sources.filter((source) => source.interface !== undefined)
       const [all, withAddress] = [group.toSet(sources), group.toSet(addressed)]
-      const byHost = Map.groupBy(sources, ({ hostname }) => hostname)
+      const byHost = Map.groupBy(sources, getEndpointName)
       const findOwn = (hostname = '') => group.toSet(byHost.get(hostname) ?? [])
       /** Yields the ends of the packets to an address, with the sources on other nodes that end there. */
-      function* listEnds({ owner }: RuleDestination, ip: string, kind?: PacketKind) {
+      function* listEnds(destination: RuleDestination, ip: string, kind?: PacketKind) {
         // Two nodes talk in the IP versions that both have.
-        const senders = owner ? withAddress : all
-        const own = findOwn(owner?.hostname)
+        const senders = destination.owner ? withAddress : all
+        const own = findOwn(getOwnName(destination))
         for (const [end, ended] of group.solver.solve(ip, senders, kind).ends) {
           const members = ended.subtract(own).subtract(findOwn(end.stop ? undefined : end.hostname))
           if (!members.isEmpty) yield [end, members] as const
@@ -148,7 +152,7 @@ export class RuleEvaluator {
       for (const destination of destinations) {
         if (isLate(destination)) continue
         const { ip, owner } = destination
-        result.pairs += (owner ? withAddress : all).subtract(findOwn(owner?.hostname)).size
+        result.pairs += (owner ? withAddress : all).subtract(findOwn(getOwnName(destination))).size
         const reported = group.solver.createSet()
         for (const [end, members] of listEnds(destination, ip)) {
           // `rp_filter` cannot be evaluated for a node whose source address is not known.
@@ -197,7 +201,8 @@ export class RuleEvaluator {
       return !owner || owner.hostname === hostname || translatedTo
         ? undefined
         : { verdict: 'failed', culprit: hostname, reason: `delivered to ${hostname}, which also has ${ip}` }
-    if (isOutside && LEAVING_CODES.includes(stop.reason.code)) return undefined
+    if (isAtHost(stop, ip) || (isOutside && (stop.exit || LEAVING_CODES.includes(stop.reason.code))))
+      return undefined
     if (prefix && isOutside && this.isUnusedPart(stop, prefix.length)) return undefined
     if (prefix && isOnSubnet(stop, ip)) return doubtWiderSubnet({ hostname, stop }, destination)
     return toResult({ hostname, stop: this.lag.doubt(hostname, stop, ip) }, '')
@@ -219,6 +224,7 @@ export class RuleEvaluator {
       return owner && owner.hostname !== hostname
         ? undefined
         : { verdict: 'failed', reason: `delivered to ${hostname}` }
+    if (isAtHost(stop, ip)) return { verdict: 'failed', reason: `delivered to its port on ${hostname}` }
     if (prefix && isOnSubnet(stop, ip))
       return (
         doubtWiderSubnet({ hostname, stop }, destination) ?? {
@@ -237,10 +243,10 @@ export class RuleEvaluator {
     result: { problems: RuleProblem[]; skipped: RuleDestination[] },
   ): void {
     const nodes = new Map(
-      destinations.flatMap((one) => (one.owner ? [[toKey(one.owner), one] as const] : [])),
+      destinations.flatMap((one) => (getReplier(one) ? [[toKey(getReplier(one)!), one] as const] : [])),
     )
-    const owners = [...nodes.values()].map(({ owner }) => owner!)
-    const [repliers, byHost] = [group.toSet(owners), Map.groupBy(owners, ({ hostname }) => hostname)]
+    const owners = [...nodes.values()].map((one) => getReplier(one)!)
+    const [repliers, byHost] = [group.toSet(owners), Map.groupBy(owners, getEndpointName)]
     const [{ solver }, senders] = [group, group.toSet(sources)]
     const requests = new Map<RuleDestination, FlowOutcome>()
     const solveRequests = (target: RuleDestination) =>
@@ -257,9 +263,9 @@ export class RuleEvaluator {
           .some(([end, members]) => end.needsTrace && members.has(index))
       const traced = new Set(this.hasTranslations ? nodes.values().filter(needsTrace) : [])
       for (const [{ hostname, stop, needsRequest }, ended] of solver.solveReplies(source.ip, repliers).ends) {
-        const members = stop && ended.subtract(group.toSet(byHost.get(source.hostname) ?? []))
+        const members = stop && ended.subtract(group.toSet(byHost.get(getEndpointName(source)) ?? []))
         const first = members?.findFirst()
-        if (!stop || !members || first === undefined) continue
+        if (!stop || !members || first === undefined || isAtHost(stop, source.ip)) continue
         if (isFilterDrop(stop) || this.hasTranslations) {
           for (const target of group.list(members).map((owner) => nodes.get(toKey(owner))!)) {
             const graph = needsRequest && this.paths.graphs.getGraph(target.ip)
@@ -277,7 +283,7 @@ export class RuleEvaluator {
         })
       }
       for (const target of traced)
-        if (target.owner!.hostname !== source.hostname)
+        if (getOwnName(target) !== getEndpointName(source))
           result.problems.push(...this.traceReply(source, target, result))
     }
   }
@@ -292,7 +298,7 @@ export class RuleEvaluator {
       result.skipped.push(destination)
       return []
     }
-    const end = findReplyStop(this.paths.network, source, destination.owner!)
+    const end = findReplyStop(this.paths.network, source, getReplier(destination)!)
     if (!end) return []
     const lists = { listSources: () => [source], listDestinations: () => [destination] }
     return [
@@ -332,7 +338,7 @@ function listVersionMismatches({ sources, destinations }: RulePlan): RuleProblem
   const byKind = Map.groupBy(destinations, ({ owner }) => owner !== undefined)
   return [...byKind].flatMap(([areNodes, targets]) => {
     const canSend = (source: RuleSource) => !areNodes || source.interface !== undefined
-    const senders = groupByVersions(sources, ({ hostname }) => hostname, canSend)
+    const senders = groupByVersions(sources, getEndpointName, canSend)
     return [...groupByVersions(targets, ({ target }) => target)].flatMap(([theirs, unmatched]) => {
       // A source list may serve both IP versions with a prefix for each.
       if (!areNodes && sources.some(({ version }) => theirs.includes(String(version)))) return []
@@ -341,7 +347,7 @@ function listVersionMismatches({ sources, destinations }: RulePlan): RuleProblem
         const example = { source: hosts[0]![0]!, destination: unmatched[0]![0]! }
         return {
           verdict: 'unknown',
-          reason: `${example.source.hostname} has no IPv${example.destination.version} address to send from`,
+          reason: `${getEndpointName(example.source)} has no IPv${example.destination.version} address to send from`,
           pairs: hosts.length * unmatched.length,
           example,
           listSources: () => hosts.flat(),

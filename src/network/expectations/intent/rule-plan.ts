@@ -1,10 +1,13 @@
 import type { IntentRule } from '../../../contracts/settings/intent.ts'
 import { addressTable } from '../../../tables/l3/address.ts'
 import { linkTable } from '../../../tables/link/link.ts'
-import { formatIp, type IpPrefix, parsePrefix } from '../../../text/net/ip.ts'
+import { containsSubnet, formatIp, type IpPrefix, isInSubnet, parsePrefix } from '../../../text/net/ip.ts'
 import type { ForwardingView } from '../../forwarding/forwarding-view.ts'
+import { getIpVersion } from '../../forwarding/packet.ts'
 import type { FlowEndpoint } from '../../graph/endpoints.ts'
 import type { NetworkState } from '../../state/network-state.ts'
+import { listAgentlessEndpoints, recallAgentless } from '../agentless-endpoints.ts'
+import { Baseline } from '../baseline.ts'
 import { RouteHoldings } from '../route-holdings.ts'
 import { listEntrances, type RuleEntrance } from './entrances.ts'
 import { type NodeAddress, NodeAddresses } from './node-addresses.ts'
@@ -14,6 +17,8 @@ export interface RuleSource extends FlowEndpoint {
   readonly version: 4 | 6
   /** Absent if the node has no address of this version in the VRF. It can still route such packets. */
   readonly interface?: string
+  /** Set for a host without an agent. */
+  readonly hostSubnet?: string | undefined
 }
 
 export interface RuleDestination {
@@ -23,6 +28,8 @@ export interface RuleDestination {
   readonly version: 4 | 6
   /** Set if the target is a node. */
   readonly owner?: NodeAddress
+  /** Set if the target is the address of a host without an agent. */
+  readonly host?: RuleSource | undefined
   /** Set if `ip` is only a sample of this prefix. */
   readonly prefix?: IpPrefix
   /** The addresses that monitored nodes have in its subnet. Empty if it is outside their subnets. */
@@ -63,6 +70,7 @@ export class RulePlanner {
   private readonly holdings: RouteHoldings
   private readonly boundaries: SortedPrefixes
   private readonly discards: SortedPrefixes
+  private hosts: readonly RuleSource[] | undefined
   private remainingDestinations = MAX_DESTINATIONS
 
   constructor(snapshot: NetworkState, network: ForwardingView) {
@@ -91,8 +99,32 @@ export class RulePlanner {
         }
         destinations.push(destination)
       }
+    // A host's packets are followed from its gateway, which those to its own subnet do not pass.
+    for (const { ip, hostSubnet } of rule.kind === 'never' ? sources : [])
+      if (hostSubnet && destinations.some((one) => one.ip !== ip && isInSubnet(hostSubnet, one.ip)))
+        gaps.push({ item: ip, reason: `${ip} has no agent, and is in the subnet of a target` })
     const entrances = rule.kind === 'never' ? listEntrances(this.network, this.nodes, destinations) : []
     return { rule, sources, destinations, entrances, gaps }
+  }
+
+  /** Lists the remembered hosts without an agent in a prefix, each where its gateway receives its packets. */
+  private listHosts(prefix: IpPrefix): RuleSource[] {
+    const { snapshot, network } = this
+    this.hosts ??= listAgentlessEndpoints(
+      snapshot,
+      { network },
+      recallAgentless({ network }, Baseline.of(snapshot.baseline)),
+    )
+      .filter(({ isAttached }) => isAttached)
+      .flatMap(({ entries, attachment }) =>
+        entries.map((at) => ({
+          ...at,
+          version: getIpVersion(at.ip),
+          interface: at.ingress!,
+          hostSubnet: attachment.subnet,
+        })),
+      )
+    return this.hosts.filter(({ ip }) => containsSubnet(prefix, parsePrefix(ip)!))
   }
 
   private selectNodes(item: string, gaps: RuleGap[]): readonly string[] {
@@ -109,7 +141,9 @@ export class RulePlanner {
     const { nodes } = this
     const prefix = parsePrefix(item)
     if (prefix) {
-      const owned = nodes.listWithin(prefix).filter(({ vrf }) => vrf === (rule.vrf ?? vrf))
+      const owned = [...nodes.listWithin(prefix), ...this.listHosts(prefix)].filter(
+        ({ vrf }) => vrf === (rule.vrf ?? vrf),
+      )
       if (owned.length === 0)
         gaps.push({
           item,
@@ -152,7 +186,8 @@ export class RulePlanner {
         ? this.listTypicalSamples(whole)
         : this.boundaries.listSamples(whole)) {
         const attached = this.nodes.listAttached(parsePrefix(ip)!)
-        yield { target: item, ip, version, attached, ...(!isHostPrefix(whole) && { prefix: whole }) }
+        const details = isHostPrefix(whole) ? { host: this.listHosts(whole)[0] } : { prefix: whole }
+        yield { target: item, ip, version, attached, ...details }
       }
   }
 

@@ -119,7 +119,12 @@ export class ViolationSearch {
   /** Yields the paths that are not dropped, until the search is exhausted. */
   private *trace(source: RuleSource, destination: string, transport: Transport): Generator<TracePath> {
     const packet = { source: source.interface === undefined ? undefined : source.ip, destination, transport }
-    for (const path of new L3Forwarder(this.network).route(source.vrf, packet, startPath(source.hostname))) {
+    for (const path of new L3Forwarder(this.network).route(
+      source.vrf,
+      packet,
+      startPath(source.hostname),
+      source.ingress,
+    )) {
       this.remainingSteps--
       if (this.isExhausted) return
       if (path && path.end.verdict !== 'dropped') yield path
@@ -134,7 +139,9 @@ export class ViolationSearch {
 
   /** Returns a node on a path whose filter cannot be evaluated. A packet that reaches a host's port has arrived. */
   private findFilter(path: TracePath): string | undefined {
-    const warnings = path.warnings.filter(({ code }) => code !== 'target-without-agent')
+    const warnings = path.warnings.filter(
+      ({ code }) => code !== 'target-without-agent' && code !== 'target-not-seen',
+    )
     const facts = findUnverifiedWarning({ ...path, warnings })?.facts as
       | { readonly hostname: string }
       | undefined
