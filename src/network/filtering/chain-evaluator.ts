@@ -1,4 +1,4 @@
-import { joinPackets, UNKNOWN_MARK } from './marks.ts'
+import { joinMarks, UNKNOWN_MARK } from './marks.ts'
 import {
   type FilterPacket,
   matchAll,
@@ -25,7 +25,7 @@ interface Way {
 }
 
 /** One way in which a chain may end. */
-export interface Ending extends Way {
+interface Ending extends Way {
   readonly action: RuleAction
   readonly by: RuleRef
 }
@@ -38,6 +38,17 @@ const LIMIT: RuleAction = { type: 'limit' }
 const UNMODELED_TYPES: readonly string[] = ['opaque', 'rewrite', 'limit']
 
 const toKind = ({ action }: Ending) => (action.type === 'nat' ? JSON.stringify(action) : action.type)
+
+/** Returns what is known of a packet that may have come either way through the rules. */
+function joinPackets(a: FilterPacket, b: FilterPacket): FilterPacket {
+  if (a === b) return a
+  return {
+    ...a,
+    mark: joinMarks(a.mark, b.mark),
+    connectionMark: joinMarks(a.connectionMark, b.connectionMark),
+    isUntracked: a.isUntracked === b.isUntracked ? a.isUntracked : undefined,
+  }
+}
 
 const joinWays = (a: Way | undefined, b: Way | undefined): Way | undefined =>
   a && b ? { packet: joinPackets(a.packet, b.packet), doubt: b.doubt && a.doubt } : (a ?? b)

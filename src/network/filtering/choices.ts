@@ -7,7 +7,7 @@ export type Chooser = (key: unknown, count: number) => number | undefined
 /** Enough for a service with this many endpoints, or for a percentage. */
 const MAX_BRANCHES = 256
 
-/** Runs a function once for each combination of the choices that it makes, and returns the distinct results. */
+/** Runs a function once for each combination of its choices, and returns the distinct results. */
 export function listBranches<T>(run: (choose: Chooser) => T): T[] {
   const presets: (number | undefined)[][] = [[]]
   const results: T[] = []

@@ -15,7 +15,8 @@ type IpHook = 'prerouting' | 'input' | 'forward' | 'output' | 'postrouting'
 export type Hook = IpHook | 'ingress' | 'egress' | `bridge-${IpHook}` | 'arp-input' | 'arp-output'
 
 /** False for the hooks that see frames, and run without connection tracking. */
-export const isIpHook = (hook: Hook): boolean => !/gress$|-/.test(hook)
+export const isIpHook = (hook: Hook): boolean =>
+  hook !== 'ingress' && hook !== 'egress' && !hook.includes('-')
 
 /** Lists the addresses that masquerade or redirect may choose. */
 type AddressLister = () => readonly string[]

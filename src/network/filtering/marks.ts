@@ -1,5 +1,3 @@
-import type { FilterPacket } from './rule.ts'
-
 /** A packet's or a connection's mark. In `value`, the bits that are not known are 0. */
 export interface Mark {
   readonly value: number
@@ -20,16 +18,5 @@ export const maskMark = ({ value, unknownBits }: Mark, mask: number): Mark =>
 
 export const xorMarks = (a: Mark, b: Mark): Mark => toMark(a.value ^ b.value, a.unknownBits | b.unknownBits)
 
-const joinMarks = (a: Mark, b: Mark): Mark =>
+export const joinMarks = (a: Mark, b: Mark): Mark =>
   toMark(a.value, a.unknownBits | b.unknownBits | (a.value ^ b.value))
-
-/** Returns what is known of a packet that may have come either way through the rules. */
-export function joinPackets(a: FilterPacket, b: FilterPacket): FilterPacket {
-  if (a === b) return a
-  return {
-    ...a,
-    mark: joinMarks(a.mark, b.mark),
-    connectionMark: joinMarks(a.connectionMark, b.connectionMark),
-    isUntracked: a.isUntracked === b.isUntracked ? a.isUntracked : undefined,
-  }
-}

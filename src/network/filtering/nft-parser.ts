@@ -286,8 +286,8 @@ function parseTcpFlags(words: string[], conditions: Condition[]): boolean {
 }
 
 /**
- * Removes a selector, or a concatenation of them, and adds what a packet must be to have them. Returns none if
- * one is not known.
+ * Removes a selector, or a concatenation of them, and adds what a packet must be to have them. Returns none
+ * if one is not known.
  */
 function takeSelectors(words: string[], conditions: Condition[]): Field[] {
   const keyFields: Field[] = []

@@ -82,8 +82,8 @@ export type RuleAction =
   | { readonly type: 'accept' | 'drop' | 'return' }
   | { readonly type: 'jump' | 'goto'; readonly chain: string }
   /**
-   * None is modeled. An `opaque` action may drop the packet, and `rewrite` may also change its headers. `limit`
-   * stands for the rules that are too many to collect or to follow.
+   * None is modeled. An `opaque` action may drop the packet, and `rewrite` may also change its headers.
+   * `limit` stands for the rules that are too many to collect or to follow.
    */
   | { readonly type: 'opaque' | 'rewrite' | 'limit' }
   /** Changes a mark or the tracking. `rest` is the remainder of the rule. */

@@ -115,7 +115,9 @@ export function compileRuleset(rows: readonly Row[], digest = ''): Ruleset {
   }
 }
 
-const PORT_NUMBER = /(?<=(?:dports?|dstport|proto-dst) (?:\{[^}]*|[\d,:-]*))(?<![\w.])\d{1,5}(?![\w.])/g
+/** A number in a match of the destination port, or at the start of a set's element. */
+const PORT_NUMBER =
+  /(?<![\w.])(?=\d)(?<=^|(?:dports?|dstport|proto-dst) (?:(?:v?map )?\{[^}]*|[\d,:-]*))\d{1,5}(?![\w.])/g
 
 function listAddressBounds(texts: readonly string[]): bigint[] {
   const words = texts.flatMap((text) => text.split(/[^\w.:/]+/))

@@ -11,7 +11,7 @@ interface TaggedPort {
   readonly tag: number | null
 }
 
-/** The way of a frame through a bridge. Without `input` the node sends it, and without `output` receives it. */
+/** A frame's way through a bridge. Without `input` the node sends it, and without `output` receives it. */
 export interface BridgeCrossing {
   readonly bridge: string
   readonly input: string | undefined

@@ -10,7 +10,7 @@ import { evaluateHook, type Hook, type HookResult, isIpHook } from '../filtering
 import { type Mark, NO_MARK, toMark, UNKNOWN_MARK } from '../filtering/marks.ts'
 import type { FilterPacket, RuleRef, Truth } from '../filtering/rule.ts'
 import { compileRuleset, type Ruleset } from '../filtering/ruleset.ts'
-import type { ForwardingView } from './forwarding-view.ts'
+import type { NetworkTables } from './network-tables.ts'
 import {
   getIpVersion,
   getPacketSize,
@@ -22,6 +22,8 @@ import {
 import type { PathStop } from './path.ts'
 import { type PathWarning, pathWarnings, toDrop } from './path-outcomes.ts'
 import { UNBOUND_SOURCE } from './policy-rules.ts'
+import type { RoutingTables } from './route-lookup.ts'
+import type { Router } from './router.ts'
 import { listSourceAddresses } from './source-address.ts'
 
 /** What some hooks of a node do with a packet. */
@@ -51,6 +53,11 @@ export interface FilterPlace {
 export interface Egress {
   readonly interface: string | undefined
   readonly gateway?: string | undefined
+}
+
+interface RoutedTables extends NetworkTables {
+  getRoutes(hostname: string): RoutingTables | undefined
+  getRouter(hostname: string): Router
 }
 
 const MAX_RULE_CHARS = 200
@@ -85,11 +92,11 @@ export function readRuleset(rows: readonly StoredRow[]): Ruleset {
  * random choice, or of an undecided translation of the destination, is a step of its own.
  */
 export class NodeFilter {
-  private readonly network: ForwardingView
+  private readonly network: RoutedTables
   private readonly hostname: string
   readonly ruleset: Ruleset
 
-  constructor(network: ForwardingView, hostname: string, ruleset: Ruleset) {
+  constructor(network: RoutedTables, hostname: string, ruleset: Ruleset) {
     this.network = network
     this.hostname = hostname
     this.ruleset = ruleset
@@ -149,13 +156,12 @@ export class NodeFilter {
     if (route?.type !== 'unicast') return false
     if (!isStrict || route.nextHops.some((hop) => !hop || hop.interface === at.ingress)) return true
     if (getIpVersion(source) === 4) return false
-    // In IPv6, a route with a worse metric counts too.
-    return network.routes.registry
-      .listCovering(source)
-      .flatMap(({ text }) => network.findRows(routeTable, hostname, 'prefix', text))
-      .some(({ nexthops }) => toListItems(nexthops).some((hop) => hop.split(' ').includes(at.ingress!)))
-      ? undefined
-      : false
+    // In IPv6, a route for the same prefix with a worse metric counts too.
+    const prefix = network.getRoutes(hostname)!.lookUp('default', source)?.prefix.text ?? ''
+    const nextHops = network
+      .findRows(routeTable, hostname, 'prefix', prefix)
+      .flatMap((row) => toListItems(row.nexthops))
+    return nextHops.some((hop) => hop.split(' ').includes(at.ingress!)) ? undefined : false
   }
 
   private readonly isOwn = (one: { readonly hostname: string }): boolean => one.hostname === this.hostname
@@ -242,7 +248,9 @@ export class NodeFilter {
       translations: [...(packet.translations ?? []), ...(request?.translations ?? [])].filter(isOwn),
       // Old kernels show postrouting no input interface.
       input:
-        hook.endsWith('postrouting') && at.ingress ? [at.ingress, '', at.vrf] : toNames(at.ingress ?? ''),
+        (hook === 'postrouting' || hook === 'bridge-postrouting') && at.ingress
+          ? [at.ingress, '', at.vrf]
+          : toNames(at.ingress ?? ''),
       output: output === undefined ? undefined : toNames(output),
       hasReverseRoute: (isStrict, mark) => this.hasReverseRoute(at, packet, isStrict, mark),
       isLocal: (ip) => (at.vrf === 'default' ? this.isLocal(ip) : undefined),

@@ -105,7 +105,7 @@ export function getTransport({ transport, udpPort }: Pick<Packet, 'transport' | 
     : { protocol: 'udp', destinationPort: udpPort, isLongLived: true }
 }
 
-/** True if the packet stands for all between two addresses, so that each branch of a rule is taken by some. */
+/** True if the packet stands for all between two addresses, so that some take each branch of a rule. */
 export const isEveryPacket = ({ transport }: Pick<Packet, 'transport'>): boolean =>
   transport?.protocol === 'any' && !transport.isLongLived
 

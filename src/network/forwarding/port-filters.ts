@@ -84,7 +84,7 @@ export function listFilteredPorts(
   return ports
 }
 
-/** `last` is the port that drops the packet, if one does. The packet arrives without the mark of its sender. */
+/** `last` is the port that drops the packet, if one does. It arrives without the mark of its sender. */
 export function crossPorts(
   network: ForwardingView,
   ports: readonly FilteredPort[],

@@ -152,7 +152,7 @@ export class FilterGuards {
 /** True for an edge into another VRF of the same node. */
 export const isLeak = ({ arrival }: Edge): boolean => arrival !== undefined && arrival.ingress === undefined
 
-/** A ping is taken to keep its addresses past a rule that may rewrite them. That proves nothing of all packets. */
+/** A ping is taken to keep its addresses past a rule that may rewrite them. Other packets are unknown. */
 function toResult(
   { packet, ...step }: FilterStep,
   kind: PacketKind,

@@ -168,7 +168,8 @@ export class Flow {
   private leave(state: State, edge: Edge, sources: SourceSet, mark: NodeMark): void {
     const stop = mark && this.findMarkedTunnel(state, edge, mark)
     if (stop) this.send([{ hostname: state.node.hostname, stop }], sources)
-    for (const [next, crossed] of stop ? [] : this.crossPorts(edge, sources, mark)) {
+    if (stop && stop.reason.code !== 'rule-unknown') return
+    for (const [next, crossed] of this.crossPorts(edge, sources, mark)) {
       const passing = this.arrive(edge, crossed)
       if (passing.isEmpty) continue
       this.recordPassing(state, edge, passing)
@@ -186,8 +187,9 @@ export class Flow {
       const route = this.context.nodes.network
         .getRouter(hostname)
         .selectRoute({ hostname, vrf: 'default' }, one)
-      return 'action' in route && route.action
+      return 'action' in route ? route.action : route
     })
+    if ('verdict' in marked!) return marked
     if (plain === marked) return undefined
     return toUnknown(
       untraceableReasons.create('not-followed', { hostname, way: 'VXLAN with a firewall mark' }),
@@ -271,7 +273,7 @@ export class Flow {
     })
   }
 
-  /** Applies the filters of an edge's ports, and returns the sources that pass, by the mark that they then have. */
+  /** Applies the filters of an edge's ports, and returns the sources that pass, by their mark. */
   private crossPorts(edge: Edge, sources: SourceSet, mark: NodeMark): (readonly [NodeMark, SourceSet])[] {
     if (!edge.ports) return [[isLeak(edge) ? mark : undefined, sources]]
     const { nodes } = this.context
@@ -422,7 +424,7 @@ export class Flow {
     return alteration?.apply(graph) ?? graph
   }
 
-  /** A packet changes or branches at most twice at each of a node's two stages, so a fifth time it has come back. */
+  /** A node changes or branches a packet at most four times, so a fifth time it has come back. */
   private hasPassed(state: State, ip: string, times = 4): boolean {
     const { origin } = this
     const remaining = times - Number(origin?.state === state && origin.flow.destination.ip === ip)

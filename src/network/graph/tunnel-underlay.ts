@@ -1,3 +1,4 @@
+import type { TraceInterface } from '../cabling/ports.ts'
 import { isHandedOver } from '../forwarding/gaps.ts'
 import { L3Forwarder } from '../forwarding/l3-forwarding.ts'
 import { getIpVersion, type Packet } from '../forwarding/packet.ts'
@@ -7,6 +8,7 @@ import type { FlowEnd } from './elements.ts'
 import type { FlowContext } from './flow.ts'
 import { type FlowOutcome, type FlowSolver, PING, toUdpKind } from './flow-solver.ts'
 import { describeStop } from './hop-cache.ts'
+import type { NodeFacts } from './node-index.ts'
 import type { InputRecorder } from './tracked-cache.ts'
 
 /** No underlay has this many hops, so a tunnel with such a TTL needs no hop count. */
@@ -30,6 +32,7 @@ interface UsedTunnels {
 export class TunnelUnderlay {
   private readonly context: UnderlayContext
   private readonly used = new Map<string, UsedTunnels>()
+  private readonly marking = new WeakMap<NodeFacts, Map<string, boolean>>()
   /** An underlay may itself lead into a tunnel. */
   private isBusy = false
 
@@ -41,11 +44,7 @@ export class TunnelUnderlay {
     const { context } = this
     const { source = '', destination, udpPort } = packet
     const { hostname } = getLastHop(path)
-    // The graph does not keep the mark that the far end passes on to the inner packet.
-    const mayBeMarked = context.nodes
-      .listOwners(destination)
-      .some((node) => context.nodes.getFacts(node).ruleset?.setsMarks)
-    const isPlain = !packet.transport && ttl >= AMPLE_TTL && !this.isBusy && !mayBeMarked
+    const isPlain = !packet.transport && ttl >= AMPLE_TTL && !this.isBusy && !this.mayBeMarked(packet)
     const index = isPlain
       ? context.getVtepSolver(getIpVersion(source)).findSource(hostname, source)
       : undefined
@@ -80,6 +79,25 @@ export class TunnelUnderlay {
       for (const input of changed) used.tunnels.delete(input)
       if (used.tunnels.size === 0) this.used.delete(key)
       return changed
+    })
+  }
+
+  /** True if the far end may mark the outer packet. The graph does not keep that mark for the inner one. */
+  private mayBeMarked({ destination, udpPort = 0 }: Packet): boolean {
+    const { nodes } = this.context
+    return nodes.listOwners(destination).some((node) => {
+      const [facts, { hostname }, key] = [nodes.getFacts(node), node, `${destination} ${udpPort}`]
+      if (!facts.ruleset?.setsMarks) return false
+      this.context.recorder.record(hostname)
+      const known = this.marking.get(facts) ?? this.marking.set(facts, new Map()).get(facts)!
+      const isMarkedOn = ({ name, vrf }: TraceInterface) => {
+        const place = { at: { hostname, vrf, ingress: name } }
+        const outer = { source: undefined, destination, udpPort }
+        return nodes.network.getFilter(hostname)?.run(['ingress', 'prerouting', 'input'], place, outer).packet
+          .nodeMark
+      }
+      if (!known.has(key)) known.set(key, nodes.network.links(hostname).values().some(isMarkedOn))
+      return known.get(key)
     })
   }
 

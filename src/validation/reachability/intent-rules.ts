@@ -1,9 +1,6 @@
 import type { IntentRule } from '../../contracts/settings/intent.ts'
-import {
-  RuleEvaluator,
-  type RuleProblem,
-  type RuleResult,
-} from '../../network/expectations/intent/rule-evaluator.ts'
+import { RuleEvaluator, type RuleResult } from '../../network/expectations/intent/rule-evaluator.ts'
+import type { RuleProblem } from '../../network/expectations/intent/rule-parts.ts'
 import { type RulePlan, RulePlanner } from '../../network/expectations/intent/rule-plan.ts'
 import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
 import { getEndpointName } from '../../network/graph/endpoints.ts'

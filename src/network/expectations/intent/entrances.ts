@@ -1,8 +1,9 @@
 import { containsSubnet, parsePrefix } from '../../../text/net/ip.ts'
 import { listNatEntrances, type NatEntrance } from '../../filtering/nat-entrances.ts'
 import type { ForwardingView } from '../../forwarding/forwarding-view.ts'
+import { getIpVersion } from '../../forwarding/packet.ts'
 import type { NodeAddresses } from './node-addresses.ts'
-import type { RuleDestination } from './rule-plan.ts'
+import type { RuleDestination } from './rule-parts.ts'
 
 /** An address whose packets a node may translate, in one step or several, to the destination of a rule. */
 export interface RuleEntrance extends NatEntrance {
@@ -10,36 +11,47 @@ export interface RuleEntrance extends NatEntrance {
   readonly destination: RuleDestination
 }
 
-/** Lists the entrances to these destinations, such as the addresses on which a container's ports are published. */
-export function listEntrances(
-  network: ForwardingView,
-  nodes: NodeAddresses,
-  destinations: readonly RuleDestination[],
-): RuleEntrance[] {
-  return [...Map.groupBy(destinations, ({ version }) => version)].flatMap(([version, some]) => {
+type NodeEntrance = Omit<RuleEntrance, 'destination'>
+
+/** Finds the entrances to destinations, such as the addresses on which a container's ports are published. */
+export class EntranceIndex {
+  /** By the address that they may become; undefined for any. */
+  private readonly byTarget: ReadonlyMap<string | undefined, readonly { entrance: NodeEntrance }[]>
+
+  constructor(network: ForwardingView, nodes: NodeAddresses) {
     const all = nodes.hostnames.flatMap((hostname) => {
       const ruleset = network.getFilter(hostname)?.ruleset
-      if (!ruleset?.hasNat) return []
-      const own = nodes.listAll(hostname).flatMap((one) => (one.version === version ? one.ip : []))
-      return listNatEntrances(ruleset, version, own).map((entrance) => ({ ...entrance, hostname }))
+      return (ruleset?.hasNat ? ([4, 6] as const) : []).flatMap((version) => {
+        const own = nodes.listAll(hostname).flatMap((one) => (one.version === version ? one.ip : []))
+        return listNatEntrances(ruleset!, version, own).map((entrance) => ({ ...entrance, hostname }))
+      })
     })
     const pairs = all.flatMap((entrance) => entrance.targets.map((target) => ({ target, entrance })))
-    const byTarget = Map.groupBy(pairs, ({ target }) => target)
-    const addresses = [...byTarget.keys()].flatMap((ip) => (ip ? { ip, prefix: parsePrefix(ip)! } : []))
-    return [...Map.groupBy(some, ({ target }) => target).values()].flatMap((parts) => {
-      const [first] = parts as [RuleDestination]
-      const within = addresses.filter(({ prefix }) => first.prefix && containsSubnet(first.prefix, prefix))
-      const targets = first.prefix ? within.map(({ ip }) => ({ ...first, ip })) : parts
-      const walk = (destination: RuleDestination, start: string | undefined) => {
-        const [found, reached] = [new Map<string, RuleEntrance>(), new Set([start])]
-        for (const ip of reached)
-          for (const { entrance } of byTarget.get(ip) ?? []) {
-            reached.add(entrance.ip)
-            found.set(entrance.ip, found.get(entrance.ip) ?? { ...entrance, destination })
-          }
-        return [...found.values()]
+    this.byTarget = Map.groupBy(pairs, ({ target }) => target)
+  }
+
+  list(destinations: readonly RuleDestination[]): RuleEntrance[] {
+    if (this.byTarget.size === 0) return []
+    return [...Map.groupBy(destinations, ({ target, version }) => `${version} ${target}`).values()].flatMap(
+      (parts) => {
+        const [first] = parts as [RuleDestination]
+        const isWithin = (ip: string | undefined) => ip && containsSubnet(first.prefix!, parsePrefix(ip)!)
+        const targets = first.prefix
+          ? [...this.byTarget.keys().filter(isWithin)].map((ip) => ({ ...first, ip: ip! }))
+          : parts
+        return [...targets.flatMap((target) => this.walk(target, target.ip)), ...this.walk(first, undefined)]
+      },
+    )
+  }
+
+  private walk(destination: RuleDestination, start: string | undefined): RuleEntrance[] {
+    const [found, reached] = [new Map<string, RuleEntrance>(), new Set([start])]
+    for (const ip of reached)
+      for (const { entrance } of this.byTarget.get(ip) ?? []) {
+        if (getIpVersion(entrance.ip) !== destination.version) continue
+        reached.add(entrance.ip)
+        found.set(entrance.ip, found.get(entrance.ip) ?? { ...entrance, destination })
       }
-      return [...targets.flatMap((target) => walk(target, target.ip)), ...walk(first, undefined)]
-    })
-  })
+    return [...found.values()]
+  }
 }

@@ -12,25 +12,9 @@ import type { NetworkPaths } from '../../graph/path-model.ts'
 import { findReplyStop, mayTrackRequest } from '../../graph/round-trip.ts'
 import type { SourceSet } from '../../graph/source-set.ts'
 import type { NetworkState } from '../../state/network-state.ts'
-import type { RuleDestination, RulePlan, RuleSource } from './rule-plan.ts'
+import type { RuleDestination, RuleProblem, RuleSource } from './rule-parts.ts'
+import type { RulePlan } from './rule-plan.ts'
 import { getFact, isOnSubnet, mayEnter, ViolationSearch } from './violation-search.ts'
-
-/** Pairs of a rule that fail, or cannot be evaluated, for one reason. */
-export interface RuleProblem {
-  readonly verdict: 'failed' | 'unknown'
-  /** The node on which the packets end; undefined if the source is to blame. */
-  readonly culprit?: string
-  readonly reason: string
-  readonly stop?: PathStop
-  /** Set if the verdict is unknown because the search reached its limit. */
-  readonly isLimit?: true
-  /** Set if the packets are sent to another address, which NAT turns into the destination. */
-  readonly entrance?: string
-  readonly pairs: number
-  readonly example: { readonly source: RuleSource; readonly destination: RuleDestination }
-  listSources(): readonly RuleSource[]
-  listDestinations(): readonly RuleDestination[]
-}
 
 type PairResult = Pick<RuleProblem, 'verdict' | 'culprit' | 'reason' | 'stop'>
 

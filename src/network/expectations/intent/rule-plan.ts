@@ -4,37 +4,14 @@ import { linkTable } from '../../../tables/link/link.ts'
 import { containsSubnet, formatIp, type IpPrefix, isInSubnet, parsePrefix } from '../../../text/net/ip.ts'
 import type { ForwardingView } from '../../forwarding/forwarding-view.ts'
 import { getIpVersion } from '../../forwarding/packet.ts'
-import type { FlowEndpoint } from '../../graph/endpoints.ts'
 import type { NetworkState } from '../../state/network-state.ts'
 import { listAgentlessEndpoints, recallAgentless } from '../agentless-endpoints.ts'
 import { Baseline } from '../baseline.ts'
 import { RouteHoldings } from '../route-holdings.ts'
-import { listEntrances, type RuleEntrance } from './entrances.ts'
+import { EntranceIndex, type RuleEntrance } from './entrances.ts'
 import { type NodeAddress, NodeAddresses } from './node-addresses.ts'
 import { isHostPrefix, type PrefixSample, RoutingBoundaries, SortedPrefixes } from './prefix-samples.ts'
-
-export interface RuleSource extends FlowEndpoint {
-  readonly version: 4 | 6
-  /** Absent if the node has no address of this version in the VRF. It can still route such packets. */
-  readonly interface?: string
-  /** Set for a host without an agent. */
-  readonly hostSubnet?: string | undefined
-}
-
-export interface RuleDestination {
-  /** The item of the rule, or the hostname that it matched. */
-  readonly target: string
-  readonly ip: string
-  readonly version: 4 | 6
-  /** Set if the target is a node. */
-  readonly owner?: NodeAddress
-  /** Set if the target is the address of a host without an agent. */
-  readonly host?: RuleSource | undefined
-  /** Set if `ip` is only a sample of this prefix. */
-  readonly prefix?: IpPrefix
-  /** The addresses that monitored nodes have in its subnet. Empty if it is outside their subnets. */
-  readonly attached: readonly NodeAddress[]
-}
+import type { RuleDestination, RuleSource } from './rule-parts.ts'
 
 /** Why a part of a rule cannot be evaluated. */
 export interface RuleGap {
@@ -71,6 +48,7 @@ export class RulePlanner {
   private readonly boundaries: SortedPrefixes
   private readonly discards: SortedPrefixes
   private hosts: readonly RuleSource[] | undefined
+  private entrances: EntranceIndex | undefined
   private remainingDestinations = MAX_DESTINATIONS
 
   constructor(snapshot: NetworkState, network: ForwardingView) {
@@ -103,8 +81,21 @@ export class RulePlanner {
     for (const { ip, hostSubnet } of rule.kind === 'never' ? sources : [])
       if (hostSubnet && destinations.some((one) => one.ip !== ip && isInSubnet(hostSubnet, one.ip)))
         gaps.push({ item: ip, reason: `${ip} has no agent, and is in the subnet of a target` })
-    const entrances = rule.kind === 'never' ? listEntrances(this.network, this.nodes, destinations) : []
+    const entrances = rule.kind === 'never' ? this.listEntrances(sources, destinations) : []
     return { rule, sources, destinations, entrances, gaps }
+  }
+
+  /** The first is the example, and a client most likely uses the address in its own subnet. */
+  private listEntrances(
+    sources: readonly RuleSource[],
+    destinations: readonly RuleDestination[],
+  ): RuleEntrance[] {
+    this.entrances ??= new EntranceIndex(this.network, this.nodes)
+    const all = this.entrances.list(destinations)
+    const senders = new Set(all.length > 1 ? sources.map(({ ip }) => ip) : [])
+    const isNear = ({ ip }: RuleEntrance) =>
+      this.nodes.listAttached(parsePrefix(ip)!).some((one) => senders.has(one.ip))
+    return [...all.filter(isNear), ...all.filter((one) => !isNear(one))]
   }
 
   /** Lists the remembered hosts without an agent in a prefix, each where its gateway receives its packets. */

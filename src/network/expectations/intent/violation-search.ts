@@ -4,8 +4,7 @@ import type { Transport } from '../../forwarding/packet.ts'
 import { getLastHop, type PathStop, startPath, type TracePath } from '../../forwarding/path.ts'
 import { findUnverifiedWarning, isMissingData } from '../../forwarding/path-outcomes.ts'
 import type { RuleEntrance } from './entrances.ts'
-import type { RuleProblem } from './rule-evaluator.ts'
-import type { RuleSource } from './rule-plan.ts'
+import type { RuleProblem, RuleSource } from './rule-parts.ts'
 
 /** Bounds the search of one rule for a delivered path without a packet filter. */
 const MAX_TRACE_STEPS = 50_000
@@ -35,8 +34,8 @@ export function mayEnter(
 }
 
 /**
- * Confirms with traces what the solver suspects of one `never` rule. The solver passes the filter rules that it
- * cannot evaluate, and a violation needs a path that is certain.
+ * Confirms with traces what the solver suspects of one `never` rule. The solver passes the filter rules that
+ * it cannot evaluate, and a violation needs a path that is certain.
  */
 export class ViolationSearch {
   private readonly network: ForwardingView
@@ -137,7 +136,7 @@ export class ViolationSearch {
     return arrives && this.findFilter(path) === undefined
   }
 
-  /** Returns a node on a path whose filter cannot be evaluated. A packet that reaches a host's port has arrived. */
+  /** Returns a node on a path whose filter cannot be evaluated. Reaching a host's port is arrival. */
   private findFilter(path: TracePath): string | undefined {
     const warnings = path.warnings.filter(
       ({ code }) => code !== 'target-without-agent' && code !== 'target-not-seen',

@@ -1,0 +1,44 @@
+import type { IpPrefix } from '../../../text/net/ip.ts'
+import type { PathStop } from '../../forwarding/path.ts'
+import type { FlowEndpoint } from '../../graph/endpoints.ts'
+import type { NodeAddress } from './node-addresses.ts'
+
+export interface RuleSource extends FlowEndpoint {
+  readonly version: 4 | 6
+  /** Absent if the node has no address of this version in the VRF. It can still route such packets. */
+  readonly interface?: string
+  /** Set for a host without an agent. */
+  readonly hostSubnet?: string | undefined
+}
+
+export interface RuleDestination {
+  /** The item of the rule, or the hostname that it matched. */
+  readonly target: string
+  readonly ip: string
+  readonly version: 4 | 6
+  /** Set if the target is a node. */
+  readonly owner?: NodeAddress
+  /** Set if the target is the address of a host without an agent. */
+  readonly host?: RuleSource | undefined
+  /** Set if `ip` is only a sample of this prefix. */
+  readonly prefix?: IpPrefix
+  /** The addresses that monitored nodes have in its subnet. Empty if it is outside their subnets. */
+  readonly attached: readonly NodeAddress[]
+}
+
+/** Pairs of a rule that fail, or cannot be evaluated, for one reason. */
+export interface RuleProblem {
+  readonly verdict: 'failed' | 'unknown'
+  /** The node on which the packets end; undefined if the source is to blame. */
+  readonly culprit?: string
+  readonly reason: string
+  readonly stop?: PathStop
+  /** Set if the verdict is unknown because the search reached its limit. */
+  readonly isLimit?: true
+  /** Set if the packets are sent to another address, which NAT turns into the destination. */
+  readonly entrance?: string
+  readonly pairs: number
+  readonly example: { readonly source: RuleSource; readonly destination: RuleDestination }
+  listSources(): readonly RuleSource[]
+  listDestinations(): readonly RuleDestination[]
+}
