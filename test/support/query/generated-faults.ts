@@ -35,15 +35,20 @@ export function pickChange(network: GeneratedNetwork): RowChange[] {
     const defaults = { vrf: 'default', type: 'unicast', metric: 0, origin: false, protocol: 'boot' }
     return ['route', hostname, { ...defaults, prefix, nexthops, ...fields }]
   }
-  const rule = (packets: string): RowChange[] => {
+  const rule = (packets: string, actions = ['blackhole', 'lookup 7']): RowChange[] => {
     // Rules of equal priority have no order in a fake store.
     const priority = 100 + network.rows('rule').length + random.between(0, 700)
-    const action = random.pick(['blackhole', 'lookup 7'])
+    const action = random.pick(actions)
     return [
       ['rule', router, { version, priority, packets, action }],
       route(router, pickPrefix(), [link.nextHops[version]], { vrf: 'table-7' }),
     ]
   }
+  const mark = (match: string): RowChange[] => [
+    ...chain(router, 'prerouting', [`${match} meta mark set 0x00000001`]),
+    // The graph does not follow the outer packet of VXLAN into another table.
+    ...rule('from all fwmark 0x1', network.rows('vxlan').length > 0 ? ['blackhole'] : undefined),
+  ]
   const settings = (hostname: string, name: string, fields: Row): RowChange => [
     'forwarding',
     hostname,
@@ -56,6 +61,22 @@ export function pickChange(network: GeneratedNetwork): RowChange[] {
     'from rule': () => rule(`from ${pickMatch()}`),
     'to rule': () => rule(`from all to ${pickMatch()}`),
     'iif rule': () => rule(`from all iif ${pickPort()}`),
+    'mark rule': () => mark(`${ip} ${random.pick(['saddr', 'daddr'])} ${pickMatch()}`),
+    'undecided mark': () => mark('limit rate 5/second'),
+    'connection mark': () => [
+      ...chain(router, 'prerouting', [
+        'meta mark set ct mark',
+        `${ip} saddr ${pickMatch()} ct state new ct mark set 0x00000001`,
+      ]),
+      ...chain(router, 'forward', ['meta mark 0x00000001 drop']),
+    ],
+    'random filter': () =>
+      chain(router, 'forward', [`${ip} daddr ${pickMatch()} numgen random mod 2 0 drop`]),
+    'reverse path filter': () => chain(router, 'prerouting', ['fib saddr . iif oif missing drop']),
+    'bridged filter': () => [
+      settings(host.access[0], 'bridge', { bridgeNetfilter: [ip, 'vlan'] }),
+      ...chain(host.access[0], 'forward', [`${ip} saddr ${pickMatch()} drop`]),
+    ],
     rp_filter: () =>
       network
         .rows('link')

@@ -1,101 +1,85 @@
-import { execFileSync, spawn, spawnSync } from 'node:child_process'
-import { join } from 'node:path'
-import { createInterface } from 'node:readline'
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it } from 'vitest'
 import { Random } from '../../../lab/faults/random.ts'
+import { ipsetSource } from '../../../src/collect/linux/filter/ipset.ts'
 import { linuxRulesetTable } from '../../../src/collect/linux/filter/ruleset.ts'
 import type { ExecSource } from '../../../src/tables/core/source-definitions.ts'
-import type { Row } from '../../../src/tables/core/table.ts'
-import { skip } from '../../setup/skip.ts'
-import { FakeNetwork } from '../../support/query/fake-network.ts'
-import { ADDRESSES, createIptablesRuleset, createNftRuleset, PORTS } from '../../support/random-rulesets.ts'
+import { PacketLab } from '../../support/packet-lab.ts'
+import type { FakeNetwork } from '../../support/query/fake-network.ts'
+import { traceProbe } from '../../support/query/traced-probes.ts'
+import {
+  ADDRESSES,
+  createFrameRuleset,
+  createIpsets,
+  createIptablesRuleset,
+  createNftRuleset,
+  PORTS,
+} from '../../support/random-rulesets.ts'
 import { sample } from '../../support/thorough.ts'
-import { traceJson } from '../../unit/query/trace/helpers.ts'
 
-const NODES = ['client', 'router', 'server'] as const
-const CABLES = [['client', 'left'] as const, ['server', 'right'] as const]
 const PROBES_PER_CASE = 8
-const toNamespace = (node: string) => `nqt-${process.env.NETQ_TEST_RUN}-nft-${node}`
-const run = (node: string, argv: readonly string[], input = '') =>
-  execFileSync('ip', ['netns', 'exec', toNamespace(node), ...argv], {
-    input,
-    encoding: 'utf8',
-    stdio: 'pipe',
-  })
 
-/** Builds the namespaces, and returns a fake of their links, addresses and routes. */
-function buildNetwork(): FakeNetwork {
-  if (process.getuid?.() !== 0) skip('needs root, to make a network namespace')
-  for (const program of ['nft', 'iptables-nft-restore', 'python3'])
-    if (spawnSync(program, ['--version']).error) skip(`needs ${program}`)
-  const network = new FakeNetwork()
-  for (const node of NODES) {
-    if (spawnSync('ip', ['netns', 'add', toNamespace(node)]).status !== 0)
-      skip('needs to make a network namespace')
-    onTestFinished(() => void execFileSync('ip', ['netns', 'delete', toNamespace(node)]))
-    const settings =
-      'echo 1 >ipv4/ip_forward; echo 1 >ipv6/conf/all/forwarding; echo 0 0 >ipv4/ping_group_range'
-    run(node, ['sh', '-ec', `ip link set lo up; cd /proc/sys/net; ${settings}`])
-    network.node(node)
+/** Puts a bridge between the router and the server, and makes all neighbor entries static. */
+function buildLab(): PacketLab {
+  const lab = new PacketLab().addNode('switch').addNode('server')
+  lab.connect('router', 'right', 'switch', 'left').connect('switch', 'right', 'server', 'eth1')
+  lab.run(
+    'switch',
+    'ip link add br0 up type bridge mcast_snooping 0; for port in left right; do ip link set $port master br0; done',
+  )
+  lab.configure('router', 'right', 'right').configure('server', 'eth1', 'server', 'right')
+  for (const [node, name, peer, peerName, role] of [
+    ['client', 'eth1', 'router', 'left', 'left'],
+    ['router', 'left', 'client', 'eth1', 'client'],
+    ['router', 'right', 'server', 'eth1', 'server'],
+    ['server', 'eth1', 'router', 'right', 'right'],
+  ] as const) {
+    const mac = lab.run(peer, `cat /sys/class/net/${peerName}/address`).trim()
+    for (const version of [4, 6] as const)
+      lab.run(node, `ip neighbor replace ${ADDRESSES[version][role]} lladdr ${mac} dev ${name}`)
   }
-  for (const [host, port] of CABLES) {
-    const [hostMac, routerMac] = [network.link(host, 'eth1'), network.link('router', port)]
-    network.cable(host, 'eth1', 'router', port)
-    const ip = (node: string, line: string) => run(node, ['ip', ...line.split(' ')])
-    ip(
-      'router',
-      `link add ${port} address ${routerMac} type veth peer eth1 address ${hostMac} netns ${toNamespace(host)}`,
-    )
-    const ends = [
-      [host, 'eth1', host, port, routerMac] as const,
-      ['router', port, port, host, hostMac] as const,
-    ]
-    for (const [node, name] of ends) ip(node, `link set ${name} up`)
-    for (const version of [4, 6] as const) {
-      const addresses = ADDRESSES[version]
-      for (const [node, name, own, peer, peerMac] of ends) {
-        const address = `${addresses[own]}/${version === 4 ? 24 : 64}`
-        ip(node, `address add ${address} dev ${name}${version === 6 ? ' nodad' : ''}`)
-        ip(node, `neighbor replace ${addresses[peer]} lladdr ${peerMac} dev ${name}`)
-        network.address(node, name, address).neighbor(node, name, addresses[peer], peerMac)
-      }
-      ip(host, `route add default via ${addresses[port]}`)
-      network.route(host, version === 4 ? '0.0.0.0/0' : '::/0', [`${addresses[port]}: eth1`])
-    }
-  }
-  return network
+  lab.run('router', 'for version in 4 6; do ip -$version rule add pref 100 fwmark 0x6/0x6 blackhole; done')
+  return lab
 }
 
-/** Loads a random ruleset on the router, and returns the rows that its agent would report. */
-function loadRuleset(random: Random, version: 4 | 6, isIptables: boolean): Row[] {
-  const rules = (isIptables ? createIptablesRuleset : createNftRuleset)(random, version)
-  const load = isIptables ? `ip${version === 6 ? 6 : ''}tables-nft-restore` : 'nft -f -'
-  const { argv } = linuxRulesetTable.sources[0] as ExecSource
-  const script = `nft flush ruleset && ${load} && exec "$@"`
-  return linuxRulesetTable.parse([run('router', ['sh', '-c', script, 'load', ...argv], rules), ''])
+/** Loads random rules on a node, and gives the network the rows that its agent would report. */
+function loadRuleset(
+  lab: PacketLab,
+  network: FakeNetwork,
+  node: string,
+  random: Random,
+  version: 4 | 6,
+): void {
+  const isIptables = random.next() < 0.35
+  const frames =
+    random.next() < (node === 'switch' ? 0.5 : 0.2) ? createFrameRuleset(random, version, node) : ''
+  const rules = isIptables
+    ? createIptablesRuleset(random, version)
+    : createNftRuleset(random, version) + frames
+  const restore = `printf %s "$3" | ipset restore -exist; ip${version === 6 ? 6 : ''}tables-nft-restore`
+  const scripts = [linuxRulesetTable.sources[0] as ExecSource, ipsetSource].map(({ argv }) => argv[2]!)
+  const script = `${isIptables ? restore : 'nft -f -'}; sh -c "$1"; echo @@; ${isIptables ? 'sh -c "$2"' : ''}`
+  const [listing, ipsets] = lab
+    .run(node, script, rules, ...scripts, createIpsets(random, version))
+    .split('@@\n')
+  network.drop('ruleset', () => true)
+  for (const row of linuxRulesetTable.parse([listing, '', ipsets])) network.put('ruleset', node, row)
 }
 
 it('agrees with real packets on random rulesets', { timeout: 1_800_000 }, async () => {
-  const network = buildNetwork()
-  const oracle = spawn(
-    'python3',
-    [join(import.meta.dirname, 'packet-oracle.py'), ...NODES.map(toNamespace)],
-    {
-      stdio: ['pipe', 'pipe', 'inherit'],
-    },
-  )
-  onTestFinished(() => void oracle.kill())
-  const answers = createInterface({ input: oracle.stdout })[Symbol.asyncIterator]()
-  const counts = { answered: 0, dropped: 0, replyDropped: 0, translated: 0, unverified: 0 }
+  const lab = buildLab()
+  const network = lab.collect()
+  const counts = { answered: 0, dropped: 0, replyDropped: 0, bridged: 0, branched: 0, unverified: 0 }
+  const codes = new Set<string>()
   const disagreements: object[] = []
-  const seeds = sample('random rulesets', [...Array(1000).keys()], 60)
+  const seeds = sample('random rulesets', [...Array(1000).keys()], 80)
   for (const seed of seeds) {
     const random = new Random(seed)
-    const version = random.pick([4, 4, 6] as const)
-    const rows = loadRuleset(random, version, random.next() < 0.3)
-    network.drop('ruleset', () => true)
-    for (const row of rows) network.put('ruleset', 'router', row)
+    const [version, node] = [random.pick([4, 4, 6] as const), random.pick(['router', 'router', 'switch'])]
     const { client, left, right, server, virtual } = ADDRESSES[version]
+    const entry = network.rows('neighbor').find(({ row }) => row.ipAddress === server)!
+    const mustResolve = random.next() < 0.3
+    loadRuleset(lab, network, node, random, version)
+    if (mustResolve) lab.run('router', `ip neighbor delete ${server} dev right`)
     const probes = Array.from({ length: PROBES_PER_CASE }, (_, i) => ({
       ...(i === 0
         ? { node: 'router', from: right, to: server }
@@ -106,33 +90,38 @@ it('agrees with real packets on random rulesets', { timeout: 1_800_000 }, async 
       port: random.pick(PORTS),
       size: random.pick([84, 200, 1200]),
     }))
-    oracle.stdin.write(`${JSON.stringify(probes)}\n`)
-    const arrivals: [boolean, boolean][] = JSON.parse((await answers.next()).value)
+    const real = await lab.send(probes)
+    const isUnresolved = mustResolve && !lab.run('router', `ip neighbor show ${server}`).includes('lladdr')
+    if (isUnresolved) network.drop('neighbor', (one) => one === entry)
     for (const [i, probe] of probes.entries()) {
-      const { paths, back } = await traceJson(network, probe.to, probe.from, {
-        bidir: true,
-        'ip-protocol': probe.protocol,
-        ...(probe.protocol !== 'icmp' && { 'dst-port': `${probe.port}`, 'src-port': `${probe.id}` }),
-        ...(probe.protocol !== 'tcp' && { 'packet-size': `${probe.size}` }),
-      })
-      const ends = paths[0].verdict === 'delivered' ? [paths[0], back.paths[0]] : [paths[0]]
-      const traced = [0, 1].map((n) => ends[n]?.verdict === 'delivered')
-      if (ends.some(({ verdict, unverified }) => verdict === 'unknown' || unverified)) counts.unverified++
-      else if (`${traced}` !== `${arrivals[i]}`)
+      const { outcomes, messages } = await traceProbe(network, probe)
+      if (outcomes.length === 0) counts.unverified++
+      else if (outcomes.includes(real[i]!)) counts[real[i]!]++
+      else
         disagreements.push({
           seed,
           probe,
-          traced,
-          real: arrivals[i],
-          errors: ends.flatMap(({ errors }) => errors),
+          outcomes,
+          real: real[i],
+          messages: messages.map((one) => one.sentence),
         })
-      else counts[traced[1] ? 'answered' : traced[0] ? 'replyDropped' : 'dropped']++
-      if (paths[0].warnings.some(({ code }) => code === 'translated')) counts.translated++
+      if (outcomes.length > 1) counts.branched++
+      if (messages.some(({ code, facts }) => code === 'filter-rule' && facts.hostname === 'switch'))
+        counts.bridged++
+      for (const { code } of messages) codes.add(code)
     }
+    lab.run(node, 'nft flush ruleset')
+    if (mustResolve)
+      lab.run(
+        'router',
+        `ip neighbor flush ${server} nud all; ip neighbor replace ${server} lladdr ${entry.row.macAddress} dev right`,
+      )
+    if (isUnresolved) network.put('neighbor', 'router', entry.row)
   }
   process.stdout.write(`${seeds.length} rulesets: ${JSON.stringify(counts)}\n`)
   expect(disagreements).toEqual([])
   expect(Object.entries(counts).filter(([name, count]) => name !== 'unverified' && count === 0)).toEqual([])
+  expect([...codes]).toEqual(expect.arrayContaining(['translated', 'rule-discards', 'resolution-filtered']))
   // An evaluator that gave up would never disagree.
   expect(counts.unverified).toBeLessThan(0.02 * seeds.length * PROBES_PER_CASE)
 })

@@ -388,6 +388,14 @@ const FEATURES = [
   ],
   ...['L2 VNI', 'L3 VNI', 'route leak', 'from rule', 'iif rule', 'to rule', 'rp_filter', 'SNAT', 'DNAT'],
   ...['address filter', 'interface filter', 'port filter', 'stateful filter', 'host firewall'],
+  ...[
+    'mark rule',
+    'undecided mark',
+    'connection mark',
+    'random filter',
+    'reverse path filter',
+    'bridged filter',
+  ],
 ]
 const ENDS = [
   ...[

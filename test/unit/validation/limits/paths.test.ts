@@ -21,6 +21,23 @@ async function traceEnds(network: FakeNetwork): Promise<string> {
 const withoutRoute = (hostname: string) =>
   leafSpine().drop('route', (one) => one.hostname === hostname && one.row.prefix === '10.1.2.0/24')
 
+const putPlainChain = (network: FakeNetwork, name: string, rule: string) =>
+  network.put('ruleset', 'leaf02', {
+    ...toChainRow(name, [rule]),
+    type: null,
+    hook: null,
+    priority: null,
+    policy: null,
+  })
+
+/** leaf02 drops what it forwards, after this many jumps. */
+function nestChains(count: number): FakeNetwork {
+  const network = putChain(leafSpine(), 'leaf02', 'forward', ['jump c0'])
+  for (const n of listNumbers(count))
+    putPlainChain(network, `c${n}`, n < count - 1 ? `jump c${n + 1}` : 'drop')
+  return network
+}
+
 const TRACES: [name: string, build: (count: number) => FakeNetwork, atLimit: string, past: string][] = [
   [
     'MAX_UNDECIDED_RULES',
@@ -64,17 +81,33 @@ const TRACES: [name: string, build: (count: number) => FakeNetwork, atLimit: str
     'dropped',
     'dropped',
   ],
+  ['MAX_JUMP_DEPTH', nestChains, 'dropped', 'unverified'],
   [
-    'MAX_JUMP_DEPTH',
+    'MAX_MARKS_PER_CHAIN',
     (count) => {
-      const network = putChain(leafSpine(), 'leaf02', 'forward', ['jump c0'])
-      for (const n of listNumbers(count)) {
-        const chain = toChainRow(`c${n}`, [n < count - 1 ? `jump c${n + 1}` : 'drop'])
-        network.put('ruleset', 'leaf02', { ...chain, type: null, hook: null, priority: null, policy: null })
-      }
-      return network
+      const rules = listNumbers(count).map((n) => `meta mark set 0x${n + 1} jump c0`)
+      return putPlainChain(putChain(leafSpine(), 'leaf02', 'forward', rules), 'c0', 'udp dport 53 drop')
     },
-    'dropped',
+    'delivered',
+    'unverified',
+  ],
+  [
+    'MAX_BRANCHES',
+    (count) => {
+      const rules = listNumbers(count - 1).map(() => 'numgen random mod 2 0 jump c0')
+      return putPlainChain(putChain(leafSpine(), 'leaf02', 'forward', rules), 'c0', 'drop')
+    },
+    'delivered dropped',
+    'dropped unverified',
+  ],
+  [
+    'MAX_RANDOM_VALUES',
+    (count) => {
+      const network = putChain(leafSpine(), 'leaf02', 'forward', [`numgen random mod ${count} @few jump c0`])
+      network.put('ruleset', 'leaf02', { ...toChainRow('few', ['7'], 'set'), hook: null })
+      return putPlainChain(network, 'c0', 'drop')
+    },
+    'delivered dropped',
     'unverified',
   ],
 ]
@@ -139,6 +172,32 @@ describe('intent', () => {
     }
     const stages = Math.ceil(Math.log2(readLimit('MAX_TRACE_STEPS', 'violation-search')))
     expect([await check(stages - 6), await check(stages)]).toEqual(['unknown', 'cut short'])
+  })
+
+  it('does not pass behind more jumps than MAX_JUMP_DEPTH, and nor do the learned pairs', async () => {
+    const [at, past] = listSides('MAX_JUMP_DEPTH').map(nestChains)
+    const check = async (network: FakeNetwork, kind: 'reach' | 'never') =>
+      (await checkRule(network, kind, 'server01', ['server02'])).outcome
+    expect([await check(at!, 'reach'), await check(past!, 'reach')]).toEqual(['failed', 'unknown'])
+    expect([await check(at!, 'never'), await check(past!, 'never')]).toEqual(['passed', 'unknown'])
+    past!.baseline = (await leafSpine().learn()).baseline
+    expect((await runCheck(past!, 'reachability')).outcome).toBe('unknown')
+  })
+
+  it('is unknown behind more undecided rules than MAX_NESTED_GUESSES', async () => {
+    const check = async (count: number) => {
+      const network = new FakeNetwork().node('r0', '10.0.0.1')
+      for (const n of listNumbers(count)) {
+        const [near, far] = [`r${n}`, `r${n + 1}`]
+        network.node(far).routed(near, 'out1', far, 'in1').routed(near, 'out2', far, 'in2')
+        for (const [i, vrf] of ['default', 'table-7'].entries())
+          network.route(near, '10.0.0.2/32', [`${linkLocal(far, `in${i + 1}`)}: out${i + 1}`], { vrf })
+        network.rules(near, ['from all fwmark 0x7', 'lookup 7'])
+      }
+      putChain(network.address(`r${count}`, 'lo', '10.0.0.2/32'), `r${count}`, 'input', ['drop'])
+      return (await checkRule(network, 'reach', 'r0', ['10.0.0.2'])).outcome
+    }
+    expect(await Promise.all(listSides('MAX_NESTED_GUESSES').map(check))).toEqual(['failed', 'unknown'])
   })
 
   it('is cut short after MAX_DURATION_MS', async () => {

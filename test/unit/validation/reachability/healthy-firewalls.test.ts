@@ -5,7 +5,7 @@ import { putChain } from '../../../support/query/fake-rulesets.ts'
 import { leafSpine, overlay, trace } from '../../query/trace/helpers.ts'
 
 const [SOURCE, TARGET] = ['10.1.1.101', '10.1.2.101']
-const MARKED_MASQUERADE = '-m mark --mark 0x4000/0x4000 -j MASQUERADE'
+const UNDECIDED_MASQUERADE = '-m owner --uid-owner 0 -j MASQUERADE'
 
 it("sends a tunnel's packets to the port that its VTEPs use", async () => {
   const network = overlay()
@@ -16,8 +16,8 @@ it("sends a tunnel's packets to the port that its VTEPs use", async () => {
   expect(await listFindings(network, 'reachability')).toEqual([])
 })
 
-it("keeps a node's own source address through kube-proxy's masquerading", async () => {
-  const create = () => putChain(leafSpine(), 'server01', 'postrouting', [MARKED_MASQUERADE], 'nat')
+it("keeps a node's own source address through an undecided masquerade", async () => {
+  const create = () => putChain(leafSpine(), 'server01', 'postrouting', [UNDECIDED_MASQUERADE], 'nat')
   const healthy = create().rules('leaf01', ['from 192.168.9.0/24', 'prohibit'])
   const filtered = putChain(create(), 'leaf02', 'forward', [`ip saddr ${SOURCE} drop`])
   expect([(await trace(healthy, TARGET, SOURCE)).exit, (await trace(filtered, TARGET, SOURCE)).exit]).toEqual(
@@ -25,7 +25,7 @@ it("keeps a node's own source address through kube-proxy's masquerading", async 
   )
 })
 
-it('fails a lost NAT rule, but not one that is unreadable or follows a rule with a mark', async () => {
+it('fails a lost NAT rule, but not one that is unreadable or follows an undecided rule', async () => {
   const snat = 'ip saddr 10.1.1.0/24 oifname "swp5*" snat ip to 10.0.0.11'
   const create = (...rules: string[]) =>
     putChain(
@@ -43,7 +43,7 @@ it('fails a lost NAT rule, but not one that is unreadable or follows a rule with
     (await listFindings(Object.assign(network, { baseline }), 'reachability')).filter((text) =>
       text.includes('no route'),
     )
-  expect(await listFailures(create(MARKED_MASQUERADE, snat))).toEqual([])
+  expect(await listFailures(create(UNDECIDED_MASQUERADE, snat))).toEqual([])
   expect(
     await listFailures(create(snat).silent('leaf01', { ruleset: { since: 1, why: 'timeout' } })),
   ).toEqual([])

@@ -7,7 +7,8 @@ raw sockets, which see a packet just after the input hook.
 import ctypes, json, os, select, socket, struct, sys
 
 NAMESPACES = dict(zip(['client', 'router', 'server'], sys.argv[1:]))
-LISTENERS = {'router': ['10.1.0.1', '10.2.0.1', 'fd01::1', 'fd02::1'], 'server': ['10.2.0.2', 'fd02::2']}
+LISTENERS = {'client': ['10.1.0.2', 'fd01::2'],
+             'router': ['10.1.0.1', '10.2.0.1', 'fd01::1', 'fd02::1'], 'server': ['10.2.0.2', 'fd02::2']}
 CLONE_NEWNET = 0x40000000
 # The kernel forwards between veth pairs within the system call that sends.
 QUIET_S = 0.02
