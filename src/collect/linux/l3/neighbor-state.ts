@@ -1,4 +1,5 @@
 import { defineExecSource } from '../../../tables/core/source-definitions.ts'
+import type { Row } from '../../../tables/core/table.ts'
 import { neighborStateTable } from '../../../tables/l3/neighbor.ts'
 import { parseJsonObjects } from '../core/json.ts'
 import { getString, getStringList } from '../core/json-getters.ts'
@@ -8,6 +9,8 @@ import { defineLinuxTable } from '../core/linux-table.ts'
 const MAX_PERMANENT_ROWS = 100
 /** The set starts over at this size, and the next dump of the routes fills it again. */
 const MAX_GATEWAYS = 50_000
+/** After this long without another attempt, a gateway's failure says nothing about the present. */
+const FAILURE_MEMORY_MS = 600_000
 
 /** Every scanned address has a failed entry, so only those of gateways are reported. */
 const gateways = new Set<string>()
@@ -16,6 +19,17 @@ const gateways = new Set<string>()
 export function noteGateway(ip: string): void {
   if (gateways.size >= MAX_GATEWAYS) gateways.clear()
   gateways.add(ip)
+}
+
+/** By `<address> <interface>`. The kernel may remove a failed entry before the next poll. */
+const failures = new Map<string, { readonly row: Row; readonly at: number }>()
+
+/** Call it for each neighbor entry that is read. */
+export function noteNeighborState(ipAddress: string, name: string, states: readonly string[]): void {
+  if (!gateways.has(ipAddress) || states.includes('INCOMPLETE')) return
+  const [key, row] = [`${ipAddress} ${name}`, { ipAddress, interface: name, state: 'failed' }]
+  if (states.includes('FAILED')) failures.set(key, { row, at: performance.now() })
+  else failures.delete(key)
 }
 
 // An entry that keeps failing is INCOMPLETE most of the time.
@@ -29,9 +43,11 @@ export const linuxNeighborStateTable = defineLinuxTable(neighborStateTable, {
       interface: getString(item, 'dev')!,
       state: getStringList(item, 'state').includes('PERMANENT') ? 'permanent' : 'failed',
     }))
+    for (const [key, { at }] of failures) if (performance.now() - at > FAILURE_MEMORY_MS) failures.delete(key)
     return [
       ...rows.filter(({ state, ipAddress }) => state === 'failed' && gateways.has(ipAddress)),
       ...rows.filter(({ state }) => state === 'permanent').slice(0, MAX_PERMANENT_ROWS),
+      ...failures.values().map(({ row }) => row),
     ]
   },
 })

@@ -10,6 +10,7 @@ import {
   isMacAddress,
   parseInterfaces,
 } from '../link/interface-source.ts'
+import { noteNeighborState } from './neighbor-state.ts'
 
 // `nud all` includes NOARP entries, which is the state of neighbors learned through EVPN.
 const source: TableSource = {
@@ -41,6 +42,7 @@ function toNeighborRows(item: JsonObject, vrf: (name: string) => string): Row[] 
   const dev = getString(item, 'dev')!
   const macAddress = dropUnsetAddress(getString(item, 'lladdr'))
   const states = getStringList(item, 'state')
+  noteNeighborState(ipAddress, dev, states)
   const remote = 'extern_learn' in item
   // FAILED and INCOMPLETE entries can keep an old address. Multicast and loopback entries are NOARP. On an
   // NHRP tunnel, the link-layer address is an IP address.
