@@ -168,7 +168,7 @@ export class CulpritTally {
       verified?.size && !isAwaitingData(flow.end.stop) ? { ...flow, members: verified } : [],
     )
     if (flows.length === 0) return []
-    const [ends, reason] = [listEnds(flows), describeStops(flows, this.snapshot)]
+    const [ends, reason] = [listPacketEnds(flows), describeStops(flows, this.snapshot)]
     const what = `${listSorted(ends.from)} to ${listSorted(ends.to)}: ${reason}`
     return [
       { ...toUnverifiedPart(key.replace('\t', ' '), what, ends), finding: toFinding(flows, reason, key) },
@@ -184,10 +184,9 @@ export class CulpritTally {
   private diagnose(flows: readonly FailedFlow[]): Pick<FindingPart, 'interface' | 'diagnosis'> {
     const first = flows[0]!
     const { stop } = first.end
-    const loss = listEnds(flows)
     if (!isGap(stop, this.snapshot)) {
       const drop = diagnoseDrop(stop)
-      return { ...drop, diagnosis: { ...drop.diagnosis, loss: separateEnds(loss, flows, this.snapshot) } }
+      return { ...drop, diagnosis: { ...drop.diagnosis, loss: separateEnds(flows, this.snapshot) } }
     }
     const targets = flows.map((flow) => this.findUnrouted(flow))
     const anycast = findEndpoints(this.snapshot).routers.filter(({ ip }) => ip === targets[0]!.ip)
@@ -203,11 +202,10 @@ export class CulpritTally {
     }
     const kind = 'vnis' in targets[0]! && !within ? 'loopback-gap' : 'host-gap'
     const isLoop = stop.reason.code === 'routing-loop'
-    const packets = flows.every(({ isReply }) => isReply) ? { from: loss.to, to: loss.from } : loss
     return {
       diagnosis: {
         kind,
-        loss: packets,
+        loss: listPacketEnds(flows),
         gap,
         ...(isLoop && { title: `${stop.reason.sentence} for ${gap.target}` }),
       },
@@ -251,8 +249,20 @@ const listEnds = (flows: readonly FailedFlow[]) => ({
   to: listDistinct(flows.flatMap(listDestinations).map(getEndpointName)),
 })
 
+/** Lists the ends in the direction of the packets that stop, which for a reply is the opposite one. */
+function listPacketEnds(flows: readonly FailedFlow[]): TrafficLoss {
+  const [requests, replies] = [undefined, true].map((wanted) =>
+    listEnds(flows.filter(({ isReply }) => isReply === wanted)),
+  )
+  return {
+    from: listDistinct([...requests!.from, ...replies!.to]),
+    to: listDistinct([...requests!.to, ...replies!.from]),
+  }
+}
+
 /** If both directions are lost, the lists of ends overlap, and only the flows show which side is cut off. */
-function separateEnds(loss: TrafficLoss, flows: readonly FailedFlow[], snapshot: NetworkState): TrafficLoss {
+function separateEnds(flows: readonly FailedFlow[], snapshot: NetworkState): TrafficLoss {
+  const loss = listEnds(flows)
   if (new Set(loss.from).isDisjointFrom(new Set(loss.to))) return loss
   const groups = [...Map.groupBy(flows, ({ sources }) => sources).values()].flatMap((some) => [
     ...Map.groupBy(some, ({ members }) => members.key).values(),

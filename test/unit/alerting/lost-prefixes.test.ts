@@ -45,6 +45,16 @@ test('a withdrawn default route affects the servers behind those that lack it, a
   expect(paths.flatMap(({ to }) => to.names)).toEqual(['0.0.0.0/0'])
 })
 
+test('a withdrawn loopback affects its router, and not the hosts whose replies to it are lost', async () => {
+  const withdrawn = createNetwork(LAN).drop(
+    'route',
+    ({ hostname, row }) => row.prefix === '10.0.0.12/32' && hostname !== 'leaf02',
+  )
+  expect(listOutages(await change(createNetwork(LAN), withdrawn))).toMatchObject([
+    { affected: { names: ['leaf02'] } },
+  ])
+})
+
 describe('an aggregate', () => {
   test('that is withdrawn affects the hosts in it', async () => {
     const pipeline = await change(createNetwork(AGGREGATE), createNetwork())
