@@ -53,7 +53,10 @@ export function observeAgentless(
       const isVague = earlier?.mac === place.attachment.mac && place.isVague
       places.set(key, isPinned || isVague ? { ...places.get(key)!, isAbsent: false } : place)
     }
-  const routes = snapshot.hostnames.flatMap((hostname) => listExitRoutes(snapshot, paths, hostname))
+  const used = new Set(
+    network.routes.registry.actions.flatMap((action) => action?.nextHops.map((hop) => hop?.gateway)),
+  )
+  const routes = snapshot.hostnames.flatMap((hostname) => listExitRoutes(snapshot, paths, hostname, used))
   const gateways = [...new Set(routes.map(({ gateway }) => gateway))]
   for (const { hostname, interface: name, ip, mac } of gateways)
     observations.set(toGatewayKey(hostname, name, ip), {
@@ -126,18 +129,25 @@ interface ExitRoute {
   readonly isLearned: boolean
 }
 
-/** Lists a node's routes to gateways that have no agent, and answer or have answered. */
+/**
+ * Lists a node's routes to gateways that have no agent, and answer or have answered.
+ * @param used the gateways of all nodes
+ */
 function listExitRoutes(
   snapshot: NetworkState,
   { network, hops, graphs }: NetworkPaths,
   hostname: string,
+  used: ReadonlySet<unknown>,
 ): ExitRoute[] {
   const known = network.recall().gateways.filter((one) => one.hostname === hostname)
   const tables = network.getRoutes(hostname)
   const hasStranger = snapshot
     .rows(neighborTable, hostname)
     ?.some(
-      ({ row }) => !isManagementPort(String(row.interface)) && !network.mayOwnMac(String(row.macAddress)),
+      ({ row }) =>
+        used.has(row.ipAddress) &&
+        !isManagementPort(String(row.interface)) &&
+        !network.mayOwnMac(String(row.macAddress)),
     )
   if (!tables || (!hasStranger && known.length === 0)) return []
   const gateways = new Map<string, AgentlessGateway | undefined>()

@@ -1,6 +1,8 @@
+import type { Row } from '../../tables/core/table.ts'
 import { neighborTable } from '../../tables/l3/neighbor.ts'
 import { isInSubnet, isLinkLocal } from '../../text/net/ip.ts'
 import { isManagementPort } from '../cabling/ports.ts'
+import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import { listInterfaceSubnets } from '../graph/endpoints.ts'
 import { viewLoadedNetwork } from '../graph/loaded-network.ts'
 import type { RowSelector } from '../state/network-model.ts'
@@ -17,14 +19,28 @@ const MAX_ROWS_PER_UPDATE = 50_000
 export const countHostSlots = (nodeCount: number): number =>
   Math.max(HOST_LIMITS.min, Math.min(HOST_LIMITS.max, Math.floor(HOST_LIMITS.decisions / nodeCount)))
 
+interface Sighting {
+  readonly ip: string
+  readonly hostname: string
+  /** Its position among the new hosts on its interface. */
+  readonly turn: number
+}
+
 /** Finds new hosts without an agent in the neighbor tables, which are too large to hold. */
 export class HostCensus {
   /** The node that has seen each address that is not remembered yet. */
   private readonly candidates = new Map<string, string>()
-  private lastScanned = ''
+  /** The nodes that the current pass has yet to read. */
+  private queue: string[] = []
+  /** They become candidates at the end of the pass, because each change of those makes the model read rows. */
+  private sightings: Sighting[] = []
 
   get addresses(): readonly string[] {
     return [...this.candidates.keys()]
+  }
+
+  get isBusy(): boolean {
+    return this.queue.length > 0
   }
 
   /** @returns false if the addresses are the same */
@@ -33,44 +49,42 @@ export class HostCensus {
     const before = new Set(candidates.keys())
     const network = viewLoadedNetwork(addBaseline(small, await selector.readBaseline()))
     const memory = network.recall()
+    const isRemembered = (ip: string) => memory.listHosts(ip).length > 0
     for (const [ip, hostname] of candidates)
-      if (memory.listHosts(ip).length > 0 || !small.hasAgent(hostname)) candidates.delete(ip)
-    const countFree = () => countHostSlots(small.hostCount) - memory.hosts.length - candidates.size
-    if (countFree() + candidates.size <= 0) return false
-    const all = selector
-      .listUnscanned(neighborTable, small.hostnames)
-      .filter((name) => small.isFresh(name))
-      .sort()
-    // Nodes whose tables keep changing must not starve the others.
-    const due = [
-      ...all.filter((name) => name > this.lastScanned),
-      ...all.filter((name) => name <= this.lastScanned),
-    ]
-    const byInterface: (readonly [ip: string, hostname: string])[][] = []
-    let [rowCount, nodeCount] = [0, 0]
-    for (const hostname of due.values().filter(() => rowCount < maxRows)) {
+      if (isRemembered(ip) || !small.hasAgent(hostname)) candidates.delete(ip)
+    const slots = countHostSlots(small.hostCount) - memory.hosts.length
+    if (!this.isBusy && slots > 0)
+      this.queue = selector
+        .listUnscanned(neighborTable, small.hostnames)
+        .filter((name) => small.isFresh(name))
+    let rowCount = 0
+    const isWantedText = (json: string) => ++rowCount > 0 && !json.includes('"remote":true')
+    while (this.isBusy && rowCount < maxRows) {
+      const hostname = this.queue.shift()!
       const seen = new Map<string, string>()
-      const isWantedText = (json: string) => ++rowCount > 0 && !json.includes('"remote":true')
       for await (const { rows } of selector.scanRows(neighborTable, hostname, { isWantedText }))
-        for (const { row } of rows) {
-          const [ip, name] = [String(row.ipAddress), String(row.interface)]
-          if (row.remote === true || isLinkLocal(ip) || isManagementPort(name) || network.mayOwnAddress(ip))
-            continue
-          if (listInterfaceSubnets(small, hostname, name).some((subnet) => isInSubnet(subnet, ip)))
-            seen.set(ip, name)
-        }
+        for (const { row } of rows)
+          if (isHostEntry(small, network, hostname, row))
+            seen.set(String(row.ipAddress), String(row.interface))
       for (const [ip, node] of candidates) if (node === hostname && !seen.has(ip)) candidates.delete(ip)
-      const fresh = seen.keys().filter((ip) => !candidates.has(ip) && memory.listHosts(ip).length === 0)
+      const fresh = seen.keys().filter((ip) => !candidates.has(ip) && !isRemembered(ip))
       for (const ips of Map.groupBy(fresh, (ip) => seen.get(ip)).values())
-        byInterface.push(ips.map((ip) => [ip, hostname]))
-      this.lastScanned = hostname
-      nodeCount++
+        this.sightings.push(...ips.slice(0, slots).map((ip, turn) => ({ ip, hostname, turn })))
     }
-    // Every subnet gets its first host before any gets a second.
-    const turns = byInterface.flatMap((hosts) => hosts.map((host, turn) => ({ host, turn })))
-    const size = candidates.size + Math.ceil((countFree() * nodeCount) / due.length)
-    for (const { host } of turns.sort((a, b) => a.turn - b.turn))
-      if (candidates.size < size) candidates.set(...host)
+    // Every interface gets its first host before any gets a second.
+    const sorted = this.sightings.sort((a, b) => a.turn - b.turn)
+    this.sightings = [...new Map(sorted.map((one) => [one.ip, one])).values()].slice(
+      0,
+      Math.max(0, slots - candidates.size),
+    )
+    if (!this.isBusy) for (const { ip, hostname } of this.sightings.splice(0)) candidates.set(ip, hostname)
     return before.symmetricDifference(candidates).size > 0
   }
+}
+
+function isHostEntry(small: NetworkState, network: ForwardingView, hostname: string, row: Row): boolean {
+  const [ip, name] = [String(row.ipAddress), String(row.interface)]
+  if (row.remote === true || isLinkLocal(ip) || isManagementPort(name) || network.mayOwnAddress(ip))
+    return false
+  return listInterfaceSubnets(small, hostname, name).some((subnet) => isInSubnet(subnet, ip))
 }

@@ -2,8 +2,6 @@ import type { StoredRow } from '../../tables/core/table.ts'
 import { macTable } from '../../tables/l2/mac.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { neighborTable } from '../../tables/l3/neighbor.ts'
-import { containsSubnet, parsePrefix } from '../../text/net/ip.ts'
-import { memoizeText } from '../../text/text-cache.ts'
 import type { PortRef, TraceInterface } from '../cabling/ports.ts'
 import { IMPLICIT_BRIDGE } from '../state/polled-links.ts'
 import { isBystander } from './bridge-ports.ts'
@@ -31,15 +29,14 @@ export interface IngressPoint extends PortRef {
  */
 export function findIngressPoints(network: ForwardingView, ip: string): readonly IngressPoint[] {
   // This is the fallback when no node owns the address, so the address table must be loaded first.
-  const addresses = network.allRows(addressTable)
+  const subnetPorts = network.listSubnetPorts(ip)
   // The sender may have an agent after all, whose data is not current.
-  if (!addresses || (network.findPortsByIp(ip).length === 0 && network.mayOwnAddress(ip))) return []
+  if (!subnetPorts || (network.findPortsByIp(ip).length === 0 && network.mayOwnAddress(ip))) return []
   const neighbors = network.searchRows(neighborTable, 'ipAddress', ip)
   if (!neighbors) return []
   const macs = [...new Set(neighbors.map(({ row }) => String(row.macAddress)))]
   const entries = macs.map((mac) => network.searchRows(macTable, 'macAddress', mac))
   if (entries.includes(undefined)) return []
-  const subnetPorts = listSubnetPorts(addresses, ip)
   const attached = entries.flatMap((rows) =>
     rows!.flatMap((entry) => toIngressPoint(network, entry, subnetPorts, ip) ?? []),
   )
@@ -122,15 +119,4 @@ function toIngressPoint(
   const isUplink = gateways.some(({ mac }) => isBystander(network, edge, found.edge.tag, mac))
   if (gateways.length === 0 || isUplink) return undefined
   return { ...edge, ...found, vrf: likeliest[0]!.vrf, gateways }
-}
-
-const parseSubnet = memoizeText(parsePrefix)
-
-/** Lists the interfaces of all nodes whose subnet contains the address. */
-export function listSubnetPorts(addresses: readonly StoredRow[], ip: string): readonly PortRef[] {
-  const address = parsePrefix(ip)!
-  return addresses.flatMap(({ hostname, row }) => {
-    const subnet = parseSubnet(String(row.address))
-    return subnet && containsSubnet(subnet, address) ? { hostname, interface: String(row.interface) } : []
-  })
 }

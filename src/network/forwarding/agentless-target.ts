@@ -1,10 +1,9 @@
-import { addressTable } from '../../tables/l3/address.ts'
 import { neighborTable } from '../../tables/l3/neighbor.ts'
 import { wireguardTable } from '../../tables/l3/wireguard.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { isLinkLocal, isPrivate } from '../../text/net/ip.ts'
 import type { PortRef } from '../cabling/ports.ts'
-import { isGateway, listSubnetPorts } from './agentless-source.ts'
+import { isGateway } from './agentless-source.ts'
 import type { ForwardingView } from './forwarding-view.ts'
 import { listExitsTo, listReentries, MAX_REENTRIES, selectBranches } from './gaps.ts'
 import type { L2DeliveredPath, L2Stream } from './l2-forwarding.ts'
@@ -81,12 +80,11 @@ function* passGateway(
 ): PathStream {
   const { destination } = packet
   const { end: _, ...left } = path
-  const addresses = network.allRows(addressTable)
+  const members = network.listSubnetPorts(destination)
   const facts = { hostname: exit.hostname, interface: exit.interface, ip: exit.ip }
-  if (!addresses) return yield path
+  if (!members) return yield path
   const isInside =
-    network.mayOwnAddress(destination) ||
-    listSubnetPorts(addresses, destination).some((port) => isGateway(network, port, destination))
+    network.mayOwnAddress(destination) || members.some((port) => isGateway(network, port, destination))
   if (isInside) return yield* crossGap(network, exit, packet, path, receive)
   const code = isProvider(network, exit, packet) ? 'target-outside' : 'gap-crossed'
   yield { ...markDelivered(enter(left, exit.ip, pathWarnings.create(code, facts)), ''), exit }

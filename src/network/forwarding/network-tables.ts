@@ -19,7 +19,7 @@ import { isBondType, isUnknownTeam, linkTable, MAX_STACK_DEPTH } from '../../tab
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { isStandbyVrrpLink } from '../../tables/routing/vrrp.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
-import { isLinkLocal } from '../../text/net/ip.ts'
+import { type IpPrefix, isLinkLocal, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
 import type { PortRef, TraceInterface } from '../cabling/ports.ts'
 import { ANY_GATEWAY, type EdgeMemory } from '../state/edge-memory.ts'
 import type { SnapshotLoadState } from '../state/load-state.ts'
@@ -85,6 +85,7 @@ export class NetworkTables {
   private readonly vlanAwareBridges = new Map<string, ReadonlySet<string | null>>()
   private readonly rowIndexes = new Map<string, ReadonlyMap<unknown, readonly Row[]>>()
   private ipOwners: ReadonlyMap<unknown, readonly StoredRow[]> | undefined
+  private subnets: ReadonlyMap<unknown, readonly StoredRow[]> | undefined
   private macOwners: ReadonlyMap<unknown, readonly StoredRow[]> | undefined
   private readonly activePorts = new Map<readonly StoredRow[], readonly PortRef[]>()
   private readonly silentNodes = new Map<Table, readonly string[]>()
@@ -335,6 +336,19 @@ export class NetworkTables {
       (row) => row.vrf !== null && String(row.address).split('/')[0],
     )
     return this.listActivePorts(this.ipOwners?.get(ip))
+  }
+
+  /** Lists the interfaces of all nodes whose subnet contains an address; undefined until they are loaded. */
+  listSubnetPorts(ip: string): readonly PortRef[] | undefined {
+    const toKey = (prefix: IpPrefix | undefined) =>
+      prefix && `${prefix.version} ${prefix.length} ${toNetworkAddress(prefix)}`
+    this.subnets ??= this.indexAllRows(addressTable, (row) => toKey(parsePrefix(String(row.address))))
+    const address = parsePrefix(ip)!
+    const lengths = Array.from({ length: address.length + 1 }, (_, length) => length)
+    return (
+      this.subnets &&
+      lengths.flatMap((length) => this.subnets!.get(toKey({ ...address, length })) ?? []).map(toPortRef)
+    )
   }
 
   findPortsByMac(mac: string): readonly PortRef[] {

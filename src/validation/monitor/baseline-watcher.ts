@@ -8,7 +8,7 @@ import { planLearning } from '../reachability/baseline-edits.ts'
 
 /** With 1,000 agents, a changing network is shown to the learner every 20 s. */
 const INTERVAL_PER_AGENT_MS = 20
-/** The neighbor tables are searched for new hosts at most this often, and with 1,000 agents every minute. */
+/** The time between two steps of a search for new hosts, and per agent between two searches. */
 const CENSUS_INTERVAL_MS = { min: 5000, perAgent: 60 }
 /** An edit that the store does not have yet is offered again after this long. */
 const RETRY_MS = 5000
@@ -19,7 +19,8 @@ export class BaselineWatcher {
   private isChanged = false
   private learnedAt = -Infinity
   private retryAt = Infinity
-  private countedAt = -Infinity
+  private censusAt = -Infinity
+  private isCounting = false
 
   /** Call it when a path or a route may have changed. */
   markChanged(): void {
@@ -32,14 +33,13 @@ export class BaselineWatcher {
     hostnames: readonly string[],
     now: number,
   ): Promise<void> {
-    if (
-      now - this.countedAt <
-      Math.max(CENSUS_INTERVAL_MS.min, CENSUS_INTERVAL_MS.perAgent * hostnames.length)
-    )
-      return
-    this.countedAt = now
-    if (selector.listUnscanned(neighborTable, hostnames).length === 0) return
-    if (await takeCensus(await loadSnapshot(), selector)) this.markChanged()
+    if (now < this.censusAt) return
+    this.censusAt = now + Math.max(CENSUS_INTERVAL_MS.min, CENSUS_INTERVAL_MS.perAgent * hostnames.length)
+    if (!this.isCounting && selector.listUnscanned(neighborTable, hostnames).length === 0) return
+    const snapshot = await loadSnapshot()
+    if (await takeCensus(snapshot, selector)) this.markChanged()
+    this.isCounting = snapshot.keep(HostCensus).isBusy
+    if (this.isCounting) this.censusAt = now + CENSUS_INTERVAL_MS.min
   }
 
   isDue(now: number, agentCount: number): boolean {
