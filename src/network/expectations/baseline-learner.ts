@@ -123,7 +123,7 @@ export class BaselineLearner {
       if (sources.size === 0) continue
       // While a destination is lost, what seems to be its origin is only where the remaining routes end.
       const isIntact = sets.apply('difference', sources, working).size === 0
-      if (observed.isAbsent && isIntact && hasWaited(`absent\t${key.text}`, MAX_ABSENCE_MS)) {
+      if (observed.isAbsent && hasWaited(`absent\t${key.text}`, MAX_ABSENCE_MS) && isIntact) {
         next.delete(key)
         continue
       }

@@ -1,5 +1,6 @@
 import type { BaselineEdit } from '../../contracts/protocol/baseline.ts'
 import { BaselineLearner } from '../../network/expectations/baseline-learner.ts'
+import { HostCensus } from '../../network/expectations/host-census.ts'
 import { takeCensus } from '../../network/expectations/load-rows.ts'
 import type { RowSelector } from '../../network/state/network-model.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'

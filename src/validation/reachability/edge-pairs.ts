@@ -129,7 +129,7 @@ class EdgePairChecker {
       if (sources.isEmpty) continue
       if (end.stop?.isTunnelGap) {
         gapped.addAll(sources)
-        this.judge(requests, end as FlowStop, sources.subtract(covered), this.recall(target))
+        this.reportExpected(requests, end as FlowStop, sources.subtract(covered), this.recall(target))
         continue
       }
       const isHanded = isHandedOver(end.stop)
@@ -150,7 +150,7 @@ class EdgePairChecker {
         }
       gapped.addAll(crossing)
       if (!crossing.isEmpty)
-        this.judge(requests, end as FlowStop, crossing.subtract(covered), this.recall(target))
+        this.reportExpected(requests, end as FlowStop, crossing.subtract(covered), this.recall(target))
     }
     if (key.kind === 'outside') this.checkTranslations(requests)
     return requests
@@ -194,7 +194,7 @@ class EdgePairChecker {
         .intersect(memory.remembered)
         .intersect(this.from.select('private', ({ ip }) => isPrivate(ip)))
       requests.stopped.addAll(lost)
-      this.judge(
+      this.reportExpected(
         requests,
         { hostname, stop: toDrop('untranslated', { hostname, interface: name }) },
         lost,
@@ -289,14 +289,14 @@ class EdgePairChecker {
     isReply?: true,
   ): void {
     requests.stopped.addAll(sources)
-    this.judge(requests, end, verified, this.recall(requests.target), isReply)
+    this.reportExpected(requests, end, verified, this.recall(requests.target), isReply)
     for (const kind of ['gap', 'nat'] as const) {
       const memory = this.recall(requests.target, kind)
-      this.judge(requests, end, sources.intersect(memory.remembered), memory, isReply)
+      this.reportExpected(requests, end, sources.intersect(memory.remembered), memory, isReply)
     }
   }
 
-  private judge(
+  private reportExpected(
     { target }: Requests,
     end: FlowStop,
     members: SourceSet,
