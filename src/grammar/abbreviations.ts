@@ -59,6 +59,7 @@ const LIMITS: readonly (readonly [keyword: string, limit: AbbreviationLimit])[] 
   ['site', { minChars: 3 }],
   ['snapshot', { minChars: 2, after: /^config ts \w+$/ }],
   ['sso', { minChars: 2, after: /^config ts (del|show)$/ }],
+  ['strict', { minChars: 2, after: /\btrace\b/ }],
   ['suppression', { minChars: 2 }],
   ['tunnel', { minChars: 2 }],
   ['tunnels', { minChars: 2 }],

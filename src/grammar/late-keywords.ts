@@ -21,7 +21,7 @@ const LATE_KEYWORDS: readonly (readonly [RegExp, readonly string[]])[] = [
   [/\bdiff /, ['aging', 'config', 'exclude', 'filter', 'forwarding', 'probe']],
   [/\b(show changes|diff) /, ['isis', 'rip', 'tunnel', 'vrrp', 'wireguard']],
   [/\bcheck /, ['exclude', 'explain', 'junit']],
-  [/\btrace /, ['port', 'protocol', 'size', 'source-port']],
+  [/\btrace /, ['port', 'protocol', 'size', 'source-port', 'strict']],
   [/\btrace .* from /, ['and', 'between']],
   [/\bquery /, ['raw']],
   [/^config ts add api-token /, ['expires', 'scope']],
