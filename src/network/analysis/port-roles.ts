@@ -8,11 +8,15 @@ import { isInRanges } from '../../text/parse/number-ranges.ts'
 import type { TraceInterface } from '../cabling/ports.ts'
 import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import { listInterfaceSubnets } from '../graph/endpoints.ts'
+import type { NetworkPaths } from '../graph/path-model.ts'
+import type { NetworkState } from '../state/network-state.ts'
 import { listSessions } from './bgp-sessions.ts'
-import type { ImpactContext } from './impact-context.ts'
-import { carriesData, type Port } from './port-map.ts'
+import { carriesData, type Port, type PortMap } from './port-map.ts'
 
-export type CablingContext = Pick<ImpactContext, 'snapshot' | 'network' | 'endpoints' | 'ports'>
+export interface CablingContext extends Pick<NetworkPaths, 'network' | 'endpoints'> {
+  readonly snapshot: NetworkState
+  readonly ports: PortMap
+}
 
 /** Returns no interfaces for a node whose table is not current. */
 export const getKnownLinks = (

@@ -52,7 +52,7 @@ export function recallAgentless(
 }
 
 /** Returns the address that stands for a prefix. `Expected Routes` uses the same, and shares its graph. */
-export function getSampleAddress(text: string): string {
+function getSampleAddress(text: string): string {
   const prefix = parsePrefix(text)!
   if (prefix.length === 0) return INTERNET_ADDRESSES[prefix.version]
   return formatIp({

@@ -25,7 +25,7 @@ import { SortedPrefixes } from './intent/prefix-samples.ts'
 import { getFirstAddress, RouteHoldings } from './route-holdings.ts'
 
 /** The shortest ones become endpoints. `Expected Routes` watches the routes of all. */
-export const MAX_OUTSIDE_ENDPOINTS = 100
+const MAX_OUTSIDE_ENDPOINTS = 100
 /** An MLAG pair has two. */
 const MAX_PORTS_PER_HOST = 4
 

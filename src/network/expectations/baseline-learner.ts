@@ -10,7 +10,7 @@ const LEARNING_TIME_MS = 120_000
 const MAX_ABSENCE_MS = 3_600_000
 
 /** What works now for one destination. */
-export interface Observation extends Pick<Expectation, 'address' | 'size' | 'attachment'> {
+interface Observation extends Pick<Expectation, 'address' | 'size' | 'attachment'> {
   /** True for a host that is only remembered. */
   readonly isAbsent?: boolean
   readonly working: ReadonlySet<BaselineSource>

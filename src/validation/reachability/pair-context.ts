@@ -12,7 +12,7 @@ import { type CulpritTally, type FailedFlow, listLosses, type PairMemory } from 
 import { getFact } from './stop-diagnosis.ts'
 
 /** True if a node asks for the MAC address of a destination that is not on that link. */
-export const isUnresolved = (stop: PathStop, ip: string): boolean =>
+const isUnresolved = (stop: PathStop, ip: string): boolean =>
   stop.reason.code === 'no-neighbor' && getFact(stop, 'ip') === ip
 
 /** What the checks of all kinds of pairs share. */
