@@ -20,7 +20,7 @@ import type { FakeNetwork } from '../../../support/query/fake-network.ts'
 import { healthy, NOW, show } from '../../../support/query/fake-reader.ts'
 import { putChain } from '../../../support/query/fake-rulesets.ts'
 import { suspendDeadlines, testAtScale } from '../../../support/thorough.ts'
-import { traceJson } from '../../query/trace/helpers.ts'
+import { overlay, traceJson } from '../../query/trace/helpers.ts'
 
 type Change = (network: FakeNetwork) => FakeNetwork
 
@@ -290,6 +290,19 @@ describe('across a router without an agent', () => {
     expect(await listPages(createSites, change)).toEqual([
       expect.stringMatching(`^CRITICAL a packet filter on ${router}`),
     ])
+  })
+
+  it('a VXLAN tunnel is not verified, and a drop behind it fails', async () => {
+    const network = overlay()
+    for (const spine of ['spine01', 'spine02']) network.agents.delete(spine)
+    for (const table of ['link', 'address', 'route', 'neighbor', 'lldp'])
+      network.drop(table, ({ hostname }) => !network.agents.has(hostname))
+    // The live learner stores the gateways at once, and the tunnels past them in later steps.
+    await (await network.learn()).learn()
+    expect(await traceBoth(network, '172.16.10.102', 'server01')).toBe('not verified')
+    expect((await check(network)).outcome).toBe('passed')
+    putChain(network, 'server02', 'input', ['icmp type echo-request drop'])
+    expect((await check(network)).reasons).toEqual([expect.stringMatching('^a packet filter on server02')])
   })
 
   it('a path that no longer comes back is unknown, and warns', async () => {
