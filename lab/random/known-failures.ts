@@ -2,8 +2,6 @@ import type { FailureKind } from './score/outcome.ts'
 
 /** The ways in which netq is still wrong. The list may only shrink; see README.md. */
 export const KNOWN_FAILURES: ReadonlySet<FailureKind> = new Set([
-  'healthy-not-green',
-  'healthy-page',
   'missed-check',
   'missed-alert',
   'missed-outage',
@@ -18,7 +16,6 @@ export const KNOWN_FAILURES: ReadonlySet<FailureKind> = new Set([
   'gate-unknown',
   'gate-blocks-harmless',
   'trace-delivers-lost',
-  'trace-drops-answered',
   'trace-unknown',
   'impact-unknown',
 ])
