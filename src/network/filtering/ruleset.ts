@@ -53,6 +53,10 @@ const UNREPORTED_RULES: readonly Rule[] = [
   { text: '(too many rules to collect)', conditions: [], action: { type: 'limit' } },
 ]
 
+const SET_REFERENCE = /(?:@|--match-set )([^\s,]+)/g
+
+const isChain = ({ type }: Row): boolean => type !== 'set' && type !== 'large-set'
+
 /** Compiles a node's rows of the `ruleset` table. */
 export function compileRuleset(rows: readonly Row[], digest = ''): Ruleset {
   const bases: (BaseChain & { readonly hook: string })[] = []
@@ -60,7 +64,14 @@ export function compileRuleset(rows: readonly Row[], digest = ''): Ruleset {
   for (const table of Map.groupBy(rows, (row) => `${row.kind} ${row.family} ${row.tableName}`)) {
     const [prefix, members] = table
     const sets = new Map(members.filter(({ type }) => type === 'set').map((row) => [row.name, row.entries]))
-    const chains = members.filter(({ type }) => type !== 'set')
+    const chains = members.filter(isChain)
+    const largeSets = new Set(
+      [...members, ...ipsets.values()].filter(({ type }) => type === 'large-set').map(({ name }) => name),
+    )
+    const applyLimit = (rule: Rule): Rule =>
+      largeSets.size > 0 && rule.text.matchAll(SET_REFERENCE).some(([, name]) => largeSets.has(name))
+        ? { ...rule, action: { type: 'limit' } }
+        : rule
     const chainNames = new Set(chains.map(({ name }) => name))
     const findSet = (name: string) =>
       Array.isArray(sets.get(name)) ? toListItems(sets.get(name)) : undefined
@@ -75,7 +86,7 @@ export function compileRuleset(rows: readonly Row[], digest = ''): Ruleset {
     const siblings = new Map<string, Chain>()
     for (const row of chains) {
       const rules = Array.isArray(row.entries)
-        ? omitNestedRules(toListItems(row.entries)).flatMap(parse)
+        ? omitNestedRules(toListItems(row.entries)).flatMap(parse).map(applyLimit)
         : UNREPORTED_RULES
       const chain = { name: `${prefix} ${row.name}`, rules, siblings }
       siblings.set(String(row.name), chain)
@@ -108,7 +119,7 @@ export function compileRuleset(rows: readonly Row[], digest = ''): Ruleset {
     hooks: Map.groupBy(active, ({ hook }) => hook),
     names: new Set(bases.map(({ name }) => name)),
     hasNat: active.some(({ isNat }) => isNat),
-    setsMarks: mentions(/mark/i) || rows.some(({ type, entries }) => type !== 'set' && entries === null),
+    setsMarks: mentions(/mark/i) || rows.some((row) => isChain(row) && row.entries === null),
     altersConnections: mentions(/notrack|ct mark set|-j CONNMARK/i),
     readsRoutes: mentions(/fib saddr .*oif|-m rpfilter/),
     listPorts: () => [...new Set(texts.flatMap((text) => text.match(PORT_NUMBER) ?? []).map(Number))],

@@ -7,7 +7,8 @@ import type { Table } from '../core/table.ts'
  *   `tableName` of an ipset is its type, such as `hash:net`. A `sysctl` chain stands for a setting that
  *   drops pings.
  * - `hook` starts with `arp-` or `bridge-` in those families, so that no release takes it for an IP hook.
- * - `type` is `filter`, `route` or `nat` for a base chain, `chain` for any other, or `set`.
+ * - `type` is `filter`, `route` or `nat` for a base chain, `chain` for any other, `set`, or `large-set`
+ *   for a set whose elements exceed a limit.
  * - `entries` has the rules as `nft` or `iptables-save` prints them, without counters, or the elements of a
  *   set. It is null if they exceed a limit, or change without notice.
  */

@@ -4,12 +4,15 @@ import type { Row } from '../../../tables/core/table.ts'
 /** More do not fit in a row. */
 const MAX_ELEMENTS = 4000
 
-/** Prints the ipsets that rules use, without the large ones. The kernel announces no changes. */
+/** Prints the ipsets that rules use, and only the headers of the large ones. The kernel announces no changes. */
 export const ipsetSource: ExecSource = {
   ...defineScriptSource(
     'ipset',
-    `ipset -t list | awk '/^Name:/ { name = $2 } /^References:/ { uses = $2 }
-  /^Number of entries:/ && uses > 0 && $4 <= ${MAX_ELEMENTS} { print "save", name }' | ipset restore`,
+    `sets=$(ipset -t list | awk '/^Name:/ { name = $2 } /^Type:/ { type = $2 } /^Header:/ { header = substr($0, 8) }
+  /^References:/ { uses = $2 } /^Number of entries:/ && uses > 0 {
+    print($4 <= ${MAX_ELEMENTS} ? "save " name : "create " name " " type header " # large") }')
+echo "$sets" | grep '^create '
+echo "$sets" | grep '^save ' | ipset restore`,
     { triggers: ['nftables'] },
   ),
   requiresProgram: 'ipset',
@@ -30,12 +33,14 @@ export function parseIpsets(output: string, rules: readonly string[]): Row[] {
       const exception = /^[^"]* nomatch/.test(flags!) ? ' nomatch' : ''
       return `${length ? element!.replace(/^[^,]+/, `$&/${length}`) : element}${exception}`
     })
-    const isUnknown = filled.has(name) || / bitmask /.test(options)
+    // Elements with a timeout come and go all the time, as those of a ban list do.
+    const isUnknown = filled.has(name) || / bitmask /.test(options) || / timeout [1-9]/.test(section)
+    const isLarge = options.endsWith(' # large')
     return {
-      ...{ kind: 'ipset', family: options.includes(' inet6') ? 'ip6' : 'ip', tableName: type, type: 'set' },
+      ...{ kind: 'ipset', family: options.includes(' inet6') ? 'ip6' : 'ip', tableName: type },
+      type: isLarge && !isUnknown ? 'large-set' : 'set',
       ...{ name, hook: null, priority: null, devices: null, policy: null },
-      // Elements with a timeout come and go all the time, as those of a ban list do.
-      entries: isUnknown || / timeout [1-9]/.test(section) ? null : elements.sort(),
+      entries: isUnknown || isLarge ? null : elements.sort(),
     }
   })
 }

@@ -136,7 +136,8 @@ function parseSets(listing: string, isTerse: boolean): Row[] {
           ['add', 'update'].some((verb) => section.includes(`${verb} @${name} `))
         const elements = /^\t\telements = \{([^}]*)\}/m.exec(text)?.[1]?.split(',') ?? []
         return {
-          ...{ kind: 'nftables', family, tableName, type: 'set', name: name! },
+          ...{ kind: 'nftables', family, tableName, name: name! },
+          type: isTerse && !isVolatile ? 'large-set' : 'set',
           ...{ hook: null, priority: null, devices: null, policy: null },
           entries: isTerse || isVolatile ? null : elements.map((element) => element.trim()).sort(),
         }
@@ -153,7 +154,8 @@ function applyLimits(rows: readonly Row[]): Row[] {
     .slice(0, MAX_ROWS)
     .map((row) => {
       const chars = JSON.stringify(row.entries).length
-      if (chars > Math.min(MAX_ROW_CHARS, remainingChars)) return { ...row, entries: null }
+      if (row.entries !== null && chars > Math.min(MAX_ROW_CHARS, remainingChars))
+        return { ...row, type: row.type === 'set' ? 'large-set' : row.type!, entries: null }
       remainingChars -= chars
       return row
     })

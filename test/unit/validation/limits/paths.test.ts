@@ -1,4 +1,5 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { linuxRulesetTable } from '../../../../src/collect/linux/filter/ruleset.ts'
 import type { IntentRule } from '../../../../src/contracts/settings/intent.ts'
 import { groupIntoParts } from '../../../../src/validation/reachability/stop-diagnosis.ts'
 import { listNumbers, listSides, readLimit, runCheck } from '../../../support/limits.ts'
@@ -182,6 +183,32 @@ describe('intent', () => {
     expect([await check(at!, 'never'), await check(past!, 'never')]).toEqual(['passed', 'unknown'])
     past!.baseline = (await leafSpine().learn()).baseline
     expect((await runCheck(past!, 'reachability')).outcome).toBe('unknown')
+  })
+
+  it('does not pass a rule whose set is too large to collect', async () => {
+    const check = async (outputs: string[]) => {
+      const network = await leafSpine().learn()
+      for (const row of linuxRulesetTable.parse(outputs)) network.put('ruleset', 'leaf02', row)
+      const { outcome } = await checkRule(network, 'reach', 'server01', ['server02'])
+      return [outcome, (await runCheck(network, 'reachability')).outcome]
+    }
+    const toListing = (count: number) => [
+      `table inet fw {\n\tset bans {\n\t\ttype ipv4_addr
+\t\telements = { ${listNumbers(count).map((n) => `198.18.${n >> 8}.${n & 255}`)} }\n\t}
+\tchain forward {\n\t\ttype filter hook forward priority filter; policy accept;
+\t\tip saddr @bans drop\n\t}\n}\n`,
+      '',
+    ]
+    const toIpset = (options: string) => [
+      '',
+      '# iptables-save\n*filter\n:FORWARD ACCEPT [0:0]\n[0:0] -A FORWARD -m set --match-set bans src -j DROP\n',
+      `create bans hash:ip family inet ${options} # large\n`,
+    ]
+    expect(await check(toListing(100))).toEqual(['passed', 'passed'])
+    expect(await check(toListing(5000))).toEqual(['unknown', 'unknown'])
+    expect(await check(toIpset('maxelem 65536'))).toEqual(['unknown', 'unknown'])
+    // Elements that expire are never reported, whatever their number.
+    expect(await check(toIpset('timeout 600'))).toEqual(['passed', 'passed'])
   })
 
   it('is unknown behind more undecided rules than MAX_NESTED_GUESSES', async () => {
