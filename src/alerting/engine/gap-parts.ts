@@ -83,7 +83,9 @@ export function splitGap(
 function describeGap({ target, nodes, origins }: RouteGap, kind: Diagnosis['kind']): string {
   const where = formatNames(nodes.toSorted(naturalCompare), 2)
   const owner = origins.length > 0 ? ` (${formatNames(origins, 2)})` : ''
-  const name = /^(0\.0\.0\.0|::)\/0/.test(target) ? `the default route ${target}` : `the route to ${target}`
-  if (kind === 'host-gap') return `${target}${owner} is unreachable from ${where}`
+  const isDefault = /^(0\.0\.0\.0|::)\/0/.test(target)
+  if (kind === 'host-gap')
+    return `${isDefault ? 'the Internet' : target + owner} is unreachable from ${where}`
+  const name = isDefault ? `the default route ${target}` : `the route to ${target}`
   return `${name}${owner} is missing on ${where}`
 }

@@ -192,15 +192,17 @@ export class CulpritTally {
     const anycast = findEndpoints(this.snapshot).routers.filter(({ ip }) => ip === targets[0]!.ip)
     const starts = flows.map(({ end }) => ({ hostname: end.hostname, vrf: getFact(end.stop, 'vrf') }))
     const within = findExpectedPrefix(this.snapshot, starts[0]!, targets[0]!.ip)
+    // A frame that no port takes says nothing about the route to its destination.
+    const isRouted = stop.reason.code !== 'mac-nowhere'
     const gap = {
       ...(within && { within }),
       ...findLastEdges(findPaths(this.snapshot).graphs, { ip: targets[0]!.ip, isPrefix: false }, starts),
       target: this.identifyPart(first),
       nodes: listDistinct(flows.map(({ end }) => end.hostname)),
       origins: listDistinct([...targets, ...anycast].map(({ hostname }) => hostname)),
-      ...(this.vteps.has(this.findUnrouted(first).ip) && { isUnderlay: true as const }),
+      ...(isRouted && this.vteps.has(this.findUnrouted(first).ip) && { isUnderlay: true as const }),
     }
-    const kind = 'vnis' in targets[0]! && !within ? 'loopback-gap' : 'host-gap'
+    const kind = 'vnis' in targets[0]! && !within && isRouted ? 'loopback-gap' : 'host-gap'
     const isLoop = stop.reason.code === 'routing-loop'
     return {
       diagnosis: {

@@ -20,7 +20,7 @@ import type { FakeNetwork } from '../../../support/query/fake-network.ts'
 import { healthy, NOW, show } from '../../../support/query/fake-reader.ts'
 import { putChain } from '../../../support/query/fake-rulesets.ts'
 import { suspendDeadlines, testAtScale } from '../../../support/thorough.ts'
-import { overlay, traceJson } from '../../query/trace/helpers.ts'
+import { getMac, overlay, traceJson } from '../../query/trace/helpers.ts'
 
 type Change = (network: FakeNetwork) => FakeNetwork
 
@@ -192,6 +192,18 @@ describe('a host without an agent', () => {
     expect(getBaseline(pipeline.network).edges.hosts).toHaveLength(9)
     expect(pipeline.pages).toEqual([])
   })
+})
+
+it("a server in the wrong VLAN is not reported as a missing route to its switch's loopback", async () => {
+  const create = () => {
+    const network = createEdgeNetwork().node('server03')
+    const [nic, gateway] = [network.link('server03', 'eth1'), getMac(network, 'leaf02', 'br10')]
+    network.address('server03', 'eth1', '172.16.10.3/24').neighbor('server03', 'eth1', '172.16.10.1', gateway)
+    network.cable('leaf02', 'swp8', 'server03', 'eth1').route('server03', '0.0.0.0/0', ['172.16.10.1: eth1'])
+    return attachHost(network, { ip: '172.16.10.3', mac: nic }, 'swp8')
+  }
+  const pages = await listPages(create, (network) => network.change('leaf02', 'swp8', { master: 'br20' }))
+  expect(pages).toEqual(['CRITICAL the Internet is unreachable from server03'])
 })
 
 describe('the census', () => {
