@@ -32,7 +32,7 @@ export class HostCensus {
   private readonly candidates = new Map<string, string>()
   /** The nodes that the current pass has yet to read. */
   private queue: string[] = []
-  /** Sightings become candidates only at the end of a pass: each change of those makes the model read rows. */
+  /** Sightings become candidates once per pass, because each change of those makes the model read rows. */
   private sightings: Sighting[] = []
 
   get addresses(): readonly string[] {

@@ -4,7 +4,7 @@ import type { Row } from '../../../tables/core/table.ts'
 /** More do not fit in a row. */
 const MAX_ELEMENTS = 4000
 
-/** Prints the ipsets that rules use, and only the headers of the large ones. The kernel announces no changes. */
+/** Prints the ipsets that rules use; of a large one, only its header. The kernel announces no changes. */
 export const ipsetSource: ExecSource = {
   ...defineScriptSource(
     'ipset',
