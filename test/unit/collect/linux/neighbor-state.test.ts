@@ -15,7 +15,11 @@ const listStates = (prefix: string, ...entries: object[]) =>
 
 test('of the entries that fail, only those of gateways are reported', () => {
   addRoute('10.77.1.1')
-  const entries = [toEntry('10.77.1.1', 'INCOMPLETE'), toEntry('10.77.1.2', 'FAILED'), toEntry('10.77.1.3', 'PERMANENT')]
+  const entries = [
+    toEntry('10.77.1.1', 'INCOMPLETE'),
+    toEntry('10.77.1.2', 'FAILED'),
+    toEntry('10.77.1.3', 'PERMANENT'),
+  ]
   expect(listStates('10.77.1.', ...entries)).toEqual(['10.77.1.1 failed', '10.77.1.3 permanent'])
 })
 
