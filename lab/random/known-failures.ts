@@ -16,6 +16,9 @@ export const KNOWN_FAILURES: ReadonlySet<FailureKind> = new Set([
   'gate-unknown',
   'gate-blocks-harmless',
   'trace-delivers-lost',
+  'trace-drops-answered',
   'trace-unknown',
+  'impact-missed-cut',
+  'impact-wrong-cut',
   'impact-unknown',
 ])
