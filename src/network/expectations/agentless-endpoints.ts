@@ -71,12 +71,13 @@ export function listAgentlessEndpoints(
     const { attachment, origins } = place
     const [ip, name] = key.kind === 'endpoint' ? [key.ip, key.ip] : [getSampleAddress(key.prefix), key.prefix]
     if (network.findPortsByIp(ip).length > 0 || isSwitchedOff(snapshot, attachment)) return []
+    const vrf = 'vrf' in key ? key.vrf : 'default'
     const isAttached = attachment.gateways.length > 0
     const gateway =
       attachment.gateways.find((one) => network.findInterface(one)?.isUp) ?? attachment.gateways[0]
     const entries = (gateway ? [gateway] : listExitsTo(network, ip, gateways)).map((port) => {
-      const vrf = network.findInterface(port)?.vrf ?? ('vrf' in key ? key.vrf : 'default')
-      return { hostname: port.hostname, vrf, ip, name, ingress: port.interface }
+      const portVrf = network.findInterface(port)?.vrf ?? vrf
+      return { hostname: port.hostname, vrf: portVrf, ip, name, ingress: port.interface }
     })
     // `Expected Routes` decides whether a prefix that is no longer announced is a loss.
     if (
@@ -85,7 +86,6 @@ export function listAgentlessEndpoints(
       !entries.some((at) => hasExactRoute(network, at, name))
     )
       return []
-    const vrf = 'vrf' in key ? key.vrf : 'default'
     return {
       ...place,
       key,

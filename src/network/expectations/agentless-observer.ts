@@ -82,11 +82,9 @@ const getEntryState = (network: ForwardingView, { hostname, interface: name }: P
   network.findRows(neighborStateTable, hostname, 'ipAddress', ip).find((row) => row.interface === name)?.state
 
 const listPorts = (ports: readonly PortRef[]): PortRef[] =>
-  [
-    ...new Map(
-      ports.map(({ hostname, interface: name }) => [`${hostname} ${name}`, { hostname, interface: name }]),
-    ).values(),
-  ].slice(0, MAX_PORTS_PER_HOST)
+  [...new Map(ports.map((port) => [formatPort(port), port])).values()]
+    .slice(0, MAX_PORTS_PER_HOST)
+    .map(({ hostname, interface: name }) => ({ hostname, interface: name }))
 
 /** Leaves out an address that several hosts of one VRF have, as the containers of Docker hosts do. */
 function locateHost(snapshot: NetworkState, { network, endpoints }: NetworkPaths, ip: string) {
