@@ -35,6 +35,7 @@ import {
   findWritableServer,
   pollCluster,
   pollClusterFor,
+  pollForMaster,
 } from '../core/cluster-poll.ts'
 import type { AdminCommandDeps, ClientConnectedCheck } from '../core/deps.ts'
 import { openLocalStore } from '../core/forward-to-master.ts'
@@ -127,7 +128,7 @@ export async function endDrill(deps: RestoreDeps, isConfirmed: boolean, emit: Em
 
 /** Returns the master's report. Throws ApiError if there is none, or a change or restore is in progress. */
 async function requireIdleMaster(deps: RestoreDeps): Promise<ServerReport> {
-  const poll = await pollCluster(deps)
+  const poll = await pollForMaster(deps)
   if (deps.state.proposal) throw new ApiError(apiErrors.create('change-under-way'))
   const master = findWritableServer(poll)
   if (master?.redis?.role !== 'master') throw new ApiError(apiErrors.create('no-master'))

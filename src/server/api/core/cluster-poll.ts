@@ -12,6 +12,8 @@ export interface ClusterPollResult {
 type PollDeps = { readonly controller: ClusterController }
 
 const POLL_INTERVAL_MS = 150
+/** Outlasts a peer's timeout, so that a request which is sent after a stall can be answered. */
+const LATE_MASTER_WAIT_MS = 2000
 
 export async function pollCluster({ controller }: PollDeps): Promise<ClusterPollResult> {
   const [localReport, peers] = await Promise.all([controller.report(), controller.pollPeers()])
@@ -44,3 +46,16 @@ export const findWritableServer = ({
   reports,
 }: ClusterPollResult): ServerReport | undefined =>
   localReport.desired?.formed ? findMasterReport(reports) : localReport
+
+/**
+ * Polls the cluster for a command that needs the master. One late report must not pass for a cluster without
+ * a master, so it polls again while the local Redis is linked to one, or is late itself.
+ */
+export async function pollForMaster(deps: PollDeps): Promise<ClusterPollResult> {
+  const isInconclusive = (poll: ClusterPollResult) =>
+    !findWritableServer(poll)?.redis && (poll.mine.redis?.linkUp || poll.mine.redisProblem !== undefined)
+  let poll = await pollCluster(deps)
+  if (isInconclusive(poll))
+    for await (poll of pollClusterFor(deps, LATE_MASTER_WAIT_MS)) if (!isInconclusive(poll)) break
+  return poll
+}

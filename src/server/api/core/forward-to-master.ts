@@ -18,6 +18,7 @@ import { buildStoreKeys } from '../../../store/client/keys.ts'
 import type { StoreHandle } from '../../../store/client/local-connection.ts'
 import { buildReplicaWarnings } from '../../../store/read/replica-staleness.ts'
 import { applySettingEdit, isRefusal } from '../../../store/settings/write.ts'
+import { findWritableServer, pollForMaster } from './cluster-poll.ts'
 import type { AdminCommandDeps } from './deps.ts'
 
 // Cluster-wide settings live in the store. Writes are forwarded to the master; reads use the local replica.
@@ -39,7 +40,8 @@ export async function writeSetting<K extends SettingKind>(
   edit: SettingEdit<K>,
 ): Promise<SettingWriteResult<K>> {
   const { self, formed, servers } = await deps.view()
-  const master = formed ? servers.find(({ role }) => role === 'master')?.server : self
+  const shown = formed ? servers.find(({ role }) => role === 'master')?.server : self
+  const master = shown ?? findWritableServer(await pollForMaster(deps))?.ip
   if (master === undefined) throw new ApiError(apiErrors.create('nobody-to-keep-it'))
   return writeSettingOnMaster(deps, master, kind, edit)
 }

@@ -17,7 +17,7 @@ import type { InstallPaths } from '../../../platform/paths.ts'
 import type { StoreHandle } from '../../../store/client/local-connection.ts'
 import { type HostIdentity, readHostIdentities } from '../../../store/read/host-identities.ts'
 import { naturalCompare } from '../../../text/format/natural-sort.ts'
-import { type ClusterPollResult, findWritableServer, pollCluster } from '../core/cluster-poll.ts'
+import { type ClusterPollResult, findWritableServer, pollForMaster } from '../core/cluster-poll.ts'
 import type { AdminCommandDeps } from '../core/deps.ts'
 import { type MasterForwardDeps, openLocalStore, writeScalarSetting } from '../core/forward-to-master.ts'
 import { emitFinalSteps } from '../core/progress.ts'
@@ -65,7 +65,7 @@ export async function hardenCluster(
   emit: EmitProgress,
 ): Promise<number> {
   const deps = { ...commandDeps, view: () => fetchClusterView(commandDeps) }
-  const poll = await pollCluster(deps)
+  const poll = await pollForMaster(deps)
   if (!findWritableServer(poll)) throw new ApiError(apiErrors.create('nobody-to-keep-it'))
   const { redis } = poll.mine
   // A plan from outdated settings could weaken one, or leave one out.

@@ -17,7 +17,7 @@ import { callDaemon } from '../../../platform/net/rpc-client.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
 import { waitForReplicaAck } from '../../../store/client/replication.ts'
 import { applyBaselineEdit } from '../../../store/settings/baseline.ts'
-import { findWritableServer, pollCluster } from '../core/cluster-poll.ts'
+import { findWritableServer, pollForMaster } from '../core/cluster-poll.ts'
 import type { AdminCommandDeps } from '../core/deps.ts'
 import { fetchClusterSize, type MasterWriteDeps, replyWithCommandResults } from '../core/forward-to-master.ts'
 
@@ -57,7 +57,7 @@ export function registerBaselineRoutes(server: FastifyInstance, deps: BaselineRo
 
 /** Runs a command on the master. If it throws ApiError, nothing was changed. */
 export async function editBaseline(deps: BaselineRouteDeps, command: BaselineCommand) {
-  const master = findWritableServer(await pollCluster(deps))
+  const master = findWritableServer(await pollForMaster(deps))
   if (!master) throw new ApiError(apiErrors.create('nobody-to-keep-it'))
   if (master.protocol < PROTOCOL_VERSIONS.baseline)
     throw new ApiError(apiErrors.create('baseline-unsupported', { server: master.ip }))

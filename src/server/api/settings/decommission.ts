@@ -12,7 +12,7 @@ import type { AgentRecord, AgentReportedInfo } from '../../../contracts/queries/
 import { removeHosts } from '../../../store/settings/remove-hosts.ts'
 import { naturalCompare } from '../../../text/format/natural-sort.ts'
 import { bindNodeMatcher, selectsSeveral } from '../../../text/net/node-selector.ts'
-import { findWritableServer, pollCluster } from '../core/cluster-poll.ts'
+import { findWritableServer, pollForMaster } from '../core/cluster-poll.ts'
 import type { AdminCommandDeps } from '../core/deps.ts'
 import {
   fetchClusterSize,
@@ -40,7 +40,7 @@ export async function decommissionHosts(
   { hostname, yes }: DecommissionRequest,
   emit: EmitProgress,
 ): Promise<number> {
-  const { ip: master, redis } = findWritableServer(await pollCluster(deps)) ?? {}
+  const { ip: master, redis } = findWritableServer(await pollForMaster(deps)) ?? {}
   if (master === undefined)
     return emitFinalSteps(emit, EXIT_STATUS.indeterminate, progressSteps.create('none-to-remove-at'))
   const matching = await findKnownHosts(deps, hostname)

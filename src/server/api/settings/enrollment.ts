@@ -25,7 +25,7 @@ import { formatTable } from '../../../text/format/table.ts'
 import { formatAgentFingerprint, parseAgentFingerprint } from '../../../text/net/fingerprint.ts'
 import { normalizeHostname } from '../../../text/net/hostname.ts'
 import { bindNodeMatcher, selectsSeveral } from '../../../text/net/node-selector.ts'
-import { findWritableServer, pollCluster } from '../core/cluster-poll.ts'
+import { findWritableServer, pollForMaster } from '../core/cluster-poll.ts'
 import type { AdminCommandDeps } from '../core/deps.ts'
 import {
   type LocalStoreDeps,
@@ -70,7 +70,7 @@ export async function acceptAgents(
   { hostname, digest, yes }: ApprovalRequest,
   emit: EmitProgress,
 ): Promise<number> {
-  const master = findWritableServer(await pollCluster(deps))?.ip
+  const master = findWritableServer(await pollForMaster(deps))?.ip
   if (master === undefined)
     return emitFinalSteps(emit, EXIT_STATUS.indeterminate, progressSteps.create('none-to-accept-at'))
   const { pending } = await readEnrollmentStatus(deps, Date.now())
