@@ -188,14 +188,13 @@ async function readConnectionStats(
   connection: Redis,
 ): Promise<Omit<ConnectionStats, 'ended'> & { readonly info: RedisInfo }> {
   const pipeline = connection.pipeline()
-  for (const section of ['clients', 'stats', ...(program === 'redis' ? ['memory', 'replication'] : [])])
-    pipeline.info(section)
+  pipeline.info('clients', 'stats', ...(program === 'redis' ? ['memory', 'replication'] : []))
   if (program === 'redis') pipeline.config('GET', 'maxmemory-clients')
   const replies = ((await pipeline.exec()) ?? []).map(([error, value]) => {
     if (error) throw error
     return value
   })
-  const info = new RedisInfo(replies.join('\n'))
+  const info = new RedisInfo(replies[0])
   const [, maxBytes] = (program === 'redis' ? replies.at(-1) : []) as string[]
   return {
     info,

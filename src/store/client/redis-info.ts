@@ -17,29 +17,26 @@ export const INFO_FIELDS = [
 
 type InfoField = (typeof INFO_FIELDS)[number]
 
-/** A parsed reply to INFO, from Redis or Sentinel. */
+/** A reply to INFO, from Redis or Sentinel. Fields are found on demand, since a poll reads few of them. */
 export class RedisInfo {
-  private readonly fields = new Map<string, string>()
+  private readonly reply: string
 
   constructor(reply: unknown) {
-    for (const line of String(reply).split(/\r?\n/)) {
-      const colon = line.indexOf(':')
-      if (colon > 0) this.fields.set(line.slice(0, colon), line.slice(colon + 1))
-    }
+    this.reply = `\n${reply}\n`
   }
 
   text(name: InfoField): string | undefined {
-    return this.fields.get(name)
+    return this.find(name)
   }
 
   /** Returns 0 for an absent field: several appear only in one role or state. */
   number(name: InfoField): number {
-    return Number(this.fields.get(name) ?? 0)
+    return Number(this.find(name) ?? 0)
   }
 
   /** Throws for an absent field. For decisions where a silent 0 could lose data. */
   requireNumber(name: InfoField): number {
-    const text = this.fields.get(name) ?? ''
+    const text = this.find(name) ?? ''
     if (!/^-?\d+$/.test(text)) throw new Error(`Redis does not report ${name} in INFO`)
     return Number(text)
   }
@@ -52,14 +49,13 @@ export class RedisInfo {
 
   /** Valkey reports a fixed `redis_version` for old clients, and its real version under its own name. */
   identifyEngine(): { name: string; version: string } {
-    const name = this.fields.get('server_name') ?? 'redis'
-    return { name, version: this.fields.get(`${name}_version`) ?? this.text('redis_version') ?? '' }
+    const name = this.find('server_name') ?? 'redis'
+    return { name, version: this.find(`${name}_version`) ?? this.text('redis_version') ?? '' }
   }
 
   /** Parses the lines `slave0:ip=10.0.0.6,port=6379,state=online,offset=14,lag=0` of a master. */
   listOnlineReplicas(): { ip: string; lag: number; offset: number }[] {
-    return [...this.fields].flatMap(([name, value]) => {
-      if (!/^slave\d+$/.test(name)) return []
+    return [...this.reply.matchAll(/^slave\d+:(.*)/gm)].flatMap(([, value = '']) => {
       const replica = new Map(value.split(',').map((pair) => pair.split('=') as [string, string]))
       if (replica.get('state') !== 'online') return []
       return {
@@ -68,5 +64,12 @@ export class RedisInfo {
         offset: Number(replica.get('offset')),
       }
     })
+  }
+
+  private find(name: string): string | undefined {
+    const line = this.reply.indexOf(`\n${name}:`)
+    if (line < 0) return undefined
+    const start = line + name.length + 2
+    return this.reply.slice(start, this.reply.indexOf('\n', start)).replace(/\r$/, '')
   }
 }
