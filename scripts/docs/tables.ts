@@ -28,7 +28,8 @@ const SECTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
   'Layer 2': {
     mac: `Bridge MAC addresses. \`origin\` marks the host's own addresses, and \`remote\` those behind another
-      VTEP (\`vtep\`). Multicast groups, flood lists and NIC filters are excluded.`,
+      VTEP (\`vtep\`). Multicast groups, flood lists and NIC filters are excluded. In JSON, an entry that cannot
+      move to another port also has \`sticky\`.`,
     vlan: `Bridges and other interfaces that carry VLANs. \`svis\` lists the VLANs that have a VLAN interface on
       the bridge. \`ports\` lists each bridge port with its VLANs, such as \`swp1 1 20-30\`.`,
     vxlan: 'The VNIs of VXLAN interfaces, with their flood lists. `protocol` is the source of the list.',

@@ -164,8 +164,8 @@ function encodeRow(table: Table, key: string, row: Row, rejected: Map<string, st
 
 /** The result is safe in a batch line, because JSON escapes tabs and newlines. */
 function serializeRow(table: Table, row: Row): string {
-  const { fields } = table
-  if (hasFieldsInOrder(row, fields)) return JSON.stringify(row)
+  if (hasFieldsInOrder(row, table.fields)) return JSON.stringify(row)
+  const fields = [...table.fields, ...(table.flags ?? []).filter((flag) => row[flag] === true)]
   const invalid = fields.find((field) => !isSerializable(row[field]))
   if (invalid !== undefined) throw new Error(`a missing or invalid ${invalid}`)
   const undeclared = Object.keys(row).find((field) => !fields.includes(field))

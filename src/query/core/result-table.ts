@@ -123,6 +123,12 @@ export function buildResultSchema(table: Table, spec: TableQuerySpec): ResultSch
       ...Object.fromEntries(viewFields),
       ...joined,
       ...describeTableFields([table]),
+      ...Object.fromEntries(
+        (table.flags ?? []).map((flag) => [
+          flag,
+          { ...booleanSchema, description: 'Only with the value true' },
+        ]),
+      ),
       ...computed,
       lastChanged: timestampSchema,
       sampled: sampledSchema,

@@ -177,6 +177,8 @@ export interface Table {
   readonly types?: Readonly<Partial<Record<Exclude<FieldType, 'text'>, readonly string[]>>>
   /** The units and other formats of fields, for clients that display them. */
   readonly formats?: Readonly<Record<string, FieldFormat>>
+  /** Rare marks for the network model. A row has one only if it is true, so a new one rewrites no table. */
+  readonly flags?: readonly string[]
   /** Fields that SQL omits, because they would change the columns of a released `select *`. */
   readonly omittedFromSql?: readonly string[]
   /** The fields that identify a row on its host. */

@@ -16,11 +16,12 @@ const egressPortColumn: Column = {
 
 /**
  * Bridge MAC addresses. `origin` marks the host's own addresses, and `remote` those behind another VTEP
- * (`vtep`). Multicast groups, flood lists and NIC filters are excluded.
+ * (`vtep`). Multicast groups, flood lists and NIC filters are excluded. A `sticky` entry cannot move.
  */
 export const macTable: Table = {
   name: 'mac',
   fields: ['macAddress', 'vlan', 'bridge', 'origin', 'egressPort', 'vtep', 'remote'],
+  flags: ['sticky'],
   types: { integer: ['vlan'], boolean: ['origin', 'remote'] },
   // A bridge has one entry per address and VLAN. Without the port, a MAC move is a single change.
   keys: ['macAddress', 'vlan', 'bridge'],

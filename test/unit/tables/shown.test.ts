@@ -62,7 +62,7 @@ describe.each(screenFixtureFiles.map((file) => [basename(file), file] as const))
   it('builds rows with the declared fields and types, one per key', () => {
     for (const table of coveredTables) {
       const rows = parseFixtureRows(table, outputs)
-      for (const row of rows) expect(Object.keys(row)).toEqual(table.fields)
+      for (const row of rows) expect(Object.keys(row)).toEqual(listDeclaredKeys(table, row))
       expect(rows.flatMap((row) => findMistypedFields(table, row))).toEqual([])
       expect(table.fields).toEqual(expect.arrayContaining(Object.values(table.types ?? {}).flat()))
       expect(new Set(rows.map((row) => formatRowKey(table, row))).size).toBe(rows.length)
@@ -80,7 +80,7 @@ describe.each(screenFixtureFiles.map((file) => [basename(file), file] as const))
           )
           const rows = parseOrEmpty(table, changed)
           for (const row of rows) {
-            expect(Object.keys(row)).toEqual(table.fields)
+            expect(Object.keys(row)).toEqual(listDeclaredKeys(table, row))
             expect(findMistypedFields(table, row)).toEqual([])
           }
         }),
@@ -123,10 +123,15 @@ function parseOrEmpty(table: LinuxTableDefinition, texts: readonly string[]): Ro
   }
 }
 
+/** A row has every field, and only the flags that are true. */
+function listDeclaredKeys({ fields, flags = [] }: Table, row: Row): string[] {
+  return [...fields, ...flags.filter((flag) => row[flag] === true)]
+}
+
 /** Lists the fields whose values do not have the declared type. */
 function findMistypedFields(table: Table, row: Row): string[] {
   const wrong = Object.entries(row).filter(([field, value]) => {
-    const type = getFieldType(table, field)
+    const type = table.flags?.includes(field) ? 'boolean' : getFieldType(table, field)
     if (value === null) return false
     if (type === 'list') return !Array.isArray(value) || value.some((entry) => typeof entry !== 'string')
     return typeof value !== { text: 'string', integer: 'number', boolean: 'boolean' }[type]

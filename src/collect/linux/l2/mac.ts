@@ -118,8 +118,8 @@ function toMacRows(items: readonly JsonObject[], context: BridgeContext): Row[] 
 
 function toBridgedRow(entry: FdbEntry, vxlans: BridgeContext['vxlans'], vteps: Map<string, string>): Row {
   const { macAddress, port, vlan, item } = entry
-  const isLocal =
-    getString(item, 'state') === 'permanent' && !getStringList(item, 'flags').includes('extern_learn')
+  const flags = getStringList(item, 'flags')
+  const isLocal = getString(item, 'state') === 'permanent' && !flags.includes('extern_learn')
   const vtep = vteps.get(getPortVlanKey(entry)) ?? null
   return {
     macAddress,
@@ -130,6 +130,7 @@ function toBridgedRow(entry: FdbEntry, vxlans: BridgeContext['vxlans'], vteps: M
     vtep,
     // On a VXLAN port, every address except the device's own is remote.
     remote: vtep !== null || (vxlans.has(port) && !isLocal),
+    ...(flags.includes('sticky') && !flags.includes('extern_learn') && { sticky: true }),
   }
 }
 

@@ -15,6 +15,9 @@ import {
 } from '../link/interface-source.ts'
 import { parseVlanVniRanges, vlanTunnelSource } from './vni-map.ts'
 
+/** Without the `bridge` program there is no output, which is not the same as empty lists. */
+const LISTED_MARK = 'listed'
+
 /**
  * Prints the flood lists (all-zero FDB entries), then the VNIs of devices that carry several. This dumps the
  * whole FDB, so other FDB changes do not trigger it, and it exits early if the host has no VXLAN device.
@@ -25,6 +28,7 @@ const floodSource = defineScriptSource(
   read -r type 2>/dev/null <"$port" && [ "$type" = DEVTYPE=vxlan ] && break
 done
 [ "$type" = DEVTYPE=vxlan ] && command -v bridge >/dev/null || exit 0
+echo ${LISTED_MARK}
 { bridge fdb show || echo failed; } | grep -E '^(00:00:00:00:00:00 |failed)'
 bridge -j vni show 2>/dev/null || :`,
   { triggers: ['flood'] },
@@ -43,6 +47,8 @@ function toVxlanRows(interfaces: LinuxLink[], { vlans, tunnels, flooding }: Vxla
   const ports = parsePortVlans(vlans)
   const ranges = parseVlanVniRanges(tunnels)
   const { lists, vnis } = parseFloodLists(flooding ?? '')
+  // A device keeps its `remote` after the FDB entry that floods to it is deleted.
+  const isListed = flooding?.startsWith(LISTED_MARK) === true
   return interfaces
     .filter(({ kind }) => kind === 'vxlan')
     .flatMap((device) => {
@@ -54,9 +60,9 @@ function toVxlanRows(interfaces: LinuxLink[], { vlans, tunnels, flooding }: Vxla
         protocol: getProtocol(device),
         vtepIp: dropUnsetAddress(getString(data, 'local') ?? getString(data, 'local6')),
         vlan,
-        replicationList: [...new Set([...getStaticRemotes(device), ...floodTargets(vni)])].sort(
-          naturalCompare,
-        ),
+        replicationList: [
+          ...new Set([...(isListed ? [] : getStaticRemotes(device)), ...floodTargets(vni)]),
+        ].sort(naturalCompare),
       })
       const id = getNumber(data, 'id')
       if (data.external !== true)
@@ -97,7 +103,7 @@ interface FloodLists {
 /** Parses the output of `floodSource`. */
 function parseFloodLists(output: string): FloodLists {
   const lists = new Map<string, string[]>()
-  const lines = output.split('\n').filter((line) => line.trim() !== '')
+  const lines = output.split('\n').filter((line) => !['', LISTED_MARK].includes(line.trim()))
   const jsonStart = lines.findIndex((line) => line.startsWith('['))
   for (const line of jsonStart < 0 ? lines : lines.slice(0, jsonStart)) {
     const port = /^00:00:00:00:00:00 dev (\S+) /.exec(line)?.[1]

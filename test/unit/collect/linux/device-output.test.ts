@@ -121,6 +121,15 @@ describe('values that mean unknown', () => {
     ])
   })
 
+  it('takes the flood list from the FDB, and from the device only without the bridge program', () => {
+    const linkinfo = { info_kind: 'vxlan', info_data: { id: 10, remote: '10.0.0.2' } }
+    const parseWith = (flooding: string) =>
+      getLinuxTable('vxlan').parse([json([{ ifname: 'vni10', linkinfo }]), undefined, undefined, flooding])[0]
+        .replicationList
+    const entry = '00:00:00:00:00:00 dev vni10 dst 10.0.0.2 self permanent'
+    expect(['', 'listed\n', `listed\n${entry}\n`].map(parseWith)).toEqual([['10.0.0.2'], [], ['10.0.0.2']])
+  })
+
   it('the unset limits of smonctl', () => {
     const sensors = json([
       { name: 'Temp1', type: 'temp', state: 'OK', max: 85, crit: 65261.85 },

@@ -57,3 +57,14 @@ it('ignores a duplicate FDB notification without a VTEP', () => {
   expect(groupKey({ ...localEntry, nhid: 7 })).toBe('02:00:00:00:00:01')
   expect(groupKey(localEntry)).toBeUndefined()
 })
+
+it('marks a sticky FDB entry, unless EVPN has installed it', () => {
+  const entry = { mac: '02:00:00:00:00:01', ifname: 'swp1', master: 'br0', state: 'static' }
+  const buildRows = linuxMacTable.incremental!.createRowBuilder([])
+  const isSticky = (...flags) => buildRows(entry.mac, [{ ...entry, flags }])[0].sticky
+  expect([isSticky('sticky'), isSticky(), isSticky('extern_learn', 'sticky')]).toEqual([
+    true,
+    undefined,
+    undefined,
+  ])
+})
