@@ -2,6 +2,7 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { defineConfig } from 'vitest/config'
 import { TIERS } from './scripts/tiers.mjs'
+import { toTestTimeout } from './test/setup/background.ts'
 import LongestFirst from './test/setup/sequencer.ts'
 import WhyReporter from './test/setup/why-reporter.ts'
 
@@ -24,7 +25,8 @@ const luaAsText = {
 
 /**
  * How many test files of a tier run at a time. Clusters run against the product's timeouts of 0.5 to 3 s, so
- * their number is limited to what two cores serve in time. Booted machines share one network.
+ * test/setup/admission.ts starts the third only on a CPU with time to spare. Booted machines share one
+ * network.
  */
 const WORKERS = { unit: 4, integration: 4, cluster: 3, system: 3, machines: 1 }
 /** Tiers of one group run side by side, and the groups one after the other. */
@@ -43,6 +45,7 @@ export default defineConfig({
         name: tier,
         include: [`test/${tier}/**/*.test.ts`],
         setupFiles: [
+          ...(GROUP[tier] === GROUP.cluster ? ['test/setup/admission.ts'] : []),
           'test/setup/cpu-share.ts',
           'test/setup/restore-mocks.ts',
           'test/setup/seed.ts',
@@ -50,9 +53,10 @@ export default defineConfig({
           'test/setup/cpu-time.ts',
         ],
         // Timeouts only end hung tests.
-        testTimeout: 240_000,
-        hookTimeout: 240_000,
-        expect: { poll: { timeout: 60_000 } },
+        testTimeout: toTestTimeout(240_000),
+        hookTimeout: toTestTimeout(240_000),
+        // On a booted machine, each poll starts a program.
+        expect: { poll: { timeout: 60_000, ...(tier === 'machines' && { interval: 500 }) } },
         // By default a message shows 40 characters of each value, and CI's summary has only the message.
         chaiConfig: { truncateThreshold: 2000 },
         maxWorkers: WORKERS[tier],

@@ -1,4 +1,5 @@
 import { mkdirSync } from 'node:fs'
+import { writeFile } from 'node:fs/promises'
 import { type Browser, chromium, type Page } from 'playwright-core'
 
 /**
@@ -8,16 +9,32 @@ import { type Browser, chromium, type Page } from 'playwright-core'
 export const CHROMIUM = '/usr/bin/chromium-headless-shell'
 /** Only ends a hang: a loaded machine needs many seconds to start a browser. */
 const TIMEOUT_MS = 120_000
+/** The weight of three services. */
+const BROWSER_NICE = '-5'
 
 /** @param folder the browser's home and temporary directory */
-export function openBrowser(folder: string): Promise<Browser> {
+export async function openBrowser(folder: string): Promise<Browser> {
   mkdirSync(folder, { recursive: true })
-  return chromium.launch({
+  const browser = await chromium.launch({
     executablePath: CHROMIUM,
     timeout: TIMEOUT_MS,
     env: { ...process.env, HOME: folder, TMPDIR: folder },
     args: ['--disable-gpu', '--disable-dev-shm-usage'],
   })
+  await raiseCpuWeight(browser)
+  return browser
+}
+
+/**
+ * All processes of the browser share one session, and so the CPU weight of one among dozens of services
+ * (sched(7), "autogroup"). Only root may raise it.
+ */
+async function raiseCpuWeight(browser: Browser): Promise<void> {
+  const session = await browser.newBrowserCDPSession()
+  const { processInfo } = await session.send('SystemInfo.getProcessInfo')
+  await session.detach()
+  const main = processInfo.find(({ type }) => type === 'browser')
+  if (main) await writeFile(`/proc/${main.id}/autogroup`, BROWSER_NICE).catch(() => {})
 }
 
 /** Opens a page in a new browser context, and collects its script errors and CSP violations. */

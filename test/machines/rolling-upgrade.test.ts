@@ -9,7 +9,7 @@ import { PROTOCOL_VERSION, PROTOCOL_VERSIONS } from '../../src/contracts/protoco
 import { VERSION } from '../../src/version.ts'
 import { skip } from '../setup/skip.ts'
 import { MachineCluster, SERVERS } from '../support/machine-cluster.ts'
-import { packageFile, saveLogsOnFailure } from '../support/machines.ts'
+import { ensureUncompressed, packageFile, saveLogsOnFailure } from '../support/machines.ts'
 import { waitForRedisUser } from '../support/redis-user.ts'
 import { RELEASES } from '../support/release.ts'
 import { until } from '../support/until.ts'
@@ -91,7 +91,7 @@ function defineTests(previous: (typeof RELEASES)[number]): void {
     for (const name of [...SERVERS.filter((server) => server !== master), master]) {
       const output = await cluster.set
         .getMachine(name)
-        .install([packageFile('netq-agent'), packageFile('netq-ts')])
+        .install([packageFile('netq-agent'), packageFile('netq-ts')].map(ensureUncompressed))
       if (name === master) expect(output).toMatch(/hands over to|Switching over from/)
       upgraded.push(name)
       await cluster.waitUntilHealthy()
@@ -150,7 +150,7 @@ function defineTests(previous: (typeof RELEASES)[number]): void {
     const node = cluster.set.getMachine('switch')
     mkdirSync(join(node.root, 'etc/netq/config.d'), { recursive: true })
     writeFileSync(join(node.root, 'etc/netq/config.d/old.yaml'), 'netq-agent:\n  log_level: debug\n')
-    await node.install([packageFile('netq-agent')])
+    await node.install([ensureUncompressed(packageFile('netq-agent'))])
     expect(await cluster.run('switch', 'netq --version')).toBe(`netq ${VERSION}\n`)
     await expect
       .poll(async () => (await query('switch', 'switch show agents')).agents)

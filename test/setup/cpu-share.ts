@@ -1,5 +1,6 @@
 import { existsSync, writeFileSync } from 'node:fs'
 import { loadLibrary } from '../../src/platform/native/ffi.ts'
+import { IS_BACKGROUND } from './background.ts'
 
 /**
  * Gives each Vitest process its own session and so its own CPU share. Linux schedules sessions first
@@ -8,8 +9,8 @@ import { loadLibrary } from '../../src/platform/native/ffi.ts'
  * other sessions, so reaper.ts stops these processes.
  */
 const GROUP = '/proc/self/autogroup'
-/** The weight of three services. Only root may set it. */
-const NICE = '-5'
+/** The weight of three services, which only root may set, or the lowest one. */
+const NICE = IS_BACKGROUND ? '19' : '-5'
 
 // setsid fails for later files of the same process, which already leads a session.
 const isNew = existsSync(GROUP) && (await loadLibrary('libc.so.6')).func('int setsid()')() > 0
@@ -18,3 +19,10 @@ try {
 } catch {
   // Without root the process keeps the default weight.
 }
+
+// The deadlines of checks and traces must not pass while a background run starves.
+if (IS_BACKGROUND)
+  performance.now = () => {
+    const { user, system } = process.cpuUsage()
+    return (user + system) / 1000
+  }

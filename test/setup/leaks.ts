@@ -6,6 +6,9 @@ import { join } from 'node:path'
 import { findLeftovers, killProcesses, removeFolder } from '../../scripts/leftovers.mjs'
 import { isOurs, listNamespaces, removeNamespace } from './namespaces.ts'
 
+/** The queue of admission.ts, in the run's temporary directory. */
+export const TICKET_DIRECTORY = 'tickets'
+
 /**
  * Fails the run if a test leaks a process, a temporary file or a network namespace, and removes the leak.
  * NETQ_TEST_RUN (six letters or digits) and a private TMPDIR separate this run from others on the machine.
@@ -24,7 +27,7 @@ export default function setup(): () => Promise<void> {
   return async () => {
     const processes = await settled(() => findLeftovers(`NETQ_TEST_RUN=${run}`, folder))
     killProcesses(processes)
-    const files = readdirSync(folder)
+    const files = readdirSync(folder).filter((name) => name !== TICKET_DIRECTORY)
     removeFolder(folder)
     const left = listNamespaces().filter((name) => !namespacesBefore.includes(name) && mayBeOurs(name, run))
     for (const name of left) if (isOurs(name, run)) removeNamespace(name)

@@ -2,11 +2,13 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node'
 
 /**
  * The slowest files of each group of tiers start first: a run waits for the file that starts last. Files with
- * a fabric are spread out, because three fabrics at a time overload two cores.
+ * a fabric are spread out, because a fabric at rest takes most of a slow core.
  */
 export const SLOWEST = [
   'server/failover',
+  'network/oracle',
   'service/hostile-rows',
+  'random/cases',
   'engine/invariants',
   'trace/history-oracle',
   'control/interruptions',
@@ -21,25 +23,25 @@ export const SLOWEST = [
   'lab/console',
   'backup/restore',
   'notifier/cluster',
-  'lab/fabric',
   'server/engine-upgrade',
-  'server/turning-off',
   'install/npm',
-  'faults/run',
-  'lab/demo',
+  'lab/fabric',
+  'server/turning-off',
   'server/interrupted-network',
   'server/interruptions',
-  'lab/outages',
+  'lab/demo',
+  'faults/run',
   'attack/attack',
   'faults/controls',
-  'lab/alerts',
   'lab/bench',
+  'lab/alerts',
   'server/interrupted-replacement',
-  'lab/ospf',
   'notifier/thresholds',
   'history/cluster',
+  'lab/outages',
   'lab/demo-recorded',
   'redis-pitfalls/failover',
+  'lab/ospf',
   'redis-pitfalls/sentinels',
   'poller/alerts',
   'server/clock',
@@ -75,6 +77,8 @@ export const SLOWEST = [
   'server/login',
   'server/audit',
   'backup/encryption',
+  // The lightest cluster of machines, beside which .ci/run tests the packages.
+  'machines/containers',
 ]
 
 export default class LongestFirst extends BaseSequencer {

@@ -18,6 +18,8 @@ const HOST_ADDRESSES = ['10.0.0.5', '10.0.0.6', '10.0.0.7']
 const CLIENT_ADDRESS = '10.0.0.30'
 /** The name that compose.yml gives the container. */
 const SERVER_CONTAINER = 'netq-ts'
+/** Only ends a hang. Thirty services take most of a minute to start on two slow cores. */
+const START_TIMEOUT_MS = 180_000
 
 /** Expects exit status 0, and returns the standard output. */
 export async function expectSuccess(command: Promise<CommandOutput>): Promise<string> {
@@ -61,12 +63,13 @@ export class Container {
   /** Waits until this server shows three servers that are ok, and returns the master's address. */
   async waitForCluster(): Promise<string> {
     let master: string | undefined
-    await until('three servers are ok', async () => {
+    const isHealthy = async () => {
       const { out, err } = await this.tryRun('netq config ts show server')
       master = /^(\S+) +master /m.exec(out)?.[1]
       if (master && /(?:^\S+ +(?:master|replica) .* ok .*\n){3}/m.test(out)) return true
       throw new Error(out + err)
-    })
+    }
+    await until('three servers are ok', isHealthy, START_TIMEOUT_MS)
     return master!
   }
 

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { expect, onTestFinished } from 'vitest'
 import { type CommandOutput, spawnCommand } from '../../lab/cluster/run-cli.ts'
+import { unpackChrony } from '../../lab/fabric/chrony.ts'
 import { forwardPorts } from '../../lab/fabric/port-forward.ts'
 import { findProcessesUnder, killProcessesUnder, removeFolder } from '../../lab/util/cleanup.ts'
 import { CONSOLE_PORT } from '../../src/contracts/protocol/console-api.ts'
@@ -16,7 +17,7 @@ const checkout = join(import.meta.dirname, '../..')
 /** Copies the files that the demo needs. */
 function clone(): string {
   const [from, to] = [checkout, mkdtempSync(join(tmpdir(), 'd-'))]
-  const filter = (path: string) => !['deb', 'engines', '.compile-cache'].includes(basename(path))
+  const filter = (path: string) => !/^(deb(-uncompressed)?|engines|\.compile-cache)$/.test(basename(path))
   for (const name of ['dist', 'bin', 'package.json'])
     cpSync(join(from, name), join(to, name), { recursive: true, filter })
   symlinkSync(join(from, 'node_modules'), join(to, 'node_modules'))
@@ -50,6 +51,8 @@ export async function startDemo(
   onCleanup: (clean: () => Promise<void>) => void = onTestFinished,
   owner?: User,
 ): Promise<RunningDemo> {
+  // The demo cannot download anything from its namespace, and a fabric without NTP is never healthy.
+  if (command.includes('--fabric')) unpackChrony()
   const cwd = clone()
   const asOwner = owner ? asUser(owner, ['env', `TMPDIR=${cwd}`]) : []
   if (owner) {

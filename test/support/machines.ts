@@ -1,5 +1,6 @@
-import { mkdtempSync, readdirSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { execFileSync } from 'node:child_process'
+import { mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { basename, dirname, join } from 'node:path'
 import { afterEach, expect } from 'vitest'
 import type { CommandTarget, Machine } from '../../lab/machines/machine.ts'
 
@@ -13,10 +14,29 @@ export function packageFile(name: 'netq-agent' | 'netq-ts', built = folder, arch
   return join(built, file)
 }
 
+/**
+ * Returns a copy of a package without compression, which takes 4 s off each installation. The test of the
+ * packages also installs the files as they are built.
+ */
+export function ensureUncompressed(file: string): string {
+  const copy = join(`${dirname(file)}-uncompressed`, basename(file))
+  if ((statSync(copy, { throwIfNoEntry: false })?.mtimeMs ?? 0) > statSync(file).mtimeMs) return copy
+  const staging = `${copy}.${process.pid}`
+  mkdirSync(dirname(copy), { recursive: true })
+  try {
+    execFileSync('dpkg-deb', ['--raw-extract', file, staging])
+    execFileSync('dpkg-deb', ['--root-owner-group', '-Znone', '--build', staging, `${staging}.new`])
+    renameSync(`${staging}.new`, copy)
+  } finally {
+    rmSync(staging, { recursive: true, force: true })
+  }
+  return copy
+}
+
 /** Installs the server or node packages and adds the operator to the netq group. */
 export async function installOn(machine: Machine, kind: 'server' | 'node', built?: string): Promise<void> {
   const names = kind === 'node' ? (['netq-agent'] as const) : (['netq-agent', 'netq-ts'] as const)
-  await machine.install(names.map((name) => packageFile(name, built)))
+  await machine.install(names.map((name) => ensureUncompressed(packageFile(name, built))))
   expect(await machine.system('adduser', 'cumulus', 'netq')).toMatchObject({ status: 0 })
 }
 
