@@ -15,8 +15,6 @@ export const KNOWN_FAILURES: ReadonlySet<FailureKind> = new Set([
   'gate-passes-loss',
   'gate-unknown',
   'gate-blocks-harmless',
-  'trace-delivers-lost',
-  'trace-drops-answered',
   'trace-unknown',
   'impact-missed-cut',
   'impact-wrong-cut',

@@ -53,9 +53,9 @@ export interface Overview extends ChecksAnswer {
   readonly outages: readonly OutageJson[]
 }
 
-export async function readAlerts(server: ScoredServer): Promise<AlertAnswer[]> {
+export async function readAlerts(server: ScoredServer, withPending = false): Promise<AlertAnswer[]> {
   const { alerts } = await server.ask<{ alerts: AlertAnswer[] }>('show', 'alerts', 'all')
-  return alerts.filter(({ firedAt, severity }) => firedAt !== null && severity !== 'INFO')
+  return alerts.filter(({ firedAt, severity }) => (withPending || firedAt !== null) && severity !== 'INFO')
 }
 
 export async function readOverview(server: ScoredServer): Promise<Overview> {
@@ -75,6 +75,7 @@ interface TraceDirection {
     readonly unverified: string | null
     readonly errors: readonly Reason[]
     readonly unknown: readonly Reason[]
+    readonly warnings: readonly Reason[]
   }[]
 }
 
@@ -87,6 +88,16 @@ export interface TraceAnswer {
   readonly isReply: boolean
 }
 
+/** A path that ends at a router without an agent has that among its warnings. */
+function explainUnknown({ unknown, warnings }: TraceDirection['paths'][number]): readonly Reason[] {
+  return unknown.map(
+    (reason) =>
+      ((reason.code === 'no-cable' || reason.code === 'no-agent') &&
+        warnings.find(({ code }) => code === 'gap-crossed')) ||
+      reason,
+  )
+}
+
 /** Traces a ping or a TCP connection, and its reply. */
 export async function readTrace(server: ScoredServer, probe: Probe): Promise<TraceAnswer> {
   const { kind, from, to } = parseProbe(probe)
@@ -94,11 +105,13 @@ export async function readTrace(server: ScoredServer, probe: Probe): Promise<Tra
   type Reply = TraceDirection & { readonly verdict: TraceAnswer['verdict']; readonly back?: TraceDirection }
   const reply = await server.ask<Reply>('trace', to, 'from', from, ...packet, 'bidir')
   const directions = reply.back ? [reply, reply.back] : [reply]
-  const sentence = directions.flatMap(({ paths }) => paths.flatMap(({ unverified }) => unverified ?? []))[0]
-  if (reply.verdict === 'delivered' && sentence)
-    return { verdict: 'unknown', reason: { code: 'unverified', sentence }, isReply: false }
+  const doubted = directions.flatMap(({ paths }) => paths).find(({ unverified }) => unverified)
+  if (reply.verdict === 'delivered' && doubted) {
+    const reason = doubted.warnings.find(({ sentence }) => sentence === doubted.unverified)
+    return { verdict: 'unknown', reason, isReply: false }
+  }
   const reasons = directions.map(({ paths }) =>
-    paths.flatMap((path) => (reply.verdict === 'dropped' ? path.errors : path.unknown)),
+    paths.flatMap((path) => (reply.verdict === 'dropped' ? path.errors : explainUnknown(path))),
   )
   const mayDeliver = directions.every(({ paths }) => paths.some((path) => path.verdict === 'delivered'))
   const isCertain = directions.some(

@@ -23,6 +23,9 @@ export const FAILURE_KINDS = {
 export type Aspect = keyof typeof FAILURE_KINDS
 export type FailureKind<A extends Aspect = Aspect> = (typeof FAILURE_KINDS)[A][number]
 
+/** The detail of an unknown trace that no agent can answer, since it needs the filters of such a router. */
+export const HIDDEN_ROUTER = 'router without an agent'
+
 export interface Failure<A extends Aspect = Aspect> {
   readonly kind: FailureKind<A>
   /** Tells the failures of one kind apart, in words that are the same in a smaller network. */

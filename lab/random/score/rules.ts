@@ -2,9 +2,10 @@
 
 import type { OutageJson } from '../../../src/contracts/outages/outage-json.ts'
 import { containsSubnet, parsePrefix } from '../../../src/text/net/ip.ts'
-import type { Change, NetworkFacts, Probe } from '../recording.ts'
+import { toHostName, toRouterName } from '../network/plan.ts'
+import type { Change, NetworkFacts, Probe, Trial } from '../recording.ts'
 import type { AlertAnswer, ChecksAnswer, GateAnswer, ImpactAnswer, TraceAnswer } from './answers.ts'
-import type { Failure } from './outcome.ts'
+import { type Failure, HIDDEN_ROUTER } from './outcome.ts'
 import { isEndpointPing, listEndpointProbes, listEnds } from './packets.ts'
 
 const describeAlert = ({ severity, summary }: AlertAnswer) => `${severity} ${summary}`
@@ -122,14 +123,27 @@ export function scoreHarmlessGate({ findings }: GateAnswer): Failure<'harmless g
   return finding && { kind: 'gate-blocks-harmless', detail, text: `${detail}: ${finding.what}` }
 }
 
+/** True if the sender of a probe or of its reply has no agent, and is or uses a router without one. */
+export function hasHiddenEnd({ plan, facts }: Pick<Trial, 'plan' | 'facts'>, probe: Probe): boolean {
+  const findRouter = (name: string) => plan.hosts.find(({ id }) => toHostName(id) === name)?.router
+  return listEnds(facts, probe).some((name) => {
+    const router = findRouter(name)
+    return [name, router === undefined ? name : toRouterName(router)].every((one) =>
+      plan.withoutAgent.includes(one),
+    )
+  })
+}
+
 export function scoreTrace(
   probe: Probe,
   isAnswered: boolean,
   answer: TraceAnswer,
+  isEndHidden = false,
 ): Failure<'trace'> | undefined {
   const { verdict, reason } = answer
   const [detail, text] = [reason?.code ?? '', `${probe}: ${reason?.sentence ?? verdict}`]
-  if (verdict === 'unknown') return { kind: 'trace-unknown', detail, text }
+  const isHidden = detail === 'gap-crossed' || (detail === 'no-source' && isEndHidden)
+  if (verdict === 'unknown') return { kind: 'trace-unknown', detail: isHidden ? HIDDEN_ROUTER : detail, text }
   if (verdict === 'dropped' && isAnswered) return { kind: 'trace-drops-answered', detail, text }
   return verdict === 'delivered' && !isAnswered ? { kind: 'trace-delivers-lost', detail, text } : undefined
 }

@@ -26,6 +26,7 @@ import {
 } from './packets.ts'
 import {
   describeTrace,
+  hasHiddenEnd,
   listPages,
   listWorseChecks,
   scoreCause,
@@ -74,7 +75,9 @@ export class TrialScorer {
 
   async scoreHealthy(): Promise<void> {
     this.add('healthy checks', scoreHealthyChecks(this.healthy))
-    this.add('healthy alerts', toAlertFailure('healthy-page', this.healthy.alerts[0]))
+    // An alert that is pending for what was learned last would fire soon.
+    const [alert] = await readAlerts(this.server, true)
+    this.add('healthy alerts', toAlertFailure('healthy-page', alert))
     await this.scoreTraces(this.trial.healthy, this.sample(listEndpointProbes(this.trial.facts), 'healthy'))
   }
 
@@ -205,7 +208,11 @@ export class TrialScorer {
       const answer = await readTrace(this.server, probe)
       // No path of a healthy network drops what another one delivers.
       const verdict = answer.verdict === 'mixed' && this.changes.length === 0 ? 'dropped' : answer.verdict
-      this.add('trace', scoreTrace(probe, !unanswered.includes(probe), { ...answer, verdict }))
+      const isAnswered = !unanswered.includes(probe)
+      this.add(
+        'trace',
+        scoreTrace(probe, isAnswered, { ...answer, verdict }, hasHiddenEnd(this.trial, probe)),
+      )
     }
   }
 

@@ -3,7 +3,14 @@ import { FEATURES } from '../network/features/index.ts'
 import { type NetworkPlan, SHAPES } from '../network/plan.ts'
 import type { Trial } from '../recording.ts'
 import { type SavedCase, toSavedCase } from '../saved-case.ts'
-import { type Aspect, FAILURE_KINDS, formatSignature, type Outcome, type TrialScore } from './outcome.ts'
+import {
+  type Aspect,
+  FAILURE_KINDS,
+  formatSignature,
+  HIDDEN_ROUTER,
+  type Outcome,
+  type TrialScore,
+} from './outcome.ts'
 import { CHANGE_CLASSES } from './packets.ts'
 
 const formatShare = (count: number, total: number) =>
@@ -55,7 +62,9 @@ export class RunTally {
         kinds.sort().join(', '),
       ]
     })
-    return formatTable(['Question', 'Asked', 'Right', 'Share', 'Wrong, by kind'], rows)
+    const table = formatTable(['Question', 'Asked', 'Right', 'Share', 'Wrong, by kind'], rows)
+    const hidden = this.outcomes.filter(({ failure }) => failure?.detail === HIDDEN_ROUTER).length
+    return `${table}${hidden} of the unknown traces depend on a ${HIDDEN_ROUTER}.\n`
   }
 
   /** Returns the number of failures of each signature. */

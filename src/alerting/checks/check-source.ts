@@ -4,6 +4,7 @@ import {
   type CauseReply,
   type CheckProgress,
   digestConditionKey,
+  type FoundCause,
   MAX_POLL_SECONDS,
 } from '../../contracts/alerts/continuous-checks.ts'
 import { NO_WIRING, type Wiring } from '../../contracts/alerts/diagnosis.ts'
@@ -152,7 +153,7 @@ export class CheckSource implements ConditionSource {
   async findCause(
     conditions: readonly AlertCondition[],
     signal: AbortSignal,
-  ): Promise<ProbableCause | undefined> {
+  ): Promise<FoundCause | undefined> {
     const failures = conditions
       .filter(({ source }) => source === this.name)
       .slice(0, MAX_EXPLAINED_CONDITIONS)

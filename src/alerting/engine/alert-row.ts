@@ -15,6 +15,7 @@ import {
   getDiagnosis,
   getStartTime,
   isOpen,
+  POLL_DELAY_MS,
   TABLES_LAG_MS,
   type TrackedCondition,
 } from './tracked-condition.ts'
@@ -142,9 +143,12 @@ function withNotification(
     .filter(({ isSentAsEvent, alwaysNotify }) => !isSentAsEvent && (areNotificationsOn || alwaysNotify))
   const { lostNodeCount: known = endCount } = alert
   const faults = listOwnFaults(members)
-  const isRoute = ['loopback-gap', 'prefix-gap'].includes(getDiagnosis(faults[0]![0]!).kind)
+  const { kind, isFilter } = getDiagnosis(faults[0]![0]!)
+  const isRoute = kind === 'loopback-gap' || kind === 'prefix-gap'
   const isLagging = open.some((condition) => getDiagnosis(condition).loss?.from.some(context.isPolled))
-  const onsetMs = (isRoute ? ROUTE_ONSET_MS : ONSET_MS) + (isLagging ? TABLES_LAG_MS : 0)
+  // A later edit of a filter can leave more traffic to the same last rule.
+  const onsetMs =
+    (isRoute ? ROUTE_ONSET_MS : isFilter ? POLL_DELAY_MS : ONSET_MS) + (isLagging ? TABLES_LAG_MS : 0)
   const isOnset = now - alert.firedAt! <= onsetMs
   const hasSpread = endCount > GROWTH_FACTOR * known && (known === 0 || !isOnset)
   const { recurrence } = alert

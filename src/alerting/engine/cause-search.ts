@@ -1,5 +1,6 @@
 import type { ProbableCause } from '../../contracts/alerts/alert.ts'
 import type { AlertCondition } from '../../contracts/alerts/condition.ts'
+import type { FoundCause } from '../../contracts/alerts/continuous-checks.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
 import { getKind, isOpen, type TrackedCondition } from './tracked-condition.ts'
 import type { TrackerState } from './tracker.ts'
@@ -14,7 +15,7 @@ const MAX_ALERT_AGE_MS = 5 * 60_000
 export type CauseFinder = (
   conditions: readonly AlertCondition[],
   signal: AbortSignal,
-) => Promise<ProbableCause | undefined>
+) => Promise<FoundCause | undefined>
 
 /** Looks for the probable cause of each new alert that has failed checks, one at a time. */
 export class CauseSearch {
@@ -23,7 +24,7 @@ export class CauseSearch {
   private readonly abortController = new AbortController()
   private readonly results = new Map<
     string,
-    { readonly cause: ProbableCause | undefined; readonly ageMs: number }
+    { readonly cause?: ProbableCause; readonly isTentative?: boolean; readonly ageMs: number }
   >()
   private running: { readonly id: string; readonly since: number } | undefined
 
@@ -49,10 +50,11 @@ export class CauseSearch {
       const failures = isIndirect
         ? listFailures([...conditions.values()].filter((one) => one.alertId === id && isOpen(one)))
         : direct
-      const known = this.getCause(id)
-      // A change on the node of a failed link or a drop is the answer, and searches have a small budget.
+      const { cause: known, isTentative } = this.results.get(id) ?? {}
+      // An edit on the node of a failed link or a drop is the answer, and searches have a small budget.
       const isFinal =
         known &&
+        !isTentative &&
         listHosts(own).has(known.hostname) &&
         own.some((one) => ['link-down', 'drop'].includes(getKind(one)))
       if (failures.length === 0 || isFinal || (known && ageMs < SEARCH_DELAYS_MS.at(-1)!)) continue
@@ -88,14 +90,14 @@ export class CauseSearch {
     ageMs: number,
     mayBeCause: (hostname: string) => boolean,
   ): Promise<void> {
-    const cause = await this.findCause(failures, this.abortController.signal).catch((error: unknown) => {
+    const found = await this.findCause(failures, this.abortController.signal).catch((error: unknown) => {
       this.log.debug(`found no cause for alert ${id}: ${errorMessage(error)}`)
       return undefined
     })
-    this.results.set(id, {
-      cause: cause && mayBeCause(cause.hostname) ? cause : this.getCause(id),
-      ageMs,
-    })
+    if (found && mayBeCause(found.hostname)) {
+      const { isTentative = false, ...cause } = found
+      this.results.set(id, { cause, isTentative, ageMs })
+    } else this.results.set(id, { ...this.results.get(id), ageMs })
     this.running = undefined
   }
 }

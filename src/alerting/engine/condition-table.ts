@@ -80,6 +80,15 @@ export class ConditionTable {
       .map((condition) => graph.locate(condition))
     this.follow(direct, (condition) => !isDerived(condition) && isCleared(condition), context)
 
+    for (const member of this.members.values())
+      if (
+        isOpen(member) &&
+        ['link-down', 'link-flaps'].includes(getKind(member)) &&
+        !member.isHostOff &&
+        graph.isHostOff(member.condition)
+      )
+        this.put({ ...member, isHostOff: true })
+
     const edges = listFailedEdges(this.members.values(), graph, context.isQuiet, now)
     const gaps = new Map(reported.filter(isDerived).map((gap) => [gap.key, gap]))
     const loopbacks = [...gaps.values()].flatMap(({ diagnosis }) =>
@@ -113,11 +122,16 @@ export class ConditionTable {
     context: TableContext,
   ): AlertCondition[] {
     const previous = Map.groupBy(open, (condition) => getDiagnosis(condition).gap?.target)
+    const findPagedSince = (part: AlertCondition) => {
+      const member = this.members.get(formatConditionId(part))!
+      return context.isPlaced(member) && !context.isQuiet(member) ? member.detectedAt : undefined
+    }
+    const gapContext = { ...context, findPagedSince }
     for (const gap of gaps)
       if (!this.partsByGap.has(gap))
         this.partsByGap.set(
           gap,
-          splitGap(gap, previous.get(gap.diagnosis!.gap!.target) ?? [], this.cuts!, context),
+          splitGap(gap, previous.get(gap.diagnosis!.gap!.target) ?? [], this.cuts!, gapContext),
         )
     return gaps.flatMap((gap) => this.partsByGap.get(gap)!)
   }
@@ -158,7 +172,7 @@ export class ConditionTable {
     context: TableContext,
   ): void {
     const { now } = context
-    const { clearedAt, isMasked, ...open } = member
+    const { clearedAt, isMasked, repeats, ...open } = member
     const hasReturned = clearedAt !== undefined
     // Release 0.2.0 stored no diagnosis, so the effects of its conditions are only now being placed.
     const isNew = hasReturned || isMasked || (condition.diagnosis && !member.condition.diagnosis)
@@ -166,12 +180,14 @@ export class ConditionTable {
       this.members.delete(id)
     else if (hasReturned && condition.forMs && now - condition.since < condition.forMs) return
     else if (member.isAccepted && isWorse(condition, member.condition)) this.members.delete(id)
-    else if (isNew) this.members.set(id, { ...open, condition, detectedAt: now })
-    else if (!isSameCondition(condition, member.condition)) {
-      const isRevised =
-        restsOnPolledTables(condition, context) &&
-        !isDeepStrictEqual(getDiagnosis(condition).loss, getDiagnosis(member.condition).loss)
-      this.members.set(id, { ...open, condition, ...(isRevised && { revisedAt: now }) })
+    else if (isNew) {
+      const { isHostOff: _, ...returned } = open
+      this.members.set(id, { ...returned, condition, detectedAt: now })
+    } else if (!isSameCondition(condition, member.condition)) {
+      const isSameLoss = isDeepStrictEqual(getDiagnosis(condition).loss, getDiagnosis(member.condition).loss)
+      const isRevised = !isSameLoss && restsOnPolledTables(condition, context)
+      const kept = isRevised ? { revisedAt: now } : isSameLoss && repeats && { repeats }
+      this.members.set(id, { ...open, condition, ...kept })
     }
   }
 

@@ -3,6 +3,14 @@ import type { Diagnosis, RouteGap } from '../../contracts/alerts/diagnosis.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import type { Cut, CutFinder } from './cuts.ts'
 import { formatNames } from './titles.ts'
+import { POLL_DELAY_MS } from './tracked-condition.ts'
+
+interface GapContext {
+  isPolled(hostname: string): boolean
+  isNodeSilenced(hostname: string): boolean
+  /** Returns when a part was detected, if it has paged. */
+  findPagedSince(part: AlertCondition): number | undefined
+}
 
 /**
  * Splits a missing route by the link or session that cut each node off from it. The nodes for which none did
@@ -13,11 +21,11 @@ export function splitGap(
   whole: AlertCondition,
   previous: readonly AlertCondition[],
   cuts: CutFinder,
-  context: { isPolled(hostname: string): boolean; isNodeSilenced(hostname: string): boolean },
+  context: GapContext,
 ): AlertCondition[] {
   const { gap, loss, kind } = whole.diagnosis as Required<Diagnosis>
   const earlier = new Map(
-    previous.flatMap(({ diagnosis }) => diagnosis!.gap!.nodes.map((node) => [node, diagnosis!] as const)),
+    previous.flatMap((part) => part.diagnosis!.gap!.nodes.map((node) => [node, { ...part.diagnosis, part }])),
   )
   const isLostAtOrigin = kind === 'prefix-gap' && gap.origins.some((origin) => gap.nodes.includes(origin))
   const atOrigins = isLostAtOrigin ? cuts.findAtOrigins(gap) : undefined
@@ -51,7 +59,16 @@ export function splitGap(
     return !cut.edges[0]!.isQuiet || mayBeQuiet() ? cut.edges[0]!.id : undefined
   }
   const byCables = new Map(gap.nodes.map((node) => [node, findByCables(node)]))
-  const byEdge = Map.groupBy(gap.nodes, (node) => byCables.get(node) ?? findByPaths(node))
+  // An edge that fails after a loss has paged did not cause it, and would page for it again.
+  const keepPaged = (node: string, cutBy: string | undefined) => {
+    const { part, cutBy: former } = earlier.get(node) ?? {}
+    if (!part || cutBy === undefined || cutBy === former) return cutBy
+    const { failedAt, ends } = cuts.edges.find(({ id }) => id === cutBy)!
+    const isLater = failedAt - (context.findPagedSince(part) ?? Infinity) > POLL_DELAY_MS
+    const isStanding = former === undefined || cuts.edges.some(({ id, isOpen }) => id === former && isOpen)
+    return isLater && isStanding && !ends.some(context.isPolled) ? former : cutBy
+  }
+  const byEdge = Map.groupBy(gap.nodes, (node) => keepPaged(node, byCables.get(node) ?? findByPaths(node)))
   // If the route is also missing for another reason, a repair under a silence will not bring it back.
   if (byEdge.has(undefined) && cuts.edges.some((edge) => !edge.isOpen && edge.isQuiet))
     return splitGap(whole, previous, cuts.withoutRepaired(), context)
@@ -74,7 +91,7 @@ export function splitGap(
         loss: { ...loss, from: from.length > 0 ? from : nodes },
         partOf: whole.key,
         ...(cutBy !== undefined && { cutBy }),
-        ...(nodes.every((node) => byCables.get(node)) && { isCutByCables: true }),
+        ...(cutBy !== undefined && nodes.every((node) => byCables.get(node)) && { isCutByCables: true }),
       },
     }
   })

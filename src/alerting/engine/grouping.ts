@@ -12,13 +12,12 @@ import {
   getKind,
   isOpen,
   isWorse,
+  POLL_DELAY_MS,
   PROBE_RECOVERY_MS,
   TABLES_LAG_MS,
   type TrackedCondition,
 } from './tracked-condition.ts'
 
-/** Conditions begin together if they are at most one poll of an agent apart. */
-const POLL_DELAY_MS = 20_000
 /** These kinds show a fault later: after a hold time, a minute of lost probes, or three failed polls. */
 const DETECTION_DELAYS_MS: Partial<Record<FaultKind, number>> = {
   'session-down': 200_000,
@@ -197,6 +196,7 @@ export class CauseGrouper {
           precedes(other, fault) &&
           this.beginsWith(fault, other) &&
           !isAftermath(other, fault) &&
+          !isTakenOver(other, fault) &&
           (!other.group.isQuiet || isCovered()),
       )
     })
@@ -327,6 +327,12 @@ const isAftermath = ({ member }: Placed, { kind, detectedAt }: Fault) =>
   kind === 'single-path' &&
   !POLLED_KINDS.includes(getKind(member)) &&
   member.detectedAt - detectedAt > DOUBT_MS
+
+/** No MAC address or VTEP goes missing with the end of an old filter drop, unless a new fault hides that. */
+const isTakenOver = ({ member }: Placed, { kind, detectedAt }: Fault) =>
+  (kind === 'host-gap' || kind === 'overlay-gap') &&
+  getDiagnosis(member.condition).isFilter === true &&
+  detectedAt - member.detectedAt > POLL_DELAY_MS
 
 const precedes = ({ member }: Placed, { rank }: Fault) => getCausalRank(member.condition) < rank
 const getLoss = ({ condition }: TrackedCondition) => getDiagnosis(condition).loss

@@ -27,7 +27,8 @@ export function findUserLoss(member: TrackedCondition, graph: NetworkGraph): Tra
   const { senders = {}, receivers } = loss
   // No host is on the link between two routers.
   const isRouter = (name: string) => !graph.endHosts.has(name) && !parsePrefix(name)
-  if (isPointToPointSubnet(loss.prefix ?? '') && receivers?.every(isRouter)) return undefined
+  if (receivers?.length === 0 || (isPointToPointSubnet(loss.prefix ?? '') && receivers?.every(isRouter)))
+    return undefined
   const listSenders = (node: string) => (Object.hasOwn(senders, node) ? senders[node]! : [])
   if (receivers)
     return { from: [...new Set([...loss.from.flatMap(listSenders), ...loss.from])], to: receivers }
@@ -57,13 +58,14 @@ export function measureExtent(members: readonly TrackedCondition[], graph: Netwo
   // The bridge of such a port may go down with it.
   const isHostOff = (member: TrackedCondition) =>
     member.isOriginal
-      ? ['link-down', 'link-flaps'].includes(getKind(member)) && graph.isHostOff(member.condition)
+      ? member.isHostOff && !getDiagnosis(member.condition).shutPort
       : member.condition.scope === 'link' && faulty.size > 0
   const isHarmless = members.every(isOnSpareCable) || members.every(isHostOff)
+  const hasNewLoss = members.some((member) => !member.repeats && findUserLoss(member, graph))
   const senders = new Set(losses.flatMap(({ from, to }) => (to.some(isInternet) ? from : [])))
   const lostNodes = new Set(losses.flatMap(({ to }) => to.filter((name) => !parsePrefix(name))))
   return {
-    severity: losses.length > 0 ? 'CRITICAL' : isHarmless ? 'INFO' : fixedSeverity,
+    severity: hasNewLoss ? 'CRITICAL' : isHarmless ? 'INFO' : fixedSeverity,
     fixedSeverity,
     isInternetOutage: senders.size > 2 * lostNodes.size,
     affected: selectVictims(narrowToDeadNodes(losses, members, graph), isLocal).sort(

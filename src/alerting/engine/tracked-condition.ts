@@ -23,6 +23,10 @@ export interface TrackedCondition {
   readonly causes?: readonly string[]
   /** Set while packets no longer get as far as this fault, so that nothing shows whether it has ended. */
   readonly isMasked?: true
+  /** Set for the port of a host that is switched off. A netqd that restarts no longer knows that host. */
+  readonly isHostOff?: true
+  /** The failed objects of older alerts that had lost all its paths when it began. */
+  readonly repeats?: readonly string[]
   /** Set if an operator has accepted it. It outlives its alert, and raises no other until it has cleared. */
   readonly isAccepted?: true
 }
@@ -70,6 +74,8 @@ export function getCausalRank(condition: AlertCondition): number {
   return FAULT_KINDS.indexOf(kind) + carriers.length / (carriers.length + 1)
 }
 
+/** Conditions begin together if they are at most one poll of an agent apart. */
+export const POLL_DELAY_MS = 20_000
 /** After a repair, sessions and routes take this long to return, and their lack is still its effect. */
 export const CONVERGENCE_MS = 30_000
 /** By this time after a change, a polled device has reported all its tables, which can take a while. */

@@ -10,6 +10,7 @@ import { listConditions } from './listing.ts'
 import { getPageTime } from './pending-times.ts'
 import { findLastTopologyChange, getPollWaitEnd, isDeathUnconfirmed } from './polled-views.ts'
 import { listObjects } from './relations.ts'
+import { findEarlierFaults } from './repeated-losses.ts'
 import {
   getDiagnosis,
   getDueTime,
@@ -100,6 +101,7 @@ export class AlertTracker {
   step(sources: readonly PolledSource[], context: TrackerContext): void {
     const { now, router } = context
     this.followClockStep(now)
+    const paged = this.conditions.list().filter((member) => isOpen(member) && !this.isQuiet(member.alertId))
     const cuts = this.conditions.update(sources, {
       ...context,
       isPlaced: (member) => this.isPlaced(member),
@@ -107,6 +109,7 @@ export class AlertTracker {
       isQuiet: (member) =>
         router.isSilenced(member.condition) || (this.isPlaced(member) && this.isQuiet(member.alertId)),
     })
+    this.markRepeats(paged, context)
     this.changedAt = Math.min(now, Math.max(this.changedAt, findLastTopologyChange(this.conditions.list())))
     this.expireAcceptances(context)
     this.regroup(cuts, context)
@@ -131,6 +134,25 @@ export class AlertTracker {
       if (stepMs === 0 && (clearedAt ?? detectedAt) <= now) continue
       const cleared = clearedAt !== undefined && { clearedAt: correct(clearedAt) }
       this.conditions.put({ ...member, detectedAt: correct(detectedAt), ...cleared })
+    }
+  }
+
+  /** A repeated loss counts once it has outlived the fault that first caused it, or that is silenced. */
+  private markRepeats(paged: readonly TrackedCondition[], { now, graph }: TrackerContext): void {
+    const members = this.conditions.list()
+    const lasting = new Set(
+      members.flatMap(({ alertId, condition, isOriginal, clearedAt = now }) =>
+        isOriginal && now - clearedAt < RESOLVE_WAIT_MS && !this.isQuiet(alertId)
+          ? listObjects(condition)
+          : [],
+      ),
+    )
+    for (const member of members.filter(isOpen)) {
+      const isNew = member.detectedAt === now && lasting.size > 0
+      const repeats = isNew ? findEarlierFaults(member, paged, graph) : member.repeats
+      if (!repeats) continue
+      const { repeats: _, ...plain } = member
+      this.conditions.put(repeats.every((name) => lasting.has(name)) ? { ...plain, repeats } : plain)
     }
   }
 

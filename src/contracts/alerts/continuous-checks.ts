@@ -48,8 +48,13 @@ export interface CheckProgress {
   readonly hasMore: boolean
 }
 
+export interface FoundCause extends ProbableCause {
+  /** Set if it may be the effect of an edit that the search has not seen, as a lost carrier may. */
+  readonly isTentative?: true
+}
+
 export interface CauseReply {
-  readonly cause?: ProbableCause
+  readonly cause?: FoundCause
 }
 
 export const formatTestId = (check: string, test: string) => `${check}\t${test.replaceAll('\t', ' ')}`

@@ -51,11 +51,21 @@ export interface TrafficLoss {
   readonly prefix?: string
   /** If both directions are lost, so that the lists overlap: the ends that are cut off from the rest. */
   readonly victims?: readonly string[]
+  /** If they are several but few: the groups of which every pair is lost. */
+  readonly parts?: readonly LostPairs[]
   /** For a prefix: the hosts whose gateway is one of `from`, by gateway. */
   readonly senders?: Readonly<Record<string, readonly string[]>>
   /** For a prefix: the nodes that have an address in it, and the prefix itself unless it is their subnet. */
   readonly receivers?: readonly string[]
 }
+
+export interface LostPairs extends Pick<TrafficLoss, 'from' | 'to'> {
+  /** See `formatScope`. */
+  readonly scope?: string
+}
+
+/** The ends of a loss are the names of nodes. The IP version and the VRF tell their addresses apart. */
+export const formatScope = (ip: string, vrf: string): string => `${ip.includes(':') ? 6 : 4} ${vrf}`
 
 /** True for the end of a path that stands for all that a default route leads to. */
 export const isInternet = (name: string): boolean => name === '0.0.0.0/0' || name === '::/0'
@@ -99,6 +109,8 @@ export interface Diagnosis {
   readonly isLldp?: true
   /** Set for a drop by a VTEP that lacks its own address. */
   readonly isVtepMissing?: true
+  /** Set for a drop by a packet filter. */
+  readonly isFilter?: true
   readonly peerInterface?: string
   /** The interfaces of the node that are down, and that this one runs over. */
   readonly carriers?: readonly string[]

@@ -246,6 +246,16 @@ export const queryWarnings = defineCatalog({
     (f) =>
       `NOTE: ${f.hosts} hosts without an agent are watched, which is the limit. The loss of another is noticed only with that of its subnet. To require one, declare it as intent.`,
   ),
+  'prefixes-bounded': defineMessage(
+    { nodes: safeTextSchema },
+    (f) =>
+      `NOTE: the outside prefixes on ${f.nodes} are too many to be endpoints, so the longest have only their routes checked. To check the filters for one, declare it as intent.`,
+  ),
+  'rule-feed': defineMessage(
+    { nodes: safeTextSchema },
+    (f) =>
+      `NOTE: the rules that drop addresses on ${f.nodes} count as a block list because of their number. A new one for a part of an outside prefix is no loss.`,
+  ),
   'discard-feed': defineMessage(
     { nodes: safeTextSchema },
     (f) =>

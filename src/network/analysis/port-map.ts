@@ -22,6 +22,8 @@ interface PortFacts extends PortRef {
 export interface Port extends PortFacts {
   /** Set only if one cable joins the two, so that each loses its carrier with the other. */
   peer?: Port | undefined
+  /** The node at the far end of its cable, even if its ports are not known. */
+  neighbor?: string | undefined
 }
 
 export const isPhysicalType = (type: unknown): boolean => type === 'eth' || type === 'swp'
@@ -65,7 +67,7 @@ export class PortMap {
   private readonly byBundle: ReadonlyMap<string, readonly Port[]>
 
   private constructor(facts: readonly PortFacts[], cables: CableGraph) {
-    this.all = facts.map((port) => ({ ...port, peer: undefined }))
+    this.all = facts.map((port) => ({ ...port, peer: undefined, neighbor: undefined }))
     this.byHost = Map.groupBy(this.all, ({ hostname }) => hostname)
     this.byName = new Map(this.all.map((port) => [formatPort(port), port]))
     this.byBundle = Map.groupBy(this.all, ({ hostname, bundle }) => `${hostname} ${bundle}`)
@@ -73,6 +75,7 @@ export class PortMap {
       const end = port.peer ? undefined : cables.findPeer(port)
       const peer = end && this.byName.get(formatPort(end))
       if (peer) [port.peer, peer.peer] = [peer, port]
+      port.neighbor = (port.peer ?? end)?.hostname
     }
   }
 

@@ -1,4 +1,6 @@
 import { stpTable } from '../../tables/l2/stp.ts'
+import { linkTable } from '../../tables/link/link.ts'
+import { ROUTING_PROTOCOL_TABLES } from '../../tables/routing/protocols.ts'
 import { describeWiring } from '../cabling/wiring.ts'
 import { type DestinationKey, toRedundancyKey } from '../expectations/baseline-keys.ts'
 import type { Observations } from '../expectations/baseline-learner.ts'
@@ -13,7 +15,7 @@ import { SourceNames, SourceSet } from '../graph/source-set.ts'
 import type { NetworkState } from '../state/network-state.ts'
 import { mayHideNextHops } from '../state/polled-nodes.ts'
 import { EVPN_FAMILY, findSessionPeer, listSessions } from './bgp-sessions.ts'
-import { carriesData, formatPort, PortMap } from './port-map.ts'
+import { carriesData, formatPort, type Port, PortMap } from './port-map.ts'
 import { type Dependence, type PointSource, type SinglePoint, SinglePointFinder } from './single-points.ts'
 
 interface Destination {
@@ -75,7 +77,7 @@ class RedundancyModel {
   private inputs: readonly unknown[] = []
   private edges = new Sources([])
   private ports: PortMap | undefined
-  /** By the path model's outcome. Those with a single point refer to the ports of one map. */
+  /** By the path model's outcome. All but the redundant ones hold for the ports of one map. */
   private redundant = new WeakMap<object, Redundancy>()
   private partial = new WeakMap<object, Redundancy>()
   last: { readonly paths: WeakRef<NetworkPaths>; readonly found: readonly Redundancy[] } | undefined
@@ -99,7 +101,7 @@ class RedundancyModel {
     this.ports = ports
     const hiding = new Set(snapshot.polledHostnames.filter((name) => mayHideNextHops(snapshot, name)))
     const finder = new SinglePointFinder(paths, ports, hiding)
-    const assess = this.createAssessor(finder, paths, ports)
+    const assess = this.createAssessor(snapshot, finder, paths, ports)
     const getSolver = createRouteSolvers(snapshot, paths)
     const found = [
       ...([4, 6] as const).flatMap((version) => this.assessLoopbacks(paths, version, assess)),
@@ -113,7 +115,12 @@ class RedundancyModel {
     return found
   }
 
-  private createAssessor(finder: SinglePointFinder, paths: NetworkPaths, ports: PortMap): Assessor {
+  private createAssessor(
+    snapshot: NetworkState,
+    finder: SinglePointFinder,
+    paths: NetworkPaths,
+    ports: PortMap,
+  ): Assessor {
     const { edges } = this
     const lists = new Map<FlowSolver, Map<string, readonly PointSource[]>>()
     const listSources = ({ sources, list }: FlowSolver, vrf: string) => {
@@ -136,9 +143,9 @@ class RedundancyModel {
       const results = finder.find(solver, graph, byVrf.get(vrf)!, owners.length === 1 ? owners[0] : undefined)
       const found = edges.summarize(
         destination,
-        results.map((result) => (result.length === 1 && isShortcut(result[0]!, paths, ports) ? [] : result)),
+        results.map((result) => excuseShortcut(result, snapshot, paths, ports)),
       )
-      this[found.dependent.size > 0 ? 'partial' : 'redundant'].set(outcome, found)
+      this[found.dependent.size + found.unknown.length > 0 ? 'partial' : 'redundant'].set(outcome, found)
       return found
     }
   }
@@ -189,35 +196,54 @@ function listEdgeRouters(snapshot: NetworkState, { endpoints }: NetworkPaths): s
   return [...(edges.size > 0 ? edges : endpoints.routerNames)]
 }
 
-/** A cable between two leaves is preferred to the spines, but adding it takes no redundancy away. */
-function isShortcut(point: SinglePoint, { endpoints }: NetworkPaths, ports: PortMap): boolean {
-  if (typeof point === 'string' || !point.peer) return false
-  const [near, far] = [point, point.peer].map(
-    ({ hostname }) =>
-      new Set(
-        ports
-          .list(hostname)
-          .filter(carriesData)
-          .map(({ peer }) => peer?.hostname),
-      ),
-  )
-  return !near!.intersection(far!).isDisjointFrom(endpoints.routerNames)
+/**
+ * A cable between two leaves is preferred to the spines, but adding it takes no redundancy away. That is not
+ * known if the far end, or the neighbor that both ends share, has no current data.
+ */
+function excuseShortcut(
+  result: Dependence,
+  snapshot: NetworkState,
+  { endpoints }: NetworkPaths,
+  ports: PortMap,
+): Dependence {
+  const point = result.length === 1 ? result[0]! : ''
+  if (typeof point === 'string') return result
+  const isUnread = (name = '') =>
+    snapshot.hasAgent(name) &&
+    snapshot.explainStale([linkTable, ...ROUTING_PROTOCOL_TABLES], name) !== undefined
+  if (!point.peer) return isUnread(point.neighbor) ? 'unknown' : result
+  const listShared = (toName: (port: Port) => string | undefined) => {
+    const [near, far] = [point, point.peer!].map(
+      ({ hostname }) => new Set(ports.list(hostname).filter(carriesData).map(toName)),
+    )
+    return [...near!.intersection(far!)].filter((name) => name !== undefined)
+  }
+  if (listShared(({ peer }) => peer?.hostname).some((name) => endpoints.routerNames.has(name))) return []
+  return listShared(({ neighbor }) => neighbor).some(isUnread) ? 'unknown' : result
 }
 
 /** Prefixes from outside are left out: their paths change with the routing of other networks. */
 function listPrefixes(snapshot: NetworkState, { network }: NetworkPaths) {
   const [holdings, subnets] = [RouteHoldings.of(snapshot, network), findSubnetOwners(snapshot)]
-  const links = new Set(
-    PortMap.of(snapshot).all.flatMap(({ hostname, bundle, peer }) =>
-      peer && [hostname, peer.hostname].every((name) => holdings.learners.has(name))
-        ? listInterfaceSubnets(snapshot, hostname, bundle)
-        : [],
-    ),
-  )
+  const ports = PortMap.of(snapshot)
+  const isLink = (subnet: string) =>
+    subnets
+      .get(subnet)!
+      .some((hostname) =>
+        ports
+          .list(hostname)
+          .some(
+            ({ bundle, peer }) =>
+              peer &&
+              holdings.learners.has(hostname) &&
+              holdings.learners.has(peer.hostname) &&
+              listInterfaceSubnets(snapshot, hostname, bundle).includes(subnet),
+          ),
+      )
   return [...holdings.listCandidates()].flatMap(([vrf, prefixes]) =>
     [...prefixes].flatMap((prefix) => {
       const { text, length, version } = prefix
-      const isLan = subnets.has(text) && !links.has(text) && length < (version === 4 ? 30 : 126)
+      const isLan = subnets.has(text) && length < (version === 4 ? 30 : 126) && !isLink(text)
       if ((length > 0 && !isLan) || !holdings.get(vrf, prefix).isLearned) return []
       const title = vrf === 'default' ? text : `${text} vrf ${vrf}`
       return {

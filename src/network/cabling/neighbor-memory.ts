@@ -16,6 +16,8 @@ export interface KnownNeighbor {
 export class NeighborMemory {
   /** Unlike a cache, it cannot be computed again when the model starts over. */
   static readonly outlivesGaps = true
+  /** Grows whenever a neighbor is noted. */
+  revision = 0
   private readonly byHost = new Map<string, Map<string, KnownNeighbor>>()
   /** By host: the identity of the LLDP rows that were learned last, and their ports. */
   private readonly learned = new Map<string, { readonly rows: unknown; readonly ports: Set<string> }>()
@@ -52,6 +54,7 @@ export class NeighborMemory {
   remember(hostname: string, port: string, neighbor: KnownNeighbor): void {
     const ports = this.byHost.get(hostname) ?? new Map<string, KnownNeighbor>()
     this.byHost.set(hostname, ports)
+    this.revision++
     const isNew = !ports.delete(port)
     ports.set(port, neighbor)
     const heard = this.learned.get(hostname)?.ports

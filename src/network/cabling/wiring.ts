@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import type { PortName, Wiring } from '../../contracts/alerts/diagnosis.ts'
 import type { NetworkState } from '../state/network-state.ts'
 import { CableGraph } from './cable-graph.ts'
@@ -13,12 +14,33 @@ export function isSparePort(snapshot: NetworkState, neighbors: NeighborMemory, p
   return ports.get(port.interface)?.isUsed === false && cabled.some((name) => ports.get(name)?.isUsed)
 }
 
+/** Most changes of a link, such as that of its MTU, leave the wiring as it is. */
+class LastWiring {
+  cables: readonly unknown[] = []
+  nodes: readonly unknown[] = []
+  wiring: Wiring | undefined
+}
+
 /** Serializes the cable graph for alerting. The cables of LLDP are left out while they are down. */
 export function describeWiring(snapshot: NetworkState): Wiring {
   const [cables, neighbors] = [new CableGraph(snapshot), NeighborMemory.of(snapshot)]
   const nodes = new Map(snapshot.hostnames.map((hostname) => [hostname, describeNode(snapshot, hostname)]))
   const routed = snapshot.keep(RoutedPorts)
   for (const hostname of routed.keys()) if (!nodes.has(hostname)) routed.delete(hostname)
+  const last = snapshot.keep(LastWiring)
+  const inputs = { cables: [...cables.identify(), neighbors.revision], nodes: [...nodes] }
+  const isSame =
+    inputs.cables.every((one, i) => one === last.cables[i]) && isDeepStrictEqual(inputs.nodes, last.nodes)
+  if (!isSame) last.wiring = buildWiring(snapshot, cables, neighbors, nodes)
+  return Object.assign(last, inputs).wiring!
+}
+
+function buildWiring(
+  snapshot: NetworkState,
+  cables: CableGraph,
+  neighbors: NeighborMemory,
+  nodes: ReadonlyMap<string, ReturnType<typeof describeNode>>,
+): Wiring {
   const links: Wiring['links'][number][] = []
   const uncabled: (PortName & { readonly subnet: string })[] = []
   const peersByBundle = new Map<string, readonly string[]>()

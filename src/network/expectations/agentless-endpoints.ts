@@ -1,5 +1,5 @@
 import { linkTable } from '../../tables/link/link.ts'
-import { formatIp, parsePrefix } from '../../text/net/ip.ts'
+import { parsePrefix } from '../../text/net/ip.ts'
 import { listExitsTo } from '../forwarding/gaps.ts'
 import type { FlowEndpoint } from '../graph/endpoints.ts'
 import type { NetworkPaths } from '../graph/path-model.ts'
@@ -7,6 +7,7 @@ import type { AgentlessGateway, Attachment } from '../state/edge-memory.ts'
 import type { NetworkState } from '../state/network-state.ts'
 import type { Baseline } from './baseline.ts'
 import type { DestinationKey } from './baseline-keys.ts'
+import { getExampleAddress } from './route-paths.ts'
 
 /**
  * The addresses that stand for the Internet in the model. No packet is sent to them. They are IANA's, since
@@ -51,16 +52,6 @@ export function recallAgentless(
   }
 }
 
-/** Returns the address that stands for a prefix. `Expected Routes` uses the same, and shares its graph. */
-function getSampleAddress(text: string): string {
-  const prefix = parsePrefix(text)!
-  if (prefix.length === 0) return INTERNET_ADDRESSES[prefix.version]
-  return formatIp({
-    ...prefix,
-    bits: prefix.bits + BigInt(prefix.length < (prefix.version === 4 ? 32 : 128)),
-  })
-}
-
 /** Leaves out the hosts that are switched off or have got an agent, and the prefixes that are withdrawn. */
 export function listAgentlessEndpoints(
   snapshot: NetworkState,
@@ -69,7 +60,8 @@ export function listAgentlessEndpoints(
 ): AgentlessEndpoint[] {
   const endpoints = [...places].flatMap(([key, place]) => {
     const { attachment, origins } = place
-    const [ip, name] = key.kind === 'endpoint' ? [key.ip, key.ip] : [getSampleAddress(key.prefix), key.prefix]
+    const name = key.kind === 'endpoint' ? key.ip : key.prefix
+    const ip = key.kind === 'endpoint' ? name : getExampleAddress(parsePrefix(name)!, INTERNET_ADDRESSES)
     if (network.findPortsByIp(ip).length > 0 || isSwitchedOff(snapshot, attachment)) return []
     const vrf = 'vrf' in key ? key.vrf : 'default'
     const isAttached = attachment.gateways.length > 0
@@ -83,7 +75,9 @@ export function listAgentlessEndpoints(
     if (
       attachment.isLearned &&
       !name.endsWith('/0') &&
-      !entries.some((at) => hasExactRoute(network, at, name))
+      ![...entries, ...origins.map((hostname) => ({ hostname, vrf, ip }))].some((at) =>
+        hasExactRoute(network, at, name),
+      )
     )
       return []
     return {

@@ -5,11 +5,13 @@ import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { isInSubnet, isLinkLocal, parsePrefix } from '../../text/net/ip.ts'
 import { formatPort, isManagementPort, type PortRef } from '../cabling/ports.ts'
 import { findIngressPoints } from '../forwarding/agentless-source.ts'
+import { BRIDGE_TYPES } from '../forwarding/bridge-ports.ts'
 import type { ForwardingView } from '../forwarding/forwarding-view.ts'
+import { getIpVersion } from '../forwarding/packet.ts'
 import type { RoutePrefix } from '../forwarding/route-registry.ts'
 import { findSubnetOwners, listInterfaceSubnets } from '../graph/endpoints.ts'
 import type { NetworkPaths } from '../graph/path-model.ts'
-import type { AgentlessGateway } from '../state/edge-memory.ts'
+import { type AgentlessGateway, type Attachment, EdgeMemory } from '../state/edge-memory.ts'
 import type { NetworkState } from '../state/network-state.ts'
 import {
   type AgentlessKey,
@@ -18,14 +20,16 @@ import {
   recallAgentless,
 } from './agentless-endpoints.ts'
 import type { Baseline } from './baseline.ts'
-import { toAgentlessKey, toGatewayKey, toOutsideKey } from './baseline-keys.ts'
+import { toAgentlessKey, toGatewayKey, toOutsideKey, toTableKey } from './baseline-keys.ts'
 import type { Observations } from './baseline-learner.ts'
 import { HostCensus } from './host-census.ts'
+import { HostPortMemory } from './host-ports.ts'
 import { SortedPrefixes } from './intent/prefix-samples.ts'
 import { getFirstAddress, RouteHoldings } from './route-holdings.ts'
+import { observeTables } from './table-sizes.ts'
 
-/** The shortest ones become endpoints. `Expected Routes` watches the routes of all. */
-const MAX_OUTSIDE_ENDPOINTS = 100
+/** Each source may lose each outside prefix in a way of its own, so a larger network has fewer. */
+const OUTSIDE_LIMITS = { min: 100, pairs: 100_000 }
 /** An MLAG pair has two. */
 const MAX_PORTS_PER_HOST = 4
 
@@ -49,7 +53,10 @@ export function observeAgentless(
       // An entry in the FDB ages out before the neighbor entry does.
       const earlier = places.get(key)?.attachment
       const isPinned =
-        earlier && place.attachment.gateways.some((port) => getEntryState(network, port, ip) === 'permanent')
+        earlier &&
+        (place.isSticky ||
+          place.attachment.gateways.some((port) => getEntryState(network, port, ip) === 'permanent')) &&
+        !isAccepted(baseline, key, earlier)
       const isVague = earlier?.mac === place.attachment.mac && place.isVague
       places.set(key, isPinned || isVague ? { ...places.get(key)!, isAbsent: false } : place)
     }
@@ -58,25 +65,42 @@ export function observeAgentless(
   )
   const routes = snapshot.hostnames.flatMap((hostname) => listExitRoutes(snapshot, paths, hostname, used))
   const gateways = [...new Set(routes.map(({ gateway }) => gateway))]
-  for (const { hostname, interface: name, ip, mac } of gateways)
+  const hosts = [...places].flatMap(([key, { attachment }]) =>
+    key.kind === 'endpoint' ? { ...attachment, vrf: key.vrf, ip: key.ip } : [],
+  )
+  snapshot.keep(HostPortMemory).update(snapshot, new EdgeMemory(hosts, gateways))
+  // The paths past a router matter, and not those to its addresses on the link.
+  const routers = new Set(gateways.flatMap(({ ip, mac }) => (mac && isLinkLocal(ip) ? mac : ip)))
+  for (const [key, { attachment }] of places)
+    if (key.kind === 'endpoint' && (routers.has(key.ip) || routers.has(attachment.mac!))) places.delete(key)
+  const outside = [...Map.groupBy(selectOutside(snapshot, network, baseline, routes), ({ prefix }) => prefix)]
+  outside.sort(([a], [b]) => a.length - b.length || naturalCompare(a.text, b.text))
+  const slots = Math.max(OUTSIDE_LIMITS.min, OUTSIDE_LIMITS.pairs / snapshot.hostCount)
+  const bounded = new Set<AgentlessGateway>()
+  for (const [i, [prefix, exits]] of outside.entries())
+    if (i >= slots && !places.has(toOutsideKey(prefix.text))) bounded.add(exits[0]!.gateway)
+    else
+      places.set(toOutsideKey(prefix.text), {
+        attachment: { ports: [], gateways: [], isLearned: exits.some(({ isLearned }) => isLearned) },
+        origins: [...new Set(exits.map(({ gateway }) => gateway.hostname))].sort(),
+      })
+  for (const gateway of gateways) {
+    const { hostname, interface: name, ip, mac } = gateway
     observations.set(toGatewayKey(hostname, name, ip), {
       working: new Set([hostname]),
       findOrigins: () => [hostname],
-      attachment: { mac, ports: [], gateways: [] },
+      attachment: { mac, ports: [], gateways: [], ...(bounded.has(gateway) && { isBounded: true }) },
     })
-  // The paths past a router matter, and not those to its address on the link.
-  const routers = new Set(gateways.map(({ ip }) => ip))
-  for (const key of places.keys()) if (key.kind === 'endpoint' && routers.has(key.ip)) places.delete(key)
-  const outside = [...Map.groupBy(selectOutside(snapshot, network, routes), ({ prefix }) => prefix)]
-  for (const [prefix, exits] of outside
-    .sort(([a], [b]) => a.length - b.length || naturalCompare(a.text, b.text))
-    .slice(0, MAX_OUTSIDE_ENDPOINTS))
-    places.set(toOutsideKey(prefix.text), {
-      attachment: { ports: [], gateways: [], isLearned: exits.some(({ isLearned }) => isLearned) },
-      origins: [...new Set(exits.map(({ gateway }) => gateway.hostname))].sort(),
-    })
+  }
   return { places, gateways }
 }
+
+/** True if the only sources left are its neighbors without an agent, whose packets are not followed. */
+const isAccepted = (baseline: Baseline, key: AgentlessKey, { subnet = '' }: Attachment): boolean =>
+  baseline
+    .getSources(key)
+    .values()
+    .every((one) => typeof one !== 'string' && one.kind === 'endpoint' && isInSubnet(subnet, one.ip))
 
 const getEntryState = (network: ForwardingView, { hostname, interface: name }: PortRef, ip: string) =>
   network.findRows(neighborStateTable, hostname, 'ipAddress', ip).find((row) => row.interface === name)?.state
@@ -112,10 +136,12 @@ function locateHost(snapshot: NetworkState, { network, endpoints }: NetworkPaths
       .flatMap((port) => listInterfaceSubnets(snapshot, port.hostname, port.interface))
       .find((text) => isInSubnet(text, ip))
     const origins = [...new Set(ports.map(({ hostname }) => hostname))]
-    const isVague =
-      !edge && ports.some((port) => ['bridge', 'vlan', 'macvlan'].includes(network.findInterface(port)!.type))
+    const isVague = !edge && ports.some((port) => BRIDGE_TYPES.includes(network.findInterface(port)!.type))
     return [
-      [toAgentlessKey(vrf, ip), { attachment: { mac, subnet, ports, gateways }, origins, isVague }] as const,
+      [
+        toAgentlessKey(vrf, ip),
+        { attachment: { mac, subnet, ports, gateways }, origins, isVague, isSticky: edge?.isSticky },
+      ] as const,
     ]
   })
 }
@@ -157,7 +183,10 @@ function listExitRoutes(
       .find((row) => row.interface === hop.interface)
     const state = getEntryState(network, gateway, gateway.ip)
     // FRR keeps the permanent entry of an unnumbered peer current.
-    if (earlier && (!entry || (state === 'permanent' && !isLinkLocal(gateway.ip))))
+    if (
+      earlier &&
+      (!entry || (state === 'permanent' && !(isLinkLocal(gateway.ip) && getIpVersion(gateway.ip) === 4)))
+    )
       return network.mayOwnAddress(gateway.ip)
         ? undefined
         : { ...gateway, mac: state === 'failed' ? undefined : earlier.mac }
@@ -183,10 +212,14 @@ function listExitRoutes(
   return routes
 }
 
-/** Leaves out what overlaps a monitored subnet: the rest of an aggregate is probably unused. */
+/**
+ * Leaves out what overlaps a monitored subnet, since the rest of an aggregate is probably unused, and the
+ * learned prefixes of which the baseline has only the number.
+ */
 function selectOutside(
   snapshot: NetworkState,
   network: ForwardingView,
+  baseline: Baseline,
   routes: readonly ExitRoute[],
 ): ExitRoute[] {
   if (routes.length === 0) return []
@@ -198,7 +231,10 @@ function selectOutside(
     network.routes.registry
       .listCovering(getFirstAddress(prefix))
       .some((outer) => outer.length < prefix.length && owners.has(outer.text))
-  return routes.filter(
-    ({ vrf, prefix }) => prefix.length === 0 || !(isInside(prefix) || holdings.isPodBlock(vrf, prefix)),
-  )
+  const counted = observeTables(snapshot, network, baseline, new Map())
+  return routes.filter(({ gateway, vrf, prefix, isLearned }) => {
+    if (prefix.length === 0) return true
+    const isCounted = isLearned && counted.has(toTableKey(gateway.hostname, vrf, prefix.version))
+    return !(isCounted || isInside(prefix) || holdings.isPodBlock(vrf, prefix))
+  })
 }

@@ -27,7 +27,7 @@ export interface Expectation {
   readonly sources: ReadonlySet<BaselineSource>
   /** The nodes that the destination is on or behind. Decommissioning them all ends the expectation. */
   readonly origins: readonly string[]
-  /** The last address of a `host`, which tells a move from a loss. */
+  /** The last address of a `host`, which tells a move from a loss. Of a link's `route`, its `gateway`. */
   readonly address?: string | undefined
   /** The size of a `table`. */
   readonly size?: TableSize | undefined
@@ -65,6 +65,7 @@ const attachmentSchema = z.object({
   ports: portsSchema,
   gateways: portsSchema,
   isLearned: z.boolean().optional(),
+  isBounded: z.boolean().optional(),
 })
 /** A row holds destinations that have the same sources, each as its key followed by its origins. */
 const rowSchema = z.object({
@@ -153,6 +154,13 @@ export class Baseline {
         .values()
         .some((source) => source !== key)
     return this.edges.gateways.length > 0 && this.expectations.keys().some(hasOther)
+  }
+
+  /** The nodes with outside prefixes that are no endpoints for lack of capacity. */
+  get boundedExits(): string[] {
+    return this.list('gateway').flatMap(([key, { attachment }]) =>
+      attachment!.isBounded ? key.hostname : [],
+    )
   }
 
   getSources(key: DestinationKey): ReadonlySet<BaselineSource> {

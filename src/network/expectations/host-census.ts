@@ -43,13 +43,20 @@ export class HostCensus {
     return this.queue.length > 0
   }
 
+  /** True if no further host is found. An address that is never remembered keeps its slot too. */
+  isFull({ edges, hostCount }: NetworkState): boolean {
+    const waiting = this.addresses.filter((ip) => edges.listHosts(ip).length === 0)
+    return edges.hosts.length + waiting.length >= countHostSlots(hostCount)
+  }
+
   /** @returns false if the addresses are the same */
   async update(small: NetworkState, selector: RowSelector, maxRows = MAX_ROWS_PER_UPDATE): Promise<boolean> {
     const { candidates } = this
     const before = new Set(candidates.keys())
     const network = viewLoadedNetwork(addBaseline(small, await selector.readBaseline()))
     const memory = network.recall()
-    const isRemembered = (ip: string) => memory.listHosts(ip).length > 0
+    const gateways = new Set(memory.gateways.map(({ ip }) => ip))
+    const isRemembered = (ip: string) => memory.listHosts(ip).length > 0 || gateways.has(ip)
     for (const [ip, hostname] of candidates)
       if (isRemembered(ip) || !small.hasAgent(hostname)) candidates.delete(ip)
     const slots = countHostSlots(small.hostCount) - memory.hosts.length
@@ -86,5 +93,9 @@ function isHostEntry(small: NetworkState, network: ForwardingView, hostname: str
   const [ip, name] = [String(row.ipAddress), String(row.interface)]
   if (row.remote === true || isLinkLocal(ip) || isManagementPort(name) || network.mayOwnAddress(ip))
     return false
-  return listInterfaceSubnets(small, hostname, name).some((subnet) => isInSubnet(subnet, ip))
+  // A virtual gateway may have a /32 address on top of its SVI.
+  const { type, parent } = small.findLink(hostname, name) ?? {}
+  return [name, ...(type === 'macvlan' ? [String(parent)] : [])]
+    .flatMap((one) => listInterfaceSubnets(small, hostname, one))
+    .some((subnet) => isInSubnet(subnet, ip))
 }

@@ -1,5 +1,5 @@
 import { macTable } from '../../tables/l2/mac.ts'
-import { neighborTable } from '../../tables/l3/neighbor.ts'
+import { neighborStateTable, neighborTable } from '../../tables/l3/neighbor.ts'
 import { parseRouteKey, parseRouteKeyPrefix, routeTable } from '../../tables/l3/route.ts'
 import { tunnelTable } from '../../tables/l3/tunnel.ts'
 import { wireguardTable } from '../../tables/l3/wireguard.ts'
@@ -122,7 +122,7 @@ async function loadSelection(
   const vteps = endpoints.routers.flatMap(({ ip, vnis }) => (vnis.length > 0 ? [ip, `::ffff:${ip}`] : []))
   const nextHops = routed.keep(NextHopLister).list(network, hostnames, ips, new Set(vteps))
   const resolved = await loadRows(routed, neighborTable, hostnames, {
-    terms: [...nextHops, ...ips.map((ip) => `${ip} `)],
+    terms: [...nextHops, ...listPinnedLinkLocals(small), ...ips.map((ip) => `${ip} `)],
     createFilter: createNeighborFilter,
   })
   const gateways = nextHops.values().map((hop) => hop.split(' ')[0]!)
@@ -139,6 +139,13 @@ async function loadSelection(
     createFilter: (terms) => (key) => terms.has(key.slice(0, key.indexOf(' '))),
   })
 }
+
+const listPinnedLinkLocals = (snapshot: NetworkState): string[] =>
+  snapshot
+    .allRows(neighborStateTable)
+    .flatMap(({ row }) =>
+      String(row.ipAddress).startsWith('fe80:') ? `${row.ipAddress} ${row.interface}` : [],
+    )
 
 function listTunnelEndpoints(snapshot: NetworkState): string[] {
   const rows = [...snapshot.allRows(tunnelTable), ...snapshot.allRows(wireguardTable)]

@@ -1,4 +1,7 @@
-import { formatIp } from '../../text/net/ip.ts'
+import { addressTable } from '../../tables/l3/address.ts'
+import { formatIp, isInSubnet } from '../../text/net/ip.ts'
+import type { PortRef } from '../cabling/ports.ts'
+import { isHandedOver, listReentries } from '../forwarding/gaps.ts'
 import type { RoutingPoint } from '../forwarding/packet.ts'
 import type { PathStop } from '../forwarding/path.ts'
 import { isMissingData } from '../forwarding/path-outcomes.ts'
@@ -17,10 +20,11 @@ import { findExactRoute, getFirstAddress, isUsable } from './route-holdings.ts'
  * - `lost`: no route or a discard route, here or further on
  * - `default`: no node on the path knows it, and it leaves the monitored network by a default route or, if it
  *   belongs inside, by any
+ * - `unverified`: it follows such a route across a router without an agent, toward a node that has it
  * - `unknown`: it reaches a node without current data
  * - `routed`: it reaches a node with a route for it, or leaves by a route for a larger prefix
  */
-const PREFIX_FATES = ['lost', 'default', 'unknown', 'routed'] as const
+const PREFIX_FATES = ['lost', 'default', 'unverified', 'unknown', 'routed'] as const
 export type PrefixFate = (typeof PREFIX_FATES)[number]
 
 const toEnd = (fate: PrefixFate): FlowEnd => ({ hostname: '', mark: PREFIX_FATES.indexOf(fate) })
@@ -37,6 +41,10 @@ export function createPrefixFateLookup(
 ): (at: RoutingPoint) => PrefixFate {
   const destination = { ip: getFirstAddress(prefix), isPrefix: true }
   const packet = { destination: destination.ip, source: UNBOUND_SOURCE, prefixLength: prefix.length }
+  const hasAddress = (hostname: string, name: string) =>
+    network
+      .findRows(addressTable, hostname, 'interface', name)
+      .some(({ address }) => isInSubnet(prefix.text, String(address).split('/')[0]!))
   const decide = (state: State): Decision => {
     const { hostname, vrf } = state.at
     const { blocker } = graphs.nodes.getFacts(state.node)
@@ -57,10 +65,28 @@ export function createPrefixFateLookup(
       return toEndDecision(
         toEnd(route && [UNKNOWN_ROUTES, 'local'].includes(route.action.type) ? 'routed' : 'lost'),
       )
+    // Its gateway now has a shorter subnet, which the hosts need not know.
+    const isAttached = route.action.nextHops.every(
+      (hop) => hop && !hop.gateway && hasAddress(hostname, hop.interface),
+    )
+    if (isAttached && !prefix.isHost) return toEndDecision(toEnd('routed'))
     const leaving = route.prefix.length === 0 || isInside ? 'default' : 'routed'
     const decision = graphs.decider.follow(state, destination, route.action)
+    // The router beyond probably has the same shorter route, if that goes on from a neighbor of it.
+    const goesOn = (port: PortRef) => {
+      const [far, vrf] = [network.getRoutes(port.hostname), network.findInterface(port)?.vrf ?? 'default']
+      const shorter = far?.find(vrf, route.prefix)
+      const isAway = shorter?.nextHops.every((hop) => hop?.interface !== port.interface)
+      return isAway && isUsable(findExactRoute(far!, vrf, prefix))
+    }
+    const classify = (stop: PathStop) =>
+      leaving === 'default' &&
+      isHandedOver(stop) &&
+      listReentries(network, stop.exit!, destination.ip).some(goesOn)
+        ? 'unverified'
+        : (classifyStop(stop) ?? leaving)
     const edges = decision.edges.map((edge) =>
-      edge.to instanceof State ? edge : { ...edge, to: toEnd(classifyStop(edge.to.stop!) ?? leaving) },
+      edge.to instanceof State ? edge : { ...edge, to: toEnd(classify(edge.to.stop!)) },
     )
     return withEdges({ ...decision, isJunction: false }, edges)
   }

@@ -195,8 +195,11 @@ export class RouteHoldings {
     if (!known.has(action)) {
       const peers = (action.isLearned ? action.nextHops : []).flatMap((hop) => {
         if (!hop?.gateway) return []
-        if (!isLinkLocal(hop.gateway)) return network.findPortsByIp(hop.gateway)
-        return network.cabling.listPeersBelow({ hostname, interface: hop.interface })
+        const owners = network.findPortsByIp(hop.gateway)
+        if (!isLinkLocal(hop.gateway)) return owners
+        const cabled = network.cabling.listPeersBelow({ hostname, interface: hop.interface })
+        // A link-local address that only one interface has comes from its MAC address.
+        return cabled.length === 0 && owners.length === 1 && hop.gateway.includes('ff:fe') ? owners : cabled
       })
       known.set(
         action,

@@ -1,3 +1,4 @@
+import type { Row } from '../../tables/core/table.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { vrrpTable } from '../../tables/routing/vrrp.ts'
 import { containsSubnet } from '../../text/net/ip.ts'
@@ -7,7 +8,13 @@ import { findSubnetOwners, listInterfaceSubnets } from '../graph/endpoints.ts'
 import type { NetworkPaths } from '../graph/path-model.ts'
 import type { NetworkState } from '../state/network-state.ts'
 import type { Baseline, Expectation, Loss } from './baseline.ts'
-import { type DestinationKey, toDiscardKey, toPathSource, toRouteKey } from './baseline-keys.ts'
+import {
+  type DestinationKey,
+  getSourceHost,
+  toDiscardKey,
+  toPathSource,
+  toRouteKey,
+} from './baseline-keys.ts'
 import { isAbandoned } from './baseline-learner.ts'
 import { createPrefixFateLookup, type PrefixFate } from './prefix-fates.ts'
 import { getFirstAddress, RouteHoldings, type VrfPrefix } from './route-holdings.ts'
@@ -67,11 +74,15 @@ export function compareExpectedRoutes(
 
 /** The origins of an aggregate discard all but these prefixes. Returns none for any other route. */
 function listAggregateParts(
-  { vrf, prefix, origins }: ExpectedRoute,
+  { vrf, prefix, origins: ends }: ExpectedRoute,
   { network }: NetworkPaths,
   baseline: Baseline,
 ): RoutePrefix[] {
   const discarding = baseline.getSources(toDiscardKey(vrf, prefix.text))
+  // Without LLDP, routes over unnumbered links seem to end before the node that announces them.
+  const isUntraced = (hostname: string) =>
+    !discarding.has(hostname) && !baseline.edges.gateways.some((one) => one.hostname === hostname)
+  const origins = ends.every(isUntraced) ? [...discarding].map(getSourceHost) : ends
   if (!origins.every((hostname) => discarding.has(hostname) && network.getRoutes(hostname))) return []
   const expected = baseline.list('route').flatMap(([key, { sources }]) => {
     const isOfOrigin = key.vrf === vrf && origins.some((hostname) => sources.has(hostname))
@@ -101,20 +112,29 @@ function isSwitchedOff(
   })
 }
 
-/** The subnet of a link between two routers has only their own addresses, which go down with it. */
-function isOnDeadCable(snapshot: NetworkState, { prefix, origins }: ExpectedRoute): boolean {
+/** Returns the ports that have a subnet, if it is that of a link between two routers. */
+export function findLinkPorts(
+  snapshot: NetworkState,
+  { prefix, origins }: Pick<ExpectedRoute, 'prefix' | 'origins'>,
+): Row[] | undefined {
   const owners = findSubnetOwners(snapshot).get(prefix.text) ?? []
-  const hasOnlyDeadPorts = (hostname: string) =>
+  const isEnd = (hostname: string) =>
     origins.includes(hostname) &&
-    !snapshot.rows(vrrpTable, hostname)?.length &&
+    snapshot.rows(linkTable, hostname) &&
+    !snapshot.rows(vrrpTable, hostname)?.length
+  if (origins.length !== 2 || prefix.isHost || owners.length === 0 || !owners.every(isEnd)) return undefined
+  const ports = owners.flatMap((hostname) =>
     snapshot
-      .rows(linkTable, hostname)
-      ?.filter(({ row }) =>
-        listInterfaceSubnets(snapshot, hostname, String(row.interface)).includes(prefix.text),
-      )
-      .every(({ row }) => row.state !== 'up' && (row.type === 'swp' || row.type === 'eth'))
-  return origins.length === 2 && !prefix.isHost && owners.length > 0 && owners.every(hasOnlyDeadPorts)
+      .rows(linkTable, hostname)!
+      .map(({ row }) => row)
+      .filter((row) => listInterfaceSubnets(snapshot, hostname, String(row.interface)).includes(prefix.text)),
+  )
+  return ports.every(({ type }) => type === 'swp' || type === 'eth') ? ports : undefined
 }
+
+/** Such a subnet has only the routers' own addresses, which go down with it. */
+const isOnDeadCable = (snapshot: NetworkState, route: ExpectedRoute): boolean =>
+  findLinkPorts(snapshot, route)?.every(({ state }) => state !== 'up') === true
 
 /** Lists the aggregates that nodes no longer need, because they have routes for all that was delivered. */
 export const listReplacedRoutes = (...args: Parameters<typeof compareExpectedRoutes>): Loss[] =>

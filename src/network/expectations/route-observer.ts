@@ -1,4 +1,6 @@
-import { findSubnetOwners } from '../graph/endpoints.ts'
+import { compareStrings } from '../../text/format/natural-sort.ts'
+import { isInSubnet, isLinkLocal } from '../../text/net/ip.ts'
+import { findSubnetOwners, listInterfaceSubnets } from '../graph/endpoints.ts'
 import type { NetworkPaths } from '../graph/path-model.ts'
 import type { NetworkState } from '../state/network-state.ts'
 import type { Baseline } from './baseline.ts'
@@ -30,6 +32,16 @@ export function observeRoutes(
       .map((discard) => ({ ...discard, hostname, key: toDiscardKey(discard.vrf, discard.prefix.text) })),
   )
   const counted = [...observeTables(snapshot, network, baseline, observations)]
+  const linkGateways = new Map(
+    network
+      .recall()
+      .gateways.toSorted((a, b) => compareStrings(a.ip, b.ip))
+      .flatMap(({ hostname, interface: name, ip }) =>
+        listInterfaceSubnets(snapshot, hostname, name)
+          .filter((subnet) => isLinkLocal(ip) || isInSubnet(subnet, ip))
+          .map((subnet) => [subnet, ip] as const),
+      ),
+  )
   // The routes of a host follow its leases.
   const routers = endpoints.routerNames.union(holdings.learners)
   const pathSources = new Map<ReadonlySet<string>, ReadonlySet<BaselineSource>>()
@@ -58,7 +70,11 @@ export function observeRoutes(
         const attached = (owners.get(prefix.text) ?? []).filter((hostname) => all.has(hostname))
         return attached.length > 0 ? attached : holdings.findExits({ vrf, prefix })
       }
-      observations.set(toRouteKey(vrf, prefix.text), { working, findOrigins })
+      observations.set(toRouteKey(vrf, prefix.text), {
+        working,
+        findOrigins,
+        address: linkGateways.get(prefix.text),
+      })
     }
   }
   const losses = new Set(

@@ -1,18 +1,17 @@
 import { addressTable } from '../../tables/l3/address.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
-import { formatIp, isLinkLocal, toNetworkAddress } from '../../text/net/ip.ts'
+import { formatIp, type IpPrefix, isLinkLocal, toNetworkAddress } from '../../text/net/ip.ts'
 import { isManagementPort } from '../cabling/ports.ts'
 import { getIpVersion } from '../forwarding/packet.ts'
 import type { PathStop } from '../forwarding/path.ts'
 import { isMissingData } from '../forwarding/path-outcomes.ts'
-import type { RoutePrefix } from '../forwarding/route-registry.ts'
 import type { FlowOutcome, FlowSolver } from '../graph/flow-solver.ts'
 import type { NetworkPaths } from '../graph/path-model.ts'
 import { SourceNames, SourceSet } from '../graph/source-set.ts'
 import { memoizeByHost } from '../state/host-memo.ts'
 import type { NetworkState } from '../state/network-state.ts'
 import { type BaselineSource, toPathSource } from './baseline-keys.ts'
-import { findExactRoute, getFirstAddress, type VrfPrefix } from './route-holdings.ts'
+import { findExactRoute, type VrfPrefix } from './route-holdings.ts'
 
 /** Addresses for documentation, which only a default route covers. */
 const OUTSIDE_ADDRESSES = { 4: '198.51.100.1', 6: '2001:db8::1' }
@@ -20,11 +19,10 @@ const OUTSIDE_ADDRESSES = { 4: '198.51.100.1', 6: '2001:db8::1' }
 const FAILING_CODES: readonly string[] = ['routing-loop', 'rule-discards']
 
 /** Returns an address that a host in the prefix could have. */
-export function getExampleAddress(prefix: RoutePrefix): string {
-  if (prefix.length === 0) return OUTSIDE_ADDRESSES[prefix.version]
-  return prefix.isHost
-    ? getFirstAddress(prefix)
-    : formatIp({ ...prefix, bits: toNetworkAddress(prefix) + 1n })
+export function getExampleAddress(prefix: IpPrefix, forDefaultRoute = OUTSIDE_ADDRESSES): string {
+  if (prefix.length === 0) return forDefaultRoute[prefix.version]
+  const isHost = prefix.length === (prefix.version === 4 ? 32 : 128)
+  return formatIp({ ...prefix, bits: toNetworkAddress(prefix) + BigInt(!isHost) })
 }
 
 /** Some routers whose packets for a prefix are misrouted in the same way. */

@@ -39,6 +39,8 @@ export interface Ruleset {
   readonly readsRoutes: boolean
   /** The destination ports that the rules name. Of a range, it has the ends. */
   listPorts(): number[]
+  /** The addresses that rules drop in all protocols, other than by a named set. */
+  listDropped(): { readonly sources: string[]; readonly destinations: string[] }
   /** In ascending order. No rule tells apart two addresses that lie between the same bounds. */
   readonly addressBounds: readonly bigint[]
   /** Equal for equal bounds. */
@@ -122,6 +124,7 @@ export function compileRuleset(rows: readonly Row[], digest = ''): Ruleset {
     setsMarks: mentions(/mark/i) || rows.some((row) => isChain(row) && row.entries === null),
     altersConnections: mentions(/notrack|ct mark set|-j CONNMARK/i),
     readsRoutes: mentions(/fib saddr .*oif|-m rpfilter/),
+    listDropped: () => listDropped(active),
     listPorts: () => [...new Set(texts.flatMap((text) => text.match(PORT_NUMBER) ?? []).map(Number))],
   }
 }
@@ -129,6 +132,28 @@ export function compileRuleset(rows: readonly Row[], digest = ''): Ruleset {
 /** A number in a match of the destination port, or at the start of a set's element. */
 const PORT_NUMBER =
   /(?<![\w.])(?=\d)(?<=^|(?:dports?|dstport|proto-dst) (?:(?:v?map )?\{[^}]*|[\d,:-]*))\d{1,5}(?![\w.])/g
+
+/** A match of the source or the destination that is not negated, with an address or a list. */
+const ADDRESS_MATCH = /(?:\bip6? ([sd])addr|(?<!! |\S)-([sd])) (\{[^}]*|[\da-f][^ ]*)/g
+
+/** A rule may also leave that to a chain that logs the packet first. */
+const isDrop = ({ action }: Rule, chains: Chain['siblings']): boolean =>
+  action.type === 'drop' ||
+  ('chain' in action &&
+    chains.get(action.chain)?.rules.every((rule) => rule.action.type === 'drop') === true &&
+    chains.get(action.chain)!.rules.length > 0)
+
+function listDropped(bases: readonly BaseChain[]): ReturnType<Ruleset['listDropped']> {
+  const matches = [...new Set(bases.map(({ siblings }) => siblings))]
+    .flatMap((chains) =>
+      [...chains.values()].flatMap(({ rules }) => rules.filter((rule) => isDrop(rule, chains))),
+    )
+    .filter(({ text }) => !/\b(?:tcp|udp|sctp|[sd]ports?) /.test(text))
+    .flatMap(({ text }) => [...text.matchAll(ADDRESS_MATCH)])
+  const listSide = (side: string) =>
+    matches.flatMap(([, nft, iptables, value]) => ((nft ?? iptables) === side ? value!.split(/[{,\s]+/) : []))
+  return { sources: listSide('s'), destinations: listSide('d') }
+}
 
 function listAddressBounds(texts: readonly string[]): bigint[] {
   const words = texts.flatMap((text) => text.split(/[^\w.:/]+/))

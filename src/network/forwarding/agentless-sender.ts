@@ -6,11 +6,17 @@ import { isInSubnet, isPrivate, parsePrefix } from '../../text/net/ip.ts'
 import type { PortRef } from '../cabling/ports.ts'
 import type { IngressPoint } from './agentless-source.ts'
 import type { ForwardingView } from './forwarding-view.ts'
-import { listExitsTo, MAX_REENTRIES, mayTake, selectBranches } from './gaps.ts'
+import { isInside, listExitsTo, MAX_REENTRIES, mayTake, selectBranches } from './gaps.ts'
 import type { L3Forwarder } from './l3-forwarding.ts'
 import type { Packet } from './packet.ts'
 import { type PartialPath, type PathStream, startPath, type TracePath, updateLastHop } from './path.ts'
-import { addPathWarning, markUntraceable, pathWarnings, untraceableReasons } from './path-outcomes.ts'
+import {
+  addPathWarning,
+  markDropped,
+  markUntraceable,
+  pathWarnings,
+  untraceableReasons,
+} from './path-outcomes.ts'
 
 /** @param path starts at the node of the ingress */
 export function* sendFromHost(
@@ -23,19 +29,34 @@ export function* sendFromHost(
   const { edge, gateways } = ingress
   const { source = '', destination: ip } = packet
   const owners = network.findPortsByIp(ip)
-  const isLocal = (gateways ?? [ingress]).some((gateway) =>
-    network
-      .findRows(addressTable, gateway.hostname, 'interface', gateway.interface)
-      .some(({ address }) => isInSubnet(String(address), source) && isInSubnet(String(address), ip)),
-  )
+  const subnets = (gateways ?? [ingress])
+    .flatMap((gateway) => network.findRows(addressTable, gateway.hostname, 'interface', gateway.interface))
+    .map(({ address }) => String(address))
+    .filter((subnet) => isInSubnet(subnet, source))
+  // A host keeps its subnet when its gateway loses that address.
+  const remembered = network
+    .recall(source)
+    .listHosts(source)
+    .flatMap(({ subnet }) => subnet ?? [])
+  const isLocal = [...subnets, ...remembered].some((subnet) => isInSubnet(subnet, ip))
+  if (!isLocal && subnets.length === 0 && remembered.length > 0) {
+    const facts = { hostname: ingress.hostname, interface: ingress.interface, ip: source }
+    return yield markUntraceable(path, untraceableReasons.create('gateway-gone', facts))
+  }
   if (!gateways && (!isLocal || owners.some(({ hostname }) => hostname === ingress.hostname))) {
     if (ingress.isGateway || isLocal)
       return yield* forwarder.route(ingress.vrf, packet, path, ingress.interface)
     return yield* (yield* sendFromBeyond(network, forwarder, packet)) ?? [markUnseen(source)]
   }
+  const link = network.findInterface(ingress)
+  if (link?.type === 'bridge' && !link.isUp)
+    return yield markDropped(path, 'interface-down', { hostname: ingress.hostname, interface: link.name })
   // On a segment without a monitored switch, no node but the destination sees the frame.
-  if (!edge)
-    return yield* owners.length === 1 ? receive(network, forwarder, owners[0]!, packet) : [markUnseen(source)]
+  if (!edge && owners.length === 1) return yield* receive(network, forwarder, owners[0]!, packet)
+  if (!edge) {
+    const facts = { hostname: ingress.hostname, interface: ingress.interface, ip }
+    return yield markUntraceable(startPath(source), untraceableReasons.create('unseen-segment', facts))
+  }
   const received = updateLastHop(path, { inPort: edge.port.name, inVlan: edge.tag })
   const macs = isLocal ? listMacs(network, ip) : gateways!.map(({ mac }) => mac)
   if (macs.length === 0)
@@ -103,8 +124,13 @@ export function* sendFromBeyond(
   const { gateways } = network.recall()
   if (!parsePrefix(source) || gateways.length > MAX_REENTRIES || network.mayOwnAddress(source))
     return undefined
-  const entries = [...listExitsTo(network, source), ...gateways.filter(({ ip }) => ip === source)].filter(
-    (entry) => mayTake(network, entry, destination, gateways),
+  const all = [...listExitsTo(network, source), ...gateways.filter(({ ip }) => ip === source)]
+  const entries = all.filter((entry) => mayTake(network, entry, destination, gateways))
+  const paths = yield* selectBranches(
+    entries.map((entry) => sendFromOutside(network, forwarder, entry, packet)),
   )
-  return yield* selectBranches(entries.map((entry) => sendFromOutside(network, forwarder, entry, packet)))
+  // The packet may reach a destination that is behind such a router too without entering.
+  const mayStayOutside =
+    (entries.length < all.length || isPrivate(destination)) && !isInside(network, destination)
+  return mayStayOutside && paths?.some(({ end }) => end.verdict === 'dropped') ? undefined : paths
 }

@@ -17,7 +17,7 @@ export interface IngressPoint extends PortRef {
   /** True if `interface` routes its packets. */
   readonly isGateway?: true
   /** The bridge port that has learned it, if any. */
-  readonly edge?: { readonly port: TraceInterface; readonly tag: number | null }
+  readonly edge?: { readonly port: TraceInterface; readonly tag: number | null; readonly isSticky: boolean }
   /** Set if the node only bridges the sender's VLAN. Otherwise it routes what `interface` receives. */
   readonly gateways?: readonly (PortRef & { readonly mac: string })[]
 }
@@ -47,7 +47,16 @@ export function findIngressPoints(network: ForwardingView, ip: string): readonly
     // A neighbor entry on an interface that leads to a switch may be at the far side of the network.
     const isSwitched =
       network.cabling.listPeersBelow(port).length === 1 && network.cabling.findPeerSwitchPort(port)
-    return row.remote === true || vrf === undefined || (isSwitched && !isGateway(network, port, ip))
+    // A router may ask for a MAC address from its loopback, or from an address on another link.
+    const route = network.findRoute(port, ip)
+    const isRouter = network.recall().gateways.some((one) => one.mac === row.macAddress && one.ip !== ip)
+    const isFarther =
+      (isRouter || (route?.prefix.length && route.action.nextHops.some((hop) => hop?.gateway))) &&
+      !subnetPorts.some((one) => one.hostname === hostname)
+    return row.remote === true ||
+      vrf === undefined ||
+      isFarther ||
+      (isSwitched && !isGateway(network, port, ip))
       ? []
       : { ...port, vrf, mac: String(row.macAddress) }
   })
@@ -93,7 +102,10 @@ function toIngressPoint(
     const device = network.findInterface(candidate)
     return device?.isUp ? { ...device, hostname: candidate.hostname, interface: device.name } : []
   })
-  const found = { mac: String(row.macAddress), edge: { port, tag: vlan === port.pvid ? null : vlan } }
+  const found = {
+    mac: String(row.macAddress),
+    edge: { port, tag: vlan === port.pvid ? null : vlan, isSticky: row.sticky === true },
+  }
   const own = members.find(
     (device) =>
       device.hostname === hostname && (inVlan.includes(device.name) || inVlan.includes(device.parent ?? '')),

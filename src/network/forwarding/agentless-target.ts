@@ -3,9 +3,16 @@ import { wireguardTable } from '../../tables/l3/wireguard.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { isLinkLocal, isPrivate } from '../../text/net/ip.ts'
 import type { PortRef } from '../cabling/ports.ts'
-import { isGateway } from './agentless-source.ts'
 import type { ForwardingView } from './forwarding-view.ts'
-import { listExitsTo, listReentries, MAX_REENTRIES, selectBranches } from './gaps.ts'
+import {
+  findLeak,
+  isInside,
+  isTransit,
+  listExitsTo,
+  listReentries,
+  MAX_REENTRIES,
+  selectBranches,
+} from './gaps.ts'
 import type { L2DeliveredPath, L2Stream } from './l2-forwarding.ts'
 import { getIpVersion, getTransport, type Packet } from './packet.ts'
 import {
@@ -80,12 +87,10 @@ function* passGateway(
 ): PathStream {
   const { destination } = packet
   const { end: _, ...left } = path
-  const members = network.listSubnetPorts(destination)
+  const isComingBack = isInside(network, destination)
   const facts = { hostname: exit.hostname, interface: exit.interface, ip: exit.ip }
-  if (!members) return yield path
-  const isInside =
-    network.mayOwnAddress(destination) || members.some((port) => isGateway(network, port, destination))
-  if (isInside) return yield* crossGap(network, exit, packet, path, receive)
+  if (isComingBack === undefined) return yield path
+  if (isComingBack) return yield* crossGap(network, exit, packet, path, receive)
   const code = isProvider(network, exit, packet) ? 'target-outside' : 'gap-crossed'
   yield { ...markDelivered(enter(left, exit.ip, pathWarnings.create(code, facts)), ''), exit }
 }
@@ -103,8 +108,11 @@ function isProvider(
   const forwards =
     network.settings.get(exit.hostname, exit.interface)[`ipv${getIpVersion(destination)}Forwarding`] !== false
   const { gateways } = network.recall()
-  const exits = gateways.length > MAX_REENTRIES ? gateways : listExitsTo(network, destination)
-  return forwards && !exits.some(({ ip }) => isPublic(ip))
+  const isBounded = gateways.length > MAX_REENTRIES
+  const exits = isBounded ? gateways : listExitsTo(network, destination)
+  return (
+    forwards && !exits.some(({ ip }) => isPublic(ip)) && (isBounded || !isTransit(network, exit, destination))
+  )
 }
 
 /** Resumes a packet where it comes back. Past a second router without an agent, its path stays unknown. */
@@ -121,6 +129,8 @@ function* crossGap(
     interface: exit.interface,
     ip: exit.ip,
   })
+  const leak = findLeak(network, exit, destination)
+  if (leak) return yield { ...left, end: leak }
   const entered = enter(left, exit.ip, warning)
   const hasCrossed = path.warnings.some(({ code }) => code === 'gap-crossed')
   const branches = (hasCrossed ? [] : listReentries(network, exit, destination)).map((at) => {

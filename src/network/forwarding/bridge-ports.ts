@@ -1,13 +1,18 @@
-import type { PortRef, TraceInterface } from '../cabling/ports.ts'
+import { vxlanTable } from '../../tables/l2/vxlan.ts'
+import { formatPort, type PortRef, type TraceInterface } from '../cabling/ports.ts'
 import type { ForwardingView } from './forwarding-view.ts'
 import type { PathStop, TracePath } from './path.ts'
 import { toDrop } from './path-outcomes.ts'
 
 /**
  * Most copies of a flooded frame are meant to be dropped. A clue marks a drop that may explain why none
- * arrived: at the port of the destination's `owner`, or in a `tunnel`.
+ * arrived: at the port of the destination's `owner`, or in a `tunnel`. With `underlay`, the tunnel leads to
+ * the destination, and only some of its paths drop.
  */
-export type EndedPath = TracePath & { readonly clue?: 'owner' | 'tunnel' }
+export type EndedPath = TracePath & { readonly clue?: 'owner' | 'tunnel' | 'underlay' }
+
+/** The interfaces that may stand for all the ports of a bridge. */
+export const BRIDGE_TYPES: readonly string[] = ['bridge', 'vlan', 'macvlan']
 
 /** True if the frame left by a port that is up, to a device without an agent. */
 export const isLeaving = ({ end }: TracePath): boolean =>
@@ -34,7 +39,7 @@ export function findEgressDrop(
 ): PathStop | undefined {
   if (!isUp) return toDrop('interface-down', { hostname, interface: name })
   const isIsolated = (port: string) => network.settings.get(hostname, port).isolated === true
-  if (from !== undefined && isIsolated(name) && isIsolated(from))
+  if (from !== undefined && from !== name && isIsolated(name) && isIsolated(from))
     return toDrop('ports-isolated', { hostname, ports: [from, name].sort().join(' and ') })
   return findPortStateDrop(network, hostname, name)
 }
@@ -47,11 +52,58 @@ export function findFloodingDrop(
   network: ForwardingView,
   hostname: string,
   { name, type }: TraceInterface,
+  mac: string,
 ): PathStop | undefined {
   const { flood, broadcastFlood, portLearning } = network.settings.get(hostname, name)
-  // EVPN learns the addresses behind a tunnel.
-  const canLearn = broadcastFlood !== false && (portLearning !== false || type === 'vxlan')
-  return flood === false && !canLearn ? toDrop('flooding-off', { hostname, interface: name }) : undefined
+  if (flood !== false) return undefined
+  // EVPN learns the hosts behind a tunnel. It announces a VTEP's own address at once, or never.
+  const isOfVtep = () =>
+    network.findPortsByMac(mac).some((port) => network.rowsIfKnown(vxlanTable, port.hostname).length > 0)
+  const canLearn = broadcastFlood !== false && (portLearning !== false || (type === 'vxlan' && !isOfVtep()))
+  return canLearn ? undefined : toDrop('flooding-off', { hostname, interface: name })
+}
+
+/** True if a sticky FDB entry leads away from where a device without an agent was seen. */
+export function isMisplaced(
+  network: ForwardingView,
+  port: PortRef,
+  mac: string,
+  from: string | undefined,
+): boolean {
+  if (network.mayOwnMac(mac)) return false
+  const known = network.recall(mac).listPorts(mac)
+  const own = known.filter(({ hostname }) => hostname === port.hostname)
+  if (own.length > 0) return own.every((one) => one.interface !== port.interface)
+  // The bridge of a host only shares the segment.
+  return port.interface === from && network.settings.get(port.hostname, from).ipv4Forwarding === true
+}
+
+/**
+ * True if a port in hairpin mode faces a switch, which learns the sender of each broadcast on the wrong port.
+ */
+export function isReflecting(network: ForwardingView, port: PortRef): boolean {
+  const link = network.findInterface(port)
+  if (!link || network.settings.get(port.hostname, port.interface).hairpin !== true) return false
+  const { cabling, settings } = network
+  const peers = [...new Set(cabling.listPeersBelow(port).map(formatPort))]
+  const isHostNic = link.type === 'eth' && settings.get(port.hostname, link.name).ipv4Forwarding === false
+  if (link.type === 'vxlan' || peers.length > 1 || (isHostNic && peers.length === 0)) return true
+  return cabling.findPeerSwitchPort(port) !== undefined
+}
+
+/** Finds such a port on a path, or on a segment that the path crosses. */
+export function findReflectingPort(network: ForwardingView, { hops }: TracePath): PortRef | undefined {
+  const ports = hops.flatMap(({ hostname, outPort, inTunnel, outTunnel }): PortRef[] => {
+    const vnis = (inTunnel ?? outTunnel) === null ? [] : network.rowsIfKnown(vxlanTable, hostname)
+    const tunnels = vnis.flatMap((row) =>
+      row.vni === inTunnel || row.vni === outTunnel ? { hostname, interface: String(row.interface) } : [],
+    )
+    const port = { hostname, interface: outPort ?? '' }
+    if (!network.findInterface(port)) return tunnels
+    const peers = network.cabling.listLldpPeers(port)
+    return [...tunnels, port, ...(peers.length > 0 ? peers : network.cabling.inferPeers(port, undefined))]
+  })
+  return ports.find((port) => isReflecting(network, port))
 }
 
 /** True if the bridge of a port has nowhere to forward a frame but back: it only shares the segment. */

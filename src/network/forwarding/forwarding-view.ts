@@ -1,11 +1,12 @@
 import { rulesetTable } from '../../tables/l3/ruleset.ts'
 import { Cabling } from '../cabling/cabling.ts'
+import type { PortRef } from '../cabling/ports.ts'
 import type { SnapshotLoadState } from '../state/load-state.ts'
 import type { NetworkState } from '../state/network-state.ts'
 import { LagJudge } from './lag-judge.ts'
 import { NetworkTables } from './network-tables.ts'
 import { NodeFilter, readRuleset } from './node-filter.ts'
-import type { RoutingTables } from './route-lookup.ts'
+import type { ResolvedRoute, RoutingTables } from './route-lookup.ts'
 import { Router } from './router.ts'
 import { RoutingTableCache } from './routing-table-cache.ts'
 
@@ -29,6 +30,12 @@ export class ForwardingView extends NetworkTables {
   /** Returns undefined if they are not known. */
   getRoutes(hostname: string): RoutingTables | undefined {
     return this.routes.get(this.snapshot, hostname)
+  }
+
+  /** Returns the route for an address in the VRF of an interface, if the node's routes are known. */
+  findRoute(port: PortRef, ip: string): ResolvedRoute | undefined {
+    const link = this.findRoutingBlocker(ip, port.hostname) ? undefined : this.findInterface(port)
+    return link && this.getRoutes(port.hostname)!.lookUp(link.vrf, ip)
   }
 
   /** Returns undefined for a node without rules, or whose rules are not known. */

@@ -4,9 +4,11 @@ import { addressTable } from '../../tables/l3/address.ts'
 import { isLinkLocal, isPrivate } from '../../text/net/ip.ts'
 import { formatPort, isManagementPort, type PortRef } from '../cabling/ports.ts'
 import type { AgentlessGateway } from '../state/edge-memory.ts'
+import { isGateway } from './agentless-source.ts'
 import type { ForwardingView } from './forwarding-view.ts'
 import { getIpVersion } from './packet.ts'
 import type { NetworkExit, PathStop, PathStream, TracePath } from './path.ts'
+import { toDrop } from './path-outcomes.ts'
 import type { ResolvedRoute } from './route-lookup.ts'
 
 /** With more gateways, as when servers each use a router without an agent, no gap is crossed. */
@@ -26,26 +28,74 @@ export function listReentries(
   if (usable.length === 0) return []
   const router = findRouter(exit)
   const same = usable.filter((port) => router !== undefined && findRouter(port) === router)
-  if (same.length > 0) return same
+  const others = same.length > 0 ? usable.filter((port) => findRouter(port) === undefined) : usable
+  if (others.length === 0) return same
   // Without LLDP, the routes show who else is on that network: those that lead back to the exit's node.
   const isDefault = findExitRoute(network, exit, ip)?.prefix.length === 0
   const isUplink = isDefault && !isPrivate(exit.ip) && !isLinkLocal(exit.ip)
-  const addresses = network
-    .rowsIfKnown(addressTable, exit.hostname)
-    .filter((row) => !isManagementPort(String(row.interface)) && !isLinkLocal(String(row.address)))
-    .map((row) => String(row.address).split('/')[0]!)
-    .filter((address) => getIpVersion(address) === getIpVersion(ip))
+  const addresses = listNodeAddresses(network, exit.hostname, ip)
   const leadsBack = (port: AgentlessGateway, address: string) => {
     const length = findExitRoute(network, port, address)?.prefix.length
     return length !== undefined && (length === 0 ? isDefault || isPrivate(port.ip) : !isUplink)
   }
-  return usable.filter((port) => addresses.some((address) => leadsBack(port, address)))
+  return [...same, ...others.filter((port) => addresses.some((address) => leadsBack(port, address)))]
+}
+
+/** @param ip selects the IP version */
+function listNodeAddresses(network: ForwardingView, hostname: string, ip: string): string[] {
+  return network
+    .rowsIfKnown(addressTable, hostname)
+    .filter((row) => !isManagementPort(String(row.interface)) && !isLinkLocal(String(row.address)))
+    .map((row) => String(row.address).split('/')[0]!)
+    .filter((address) => getIpVersion(address) === getIpVersion(ip))
+}
+
+/** True if the router behind an exit also connects monitored nodes, so that it is the network's own. */
+export function isTransit(network: ForwardingView, exit: NetworkExit, ip: string): boolean {
+  const others = new Set(network.recall().gateways.map(({ hostname }) => hostname))
+  others.delete(exit.hostname)
+  return [...others]
+    .flatMap((hostname) => listNodeAddresses(network, hostname, ip))
+    .some((address) => findExitRoute(network, exit, address)?.prefix.length)
+}
+
+/**
+ * Returns a drop if a default route hands a packet for a private address in the network to a provider, and no
+ * other gateway could bring it back.
+ */
+export function findLeak(
+  network: ForwardingView,
+  exit: NetworkExit,
+  ip: string,
+  gateways = network.recall().gateways,
+): PathStop | undefined {
+  if (!isPrivate(ip) || isPrivate(exit.ip) || isLinkLocal(exit.ip) || gateways.length > MAX_REENTRIES)
+    return undefined
+  const isExit = (port: PortRef) => formatPort(port) === formatPort(exit)
+  if (!gateways.some(isExit) || findExitRoute(network, exit, ip)?.prefix.length !== 0) return undefined
+  if (listTakers(network, ip, gateways).some((one) => !isExit(one))) return undefined
+  // The uplink of another site, as behind IPsec, may have the name of a management port.
+  const hasOwnExit = (port: PortRef) => {
+    if (network.findRoutingBlocker(exit.ip, port.hostname)) return true
+    const route = network.findRoute(port, exit.ip)
+    return route?.action.nextHops.some(
+      (hop) => hop?.gateway && isManagementPort(hop.interface) && !network.mayOwnAddress(hop.gateway),
+    )
+  }
+  if (network.listSubnetPorts(ip)?.filter(hasOwnExit).length !== 0) return undefined
+  const { vrf } = network.findInterface(exit)!
+  return toDrop('sent-outside', { hostname: exit.hostname, vrf, ip, gateway: exit.ip })
+}
+
+/** True if a node, or a subnet that one routes for, has the address. Undefined until the data is loaded. */
+export function isInside(network: ForwardingView, ip: string): boolean | undefined {
+  const members = network.listSubnetPorts(ip)
+  return members && (network.mayOwnAddress(ip) || members.some((port) => isGateway(network, port, ip)))
 }
 
 /** Returns a node's route for an address, if it leaves by this interface. */
 export function findExitRoute(network: ForwardingView, exit: PortRef, ip: string): ResolvedRoute | undefined {
-  const link = network.findRoutingBlocker(ip, exit.hostname) ? undefined : network.findInterface(exit)
-  const route = link && network.getRoutes(exit.hostname)!.lookUp(link.vrf, ip)
+  const route = network.findRoute(exit, ip)
   return route?.action.nextHops.some((hop) => hop?.gateway && hop.interface === exit.interface)
     ? route
     : undefined

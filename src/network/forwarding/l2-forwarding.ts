@@ -16,6 +16,7 @@ import {
   findPortStateDrop,
   isBystander,
   isLeaving,
+  isMisplaced,
 } from './bridge-ports.ts'
 import type { ForwardingView } from './forwarding-view.ts'
 import {
@@ -47,12 +48,14 @@ import {
 } from './polled-switch.ts'
 import { type TunnelExit, type Underlay, VxlanTunnels } from './vxlan-tunnel.ts'
 
-interface Frame {
+export interface Frame {
   readonly mac: string
   /** The sender's MAC address, if it is known. */
   readonly source: string | null
   /** The next hop that `mac` stands for, if the frame is routed. */
   readonly ip?: string
+  /** Set if the sender has yet to resolve `ip`, with a broadcast. */
+  readonly isUnresolved?: boolean
   /** Set if the last bridge has not learned the destination, so the next node need not be its owner. */
   readonly isGuess?: boolean
   /**
@@ -229,7 +232,7 @@ export class L2Forwarder {
       const learned = this.network.findFdbEntry(hostname, bridge, vlan, frame.mac)
       if (learned?.origin) yield this.deliverToBridge(bridge, vlan, next)
       else if (!learned || (learned.remote && typeof learned.vtep !== 'string'))
-        yield* this.flood(bridge, vlan, frame, next, from)
+        yield* this.flood(bridge, vlan, frame, next, from, learned?.sticky ? learned.egressPort : undefined)
       else yield* this.forwardToLearned(learned, vlan, { ...frame, isGuess: false }, next, from)
     }
   }
@@ -249,6 +252,11 @@ export class L2Forwarder {
     const end = port && findEgressDrop(this.network, hostname, port, from)
     // The FDB shows that the destination is behind this port.
     if (end) yield { ...path, end, clue: 'owner' }
+    else if (entry.sticky && isMisplaced(this.network, { hostname, interface: name }, frame.mac, from))
+      yield markUntraceable(
+        path,
+        untraceableReasons.create('pinned-mac', { hostname, interface: name, mac: frame.mac }),
+      )
     else if (name === from && this.network.settings.get(hostname, name).hairpin !== true)
       yield markDropped(path, 'sent-back', { hostname, interface: name })
     else if (typeof entry.vtep !== 'string') yield* this.egressPort(name, vlan, frame, path)
@@ -279,13 +287,17 @@ export class L2Forwarder {
     else yield* this.transmit(name, vlan === port?.pvid ? null : vlan, frame, path)
   }
 
-  /** Floods a frame to every port of the VLAN. Copies that do not reach the destination are not reported. */
+  /**
+   * Floods a frame to every port of the VLAN. Copies that do not reach the destination are not reported.
+   * @param pinnedPort the tunnel to which a sticky entry without a VTEP restricts it
+   */
   private *flood(
     bridge: TraceInterface,
     vlan: Tag,
     frame: Frame,
     path: PartialPath,
-    from?: string,
+    from: string | undefined,
+    pinnedPort: unknown,
   ): L2Stream {
     const { mac, flooded } = frame
     const { hostname } = getLastHop(path)
@@ -302,6 +314,7 @@ export class L2Forwarder {
       (port) =>
         port.master === bridge.name &&
         port.name !== from &&
+        port.name === (pinnedPort ?? port.name) &&
         // Split horizon: each VTEP replicates to all others itself.
         !(isFromTunnel && port.type === 'vxlan') &&
         !isFloodedByPeer(this.network, hostname, port, from) &&
@@ -326,6 +339,7 @@ export class L2Forwarder {
           this.network.hasUnknownRole(hostname, port),
       )
     if (unknown) ended.push(markNotProvided(path, hostname, `the VLANs of ${unknown.name}`))
+    yield* ended.filter(({ clue }) => clue === 'underlay')
     if (reached.length > 0) return yield* reached
     const likeliest = explainFlood(this.network, mac, ended, copy.flooded)
     const [port] = this.network.recall(mac).listPorts(mac)
@@ -344,7 +358,8 @@ export class L2Forwarder {
   ): L2Stream {
     const { network } = this
     const { hostname } = getLastHop(path)
-    const end = findEgressDrop(network, hostname, port, from) ?? findFloodingDrop(network, hostname, port)
+    const end =
+      findEgressDrop(network, hostname, port, from) ?? findFloodingDrop(network, hostname, port, frame.mac)
     if (port.type === 'vxlan') {
       const blocker = network.findBlocker(hostname, vxlanTable)
       const mapping = blocker ? undefined : this.tunnels.findVni(hostname, port.name, vlan)
@@ -421,6 +436,10 @@ export class L2Forwarder {
       cabling
         .listPeersBelow(owner[0]!)
         .every((peer) => [localPort, ...found].some((one) => formatPort(one) === formatPort(peer)))
+    if (onward.length === 0 && found.length > 0 && destination && this.hasSilentOwner(frame.mac)) {
+      const facts = { hostname: localPort.hostname, mac: frame.mac }
+      return yield markUntraceable(sent, untraceableReasons.create('mac-unmonitored', facts))
+    }
     const ends = onward.length > 0 ? onward : isOnSegment ? owner : found
     if (ends.length === 0 && !this.network.provides(lldpTable, localPort.hostname))
       yield markNotProvided(sent, localPort.hostname, `the neighbor on ${port.name}`)
@@ -428,6 +447,11 @@ export class L2Forwarder {
       yield markUntraceable(sent, untraceableReasons.create('no-cable', { ...localPort, mac: frame.mac }))
     const next = peers.length > 0 ? sent : addPathWarning(sent, pathWarnings.create('no-lldp', localPort))
     for (const end of ends) yield* this.arrive(port, end, vlan, frame, next)
+  }
+
+  /** True for the MAC address of a node whose ports are not known now, so that it may be on any segment. */
+  private hasSilentOwner(mac: string): boolean {
+    return this.network.findPortsByMac(mac).length === 0 && this.network.mayOwnMac(mac)
   }
 
   /** Several LLDP neighbors share an unmanaged switch, which may also have members that send no LLDP. */
@@ -553,14 +577,49 @@ export class L2Forwarder {
 
   /** Sends a frame through a VXLAN tunnel and into the bridge of the remote VTEP. */
   private *tunnel(name: string, vlan: Tag, vtep: string, frame: Frame, path: PartialPath): L2Stream {
+    const { hostname } = getLastHop(path)
+    if (frame.isUnresolved && this.tunnels.omitsBroadcasts(hostname, name, vlan, vtep))
+      return yield markDropped(path, 'not-flooded', { hostname, interface: name, ip: vtep })
+    const stopped: TracePath[] = []
+    let hasArrived = false
     for (const result of this.tunnels.traverse(name, vlan, vtep, path)) {
       if (!result) yield result
-      else if ('end' in result) yield frame.flooded ? { ...result, clue: 'tunnel' } : result
-      else {
-        yield* this.leaveTunnel(result, frame)
-        if (frame.flooded) return
+      else if ('end' in result) stopped.push(result)
+      else if (!frame.flooded || !hasArrived) {
+        for (const next of this.leaveTunnel(result, frame)) {
+          hasArrived ||= next !== undefined && (!('end' in next) || next.clue === 'owner')
+          yield next
+        }
+        // Of a flood, only the tunnel to the destination needs all its paths.
+        if (frame.flooded && !hasArrived) break
       }
     }
+    for (const result of stopped)
+      yield hasArrived && result.end.verdict === 'dropped'
+        ? { ...result, clue: 'underlay' }
+        : this.endInTunnel({ hostname, interface: name }, vtep, frame, result)
+  }
+
+  /** A VTEP without an agent is a gap. Any other end of the outer packet is not at the destination's port. */
+  private endInTunnel(
+    port: PortRef,
+    vtep: string,
+    frame: Frame,
+    { end, ...path }: TracePath,
+  ): EndedPath | L2DeliveredPath {
+    const exit = end.verdict === 'unknown' ? end.outerExit : undefined
+    const { network } = this
+    const { mac } = frame
+    const mayBeElsewhere = () =>
+      frame.isGuess && (network.mayOwnMac(mac) || network.recall(mac).listPorts(mac).length > 0)
+    if (!exit || network.mayOwnAddress(vtep) || mayBeElsewhere()) return { ...path, end, clue: 'tunnel' }
+    const facts = { hostname: exit.hostname, interface: exit.interface, ip: exit.ip }
+    const crossed = addPathWarning(path, pathWarnings.create('gap-crossed', facts))
+    const [owner] = network.cabling.inferOwner(port, frame)
+    if (!owner) return { ...crossed, end, clue: 'owner' }
+    const entered = appendHop(crossed, { hostname: vtep, inPort: null, inVlan: null })
+    const hop = { hostname: owner.hostname, inPort: owner.interface, inVlan: null }
+    return { ...appendHop(entered, hop), interface: owner.interface }
   }
 }
 

@@ -22,7 +22,8 @@ import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { type IpPrefix, isLinkLocal, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
 import type { PortRef, TraceInterface } from '../cabling/ports.ts'
 import { ANY_GATEWAY, type EdgeMemory } from '../state/edge-memory.ts'
-import type { SnapshotLoadState } from '../state/load-state.ts'
+import { memoizeByTable } from '../state/host-memo.ts'
+import { ANY_ADDRESS, type SnapshotLoadState } from '../state/load-state.ts'
 import type { NetworkState } from '../state/network-state.ts'
 import { IMPLICIT_BRIDGE } from '../state/polled-links.ts'
 import { findUntaggedUnit, isNodeLoopback, mayBeHiddenMember } from '../state/polled-nodes.ts'
@@ -330,30 +331,25 @@ export class NetworkTables {
   /** @param ip in canonical form */
   findPortsByIp(ip: string): readonly PortRef[] {
     this.loadState.onOwnerLookup?.(ip)
-    // An address in no VRF joins the cards of one device.
-    this.ipOwners ??= this.indexAllRows(
-      addressTable,
-      (row) => row.vrf !== null && String(row.address).split('/')[0],
-    )
+    if (!this.ipOwners && this.loadState.hasTables(addressTable)) this.ipOwners = indexIpOwners(this.snapshot)
     return this.listActivePorts(this.ipOwners?.get(ip))
   }
 
   /** Lists the interfaces of all nodes whose subnet contains an address; undefined until they are loaded. */
   listSubnetPorts(ip: string): readonly PortRef[] | undefined {
-    const toKey = (prefix: IpPrefix | undefined) =>
-      prefix && `${prefix.version} ${prefix.length} ${toNetworkAddress(prefix)}`
-    this.subnets ??= this.indexAllRows(addressTable, (row) => toKey(parsePrefix(String(row.address))))
+    this.loadState.onOwnerLookup?.(ANY_ADDRESS)
+    if (!this.subnets && this.loadState.hasTables(addressTable)) this.subnets = indexSubnets(this.snapshot)
     const address = parsePrefix(ip)!
     const lengths = Array.from({ length: address.length + 1 }, (_, length) => length)
     return (
       this.subnets &&
-      lengths.flatMap((length) => this.subnets!.get(toKey({ ...address, length })) ?? []).map(toPortRef)
+      lengths.flatMap((length) => this.subnets!.get(toSubnetKey({ ...address, length })) ?? []).map(toPortRef)
     )
   }
 
   findPortsByMac(mac: string): readonly PortRef[] {
     this.loadState.onOwnerLookup?.(mac)
-    this.macOwners ??= this.indexAllRows(linkTable, (row) => row.macAddress)
+    if (!this.macOwners && this.loadState.hasTables(linkTable)) this.macOwners = indexMacOwners(this.snapshot)
     return this.listActivePorts(this.macOwners?.get(mac))
   }
 
@@ -416,14 +412,21 @@ export class NetworkTables {
     }
     return this.activePorts.get(owners)!
   }
-
-  private indexAllRows(table: Table, toKey: (row: Row) => unknown) {
-    if (!this.loadState.hasTables(table)) return undefined
-    // A lookup depends on its address, not on every host.
-    const rows = this.snapshot.unobserved.allRows(table)
-    return Map.groupBy(rows, ({ row }) => toKey(row))
-  }
 }
+
+/** A lookup in such an index depends on its address, and not on every host. */
+const createIndexer = (table: Table, toKey: (row: Row) => unknown) =>
+  memoizeByTable(table, (rows) => Map.groupBy(rows, ({ row }) => toKey(row)))
+const toSubnetKey = (prefix: IpPrefix | undefined) =>
+  prefix && `${prefix.version} ${prefix.length} ${toNetworkAddress(prefix)}`
+
+/** An address in no VRF joins the cards of one device. */
+const indexIpOwners = createIndexer(
+  addressTable,
+  (row) => row.vrf !== null && String(row.address).split('/')[0],
+)
+const indexSubnets = createIndexer(addressTable, (row) => toSubnetKey(parsePrefix(String(row.address))))
+const indexMacOwners = createIndexer(linkTable, (row) => row.macAddress)
 
 const linksByRows = new WeakMap<object, ReadonlyMap<string, TraceInterface>>()
 

@@ -1,13 +1,14 @@
 import { addressTable } from '../../tables/l3/address.ts'
 import { neighborStateTable, neighborTable } from '../../tables/l3/neighbor.ts'
 import type { Nexthop } from '../../tables/l3/route.ts'
-import { isInSubnet, isLinkLocal } from '../../text/net/ip.ts'
+import { isInSubnet, isLinkLocal, toLinkLocal } from '../../text/net/ip.ts'
 import type { PortRef, TraceInterface } from '../cabling/ports.ts'
 import { filterResolution } from './address-resolution.ts'
-import { type EndedPath, isLeaving } from './bridge-ports.ts'
+import { BRIDGE_TYPES, type EndedPath, isLeaving } from './bridge-ports.ts'
 import type { ForwardingView } from './forwarding-view.ts'
 import { IpTunnels } from './ip-tunnel.ts'
-import { type L2DeliveredPath, L2Forwarder, type L2Stream } from './l2-forwarding.ts'
+import { type Frame, type L2DeliveredPath, L2Forwarder, type L2Stream } from './l2-forwarding.ts'
+import { explainOffLink, mayShareLink } from './off-link.ts'
 import {
   getLastHop,
   lowerLastHopMtu,
@@ -32,11 +33,6 @@ import type { Underlay } from './vxlan-tunnel.ts'
 
 /** An IP address that is reached directly through a port. */
 type Neighbor = NetworkExit
-
-interface Frame {
-  readonly mac: string
-  readonly source: string | null
-}
 
 /** The drops of a frame that found no interface with its destination MAC address. */
 const UNCLAIMED_CODES: readonly string[] = ['mac-elsewhere', 'mac-nowhere']
@@ -123,8 +119,13 @@ export class NextHopSender {
       this.isMonitored(neighbor) || (neighbor.isHost && !this.isOnSubnet(neighbor))
         ? undefined
         : this.network.recall(ip).findMac(neighbor, this.network.findInterface(neighbor)!.vrf)
+    if (!entry?.remote && this.lacksReturnAddress(neighbor))
+      return yield markUntraceable(path, untraceableReasons.create('no-return-address', toFacts(neighbor)))
     if (entry) {
       const mac = String(entry.macAddress)
+      const mispinned = this.findWrongLinkLocal(neighbor, mac)
+      if (mispinned)
+        return yield markUntraceable(path, untraceableReasons.create('pinned-neighbor', mispinned))
       const owner = state === 'permanent' ? this.findOtherOwner(neighbor, mac) : undefined
       if (owner) return yield markDropped(path, 'wrong-neighbor', { ...toFacts(neighbor), mac, owner })
       if (state === 'permanent' && (recall() ?? mac) !== mac && !this.isConfirmed(neighbor, mac))
@@ -140,27 +141,40 @@ export class NextHopSender {
     if (state === 'failed' && !neighbor.isHost && (isLinkLocal(ip) || !this.isMonitored(neighbor)))
       return yield markDropped(path, 'next-hop-dead', toFacts(neighbor))
     // An idle neighbor's entry ages out.
-    if (remembered) return yield* this.sendToMac(neighbor, { mac: remembered, source }, path)
+    if (remembered)
+      return yield* this.sendToMac(neighbor, { mac: remembered, source, isUnresolved: true }, path)
     const hasNeighbors = this.network.provides(neighborTable, hostname)
-    const unresolved = hasNeighbors
-      ? markUntraceable(path, untraceableReasons.create('no-neighbor', toFacts(neighbor)))
-      : markNotProvided(path, hostname, `the MAC address of ${ip}`)
+    const markUnresolved = () =>
+      hasNeighbors
+        ? { ...path, end: this.explainUnresolved(neighbor) }
+        : markNotProvided(path, hostname, `the MAC address of ${ip}`)
     const macs = this.listOwnerMacs(neighbor)
-    if (macs.length === 0 || macs.length > MAX_OWNER_MACS) return yield unresolved
+    if (macs.length === 0 || macs.length > MAX_OWNER_MACS) return yield markUnresolved()
     if (isArpOff) return yield markDropped(path, 'arp-off', { hostname, interface: name })
     const sent = hasNeighbors
       ? addPathWarning(path, pathWarnings.create('not-asked', toFacts(neighbor)))
       : path
     let hasArrived = false
     for (const mac of macs)
-      for (const result of this.sendToOwner(neighbor, { mac, source }, sent)) {
+      for (const result of this.sendToOwner(neighbor, { mac, source, isUnresolved: hasNeighbors }, sent)) {
         hasArrived ||= result !== undefined && !('end' in result)
         if (result && !('end' in result))
-          yield this.isOffLink(neighbor, result) ? unresolved : (this.findArpDrop(result, ip) ?? result)
+          yield this.isOffLink(neighbor, result) ? markUnresolved() : (this.findArpDrop(result, ip) ?? result)
         // Of several owners, only those in this subnet would answer.
-        else yield macs.length === 1 ? result : undefined
+        else if (macs.length > 1 || !result) yield undefined
+        else yield isLeaving(result) && this.findOffLinkStop(neighbor) ? markUnresolved() : result
       }
-    if (!hasArrived && macs.length > 1) yield unresolved
+    if (!hasArrived && macs.length > 1) yield markUnresolved()
+  }
+
+  private explainUnresolved(neighbor: Neighbor): PathStop {
+    return (
+      this.findOffLinkStop(neighbor) ?? toUnknown(untraceableReasons.create('no-neighbor', toFacts(neighbor)))
+    )
+  }
+
+  private findOffLinkStop(neighbor: Neighbor): PathStop | undefined {
+    return neighbor.isHost && !this.isOnSubnet(neighbor) ? explainOffLink(this.network, neighbor) : undefined
   }
 
   /** The routers of many links may have the same link-local address. */
@@ -177,10 +191,36 @@ export class NextHopSender {
     const owners = isLinkLocal(neighbor.ip)
       ? network.cabling.listPeersBelow(neighbor)
       : this.listOtherOwners(neighbor)
-    const [hostname] = owners.map((owner) => network.resolveHost(owner.hostname))
-    return owners.length === 1 && hostname && !network.isPolled(hostname) && !network.mayOwnMac(mac)
+    // Unnumbered links repeat the address of a loopback.
+    const [hostname, ...others] = new Set(owners.map((owner) => network.resolveHost(owner.hostname)))
+    return others.length === 0 && hostname && !network.isPolled(hostname) && !network.mayOwnMac(mac)
       ? hostname
       : undefined
+  }
+
+  /** An IPv6 route outlives the address that a gateway without an agent sends the replies to. */
+  private lacksReturnAddress(neighbor: Neighbor): boolean {
+    const { hostname, interface: name, ip, isHost } = neighbor
+    const isGlobal = (address: string) =>
+      address.includes(':') && !address.includes('.') && !isLinkLocal(address)
+    if (isHost || !isGlobal(ip) || this.network.isPolled(hostname) || this.isMonitored(neighbor)) return false
+    const own = this.network.findRows(addressTable, hostname, 'interface', name)
+    return !own.some(({ address }) => isGlobal(String(address)))
+  }
+
+  /** To reply, a neighbor must resolve the sender, which it does from its link-local address. */
+  private findWrongLinkLocal(neighbor: Neighbor, mac: string) {
+    const own = neighbor.ip.includes(':') && { ...neighbor, ip: toLinkLocal(mac) }
+    if (
+      !own ||
+      this.findEntryState(own) !== 'permanent' ||
+      this.network.findRoutingBlocker(own.ip, own.hostname)
+    )
+      return undefined
+    const entry = this.network
+      .findRows(neighborTable, own.hostname, 'ipAddress', own.ip)
+      .find((row) => row.interface === own.interface && row.macAddress !== mac)
+    return entry && { ...toFacts(own), mac: String(entry.macAddress) }
   }
 
   /** FRR copies the MAC address of an unnumbered peer from a learned entry into a permanent one. */
@@ -202,7 +242,13 @@ export class NextHopSender {
     const isInferred = arrival.warnings.some(
       ({ code, facts }) => code === 'no-lldp' && (facts as PortRef).hostname === neighbor.hostname,
     )
-    return neighbor.isHost && isInferred && !this.isOnSubnet(neighbor)
+    const owner = { hostname: getLastHop(arrival).hostname, interface: arrival.interface }
+    return (
+      neighbor.isHost &&
+      isInferred &&
+      !this.isOnSubnet(neighbor) &&
+      !mayShareLink(this.network, owner, neighbor)
+    )
   }
 
   private isOnSubnet({ hostname, interface: name, ip }: Neighbor): boolean {
@@ -212,9 +258,12 @@ export class NextHopSender {
 
   /** Marks a frame that has reached the port behind which a neighbor without an agent is. */
   private leave(exit: Neighbor, mac: string, result: EndedPath): TracePath | undefined {
+    if (result.clue === 'tunnel' || result.clue === 'underlay') return undefined
     const { network } = this
     const { hostname, inPort } = getLastHop(result)
     const code = getDropCode(result)
+    // A host that has only been resolved on a bridge may be behind any of its ports.
+    const isEdgePort = (port: PortRef) => !BRIDGE_TYPES.includes(network.findInterface(port)?.type ?? '')
     // The node at the far end of the cable may only share a segment with it.
     const isBystander =
       code === 'mac-elsewhere' ||
@@ -222,7 +271,7 @@ export class NextHopSender {
         !network
           .recall(mac)
           .listPorts(mac)
-          .some((port) => port.hostname === hostname && port.interface !== inPort))
+          .some((port) => port.hostname === hostname && port.interface !== inPort && isEdgePort(port)))
     if (!(isBystander && result.hops.length > 1) && !(isLeaving(result) && result.clue === 'owner'))
       return undefined
     if (network.mayOwnMac(mac) || this.isMonitored(exit)) return undefined

@@ -90,6 +90,20 @@ export const dropReasons = defineCatalog({
     (f) =>
       `the next hop ${f.ip} of ${f.hostname} ${f.interface} does not answer ${getResolutionProtocol(f.ip)}`,
   ),
+  'not-flooded': defineMessage(
+    tunnelTo,
+    (f) => `${f.hostname} ${f.interface} does not flood to the VTEP ${f.ip}, so ARP and NDP do not get there`,
+  ),
+  'off-link': defineMessage(
+    tunnelTo,
+    (f) =>
+      `the route to ${f.ip} on ${f.hostname} has no gateway, and nothing on ${f.interface} answers ${getResolutionProtocol(f.ip)} for that address`,
+  ),
+  'sent-outside': defineMessage(
+    { ...router, ip: safeNameSchema, gateway: safeNameSchema },
+    (f) =>
+      `${formatRouter(f)} has only its default route for ${f.ip}, and sends it out to ${f.gateway}, which has no other way into the network`,
+  ),
   'port-cut-off': defineMessage(
     { ...port, mac: safeNameSchema, sender: safeNameSchema },
     (f) =>
@@ -204,6 +218,15 @@ export const untraceableReasons = defineCatalog({
     (f) =>
       `no ${getResolutionProtocol(f.ip)} entry for ${f.ip} on ${f.hostname} ${f.interface}: the address is unused or not resolved yet`,
   ),
+  'proxy-unknown': defineMessage(
+    tunnelTo,
+    (f) =>
+      `the route through ${f.hostname} ${f.interface} has no gateway, so it works only if ${f.ip}, which has no agent, does proxy ARP`,
+  ),
+  'pinned-mac': defineMessage(
+    { hostname: safeNameSchema, interface: safeNameSchema, mac: safeNameSchema },
+    (f) => `a sticky FDB entry on ${f.hostname} sends ${f.mac} to ${f.interface}, where it has not been seen`,
+  ),
   'pinned-neighbor': defineMessage(
     { ...tunnelTo, mac: safeNameSchema },
     (f) =>
@@ -234,6 +257,20 @@ export const untraceableReasons = defineCatalog({
   'no-source': defineMessage(
     { ip: safeNameSchema },
     (f) => `no active agent reports ${f.ip} as a local address or a neighbor; specify the source hostname`,
+  ),
+  'no-return-address': defineMessage(
+    tunnelTo,
+    (f) => `${f.hostname} ${f.interface} has no address through which its gateway ${f.ip} could reply`,
+  ),
+  'gateway-gone': defineMessage(
+    tunnelTo,
+    (f) =>
+      `${f.hostname} ${f.interface} no longer has an address in the subnet of ${f.ip}, whose gateway it was`,
+  ),
+  'unseen-segment': defineMessage(
+    tunnelTo,
+    (f) =>
+      `${f.ip} is in the sender's subnet behind ${f.hostname} ${f.interface}, where no agent sees the packet`,
   ),
   'rule-unknown': defineMessage(
     rule,
@@ -337,6 +374,11 @@ export const pathWarnings = defineCatalog({
     (f) =>
       `the router ${f.ip}, behind ${f.hostname} ${f.interface}, has no agent; its routes and filters are not known`,
   ),
+  'hairpin-on': defineMessage(
+    port,
+    (f) =>
+      `${f.hostname} ${f.interface} is in hairpin mode, so a switch may learn MAC addresses on the wrong port`,
+  ),
   'no-lldp': defineMessage(
     port,
     (f) => `no LLDP neighbor on ${f.hostname} ${f.interface}; the peer was inferred from MAC addresses`,
@@ -422,6 +464,7 @@ const UNVERIFIED_CODES: readonly string[] = [
   'provider-crossed',
   'target-not-seen',
   'gap-crossed',
+  'hairpin-on',
 ]
 
 export const findUnverifiedWarning = ({ warnings }: PartialPath) =>

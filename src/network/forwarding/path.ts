@@ -57,6 +57,8 @@ export interface PathStop {
   readonly verdict: 'dropped' | 'unknown'
   readonly reason: MessageJson
   readonly exit?: NetworkExit
+  /** Set if the outer packet of a tunnel has left. */
+  readonly outerExit?: NetworkExit | undefined
   /** Set in the graph if the packet also goes on, through a tunnel whose underlay has a gap. */
   readonly isTunnelGap?: true
 }

@@ -27,7 +27,10 @@ export const markTunneledCables = (underlay: Underlay): Underlay =>
       yield outer && {
         ...outer,
         // It is the outer packet that has left, and not its content.
-        end: 'exit' in outer.end ? { verdict: outer.end.verdict, reason: outer.end.reason } : outer.end,
+        end:
+          'exit' in outer.end
+            ? { verdict: outer.end.verdict, reason: outer.end.reason, outerExit: outer.end.exit }
+            : outer.end,
         tunnelMark: mark && isLast && isMarked(mark) ? { hopIndex: outer.hops.length - 1, mark } : undefined,
         packet: path.packet,
         tunneledCables: [...(path.tunneledCables ?? []), ...cables],

@@ -167,20 +167,21 @@ export class RoutingTables {
 
 /** The usable routes of one table, as parallel lists. */
 interface RouteList {
-  readonly rows: Row[]
+  readonly rows: StoredRow[]
   readonly ids: number[]
   readonly actions: number[]
 }
 
 function indexRoutes(registry: RouteRegistry, rows: readonly StoredRow[]): Map<string, ActionIndex> {
   const lists = new Map<string, RouteList>()
-  for (const { row } of rows) {
+  for (const stored of rows) {
+    const { row } = stored
     const prefix = registry.register(String(row.prefix))
     const action = prefix ? registry.registerAction(row) : 0
     if (!prefix || action === 0) continue
     const name = row.vrf === MAIN_TABLE && row.type === 'local' ? LOCAL_TABLE : String(row.vrf)
     const list = lists.get(name) ?? lists.set(name, { rows: [], ids: [], actions: [] }).get(name)!
-    list.rows.push(row)
+    list.rows.push(stored)
     list.ids.push(prefix.id)
     list.actions.push(action)
   }
@@ -190,11 +191,15 @@ function indexRoutes(registry: RouteRegistry, rows: readonly StoredRow[]): Map<s
 /** Among routes for one prefix, a local address wins, and then the lowest metric. */
 const rankRoute = ({ type, metric }: Row) => (type === 'local' ? -1 : Number(metric))
 
+/** The kernel puts the route of a new address behind an equal one, such as an aggregate's discard route. */
+const isAppended = ({ row, agentTime }: StoredRow, rival: StoredRow) =>
+  row.protocol === 'kernel' && rival.row.protocol !== 'kernel' && agentTime > rival.agentTime
+
 /** The agent does not report the order of equal routes, and that of the rows must not decide. */
-const isPreferred = (row: Row, rival: Row) =>
-  rankRoute(row) === rankRoute(rival)
-    ? String(row.type) > String(rival.type)
-    : rankRoute(row) < rankRoute(rival)
+function isPreferred(one: StoredRow, rival: StoredRow): boolean {
+  if (rankRoute(one.row) !== rankRoute(rival.row)) return rankRoute(one.row) < rankRoute(rival.row)
+  return isAppended(rival, one) || (!isAppended(one, rival) && String(one.row.type) > String(rival.row.type))
+}
 
 /** Keeps, for each prefix, the action that the kernel uses. */
 function buildIndex({ rows, ids, actions }: RouteList): ActionIndex {

@@ -25,7 +25,7 @@ import {
 
 /**
  * Routes an encapsulated packet from the last hop of a path.
- * @param ttl set if the tunnel has a fixed TTL, so that the number of hops matters
+ * @param ttl that of the outer packet, if it is known
  */
 export type Underlay = (vrf: string, packet: Packet, path: PartialPath, ttl: number | undefined) => PathStream
 
@@ -53,6 +53,24 @@ export class VxlanTunnels {
     // A vendor's VTEP is in every VLAN, and carries only those that it maps.
     const isDedicated = vnis.length === 1 && !this.network.isPolled(hostname)
     return vnis.find((mapping) => mapping.vlan === vlan) ?? (isDedicated ? vnis[0] : undefined)
+  }
+
+  /** True if an ARP or NDP request neither gets to a VTEP nor is answered on its behalf. */
+  omitsBroadcasts(hostname: string, name: string, vlan: number | null, vtep: string): boolean {
+    const { network } = this
+    if (network.isPolled(hostname) || network.findBlocker(hostname, vxlanTable)) return false
+    const mapping = this.findVni(hostname, name, vlan)
+    const isSuppressed = network.settings.get(hostname, name).neighborSuppression !== false
+    const listOwners = (ip: string) => network.findPortsByIp(ip).map((port) => port.hostname)
+    // The list may have another address of that node, or a replicator.
+    const isOther = (ip: string) =>
+      listOwners(ip).length > 0 && !listOwners(ip).some((owner) => listOwners(vtep).includes(owner))
+    return (
+      !isSuppressed &&
+      mapping?.listsAllVteps === true &&
+      !mapping.floodList.includes(vtep) &&
+      mapping.floodList.every(isOther)
+    )
   }
 
   *traverse(
@@ -85,7 +103,8 @@ export class VxlanTunnels {
       return
     }
     const settings = this.network.settings.get(hostname, name)
-    const ttl = Number(settings.ttl) || undefined
+    const usualTtl = vtep.includes(':') ? undefined : settings.ipv4Ttl
+    const ttl = Number(settings.ttl) || Number(usualTtl) || undefined
     const vrf = this.network.links(hostname).get(String(settings.underlay))?.vrf ?? 'default'
     const packet = { source: vtepIp, destination: vtep, udpPort: Number(settings.udpPort) || VXLAN_UDP_PORT }
     for (const outer of this.underlay(vrf, packet, entered, ttl)) {

@@ -11,6 +11,7 @@ import { ROUTING_PROTOCOL_TABLES } from '../../tables/routing/protocols.ts'
 import { vrrpTable } from '../../tables/routing/vrrp.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatIp, type IpPrefix, isLinkLocal, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
+import { memoizeText } from '../../text/text-cache.ts'
 import { getIpVersion } from '../forwarding/packet.ts'
 import { memoizeByHost } from '../state/host-memo.ts'
 import type { NetworkState } from '../state/network-state.ts'
@@ -88,9 +89,15 @@ export const listRouterSources = ({ routers }: Endpoints, version: 4 | 6): Route
   routers.filter(({ ip, isPrimary, vnis }) => getIpVersion(ip) === version && (isPrimary || vnis.length > 0))
 
 export const listInterfaceSubnets = (snapshot: NetworkState, hostname: string, name: string): string[] =>
-  readNode(snapshot, hostname).addresses.flatMap((address) =>
-    address.interface === name ? address.subnetText : [],
-  )
+  snapshot
+    .findRows(addressTable, hostname, 'interface', name)
+    .flatMap(({ row }) => parseSubnet(String(row.address))?.subnetText ?? [])
+
+const parseSubnet = memoizeText((text): Pick<HostEndpoint, 'subnet' | 'subnetText'> | undefined => {
+  const prefix = isLinkLocal(text) ? undefined : parsePrefix(text)
+  const subnet = prefix && { ...prefix, bits: toNetworkAddress(prefix) }
+  return subnet && { subnet, subnetText: `${formatIp(subnet)}/${subnet.length}` }
+})
 
 interface FoundEndpoints {
   readonly endpoints: Endpoints
@@ -194,16 +201,14 @@ const readNode = memoizeByHost(NODE_TABLES, (snapshot, hostname): NodeEndpoints 
 
 function toAddress(snapshot: NetworkState, { hostname, row, agentTime: since }: StoredRow): NodeAddress | [] {
   const text = String(row.address)
-  const prefix = parsePrefix(text)
-  if (!prefix || isLinkLocal(text)) return []
-  const subnet = { ...prefix, bits: toNetworkAddress(prefix) }
+  const parsed = parseSubnet(text)
+  if (!parsed) return []
   return {
     hostname,
     vrf: String(row.vrf),
     ip: text.split('/')[0]!,
     interface: String(row.interface),
-    subnet,
-    subnetText: `${formatIp(subnet)}/${subnet.length}`,
+    ...parsed,
     isLoopback:
       row.interface === 'lo' || LOOPBACK_TYPES.includes(snapshot.findLink(hostname, row.interface)?.type),
     since,

@@ -1,5 +1,5 @@
 import type { ForwardingView } from '../forwarding/forwarding-view.ts'
-import { isHandedOver, listReentries, listTakers, selectOutcomes } from '../forwarding/gaps.ts'
+import { findLeak, isHandedOver, listReentries, listTakers, selectOutcomes } from '../forwarding/gaps.ts'
 import type { AgentlessGateway } from '../state/edge-memory.ts'
 import type { FlowEnd } from './elements.ts'
 import type { PacketKind } from './filter-guards.ts'
@@ -25,6 +25,8 @@ export function crossGap(
   kind: PacketKind,
 ): EndedSources[] {
   const [{ network, agentless }, { ip }] = [context, graph.destination]
+  const leak = findLeak(network, end.stop!.exit!, ip, agentless.gateways)
+  if (leak) return [[{ hostname: end.stop!.exit!.hostname, stop: leak }, sources]]
   const byIp = takers.get(context) ?? takers.set(context, new Map()).get(context)!
   if (!byIp.has(ip)) byIp.set(ip, listTakers(network, ip, agentless.gateways))
   // The graph does not keep the addresses that NAT has given them.

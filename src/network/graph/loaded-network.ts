@@ -6,7 +6,7 @@ import type { NetworkState } from '../state/network-state.ts'
 interface NetworkListener {
   onNode(hostname: string): void
   onRoutes(ip: string): void
-  onSearch(): void
+  onSearch(table: Table, field: string, value: string): void
   onOwnerLookup(address: string): void
 }
 
@@ -14,7 +14,7 @@ interface NetworkListener {
 export function viewLoadedNetwork(snapshot: NetworkState, listener?: NetworkListener): ForwardingView {
   const indexes = new Map<string, ReadonlyMap<unknown, readonly StoredRow[]>>()
   const searchRows = (table: Table, field: string, value: string) => {
-    listener?.onSearch()
+    listener?.onSearch(table, field, value)
     const key = `${table.name} ${field}`
     const index = indexes.get(key) ?? Map.groupBy(snapshot.unobserved.allRows(table), ({ row }) => row[field])
     indexes.set(key, index)

@@ -12,7 +12,10 @@ import type { RoutingTables } from '../forwarding/route-lookup.ts'
 import type { RoutePrefix, RouteRegistry } from '../forwarding/route-registry.ts'
 import { ChangeTracker } from '../state/change-tracker.ts'
 import type { EdgeMemory } from '../state/edge-memory.ts'
+import { toStoredRows } from '../state/host-tables.ts'
+import { ANY_ADDRESS } from '../state/load-state.ts'
 import type { NetworkState } from '../state/network-state.ts'
+import type { HeldRows } from '../state/packed-rows.ts'
 import { POLLED_LINK_TABLES } from '../state/polled-tables.ts'
 import type { GraphNode } from './elements.ts'
 import { type Endpoints, findEndpoints } from './endpoints.ts'
@@ -24,14 +27,16 @@ import { InputRecorder } from './tracked-cache.ts'
 
 /** A host's name, as an input, stands for these tables of it. Its routes are tracked by prefix. */
 const HOST_TABLES = [...PER_NODE_TABLES.filter((table) => table !== probeTable), neighborTable, macTable]
-/** The input of a search through the tables of all hosts. */
-const SEARCH_INPUT = '*search'
+/** The input of a search for a value through the tables of all hosts. */
+const toSearchInput = (value: unknown) => `*${value}`
 const toOwnerInput = (address: string) => `@${address}`
 
 interface SeenNode {
   readonly agent: string
   readonly addresses: readonly StoredRow[]
   readonly links: readonly StoredRow[]
+  /** In the order of `HOST_TABLES`. */
+  readonly pages: readonly (readonly HeldRows[] | undefined)[]
 }
 
 /** The paths through the network of one snapshot. It is valid until the model sees another. */
@@ -54,6 +59,8 @@ class PathModel {
   private readonly recorder = new InputRecorder()
   private readonly seen = new Map<string, SeenNode>()
   private readonly routes = new Map<string, RoutingTables | undefined>()
+  /** The fields in which the tables of all hosts have been searched. */
+  private readonly searched = new Map<Table, Set<string>>()
   private graphs: GraphStore | undefined
   private registry: RouteRegistry | undefined
   private memory: EdgeMemory | undefined
@@ -127,12 +134,16 @@ class PathModel {
         this.graphs!.watch(ip)
         recorder.record(toRouteInput(ip))
       },
-      onSearch: () => recorder.record(SEARCH_INPUT),
+      onSearch: (table, field, value) => {
+        if (!recorder.isRecording) return
+        this.searched.set(table, (this.searched.get(table) ?? new Set<string>()).add(field))
+        recorder.record(toSearchInput(value))
+      },
       onOwnerLookup: (address) => recorder.record(toOwnerInput(address)),
     })
   }
 
-  /** Adds the inputs of a changed node: its name, and the addresses that it had or has. */
+  /** Adds the inputs of a changed node: its name, and the values for which a search found or finds it. */
   private compareNode(
     snapshot: NetworkState,
     hostname: string,
@@ -147,6 +158,7 @@ class PathModel {
         agent: snapshot.identifyAgent(hostname),
         addresses: readRows(addressTable),
         links: readRows(linkTable),
+        pages: HOST_TABLES.map((table) => snapshot.identifyRows(table, hostname)),
       },
     ]
     const [node, facts] = [nodes.getNode(hostname), readNodeFacts(nodes.network, hostname)]
@@ -160,7 +172,13 @@ class PathModel {
     }
     if (!before) return
     node.rows.changedAt = nodes.clock
-    inputs.add(hostname).add(SEARCH_INPUT)
+    inputs.add(hostname)
+    for (const [table, fields] of this.searched) {
+      const [old = [], current = []] = [before, seen].map(({ pages }) => pages[HOST_TABLES.indexOf(table)])
+      for (const { row } of old === current ? [] : toStoredRows([...old, ...current]))
+        for (const field of fields) inputs.add(toSearchInput(row[field]))
+    }
+    if (seen.addresses !== before.addresses) inputs.add(toOwnerInput(ANY_ADDRESS))
     for (const { addresses, links } of [before, seen]) {
       for (const { row } of addresses) inputs.add(toOwnerInput(String(row.address).split('/')[0]!))
       for (const { row } of links) inputs.add(toOwnerInput(String(row.macAddress)))

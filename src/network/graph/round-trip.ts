@@ -1,3 +1,4 @@
+import { rulesetTable } from '../../tables/l3/ruleset.ts'
 import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import { L3Forwarder } from '../forwarding/l3-forwarding.ts'
 import type { Packet, RoutingPoint } from '../forwarding/packet.ts'
@@ -13,6 +14,27 @@ import type { SourceSet } from './source-set.ts'
 /** Bounds the paths of a ping and its replies, which ECMP multiplies. */
 const MAX_TRACE_STEPS = 20_000
 
+const listSteps = (network: ForwardingView, { hostname, vrf, ingress }: RoutingPoint, packet: Packet) => [
+  ...new L3Forwarder(network).route(vrf, packet, startPath(hostname), ingress).take(MAX_TRACE_STEPS + 1),
+]
+
+/** Returns a router on the way of a ping whose rules cannot be read now, so that it may translate it. */
+export function findUnreadRouter(
+  network: ForwardingView,
+  source: FlowEndpoint,
+  destination: string,
+): FlowStop | undefined {
+  const hops = listSteps(network, source, { source: source.ip, destination }).flatMap(
+    (path) => path?.hops ?? [],
+  )
+  for (const { hostname, outRouterIf } of hops) {
+    const isRouter = outRouterIf !== null && network.provides(rulesetTable, hostname)
+    const blocker = isRouter && network.findBlocker(hostname, rulesetTable)
+    if (blocker) return { hostname, stop: toUnknown(blocker) }
+  }
+  return undefined
+}
+
 /**
  * Traces a ping, and returns where its reply stops: a drop if there is one, and `not-read` at the limit. A
  * ping that is not delivered has no reply.
@@ -25,10 +47,8 @@ export function findReplyStop(
   isJudged: (request: TracePath) => boolean = () => true,
 ): FlowStop | undefined {
   let steps = 0
-  const trace = ({ hostname, vrf, ingress }: RoutingPoint, packet: Packet): TracePath[] => {
-    const all = [
-      ...new L3Forwarder(network).route(vrf, packet, startPath(hostname), ingress).take(MAX_TRACE_STEPS + 1),
-    ]
+  const trace = (start: RoutingPoint, packet: Packet): TracePath[] => {
+    const all = listSteps(network, start, packet)
     steps += all.length
     return all.filter((path) => path !== undefined)
   }

@@ -13,6 +13,8 @@ export interface Attachment {
   readonly gateways: readonly PortRef[]
   /** True for a prefix that a routing protocol announces. */
   readonly isLearned?: boolean | undefined
+  /** True for a gateway that has more prefixes than can be endpoints. */
+  readonly isBounded?: boolean | undefined
 }
 
 export interface RememberedHost extends Attachment {

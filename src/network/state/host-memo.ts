@@ -1,4 +1,4 @@
-import type { Table } from '../../tables/core/table.ts'
+import type { StoredRow, Table } from '../../tables/core/table.ts'
 import type { NetworkState } from './network-state.ts'
 
 /**
@@ -20,5 +20,25 @@ export function memoizeByHost<T>(
     const value = compute(snapshot, hostname)
     results.set(hostname, { inputs, value })
     return value
+  }
+}
+
+/** Like `memoizeByHost`, for what follows from the rows of all hosts in one table. It reports no reads. */
+export function memoizeByTable<T>(
+  table: Table,
+  compute: (rows: StoredRow[]) => T,
+): (snapshot: NetworkState) => T {
+  class Result {
+    inputs: readonly unknown[] | undefined
+    value: T | undefined
+  }
+  return ({ unobserved: snapshot }) => {
+    const last = snapshot.keep(Result)
+    const inputs = snapshot.hostnames.map((hostname) => snapshot.identifyRows(table, hostname))
+    if (inputs.length !== last.inputs?.length || last.inputs.some((input, i) => input !== inputs[i])) {
+      last.value = compute(snapshot.allRows(table))
+      last.inputs = inputs
+    }
+    return last.value!
   }
 }

@@ -1,5 +1,8 @@
 import type { StoredRow, Table } from '../../tables/core/table.ts'
 
+/** Stands for every IP address in `onOwnerLookup`. */
+export const ANY_ADDRESS = 'any'
+
 /** Reports which data is loaded. Asking for missing data schedules it for loading (see SnapshotLoader). */
 export interface SnapshotLoadState {
   /** True if all of `PER_NODE_TABLES` are loaded for the node. */

@@ -60,7 +60,9 @@ export class RowPacker {
   }
 
   /** Stores the table's fields as dictionary-encoded columns: about 15 bytes per row instead of 300. */
-  pack({ fields, index }: Table, hostname: string, rows: readonly StoredRow[]): HeldRows {
+  pack({ fields: usual, flags = [], index }: Table, hostname: string, rows: readonly StoredRow[]): HeldRows {
+    const present = flags.filter((flag) => rows.some(({ row }) => row[flag]))
+    const fields = present.length > 0 ? [...usual, ...present] : usual
     this.bytes = 0
     const columns = [
       this.packColumn(rows, ({ agentTime }) => agentTime),

@@ -55,7 +55,7 @@ export function summarizeChange({ table, before, after }: ParsedChange, actions 
   const isConfig = table.name === 'config'
   if (before && after && !isConfig) {
     const [oldRow, newRow] = [withIsoTimes(table, before.row), withIsoTimes(table, after.row)]
-    return formatFieldChanges(oldRow, newRow, table.fields).join(', ')
+    return formatFieldChanges(oldRow, newRow, [...table.fields, ...(table.flags ?? [])]).join(', ')
   }
   // A line of configuration is its own key, so only its position can change.
   const action = before && after ? 'moved' : after ? actions.added : actions.removed

@@ -3,7 +3,7 @@ import { getStringArgument } from '../../tables/core/filters.ts'
 import type { CheckMonitor } from '../../validation/monitor/monitor.ts'
 import type { QueryDataSources, QueryParams, SerializedQueryResult } from '../core/handler.ts'
 import { explainFailures } from './explain-failures.ts'
-import { toProbableCause } from './explanation-report.ts'
+import { hasRootCause, toProbableCause } from './explanation-report.ts'
 
 /** For each of the two phases of the search, during which no test runs. */
 const CAUSE_SEARCH_TIMEOUT_MS = 1500
@@ -20,7 +20,9 @@ export async function executeContinuousQuery(
     digests &&
     (await monitor.findCause(new Set(digests), sources, at, async (failing, snapshot) => {
       const range = sources.history.openRange({ from: 0, to: at }, at)
-      return toProbableCause(await explainFailures(failing, snapshot, range, CAUSE_SEARCH_TIMEOUT_MS), at)
+      const explanation = await explainFailures(failing, snapshot, range, CAUSE_SEARCH_TIMEOUT_MS)
+      const found = toProbableCause(explanation, at)
+      return found && !hasRootCause(explanation) ? { ...found, isTentative: true } : found
     }))
   const reply: CauseReply | CheckProgress = digests
     ? { ...(cause && { cause }) }

@@ -50,6 +50,12 @@ export function toProbableCause(
   return { hostname, text: truncatePrintable(text, MAX_ALERT_CAUSE_CHARS), time: changed }
 }
 
+/** True if the probable cause is an edit or a stopped service, which no other change explains. */
+export function hasRootCause(explanation: FailureExplanation): boolean {
+  const layer = findProbableCause(explanation)?.members[0]?.layer
+  return layer !== undefined && LAYERS.indexOf(layer) <= LAYERS.indexOf('service')
+}
+
 /** Formats the line that opens an explanation. */
 export function formatProbableCause(explanation: FailureExplanation, at: number): string {
   const cause = findProbableCause(explanation)

@@ -1,7 +1,9 @@
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import { formatPort } from '../../network/cabling/ports.ts'
 import { sendFromBeyond, sendFromHost, sendFromOutside } from '../../network/forwarding/agentless-sender.ts'
+import { findReflectingPort } from '../../network/forwarding/bridge-ports.ts'
 import type { ForwardingView } from '../../network/forwarding/forwarding-view.ts'
+import { isHandedOver } from '../../network/forwarding/gaps.ts'
 import { doubtUnprovenTunnel } from '../../network/forwarding/ip-tunnel.ts'
 import { L3Forwarder } from '../../network/forwarding/l3-forwarding.ts'
 import { getIpVersion, type Packet } from '../../network/forwarding/packet.ts'
@@ -10,7 +12,6 @@ import {
   type NetworkExit,
   type PathStream,
   startPath,
-  type TraceHop,
   type TracePath,
 } from '../../network/forwarding/path.ts'
 import {
@@ -109,21 +110,25 @@ export async function traceForward(network: ForwardingView, request: TraceReques
   }
   const distinct = new Map(paths.map((path) => [JSON.stringify([path.hops, path.end]), path]))
   const annotated = warnOfUnequalLengths([...distinct.values()]).map((path) =>
-    warnOfFilters(network, path, request.packet?.transport?.size),
+    warnOfNeighbors(network, warnOfFilters(network, path, request.packet?.transport?.size)),
   )
   return { ...resolved, paths: annotated.sort((a, b) => rank(a) - rank(b)), isTruncated }
 }
 
 /** Each router on the way takes one from the TTL that the sender gives its packets. */
 function checkTtl(network: ForwardingView, path: TracePath): TracePath {
-  const [{ hostname, inRouterIf, outRouterIf }, ...others] = path.hops as [TraceHop, ...TraceHop[]]
+  const { hostname, inRouterIf, outRouterIf } = path.hops[0]!
   const isOwn = inRouterIf === null && !path.warnings.some(({ code }) => code === 'source-without-agent')
-  if (path.end.verdict !== 'delivered' || !isOwn || outRouterIf === null || path.tunnels.length > 0)
-    return path
+  if (path.end.verdict !== 'delivered' || !isOwn || outRouterIf === null) return path
   const ttl = network.settings.get(hostname, outRouterIf)[
     path.packet?.destination.includes(':') ? 'ipv6HopLimit' : 'ipv4Ttl'
   ]
-  const routers = others.filter((hop) => hop.outRouterIf !== null).length
+  let [routers, isInTunnel] = [0, path.hops[0]!.outTunnel !== null]
+  for (const { inTunnel, outTunnel, outRouterIf: out } of path.hops.slice(1)) {
+    isInTunnel &&= inTunnel === null
+    if (out !== null && !isInTunnel) routers++
+    isInTunnel ||= outTunnel !== null
+  }
   return typeof ttl === 'number' && ttl <= routers
     ? markDropped(path, 'ttl-expired', { hostname, interface: outRouterIf, ttl })
     : path
@@ -133,6 +138,26 @@ function warnOfFilters(network: ForwardingView, path: TracePath, size = 0): Trac
   const warnings = path.hops.flatMap((hop) => network.settings.findFilterWarning(hop, !path.packet) ?? [])
   const mtu = getPathMtu(path) ?? Infinity
   if (size > mtu) warnings.push(pathWarnings.create('exceeds-mtu', { size, mtu }))
+  return { ...path, ...warnings.reduce(addPathWarning, path) }
+}
+
+/** Names a port that reflects frames, and a router without an agent past which the path is not known. */
+function warnOfNeighbors(network: ForwardingView, path: TracePath): TracePath {
+  const port = findReflectingPort(network, path)
+  const exit = path.end.verdict === 'unknown' && isHandedOver(path.end) && path.end.exit
+  const isKnownRouter = exit && network.recall().gateways.some(({ ip }) => ip === exit.ip)
+  const warnings = [
+    ...(port ? [pathWarnings.create('hairpin-on', port)] : []),
+    ...(isKnownRouter
+      ? [
+          pathWarnings.create('gap-crossed', {
+            hostname: exit.hostname,
+            interface: exit.interface,
+            ip: exit.ip,
+          }),
+        ]
+      : []),
+  ]
   return { ...path, ...warnings.reduce(addPathWarning, path) }
 }
 

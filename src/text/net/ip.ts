@@ -118,6 +118,13 @@ export const isLinkLocal = (ip: string): boolean => /^(fe[89ab][\da-f]:|169\.254
 
 export const isPointToPointSubnet = (prefix: string): boolean => /\.\d+\/3[01]$|\/12[67]$/.test(prefix)
 
+/** Returns the IPv6 link-local address that EUI-64 derives from a MAC address. */
+export function toLinkLocal(mac: string): string {
+  const hex = mac.replace(/[^\da-f]/gi, '').padStart(12, '0')
+  const id = BigInt(`0x${hex.slice(0, 6)}fffe${hex.slice(6, 12)}`) ^ (1n << 57n)
+  return formatIp({ version: 6, length: 128, bits: (0xfe80n << 112n) | id })
+}
+
 /**
  * Returns the canonical form of an address that a user entered, with or without brackets. Server addresses
  * are compared as text, also with those that Redis reports. Anything but a plain address is returned as is.

@@ -92,6 +92,7 @@ function createPeerComparisonTest(
     needs,
     createEvaluator(snapshot) {
       const findRemoteEnd = indexRemoteEnds(snapshot)
+      const areAllKnown = snapshot.hostnames.every(snapshot.createCompletenessTest(needs))
       return (hostname) => {
         const problems = new Map<StoredRow, RowProblem>()
         for (const localEnd of snapshot.rows(bgpDetailsTable, hostname) ?? []) {
@@ -105,7 +106,9 @@ function createPeerComparisonTest(
                   formatShortList(differences),
                   ...listInputs(localEnd, remoteEnd, snapshot),
                 )
-            : findUnknownPeer(localEnd, needs, snapshot)
+            : areAllKnown
+              ? undefined
+              : findUnknownPeer(localEnd, needs, snapshot)
           if (problem !== undefined) problems.set(localEnd, problem === '' ? undefined : problem)
         }
         return evaluateRows([...problems.keys()], toSubject, (localEnd) => problems.get(localEnd))

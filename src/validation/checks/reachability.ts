@@ -1,7 +1,8 @@
 import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
 import { checkSpecs } from '../../contracts/queries/check-specs.ts'
 import { Baseline } from '../../network/expectations/baseline.ts'
-import { countHostSlots } from '../../network/expectations/host-census.ts'
+import { hasRuleFeed } from '../../network/expectations/discarding-rules.ts'
+import { HostCensus } from '../../network/expectations/host-census.ts'
 import { RouteHoldings } from '../../network/expectations/route-holdings.ts'
 import { PER_NODE_TABLES } from '../../network/forwarding/network-tables.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
@@ -58,7 +59,7 @@ export function listBaselineLimits({ baseline }: NetworkState): string[] {
 /** @param snapshot if its routes have been evaluated */
 export function listBaselineWarnings(baseline: Baseline, snapshot?: NetworkState): QueryWarning[] {
   const describe = (
-    code: 'prefixes-counted' | 'discard-feed' | 'gaps-crossed',
+    code: 'prefixes-counted' | 'prefixes-bounded' | 'discard-feed' | 'rule-feed' | 'gaps-crossed',
     hostnames: readonly string[] = [],
   ) => {
     const nodes = formatShortList([...new Set(hostnames)].sort(naturalCompare))
@@ -71,13 +72,18 @@ export function listBaselineWarnings(baseline: Baseline, snapshot?: NetworkState
       'prefixes-counted',
       baseline.list('table').map(([key]) => key.hostname),
     ),
+    ...describe('prefixes-bounded', baseline.boundedExits),
     ...describe(
       'gaps-crossed',
       baseline.hasGaps ? baseline.edges.gateways.map(({ hostname }) => hostname) : [],
     ),
-    ...(snapshot && baseline.edges.hosts.length >= countHostSlots(snapshot.hostCount)
+    ...(snapshot?.keep(HostCensus).isFull(snapshot)
       ? [queryWarnings.create('hosts-bounded', { hosts: baseline.edges.hosts.length })]
       : []),
     ...describe('discard-feed', snapshot?.keep(RouteHoldings).listFeedNodes()),
+    ...describe(
+      'rule-feed',
+      snapshot?.hostnames.filter((name) => hasRuleFeed(snapshot, name)),
+    ),
   ]
 }

@@ -1,7 +1,8 @@
-import type { ContinuousCheckResult, ProbableCause } from '../../contracts/alerts/alert.ts'
+import type { ContinuousCheckResult } from '../../contracts/alerts/alert.ts'
 import {
   type CheckProgress,
   digestConditionKey,
+  type FoundCause,
   formatTestId,
   type TestReport,
 } from '../../contracts/alerts/continuous-checks.ts'
@@ -175,6 +176,7 @@ export class CheckMonitor {
     const isLearning = wantsLearning && (!mayDelayReports || this.isLearningTurn)
     this.isLearningTurn = wantsLearning && !isLearning
     const baselineEdit = isLearning ? this.baseline.learn(await loadReachability(), now) : undefined
+    if (isLearning) this.wiring.noteHostPorts(await getSnapshot())
     this.nextSequence = sequence + 1
     const results = [...this.results.values()].filter((result) => result !== undefined)
     const pathTestIds = [...this.tests].flatMap(([testId, entry]) => (findsLosses(entry) ? testId : []))
@@ -195,8 +197,8 @@ export class CheckMonitor {
     keyDigests: ReadonlySet<string>,
     sources: CheckSources,
     at: number,
-    explain: (failing: readonly FailedCheck[], snapshot: NetworkState) => Promise<ProbableCause | undefined>,
-  ): Promise<ProbableCause | undefined> {
+    explain: (failing: readonly FailedCheck[], snapshot: NetworkState) => Promise<FoundCause | undefined>,
+  ): Promise<FoundCause | undefined> {
     const failing = [...this.outcomes].flatMap(([id, { findings }]) => {
       const parts = [...findings].flatMap(([key, f]) => (keyDigests.has(digestConditionKey(key)) ? f : []))
       const failed = [...new Set(parts)]
@@ -367,6 +369,10 @@ export class CheckMonitor {
     const { report, findings } = toReport(result, snapshot)
     const unknownKeys = result.unknown.map((finding) => `${toFindingKey(finding)}\t${finding.reason}`)
     const isUndecided = !result.unknownByTest.every(isAdvisory)
+    // A repair sends no alert that a deferred test could delay, and may have ended its failures too.
+    if (findings.size < (this.outcomes.get(id)?.findings.size ?? 0))
+      for (const [other, outcome] of this.outcomes)
+        if (outcome.findings.size > 0) this.schedule.expedite(other, now)
     this.outcomes.set(id, {
       time: snapshot.at,
       counts: result.tests[number]!,

@@ -206,7 +206,7 @@ function describePart(
 /** Several findings can have a part of one gap, or of the packets that one rule drops. */
 function mergeLosses(a: Diagnosis, b: Diagnosis): Diagnosis {
   const unite = (...lists: (readonly string[])[]) => listDistinct(lists.flat())
-  const merge = (x: TrafficLoss, y: TrafficLoss) => ({
+  const merge = ({ parts: _, ...x }: TrafficLoss, y: TrafficLoss) => ({
     ...x,
     from: unite(x.from, y.from),
     to: unite(x.to, y.to),

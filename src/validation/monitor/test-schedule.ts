@@ -92,7 +92,7 @@ export class TestSchedule {
   private readonly local = new CpuBudget(INCREMENTAL_SHARES.local, MAX_SAVED_MS.incremental)
   private readonly quick = new CpuBudget(SHARES.quick)
   private readonly paths = new CpuBudget(INCREMENTAL_SHARES.paths, MAX_SAVED_MS.incremental)
-  private readonly deferred = new CpuBudget(INCREMENTAL_SHARES.deferred)
+  private readonly deferred = new CpuBudget(INCREMENTAL_SHARES.deferred, MAX_SAVED_MS.incremental)
   private readonly slow = new CpuBudget(SHARES.slow)
   private readonly causes = new CpuBudget(SHARES.cause, MAX_SAVED_MS.cause)
   private refilledAt: number | undefined
@@ -117,6 +117,12 @@ export class TestSchedule {
       test.dueAt = Math.min(test.dueAt, now + (test.kind === 'deferred' ? DEFERRAL_MS : 0))
       test.changedAt = now
     }
+  }
+
+  /** Ends the wait of a deferred test that has a change to see. */
+  expedite(id: string, now: number): void {
+    const test = this.tests.get(id)
+    if (test?.kind === 'deferred' && test.dueAt <= now + DEFERRAL_MS) test.dueAt = Math.min(test.dueAt, now)
   }
 
   /** Returns the best-ranked due test that its budget allows. A cold test needs no budget. */

@@ -4,6 +4,7 @@ import type { BaselineRows } from '../../contracts/protocol/baseline.ts'
 import { WIRING_TABLES } from '../../network/cabling/data-ports.ts'
 import { describeWiring } from '../../network/cabling/wiring.ts'
 import { Baseline } from '../../network/expectations/baseline.ts'
+import { HostPortMemory } from '../../network/expectations/host-ports.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 
 /**
@@ -15,11 +16,19 @@ const INTERVAL_PER_AGENT_MS = 20
 export class WiringWatcher {
   private sent: Wiring | undefined
   private isChanged = true
+  private hostPorts = ''
   private describedAt = -Infinity
 
   markChanged(inputs: ReadonlySet<string> | 'all'): void {
     this.isChanged ||=
       inputs === 'all' || inputs.has('baseline') || WIRING_TABLES.some(({ name }) => inputs.has(name))
+  }
+
+  /** Call it after the learner has looked for hosts. */
+  noteHostPorts(snapshot: NetworkState): void {
+    const ports = snapshot.keep(HostPortMemory).list().join()
+    this.isChanged ||= ports !== this.hostPorts
+    this.hostPorts = ports
   }
 
   isDue(now: number, agentCount: number): boolean {
@@ -28,7 +37,8 @@ export class WiringWatcher {
 
   /** Returns undefined if the notifier has this wiring already. */
   describe(snapshot: NetworkState, baseline: BaselineRows, now: number): Wiring | undefined {
-    const hostPorts = Baseline.of(baseline).edges.listSingleHostPorts()
+    const remembered = Baseline.of(baseline).edges.listSingleHostPorts()
+    const hostPorts = [...new Set([...remembered, ...snapshot.keep(HostPortMemory).list()])].sort()
     const [previous, wiring] = [
       this.sent,
       { ...describeWiring(snapshot), ...(hostPorts.length > 0 && { hostPorts }) },

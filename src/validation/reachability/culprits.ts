@@ -1,6 +1,5 @@
-import type { TrafficLoss } from '../../contracts/alerts/diagnosis.ts'
+import { formatScope, type TrafficLoss } from '../../contracts/alerts/diagnosis.ts'
 import { selectVictims, toInternetLoss } from '../../contracts/alerts/victims.ts'
-import { INTERNET_ADDRESSES } from '../../network/expectations/agentless-endpoints.ts'
 import { Baseline, formatLossId, type Loss } from '../../network/expectations/baseline.ts'
 import type { BaselineSource, DestinationKey } from '../../network/expectations/baseline-keys.ts'
 import type { LagJudge } from '../../network/forwarding/lag-judge.ts'
@@ -20,6 +19,7 @@ import type { FindingPart, HostTestOutcome, TestFinding } from '../engine/types.
 import {
   diagnoseDrop,
   findExpectedPrefix,
+  formatSentence,
   getFact,
   groupIntoParts,
   isGap,
@@ -28,6 +28,9 @@ import {
   listStopNodes,
 } from './stop-diagnosis.ts'
 import { isAwaitingData, toUnverifiedPart } from './unverified-paths.ts'
+
+/** Each alert stores its losses. Without the parts, a second fault on their paths is critical too. */
+const MAX_NAMES_IN_PARTS = 200
 
 /** The sources that the baseline has for a destination. */
 export interface PairMemory {
@@ -51,6 +54,8 @@ export interface FailedFlow {
   readonly verified?: SourceSet | undefined
   /** Set if the requests arrive, and `end` is that of the replies. */
   readonly isReply?: true
+  /** Set if a new rule discards a part of a prefix. Accepting that must leave the rest expected. */
+  readonly discard?: Loss
 }
 
 const listDestinations = ({ destination, peers = [] }: FailedFlow) => [
@@ -58,7 +63,8 @@ const listDestinations = ({ destination, peers = [] }: FailedFlow) => [
   ...peers.map((peer) => peer.destination),
 ]
 
-export function listLosses({ memory, peers = [] }: FailedFlow): Loss[] {
+export function listLosses({ memory, peers = [], discard }: FailedFlow): Loss[] {
+  if (discard) return [discard]
   const names = memory?.names.toNames(memory.remembered)
   return names ? [memory!, ...peers].map(({ key }) => [key, names]) : []
 }
@@ -67,13 +73,17 @@ export function listLosses({ memory, peers = [] }: FailedFlow): Loss[] {
 export class CulpritTally {
   private readonly snapshot: NetworkState
   private readonly vteps: ReadonlyMap<string, FlowEndpoint>
-  private readonly flows: FailedFlow[] = []
+  readonly flows: FailedFlow[] = []
   private readonly checked = new Map<string, number>()
   /** The pairs that cross a device which does not provide the path. They are not counted. */
   private readonly untraced: FailedFlow[] = []
   private lag: LagJudge | undefined
   /** False if some destinations were skipped for lack of time. */
   isComplete = true
+  /** The node of each address to which `MAX_REENTRIES` has kept some paths from being followed. */
+  readonly leftOut = new Map<string, string>()
+  /** By outside prefix, a part of it that a new rule discards. */
+  readonly lostParts = new Map<string, string>()
 
   constructor(snapshot: NetworkState, vteps: readonly FlowEndpoint[]) {
     this.vteps = new Map(vteps.map((vtep) => [vtep.ip, vtep]))
@@ -265,13 +275,19 @@ function listPacketEnds(flows: readonly FailedFlow[]): TrafficLoss {
 /** If both directions are lost, the lists of ends overlap, and only the flows show which side is cut off. */
 function separateEnds(flows: readonly FailedFlow[], snapshot: NetworkState): TrafficLoss {
   const loss = listEnds(flows)
-  if (new Set(loss.from).isDisjointFrom(new Set(loss.to))) return loss
   const groups = [...Map.groupBy(flows, ({ sources }) => sources).values()].flatMap((some) => [
     ...Map.groupBy(some, ({ members }) => members.key).values(),
   ])
-  const parts = groups.map(listEnds)
+  const isOneWay = new Set(loss.from).isDisjointFrom(new Set(loss.to))
+  if (isOneWay && (groups.length === 1 || groups.length > MAX_NAMES_IN_PARTS)) return loss
+  const parts = groups.map((some) => {
+    const { ip, vrf } = some[0]!.sources[some[0]!.members.findFirst()!]!
+    return { ...listEnds(some), scope: formatScope(ip, vrf) }
+  })
+  const listed = parts.flatMap(({ from, to }) => [...from, ...to]).length <= MAX_NAMES_IN_PARTS && { parts }
+  if (isOneWay) return { ...loss, ...listed }
   const gateways = Baseline.of(snapshot.baseline).edges.gateways.map(({ ip }) => ip)
-  return toInternetLoss(parts, gateways) ?? { ...loss, victims: selectVictims(parts) }
+  return { ...(toInternetLoss(parts, gateways) ?? { ...loss, victims: selectVictims(parts) }), ...listed }
 }
 
 /** The source of the first flow comes first. */
@@ -291,9 +307,7 @@ function describeStop(stop: PathStop, snapshot: NetworkState): string {
   const isSilent = stop.reason.code === 'not-current' && !snapshot.isFresh(hostname)
   const why = isSilent ? snapshot.explainUnknown([linkTable], hostname) : undefined
   if (why) return toUnknown(untraceableReasons.create('not-current', { hostname, why })).reason.sentence
-  const ip = getFact(stop, 'ip')
-  const { sentence } = stop.reason
-  return Object.values(INTERNET_ADDRESSES).includes(ip) ? sentence.replace(ip, 'the Internet') : sentence
+  return formatSentence(stop)
 }
 
 function describeStops(flows: readonly FailedFlow[], snapshot: NetworkState): string {

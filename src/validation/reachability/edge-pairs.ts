@@ -18,7 +18,7 @@ import type { FlowEnd, FlowStop } from '../../network/graph/elements.ts'
 import { getEndpointName, type HostEndpoint } from '../../network/graph/endpoints.ts'
 import { PING } from '../../network/graph/flow-solver.ts'
 import { crossGap } from '../../network/graph/gap-crossing.ts'
-import { findReplyStop } from '../../network/graph/round-trip.ts'
+import { findReplyStop, findUnreadRouter } from '../../network/graph/round-trip.ts'
 import type { SourceSet } from '../../network/graph/source-set.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { rulesetTable } from '../../tables/l3/ruleset.ts'
@@ -26,6 +26,7 @@ import { isPrivate } from '../../text/net/ip.ts'
 import type { PairMemory } from './culprits.ts'
 import { listUnanswered } from './edge-replies.ts'
 import { toEndpointKey } from './gateways.ts'
+import { isIdleStop } from './idle-hosts.ts'
 import { judgeFlow, type PairContext } from './pair-context.ts'
 import { type PairEnd, PairGroup, type PairTarget, type Requests } from './pair-groups.ts'
 
@@ -52,10 +53,14 @@ export function groupOthers(context: PairContext, hosts: readonly HostEndpoint[]
   return new PairGroup(context.graphs.getSolver(ends, version), ends, targets)
 }
 
-export function evaluateEdgePairs(context: PairContext, groups: readonly PairGroup[]): void {
+export function evaluateEdgePairs(
+  context: PairContext,
+  groups: readonly PairGroup[],
+  destinations = groups,
+): void {
   const sets = new SetAlgebra()
   for (const from of groups)
-    for (const to of groups) {
+    for (const to of destinations) {
       if (from.select('all', () => true).isEmpty) continue
       const checker = new EdgePairChecker(context, from, to)
       const all = to.targets.flatMap((target) => (context.hasTime() && checker.sendRequests(target)) || [])
@@ -98,12 +103,14 @@ class EdgePairChecker {
   private readonly from: PairGroup
   private readonly to: PairGroup
   private readonly none: SourceSet
+  private readonly crossesGaps: boolean
 
   constructor(context: PairContext, from: PairGroup, to: PairGroup) {
     this.context = context
     this.from = from
     this.to = to
     this.none = from.solver.createSet()
+    this.crossesGaps = context.agentless.gateways.length <= MAX_REENTRIES
   }
 
   /** Reports the requests that do not arrive. Returns undefined if no source sends any. */
@@ -112,16 +119,21 @@ class EdgePairChecker {
     const { end: destination, key } = target
     const covered = (this.from === this.to && target.covered) || this.none
     const hasLeft = this.context.handedOver.has(destination.ip)
-    const wanted = this.selectSources(target).clone().addAll(this.recall(target).remembered)
+    const related = this.selectRelated(target)
+    const wanted = related.intersect(this.selectAffordable(target)).addAll(this.recall(target).remembered)
     const attempted = (hasLeft ? wanted : wanted.removeAll(covered)).addAll(
       this.recall(target, 'gap').remembered,
     )
+    const noteLeftOut = () => this.context.tally.leftOut.set(destination.ip, destination.hostname)
+    if (!related.subtract(attempted).isSubsetOf(covered)) noteLeftOut()
     if (attempted.isEmpty) return undefined
     const graph = this.context.graphs.getGraph(destination.ip, key.kind === 'outside')
     const outcome = solver.solve(graph, attempted)
-    const skipped = this.selectNeighbors(destination)
-      .clone()
-      .addAll(solver.listOwn(getEndpointName(destination)))
+    const skipped = this.selectNeighbors(destination).clone()
+    // What a host with an agent does with a packet does not depend on the way there.
+    for (const [end, all] of target.agentless ? [] : outcome.ends)
+      if (end.hostname === destination.hostname) skipped.removeAll(all)
+    skipped.addAll(solver.listOwn(getEndpointName(destination)))
     const [stopped, gapped] = [solver.createSet(), solver.createSet()]
     const requests = { target, graph, outcome, attempted, skipped, arrivals: [], stopped, gapped } as Requests
     for (const [end, all] of outcome.ends) {
@@ -134,6 +146,7 @@ class EdgePairChecker {
       }
       const isHanded = isHandedOver(end.stop)
       const isOutside = target.agentless?.isAttached === false
+      if (isHanded && !isOutside && !this.crossesGaps) noteLeftOut()
       const farEnds =
         isHanded && !isOutside
           ? crossGap(this.context, solver, graph, [end, sources], PING)
@@ -144,6 +157,8 @@ class EdgePairChecker {
         if (far.stop?.isTunnelGap) continue
         else if (!far.stop || far.stop.exit?.isHost || (isOutside && isHanded))
           requests.arrivals.push([far, some])
+        else if (isIdleStop(this.context.network, destination.ip, far.stop))
+          requests.arrivals.push([far, some.intersect(this.recall(target).remembered)])
         else {
           crossing.removeAll(some)
           this.report(requests, far as FlowStop, far === end ? some.subtract(covered) : some, some)
@@ -157,11 +172,13 @@ class EdgePairChecker {
   }
 
   /** Subnets of different VRFs are not expected to meet. */
-  private selectSources({ end: { tenant, subnet }, key }: PairTarget): SourceSet {
-    if (key.kind === 'outside') return this.from.select('all', () => true)
-    // Each of that many servers would leave by an exit of its own, and no gap would be crossed.
-    if (this.context.agentless.gateways.length <= MAX_REENTRIES)
-      return this.from.select(`vrf ${tenant}`, (end) => !tenant || !end.tenant || end.tenant === tenant)
+  private selectRelated({ end: { tenant } }: PairTarget): SourceSet {
+    return this.from.select(`vrf ${tenant}`, (end) => !tenant || !end.tenant || end.tenant === tenant)
+  }
+
+  /** Among too many gateways, each server would leave by an exit of its own. */
+  private selectAffordable({ end: { tenant, subnet }, key }: PairTarget): SourceSet {
+    if (key.kind === 'outside' || this.crossesGaps) return this.from.select('all', () => true)
     return this.from.select(`vrf ${tenant} ${subnet}`, (end) =>
       tenant ? end.tenant === tenant : end.subnet === subnet,
     )
@@ -193,13 +210,12 @@ class EdgePairChecker {
       const lost = sources
         .intersect(memory.remembered)
         .intersect(this.from.select('private', ({ ip }) => isPrivate(ip)))
+      const first = lost.findFirst()
+      if (first === undefined) continue
+      const unread = findUnreadRouter(this.context.network, this.from.ends[first]!, target.end.ip)
+      const end = unread ?? { hostname, stop: toDrop('untranslated', { hostname, interface: name }) }
       requests.stopped.addAll(lost)
-      this.reportExpected(
-        requests,
-        { hostname, stop: toDrop('untranslated', { hostname, interface: name }) },
-        lost,
-        memory,
-      )
+      this.reportExpected(requests, end, lost, memory)
     }
   }
 
@@ -211,7 +227,11 @@ class EdgePairChecker {
       hops.every(({ hostname, outRouterIf }) => outRouterIf === null || snapshot.rows(rulesetTable, hostname))
     const traced = new Map<string, FlowStop | undefined>()
     for (const { requests, replier, end, sources } of listUnanswered(context, from, this.to, all)) {
-      const first = sources.findFirst()!
+      for (const i of sources.intersect(this.recall(requests.target).remembered).list())
+        if (from.ends[i]!.name && isIdleStop(network, from.ends[i]!.ip, end.stop))
+          sources.removeAll(from.solver.createSet().add(i))
+      const first = sources.findFirst()
+      if (first === undefined) continue
       const needsTrace = requests.arrivals.some(
         ([one, some]) => (one.needsTrace || one.isTranslated) && some.has(first),
       )
@@ -224,6 +244,8 @@ class EdgePairChecker {
       if (needsTrace && !trace()) continue
       requests.stopped.addAll(sources)
       const { key, names, remembered } = this.recall(requests.target)
+      // The pairs of that kind are learned although their replies cannot be followed.
+      const covered = (from === this.to && requests.target.covered) || this.none
       const mayNeedTrace =
         end.stop.verdict === 'dropped' && !isFilterDrop(end.stop) && !requests.gapped.has(first)
       if (!baseline.includesReplies)
@@ -233,7 +255,13 @@ class EdgePairChecker {
         !this.isRemembered(requests.target, sources) ||
         trace()?.stop.verdict === 'dropped'
       )
-        this.report(requests, end, sources, sources, true)
+        this.report(
+          requests,
+          end,
+          end.stop.verdict === 'dropped' ? sources : sources.subtract(covered),
+          sources,
+          true,
+        )
     }
   }
 

@@ -10,7 +10,7 @@ import {
 import { findPaths } from '../../network/graph/path-model.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { isPrivate } from '../../text/net/ip.ts'
-import { evaluatePairs } from './forwarding-paths.ts'
+import { evaluatePairs, LIMIT_REASONS } from './forwarding-paths.ts'
 import { toEndpointKey } from './gateways.ts'
 
 export const ENDPOINT_KINDS = ['loopback', 'host', 'host without agent', 'outside'] as const
@@ -62,6 +62,11 @@ export function listEndpointCoverage(snapshot: NetworkState): EndpointCoverage[]
     ReadonlySet<BaselineSource>,
     Readonly<Record<string, readonly unknown[] | undefined>>
   >()
+  const isBehindOwnRouter = (name: string) =>
+    agentless.gateways.some(
+      ({ hostname, interface: port, ip }) =>
+        hostname === name && isPrivate(ip) && paths.network.settings.get(name, port).ipv4Forwarding === false,
+    )
   const describe = (key: DestinationKey, subject: Subject, own?: BaselineSource): EndpointCoverage => {
     const sources = baseline.getSources(key)
     if (!byKind.has(sources))
@@ -73,7 +78,7 @@ export function listEndpointCoverage(snapshot: NetworkState): EndpointCoverage[]
     const isOwnGap = key.kind === 'host' && sources.has(qualifySource('gap', key))
     // The routers between an exit and a private prefix are the network's own, unlike the Internet.
     const isBeyond =
-      (key.kind === 'outside' && isPrivate(key.prefix)) ||
+      (key.kind === 'outside' && (isPrivate(key.prefix) || subject.nodes.every(isBehindOwnRouter))) ||
       (key.kind === 'endpoint' && baseline.expectations.get(key)!.attachment!.gateways.length === 0)
     const plain = sources.size - gap.length - nat.length - Number(own !== undefined && sources.has(own))
     const whole = isBeyond ? 0 : plain
@@ -81,19 +86,22 @@ export function listEndpointCoverage(snapshot: NetworkState): EndpointCoverage[]
     const found = (findings.get(subject.address) ?? []).map(({ finding }) => finding)
     const worst = found.find(({ verdict }) => verdict === 'failed') ?? found[0]
     const isOff = (key.kind === 'endpoint' || key.kind === 'outside') && !present.has(key)
+    const isLeftOut = tally.leftOut.has(subject.address)
     const usual = isOff
       ? 'off'
       : whole + gapped === 0
         ? 'not verified'
-        : gapped > 0
+        : gapped > 0 || isLeftOut
           ? 'partly verified'
           : 'verified'
     const state = worst?.verdict === 'failed' ? 'lost' : worst || !tally.isComplete ? 'unknown' : usual
     const stopped =
       isOff || !tally.isComplete ? whole : found.reduce((sum, { about }) => sum + Number(about.pairs), 0)
     const counts = { paths: isOff ? 0 : whole + gapped, verifiedPaths: Math.max(0, whole - stopped) }
-    const isPartial = worst?.verdict === 'failed' && counts.verifiedPaths > 0
-    return { ...subject, state: isPartial ? 'partly lost' : state, ...counts, reason: worst?.reason ?? null }
+    const part = findings.get(tally.lostParts.get(subject.address) ?? '')?.[0]?.finding
+    const isPartial = worst?.verdict === 'failed' ? counts.verifiedPaths > 0 : part !== undefined
+    const reason = (worst ?? part)?.reason ?? (isLeftOut ? LIMIT_REASONS.gaps : null)
+    return { ...subject, state: isPartial ? 'partly lost' : state, ...counts, reason }
   }
   const { routers, hosts } = paths.endpoints
   const toSubject = ({ hostname, ip, vrf }: (typeof routers | typeof hosts)[number]) => ({

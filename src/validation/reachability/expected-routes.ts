@@ -1,6 +1,7 @@
 import { Baseline, formatLossId, type Loss } from '../../network/expectations/baseline.ts'
 import { toPathSource, toRouterKey } from '../../network/expectations/baseline-keys.ts'
 import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
+import type { PrefixFate } from '../../network/expectations/prefix-fates.ts'
 import { getFirstAddress, type VrfPrefix } from '../../network/expectations/route-holdings.ts'
 import {
   compareExpectedRoutes,
@@ -101,7 +102,7 @@ function listProblems(
   const ip = getFirstAddress(prefix)
   const paired =
     prefix.isHost && loopbacks.has(`${vrf} ${ip}`) ? baseline.getSources(toRouterKey(ip)) : undefined
-  const listNodes = (...fates: ('lost' | 'default' | 'unknown')[]) =>
+  const listNodes = (...fates: Exclude<PrefixFate, 'routed'>[]) =>
     fates.flatMap((fate) => missing.get(fate) ?? []).sort(naturalCompare)
   const lost = listNodes('lost', 'default').filter(
     (node) => !paired?.has(node) || missing.get('default')?.includes(node),
@@ -120,6 +121,11 @@ function listProblems(
       'lost',
       lost,
       `${describePrefix(route)} is no longer reachable from ${formatShortList(lost)}${leaves}`,
+    ),
+    ...toProblem(
+      'unverified',
+      listNodes('unverified'),
+      `the route for ${describePrefix(route)} is gone, and a shorter one crosses a router without an agent`,
     ),
     ...toProblem(
       'unknown',
@@ -205,5 +211,10 @@ function toRouteFinding(problems: readonly RouteProblem[]): TestFinding {
         ? toPathSource(hostname)
         : [hostname, toPathSource(hostname)]
   const listLosses = () => problems.map((problem): Loss => [problem.key, problem.nodes.flatMap(toSources)])
-  return { verdict: 'failed', about: { ...about, lossId }, ...finding, listLosses }
+  return {
+    verdict: code === 'unverified' ? 'unknown' : 'failed',
+    about: { ...about, lossId },
+    ...finding,
+    listLosses,
+  }
 }

@@ -4,22 +4,31 @@ import { Baseline, formatLossId, type Loss } from '../../network/expectations/ba
 import { getSourceHost } from '../../network/expectations/baseline-keys.ts'
 import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
 import { listMissingHosts, type MissingHost } from '../../network/expectations/missing-hosts.ts'
+import { MAX_REENTRIES } from '../../network/forwarding/gaps.ts'
 import { findEndpoints } from '../../network/graph/endpoints.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { linkTable } from '../../tables/link/link.ts'
-import { toUnknownOutcome } from '../engine/row-tests.ts'
+import { WHOLE_NETWORK } from '../engine/evaluate.ts'
+import { toFinding, toUnknownOutcome } from '../engine/row-tests.ts'
 import type { CheckTest, TestFinding } from '../engine/types.ts'
 import { CulpritTally } from './culprits.ts'
 import { evaluateEdgePairs, groupOthers } from './edge-pairs.ts'
 import { evaluateGateways, standsForNode } from './gateways.ts'
 import { evaluateHostPairs } from './host-pairs.ts'
+import { evaluateOutsideParts } from './outside-parts.ts'
 import type { PairContext } from './pair-context.ts'
 import { CONVERGENCE_TIME_MS, evaluateRouterPairs } from './router-pairs.ts'
 
 /** The result is then cut short, before the whole query is canceled. The next one goes on from there. */
 const MAX_DURATION_MS = 15_000
+
+/** These limits last in a healthy network, so they make the result unknown without a lost coverage alert. */
+export const LIMIT_REASONS = {
+  gaps: `over ${MAX_REENTRIES} gateways have no agent, so the paths across them are not checked`,
+  prefixes: 'it has too many outside prefixes, so the filters and replies of the longest are not checked',
+}
 
 /** Computes, both ways, whether loopbacks, VTEPs, gateways and hosts reach each other. */
 export const forwardingTest: CheckTest = {
@@ -28,33 +37,43 @@ export const forwardingTest: CheckTest = {
   settleMs: CONVERGENCE_TIME_MS,
   selectRows: selectReachabilityRows,
   createEvaluator(snapshot, hostnames = snapshot.hostnames) {
-    const tally = evaluatePairs(snapshot)
+    const [tally, baseline, selected] = [
+      evaluatePairs(snapshot),
+      Baseline.of(snapshot.baseline),
+      new Set(hostnames),
+    ]
     const skipped = tally.isComplete
       ? []
       : toUnknownOutcome('some pairs were not evaluated in time', 'deadline').findings
-    const evaluatePaths = tally.createEvaluator(new Set(hostnames))
-    const missing = listMissingHosts(snapshot, findPaths(snapshot).network, Baseline.of(snapshot.baseline))
+    const evaluatePaths = tally.createEvaluator(selected)
+    const missing = listMissingHosts(snapshot, findPaths(snapshot).network, baseline)
     const byHost = Map.groupBy(missing, ({ hostname }) => hostname)
+    const limits = [
+      [LIMIT_REASONS.gaps, tally.leftOut.values().find((hostname) => selected.has(hostname))] as const,
+      ...[...new Set(baseline.boundedExits)].map((hostname) => [LIMIT_REASONS.prefixes, hostname] as const),
+    ]
     return (hostname) => {
       const { findings, ...counts } = evaluatePaths(hostname)
-      return {
-        ...counts,
-        findings: [...findings, ...(byHost.get(hostname) ?? []).map(toMissingHostFinding), ...skipped],
-      }
+      const lost = (byHost.get(hostname) ?? []).map(toMissingHostFinding)
+      const limited = limits.flatMap(([unknown, node]) =>
+        node === hostname ? toFinding({ unknown }, WHOLE_NETWORK) : [],
+      )
+      return { ...counts, findings: [...findings, ...lost, ...skipped, ...limited] }
     }
   },
 }
 
-function toMissingHostFinding({ key, hostname, interface: port, ip, sources }: MissingHost): TestFinding {
+function toMissingHostFinding(host: MissingHost): TestFinding {
+  const { key, hostname, interface: port, ip, sources, hasAddress } = host
   const others = [...sources].map(getSourceHost).filter((name) => name !== hostname)
   const [from = hostname] = others
-  const title = `${hostname} ${port} has lost its address ${ip}`
+  const title = `${hostname} ${port} has lost its ${hasAddress ? `subnet ${key.subnet}` : `address ${ip}`}`
   const diagnosis = { kind: 'drop', title, loss: { from: others, to: [hostname] } } as const
   const losses: Loss[] = [[key, sources]]
   return {
     verdict: 'failed',
     about: { pairs: String(sources.size - 1), example: `${from} to ${ip}`, lossId: formatLossId(ip, losses) },
-    reason: `${title}, and has no other`,
+    reason: `${title}, and has no ${hasAddress ? 'gateway' : 'other'}`,
     pathStop: { code: 'no-address' },
     listLosses: () => losses,
     listParts: () => [{ subject: key.text, interface: port, diagnosis }],
@@ -97,8 +116,8 @@ export function evaluatePairs(
   const others = paths.endpoints.hosts.filter(
     (host) => !attached.has(host.ip) && standsForNode(context, host),
   )
-  for (const version of [4, 6] as const)
-    evaluateEdgePairs(context, [
+  const grouped = ([4, 6] as const).map((version) => {
+    const groups = [
       evaluateRouterPairs(context, version),
       evaluateHostPairs(
         context,
@@ -106,6 +125,10 @@ export function evaluatePairs(
         version,
       ),
       groupOthers(context, others, version),
-    ])
+    ]
+    evaluateEdgePairs(context, groups)
+    return { groups, version }
+  })
+  for (const { groups, version } of grouped) evaluateOutsideParts(context, groups, version)
   return tally
 }

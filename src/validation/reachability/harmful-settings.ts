@@ -1,4 +1,5 @@
 import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
+import { isReflecting } from '../../network/forwarding/bridge-ports.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import type { Row, StoredRow } from '../../tables/core/table.ts'
@@ -22,7 +23,9 @@ export const harmfulSettingsTest: CheckTest = {
       const reason = describeHarm(snapshot, hostname, row)
       if (reason === undefined) return []
       const [port, subject] = [String(row.interface), `settings ${row.interface}`]
-      const diagnosis = { kind: 'drop', object: subject, title: reason } as const
+      // Which pairs it loses is not known, so the outage record must not be complete for any.
+      const doubt = { from: snapshot.hostnames.filter((name) => name !== hostname), to: [hostname] }
+      const diagnosis = { kind: 'drop', object: subject, title: reason, doubt } as const
       return {
         verdict: 'failed',
         about: {},
@@ -52,8 +55,8 @@ function describeHarm(snapshot: NetworkState, hostname: string, row: Row): strin
       .findRows(neighborTable, hostname, 'ipAddress', gateway)
       .flatMap(({ macAddress }) => network.findRows(macTable, hostname, 'macAddress', String(macAddress)))
       .some(({ egressPort }) => egressPort === port)
-  // The switch upstream learns the sender of each reflected broadcast on the wrong port.
-  if (row.hairpin === true && hops.some((hop) => isBehindPort(hop?.gateway)))
-    return `the uplink ${hostname} ${port} is in hairpin mode, and reflects the frames of its segment`
+  const isUplink = row.hairpin === true && hops.some((hop) => isBehindPort(hop?.gateway))
+  if (isUplink || isReflecting(network, { hostname, interface: port }))
+    return `${hostname} ${port} is in hairpin mode, and reflects the frames of its segment`
   return undefined
 }

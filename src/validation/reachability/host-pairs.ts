@@ -15,7 +15,7 @@ import { isGap } from './stop-diagnosis.ts'
 
 /** The drops with which networks are kept apart on purpose. Between default routes, that ends in a loop. */
 const ISOLATING_CODES: readonly string[] = [
-  ...['no-route', 'route-to-nowhere', 'rule-discards', 'routing-loop'],
+  ...['no-route', 'sent-outside', 'route-to-nowhere', 'rule-discards', 'routing-loop'],
   ...['rp-filter', 'forwarding-off', 'ports-isolated'],
   ...['wireguard-no-peer', 'wireguard-source', 'wireguard-no-endpoint'],
 ]

@@ -48,8 +48,9 @@ export function judgeFlow(
   const { hostname, stop } = flow.end
   const isGap = isHandedOver(stop) || stop.isTunnelGap === true
   // What has worked on both sides of a gap is checked by `evaluateEdgePairs`, and stated as not verified.
-  const required =
-    isGap && memory
+  const required = stop.isTunnelGap
+    ? offered.subtract(offered)
+    : isGap && memory
       ? offered.subtract(memory.names.toSources(baseline.getQualified(memory.key, 'gap')))
       : offered
   if (isGap) for (const { destination } of [flow, ...(flow.peers ?? [])]) handedOver.add(destination.ip)

@@ -5,7 +5,7 @@ import type { FlowEnd, FlowStop } from '../../network/graph/elements.ts'
 import type { FlowEndpoint, HostEndpoint } from '../../network/graph/endpoints.ts'
 import type { FlowOutcome, FlowSolver } from '../../network/graph/flow-solver.ts'
 import { findReplyStop, mayTrackRequest } from '../../network/graph/round-trip.ts'
-import type { SourceSet } from '../../network/graph/source-set.ts'
+import { SourceSet } from '../../network/graph/source-set.ts'
 import { rulesetTable } from '../../tables/l3/ruleset.ts'
 import type { PairMemory } from './culprits.ts'
 import { judgeFlow, type PairContext } from './pair-context.ts'
@@ -58,6 +58,8 @@ class ReplyChecker {
   private readonly trips: RoundTrips
   private readonly hasNat: boolean
   private readonly drops = new WeakMap<object, readonly (readonly [FlowEnd, SourceSet])[]>()
+  /** The targets that any request reaches. */
+  private reached: SourceSet | undefined
   /** By source. */
   private readonly classes: (string | undefined)[] = []
   /** By target. */
@@ -75,12 +77,14 @@ class ReplyChecker {
   /** Lists the drops of the replies from the targets that any request reaches. */
   listDrops(ends: FlowOutcome['subnetEnds']): readonly (readonly [FlowEnd, SourceSet])[] {
     if (!ends?.keys().some(({ stop }) => stop?.verdict === 'dropped')) return []
-    const isReached = (target: number) => this.trips.targets[target] && !this.listDelivered(target).isEmpty
+    const { replies, targets } = this.trips
+    this.reached ??= SourceSet.of(replies.sources, (_, i) => !!targets[i] && !this.listDelivered(i).isEmpty)
     if (!this.drops.has(ends))
       this.drops.set(
         ends,
         [...ends].filter(
-          ([{ stop }, repliers]) => stop?.verdict === 'dropped' && repliers.list().some(isReached),
+          ([{ stop }, repliers]) =>
+            stop?.verdict === 'dropped' && repliers.findFirst(this.reached) !== undefined,
         ),
       )
     return this.drops.get(ends)!

@@ -3,6 +3,7 @@ import { listAgentlessEndpoints, recallAgentless } from '../../network/expectati
 import { Baseline } from '../../network/expectations/baseline.ts'
 import type { DestinationKey } from '../../network/expectations/baseline-keys.ts'
 import { getFirstAddress, type VrfPrefix } from '../../network/expectations/route-holdings.ts'
+import { findLinkPorts } from '../../network/expectations/route-losses.ts'
 import { getExampleAddress } from '../../network/expectations/route-paths.ts'
 import { getIpVersion } from '../../network/forwarding/packet.ts'
 import type { PathStop } from '../../network/forwarding/path.ts'
@@ -18,11 +19,12 @@ import type { FindingPart, TestFinding } from '../engine/types.ts'
 import { createTally } from './forwarding-paths.ts'
 import { type AttachedHost, evaluateGateways } from './gateways.ts'
 import { diagnoseDrop, getFact, groupIntoParts, isGap, listDistinct } from './stop-diagnosis.ts'
+import { toUnverifiedPart } from './unverified-paths.ts'
 
 /** What is wrong with one prefix. */
 export interface RouteProblem extends VrfPrefix {
   readonly key: DestinationKey
-  readonly code: 'lost' | 'astray' | 'discarded' | 'unknown'
+  readonly code: 'lost' | 'astray' | 'discarded' | 'unverified' | 'unknown'
   readonly culprit: string
   readonly nodes: readonly string[]
   readonly reason: string
@@ -36,6 +38,10 @@ export function toRouteParts(
   toFinding: (problems: readonly RouteProblem[]) => TestFinding,
   snapshot: NetworkState,
 ): FindingPart[] {
+  if (problems[0]!.code === 'unverified') {
+    const [finding, doubt] = [toFinding(problems), toLoss(problems, snapshot)]
+    return [{ ...toUnverifiedPart(formatTarget(problems[0]!), `a route: ${finding.reason}`, doubt), finding }]
+  }
   const { network, graphs } = findPaths(snapshot)
   const parts: FindingPart[] = []
   const gaps: RouteProblem[] = []
@@ -104,7 +110,7 @@ function toLoss(problems: readonly RouteProblem[], snapshot: NetworkState): Traf
 
 /** The exit for an outside prefix has lost nothing, and neither has a host that a longer route reaches. */
 function listReceivers(
-  { vrf, prefix, nodes, origins }: RouteProblem,
+  { key, vrf, prefix, nodes, origins }: RouteProblem,
   hosts: readonly Host[],
   snapshot: NetworkState,
 ): string[] {
@@ -115,10 +121,15 @@ function listReceivers(
     (tables?.lookUp(vrf, ip)?.prefix.length ?? 0) <= prefix.length
   const owners = findSubnetOwners(snapshot).get(prefix.text) ?? []
   const attached = origins.filter((hostname) => owners.includes(hostname))
-  return [
-    ...(prefix.length > 0 ? hosts.filter(isLost).map(({ hostname }) => hostname) : []),
-    ...(attached.length > 0 ? attached : [prefix.text]),
-  ]
+  const lost = prefix.length > 0 ? hosts.filter(isLost).map(({ hostname }) => hostname) : []
+  // A link has only the addresses of its routers, of which one may have no agent.
+  const { expectations, edges } = Baseline.of(snapshot.baseline)
+  const isUplink =
+    expectations.get(key)?.address !== undefined ||
+    (owners.length > 0 && edges.gateways.some(({ ip }) => containsSubnet(prefix, parsePrefix(ip)!)))
+  if (isUplink) return lost
+  if (findLinkPorts(snapshot, { prefix, origins }) && lost.every((name) => origins.includes(name))) return []
+  return [...lost, ...(attached.length > 0 ? attached : [prefix.text])]
 }
 
 /** The hostname of one without an agent is its address. */

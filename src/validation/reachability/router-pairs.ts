@@ -1,5 +1,6 @@
 import { isRecent } from '../../contracts/protocol/recency.ts'
 import { toRouterKey, toVtepSource } from '../../network/expectations/baseline-keys.ts'
+import { isHandedOver } from '../../network/forwarding/gaps.ts'
 import { getIpVersion, VXLAN_UDP_PORT } from '../../network/forwarding/packet.ts'
 import { isFilterDrop } from '../../network/forwarding/path-outcomes.ts'
 import { listRouterSources, type RouterEndpoint } from '../../network/graph/endpoints.ts'
@@ -61,15 +62,23 @@ export function evaluateRouterPairs(context: PairContext, version: 4 | 6): PairG
     const memory = { key, names, remembered }
     const reported = solver.createSet()
     solved.set(ip, { outcome, memory, reported })
+    const listHandedOver = () =>
+      outcome.ends
+        .entries()
+        .reduce((all, [{ stop }, some]) => (isHandedOver(stop) ? all.addAll(some) : all), solver.createSet())
     const report = ({ ends }: FlowOutcome, certain: SourceSet, offered: SourceSet, learned?: PairMemory) => {
       for (const [{ hostname, stop, loop }, ended] of ends) {
         if (!stop) continue
+        // A tunnel may cross the gap that the pings between its VTEPs cross.
+        const members = isHandedOver(stop) && !learned ? ended.subtract(listHandedOver()) : ended
         const isWithdrawal = loop?.some((name) => isConverging(name, ip))
+        // Only the main loopback of a node is followed across a gap.
+        const isBeyondGap = isHandedOver(stop) && !destination.isPrimary
         const required =
-          isMissingRoute(stop) || isFilterDrop(stop) || isWithdrawal
+          isMissingRoute(stop) || isFilterDrop(stop) || isWithdrawal || isBeyondGap
             ? certain
             : offered.clone().addAll(certain)
-        const flow = { end: { hostname, stop }, destination, sources: solver.sources, members: ended }
+        const flow = { end: { hostname, stop }, destination, sources: solver.sources, members }
         reported.addAll(judgeFlow(context, flow, required, learned))
       }
     }

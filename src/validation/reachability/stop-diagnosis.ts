@@ -1,8 +1,10 @@
 import type { Diagnosis } from '../../contracts/alerts/diagnosis.ts'
+import { INTERNET_ADDRESSES } from '../../network/expectations/agentless-endpoints.ts'
 import { Baseline } from '../../network/expectations/baseline.ts'
 import { toDiscardKey, toRouteKey } from '../../network/expectations/baseline-keys.ts'
 import type { RoutingPoint } from '../../network/forwarding/packet.ts'
 import type { PathStop } from '../../network/forwarding/path.ts'
+import { isFilterDrop } from '../../network/forwarding/path-outcomes.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { formatVrfSuffix } from '../../tables/core/event-builder.ts'
@@ -32,7 +34,7 @@ export const listStopNodes = (stop: PathStop | undefined): string[] =>
 
 /** VRFs usually end in an unreachable default route. */
 export const isMissingRoute = (stop: PathStop): boolean =>
-  stop.reason.code === 'no-route' ||
+  ['no-route', 'sent-outside'].includes(stop.reason.code) ||
   (stop.reason.code === 'route-to-nowhere' && getFact(stop, 'prefix').endsWith('/0'))
 
 /** The discard route of an aggregate is normal, and is matched only once a longer route is gone. */
@@ -61,7 +63,7 @@ export function findExpectedPrefix(snapshot: NetworkState, at: RoutingPoint, ip:
 
 /** Names the rule, route, setting or interface that drops a packet. */
 export function diagnoseDrop(stop: PathStop): Pick<FindingPart, 'subject' | 'interface' | 'diagnosis'> {
-  const { code, sentence } = stop.reason
+  const { code } = stop.reason
   const [port, vni] = [getFact(stop, 'interface'), getFact(stop, 'vni')]
   const signature = [code, ...OBJECT_FACTS.map((name) => getFact(stop, name))].filter(Boolean).join(' ')
   const subject = `${signature} ${port}`.trimEnd()
@@ -69,12 +71,19 @@ export function diagnoseDrop(stop: PathStop): Pick<FindingPart, 'subject' | 'int
     kind: code === 'interface-down' ? 'link-down' : 'drop',
     object: subject,
     signatures: [signature === code ? `${code} ${getFact(stop, 'hostname')}` : signature],
-    title: formatDropTitle(stop) ?? sentence,
+    title: formatDropTitle(stop) ?? formatSentence(stop),
+    ...(isFilterDrop(stop) && { isFilter: true }),
     ...(vni && { vnis: [vni] }),
     ...(code === 'next-hop-dead' && { timeoutMs: NEIGHBOR_TIMEOUT_MS }),
     ...(code === 'vtep-address-missing' && { isVtepMissing: true }),
   }
   return { subject, ...(port && { interface: port }), diagnosis }
+}
+
+/** No packet is sent to the address that stands for the Internet. */
+export function formatSentence(stop: PathStop): string {
+  const [ip, { sentence }] = [getFact(stop, 'ip'), stop.reason]
+  return Object.values(INTERNET_ADDRESSES).includes(ip) ? sentence.replace(ip, 'the Internet') : sentence
 }
 
 /** A trace speaks of one packet, and a title of the object. */

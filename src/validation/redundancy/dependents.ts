@@ -32,9 +32,11 @@ export function groupByDependent(
   selectSources: (destination: Redundancy) => string[],
 ): Map<string, DependentPairs[]> {
   const [counter, groups] = [new PairCounter(), new Map<string, DependentPairs[]>()]
+  const selected = destinations.map(selectSources)
+  if (selected.every(({ length }) => length === 0)) return groups
   for (const destination of destinations) counter.add(destination)
-  for (const destination of destinations)
-    for (const [hostname, sources] of counter.group(destination, selectSources(destination)))
+  for (const [i, destination] of destinations.entries())
+    for (const [hostname, sources] of counter.group(destination, selected[i]!))
       (groups.get(hostname) ?? groups.set(hostname, []).get(hostname)!).push({ destination, sources })
   return groups
 }

@@ -55,6 +55,19 @@ test('a withdrawn loopback affects its router, and not the hosts whose replies t
   ])
 })
 
+test('a second subnet of the same router is a loss of its own', async () => {
+  const withSubnets = (...prefixes) => {
+    const network = createNetwork(LAN, ...prefixes)
+    for (const n of [7, 8]) {
+      network.link('leaf02', `swp${n}`)
+      network.address('leaf02', `swp${n}`, `10.${n}.0.1/24`)
+    }
+    return network
+  }
+  const pipeline = await change(withSubnets('10.7.0.0/24', '10.8.0.0/24'), withSubnets('10.8.0.0/24'), 60)
+  expect(listCritical(await pipeline.report(withSubnets()).run(25))).toHaveLength(2)
+})
+
 describe('an aggregate', () => {
   test('that is withdrawn affects the hosts in it', async () => {
     const pipeline = await change(createNetwork(AGGREGATE), createNetwork())

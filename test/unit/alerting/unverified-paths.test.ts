@@ -82,3 +82,12 @@ test.each([
   expect(scenario.pages).toEqual([expect.stringMatching(/^WARNING cannot verify rule db: /)])
   expect([scenario.open.length, listPeriods(scenario).length]).toEqual([1, periods])
 })
+
+test('a setting whose victims the model cannot name is an unknown period for all', async () => {
+  const network = new FakeFabric([]).toNetwork().settings('leaf01', 'swp51', { ipv4Ttl: 1, ipv6HopLimit: 1 })
+  const scenario = await start()
+  scenario.tables = [...scenario.tables, 'forwarding']
+  await scenario.report(network).run(20)
+  expect(scenario.pages).toEqual([expect.stringMatching(/^ERROR leaf01 swp51 sends packets with a TTL of 1/)])
+  expect(listPeriods(scenario)).toEqual([`9 to now ${NODES.toSorted()}`])
+})

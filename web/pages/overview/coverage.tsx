@@ -4,6 +4,8 @@ import { type EndpointsResponse, getEndpointsIntervalMs } from '../../lib/endpoi
 import { buildUrl } from '../../lib/router.ts'
 import { useQuery } from '../../lib/use-query.ts'
 
+const BOUND_CODES = ['hosts-bounded', 'prefixes-bounded', 'prefixes-counted', 'baseline-full']
+
 /** Says how much of the network the verdict rests on, and links to the rest. */
 export function Coverage({ nodeCount, isPast }: { readonly nodeCount: number; readonly isPast: boolean }) {
   const url = buildUrl('/api/v1/endpoints', { summary: 'true' })
@@ -12,10 +14,11 @@ export function Coverage({ nodeCount, isPast }: { readonly nodeCount: number; re
   if (!data) return <p>Counting the verified endpoints.</p>
   const { endpointCount, verifiedEndpointCount, pathCount, verifiedPathCount } = data
   const rest = endpointCount - verifiedEndpointCount
+  const isBounded = data.notes?.some(({ code }) => BOUND_CODES.includes(code))
   return (
     <p>
       Verified: {verifiedEndpointCount} of {pluralize(endpointCount, 'endpoint')}, {verifiedPathCount} of{' '}
-      {pluralize(pathCount, 'path')}.{' '}
+      {pluralize(pathCount, 'path')}. {isBounded && 'A limit leaves further endpoints out. '}
       <PageLink to="/network/endpoints">
         {rest > 0 ? `Show the other ${rest}` : 'Show the endpoints'}
       </PageLink>

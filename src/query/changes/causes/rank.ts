@@ -3,7 +3,7 @@ import type { AvailableHistoryRange } from '../../../history/read/history-access
 import type { ParsedChange } from '../../../history/read/parsed-change.ts'
 import { formatCell } from '../../../tables/core/columns.ts'
 import { readCandidateRows } from './candidates.ts'
-import { type Cabling, indexCables, isChangeToPort } from './failed-ports.ts'
+import { type Cabling, formatPort, indexCables, isChangeToPort } from './failed-ports.ts'
 import { classifyLayer, isAging, isNetworkTable, isRecovery, type Layer } from './layers.ts'
 import { BURST_MS, listChangedFields, type RowTimeline } from './row-timeline.ts'
 
@@ -115,7 +115,10 @@ export async function rankCauses(
     const scored = rows.timelines.flatMap((timeline) =>
       timeline.changes.flatMap((_, index) => scoreChange(timeline, index, incidents) ?? []),
     )
-    for (const onHost of Map.groupBy(scored, ({ change }) => change.hostname).values())
+    for (const onHost of Map.groupBy(
+      promoteShutPorts(scored, cables),
+      ({ change }) => change.hostname,
+    ).values())
       for (const entry of demoteSideEffects(onHost)) ranked.push(entry)
     if (performance.now() > deadline) return { changes: ranked.sort(compareChanges), isComplete: false }
   }
@@ -225,6 +228,32 @@ function scoreChange(
     })
   })
   return scores.sort(compareChanges)[0]
+}
+
+/** A port that was shut down outranks the lost carrier at the far end, whichever the failure names. */
+function promoteShutPorts(
+  scored: readonly RankedChange[],
+  cables: ReadonlyMap<string, string>,
+): RankedChange[] {
+  const findDownPort = (
+    { change: { table, hostname, before, after }, status }: RankedChange,
+    field: string,
+  ) =>
+    table.name === 'link' &&
+    status === 'active' &&
+    before?.row[field] === 'up' &&
+    after?.row[field] === 'down'
+      ? formatPort(hostname, after.row.interface)
+      : undefined
+  const carriers = Map.groupBy(
+    scored.filter(({ layer }) => layer === 'link'),
+    (entry) => cables.get(findDownPort(entry, 'state') ?? ''),
+  )
+  const lead = LAYER_WEIGHTS.link - LAYER_WEIGHTS['admin state']
+  return scored.map((entry) => {
+    const [carrier] = carriers.get(findDownPort(entry, 'adminState') ?? '') ?? []
+    return carrier ? { ...entry, score: Math.min(entry.score, carrier.score - lead) } : entry
+  })
 }
 
 /**

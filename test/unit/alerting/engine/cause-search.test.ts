@@ -35,3 +35,22 @@ test('explains a stopped daemon by its effects, but only with a change on its ow
   }
   expect(search.getCause('1')).toEqual({ hostname: 'leaf01' })
 })
+
+test.each([
+  ['a lost carrier', { isTentative: true }, 'leaf03'],
+  ['an edit', {}, 'server03'],
+])(
+  'looks behind the first cause of a failed link only if that is no edit: %s',
+  async (_, fields, hostname) => {
+    const [, link] = fault('1', 'server03')
+    link.condition = { ...link.condition, scope: 'link' }
+    const answers = [{ hostname: 'server03', ...fields }, { hostname: 'leaf03' }]
+    const search = new CauseSearch(async () => answers.shift(), createLog('test', 'error'))
+    for (let second = 0; second < 60; second++) {
+      search.startNext({ ...state, conditions: new Map([['link', link]]) }, 1000 * second)
+      await setImmediate()
+      if (second === 2) expect(search.getCause('1')).toEqual({ hostname: 'server03' })
+    }
+    expect(search.getCause('1')).toEqual({ hostname })
+  },
+)

@@ -136,6 +136,45 @@ describe('overlapping faults', () => {
     expect(scenario.pages).toHaveLength(2)
   })
 
+  test('a second fault on a lost path is critical only once the first is repaired', async () => {
+    const [first, second] = ['withdraw leaf03', 'blackhole leaf01 leaf03']
+    const scenario = await (await (await Scenario.start()).keep(30, first)).keep(30, first, second)
+    expect(scenario.pages).toEqual([
+      expect.stringMatching(/^CRITICAL/),
+      expect.stringMatching(/^ERROR leaf01 drops/),
+    ])
+    expect((await scenario.keep(30, second)).pages.slice(2)).toEqual([
+      expect.stringMatching(/^CRITICAL leaf01 drops/),
+    ])
+  })
+
+  test('it escalates also while the older alert goes on for another fault', async () => {
+    const [first, other, second] = ['withdraw leaf03', 'withdraw leaf04', 'blackhole leaf01 leaf03']
+    const scenario = await (await (await Scenario.start()).keep(30, first, other)).keep(
+      30,
+      first,
+      other,
+      second,
+    )
+    expect(scenario.pages.at(-1)).toMatch(/^ERROR leaf01 drops/)
+    expect((await scenario.keep(30, other, second)).pages.at(-1)).toMatch(/^CRITICAL leaf01 drops/)
+  })
+
+  test('two faults on one path that are repaired together do not escalate', async () => {
+    const [first, second] = ['withdraw leaf03', 'blackhole leaf01 leaf03']
+    const scenario = await (await (await Scenario.start()).keep(30, first)).keep(30, first, second)
+    await (await scenario.keep(1, second)).keep(60)
+    expect([scenario.pages.length, scenario.open]).toEqual([2, []])
+  })
+
+  test('a link that fails later does not page again for a route that was missing before', async () => {
+    const scenario = await (await Scenario.start()).keep(30, 'filter spine01 leaf01', 'filter leaf03 leaf01')
+    const before = scenario.pages.length
+    await scenario.keep(30, 'filter spine01 leaf01', 'filter leaf03 leaf01', UPLINK)
+    expect(scenario.pages.slice(before)).toEqual([UPLINK_PAGE])
+    expect((await scenario.run(30)).open).toHaveLength(before + 1)
+  })
+
   test('a silence for one of the nodes that lack a route does not cover the others', async () => {
     const scenario = await Scenario.start()
     scenario.silenced.add('leaf02')

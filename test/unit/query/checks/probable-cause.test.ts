@@ -239,3 +239,12 @@ it('prefers a change to the ARP entry that a failure names to an edit elsewhere'
   ])
   expect(cause).toMatch(/^leaf01 neighbor 10.1.0.1/)
 })
+
+it('names the port that was shut, although the failure names neither end of its cable', async () => {
+  const cause = await findCause([
+    [7200, 'leaf01', { link: port('swp52') }],
+    [31, 'spine02', { link: SHUT_DOWN }],
+    [31, 'leaf01', { link: port('swp52', { state: 'down' }) }],
+  ])
+  expect(cause).toMatch(/^spine02 link swp1/)
+})

@@ -3,6 +3,7 @@ import { beforeAll, expect, test, vi } from 'vitest'
 import { ORDERING_MS } from '../../../../src/contracts/outages/uncertainty.ts'
 import type { IntervalRecord } from '../../../../src/contracts/protocol/trace-history.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
+import { toTestTimeout } from '../../../setup/background.ts'
 import { BEGIN, RecordedNetwork } from '../../../support/history/recorded-network.ts'
 import type { FakeNetwork } from '../../../support/query/fake-network.ts'
 import { countRuns, selectCases, thorough } from '../../../support/thorough.ts'
@@ -78,7 +79,7 @@ beforeAll(() => void vi.useFakeTimers({ toFake: ['performance'] }))
 
 test.each(selectCases(CASES))(
   'each interval of a random history agrees with `around`: %s',
-  { timeout: 600_000 },
+  { timeout: toTestTimeout(600_000) },
   async (_, create, args) => {
     const states = new Set<string>()
     const property = fc.asyncProperty(

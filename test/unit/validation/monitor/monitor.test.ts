@@ -29,6 +29,7 @@ import {
   stored,
 } from '../../../support/query/fake-reader.ts'
 import { HistoryFixture } from '../../../support/query/history-fixture.ts'
+import { leafSpine } from '../../query/trace/helpers.ts'
 
 const session = (peerName: string, peerHostname: string | null, state = 'established'): Row => ({
   vrf: 'default',
@@ -306,6 +307,27 @@ test.for(listSides('MAX_UNDEFERRED_AGENTS'))(
     expect(ran).toContain('redundancy\tLost Redundancy')
   },
 )
+
+test('in a large network, lost redundancy waits after a fault, but not after its repair', async () => {
+  const network = leafSpine().put('vxlan', 'leaf01', { vni: 10, interface: 'vni10', vtepIp: '10.0.0.11' })
+  const families = { sentFamilies: ['l2VpnEvpn'], receivedFamilies: ['l2VpnEvpn'] }
+  for (const peer of [session('swp51', 'spine01'), session('swp52', 'spine02')])
+    network.put('bgp', 'leaf01', peer).put('bgp-details', 'leaf01', { ...peer, ...families })
+  await network.learn()
+  for (let n = 0; n < readLimit('MAX_UNDEFERRED_AGENTS'); n++) network.node(`node${n}`)
+  const rig = new Rig(network)
+  const setState = (state: string) =>
+    rig.replace('bgp', 'leaf01', session('swp51', 'spine01', state), session('swp52', 'spine02'))
+  const isFailing = async (elapsedMs: number) => {
+    await rig.run(elapsedMs)
+    return rig.list('redundancy').length > 0
+  }
+  await rig.run()
+  setState('not established')
+  expect([await isFailing(SECOND), await isFailing(10 * SECOND)]).toEqual([false, true])
+  setState('established')
+  expect(await isFailing(SECOND)).toBe(false)
+})
 
 test('in a large network, the results of the tests go out before the baseline is learned', async () => {
   const network = new FakeNetwork()

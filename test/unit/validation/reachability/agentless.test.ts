@@ -4,7 +4,10 @@ import { BaselineLearner } from '../../../../src/network/expectations/baseline-l
 import { countHostSlots, HostCensus } from '../../../../src/network/expectations/host-census.ts'
 import { NetworkModel } from '../../../../src/network/state/network-model.ts'
 import { loadReachability } from '../../../../src/query/checks/baseline-handler.ts'
+import type { QueryDataSources } from '../../../../src/query/core/handler.ts'
 import { addressTable } from '../../../../src/tables/l3/address.ts'
+import { linkTable } from '../../../../src/tables/link/link.ts'
+import { listBaselineWarnings } from '../../../../src/validation/checks/reachability.ts'
 import { planLearning } from '../../../../src/validation/reachability/baseline-edits.ts'
 import { listNumbers, listSides, readLimit, runCheck } from '../../../support/limits.ts'
 import { AlertPipeline } from '../../../support/notifier/alert-pipeline.ts'
@@ -16,7 +19,7 @@ import {
   DB,
   PROVIDER,
 } from '../../../support/query/edge-network.ts'
-import type { FakeNetwork } from '../../../support/query/fake-network.ts'
+import { type FakeNetwork, linkLocal } from '../../../support/query/fake-network.ts'
 import { healthy, NOW, show } from '../../../support/query/fake-reader.ts'
 import { putChain } from '../../../support/query/fake-rulesets.ts'
 import { suspendDeadlines, testAtScale } from '../../../support/thorough.ts'
@@ -120,6 +123,34 @@ describe('a host without an agent', () => {
     expect((await check(await change(await createEdgeNetwork().learn()).learn())).outcome).toBe('passed')
   })
 
+  it('pages no one if it is switched off before it is learned, or stays off through a failover', async () => {
+    const off = () => ageOut(createEdgeNetwork()).change('leaf02', 'swp7', { state: 'down' })
+    const pipeline = await createPipeline(createEdgeNetwork()).run(20)
+    expect(getBaseline(pipeline.network).edges.hosts).toEqual([])
+    await pipeline.report(off()).run(300)
+    const { pages } = await pipeline.failOver().run(30)
+    expect(pages).toEqual(['INFO leaf02 swp7 is down'])
+  })
+
+  it('may lose its EVPN host route while it is idle, but not while its switch has its entries', async () => {
+    const network = createEdgeNetwork()
+    network.link('leaf02', 'vni10', { type: 'vxlan', master: 'br10', vni: 10 })
+    network.put('vxlan', 'leaf02', {
+      vni: 10,
+      interface: 'vni10',
+      protocol: 'EVPN',
+      vtepIp: '10.0.0.12',
+      vlan: null,
+      replicationList: [],
+    })
+    network.drop('route', ({ hostname, row }) => hostname === 'spine01' && row.prefix === '0.0.0.0/0')
+    network.route('spine01', `${DB.ip}/32`, [`${linkLocal('leaf02', 'swp51')}: swp2`])
+    await network.learn()
+    network.drop('route', ({ row }) => row.prefix === `${DB.ip}/32`)
+    expect((await check(network)).outcome).toBe('failed')
+    expect((await check(ageOut(network))).outcome).toBe('passed')
+  })
+
   it('is not verified once a permanent entry has another MAC address', async () => {
     const network = await createEdgeNetwork().learn()
     expect((await check(setEntryState(network, DB.ip, 'br10', 'permanent'))).outcome).toBe('passed')
@@ -212,11 +243,18 @@ describe('the census', () => {
     const context = { agents: [...network.agents.values()], health: healthy, at: NOW }
     for (const _ of listNumbers(updates))
       await census.update(
-        await model.takeSnapshot(store, [addressTable], context),
+        await model.takeSnapshot(store, [addressTable, linkTable], context),
         model.createSelector(store),
       )
     return census.addresses
   }
+
+  it('finds a host that only a virtual gateway with a /32 address has resolved', async () => {
+    const network = ageOut(createEdgeNetwork())
+    network.link('leaf02', 'br10-v0', { type: 'macvlan', parent: 'br10' })
+    network.address('leaf02', 'br10-v0', '172.16.10.254/32').neighbor('leaf02', 'br10-v0', DB.ip, DB.mac)
+    expect(await takeCensus(network, 1)).toContain(DB.ip)
+  })
 
   it('gives every subnet a host before its bound is reached', async () => {
     const network = createEdgeNetwork().address('leaf01', 'swp1', '172.17.0.1/16')
@@ -225,6 +263,24 @@ describe('the census', () => {
     const addresses = await takeCensus(network, 1)
     expect([addresses.length, addresses.includes(DB.ip)]).toEqual([countHostSlots(6), true])
     expect([countHostSlots(100), countHostSlots(400), countHostSlots(5000)]).toEqual([2000, 500, 250])
+  })
+
+  it('gives no slot to a known gateway', async () => {
+    expect(await takeCensus(createEdgeNetwork(), 1)).toContain(PROVIDER.ip)
+    expect(await takeCensus(await createEdgeNetwork().learn(), 1)).not.toContain(PROVIDER.ip)
+  })
+
+  it('says that its bound is reached, although the addresses are not remembered', async () => {
+    const network = createEdgeNetwork().address('leaf01', 'swp1', '172.17.0.1/16')
+    const listCodes = async () => {
+      const sources = { store: network.reader() } as unknown as QueryDataSources
+      const snapshot = await loadReachability(sources, NOW, [], true)
+      return listBaselineWarnings(getBaseline(network), snapshot).map(({ code }) => code)
+    }
+    expect(await listCodes()).not.toContain('hosts-bounded')
+    for (const n of listNumbers(countHostSlots(6)))
+      network.neighbor('leaf01', 'swp1', toHost(n + 2).ip, toHost(n).mac)
+    expect(await listCodes()).toContain('hosts-bounded')
   })
 
   testAtScale('leaves the nodes past MAX_ROWS_PER_UPDATE to its next update', async () => {
@@ -272,13 +328,49 @@ describe('the outside', () => {
     expect(await listPages(createWithNat, change)).toEqual([])
   })
 
-  it('has at most MAX_OUTSIDE_ENDPOINTS prefixes, the shortest first', async () => {
-    const [network, limit] = [createEdgeNetwork(), readLimit('MAX_OUTSIDE_ENDPOINTS')]
-    for (const n of listNumbers(limit)) network.route('leaf02', `11.0.${n}.0/24`, [`${PROVIDER.ip}: swp9`])
-    const prefixes = getBaseline(await network.learn())
-      .list('outside')
-      .map(([{ prefix }]) => prefix)
-    expect([prefixes.length, prefixes.includes('0.0.0.0/0')]).toEqual([limit, true])
+  const addPrefixes = (network: FakeNetwork, count: number) => {
+    for (const n of listNumbers(count))
+      network.route('leaf02', `11.${n >> 8}.${n & 255}.0/24`, [`${PROVIDER.ip}: swp9`])
+    return network
+  }
+
+  it('fails if a filter drops the last of many prefixes', async () => {
+    const network = await addPrefixes(createEdgeNetwork(), 150).learn()
+    expect((await check(network)).outcome).toBe('passed')
+    putChain(network, 'leaf02', 'forward', ['ip daddr 11.0.149.0/24 drop'])
+    expect((await check(network)).reasons).toEqual([expect.stringMatching('^a packet filter on leaf02')])
+  })
+
+  testAtScale('a large network with too many prefixes is unknown, says so, and pages no one', async () => {
+    suspendDeadlines()
+    const create = (prefixes: number) => {
+      const network = addPrefixes(createEdgeNetwork(), prefixes)
+      for (const n of listNumbers(200 - network.agents.size)) network.node(`node${n}`)
+      return network.learn()
+    }
+    // With the default route, 200 nodes have room for 500.
+    expect((await check(await create(499))).outcome).toBe('passed')
+    const network = await create(500)
+    expect(await check(network)).toMatchObject({
+      outcome: 'unknown',
+      unknownNodes: [{ hostname: 'leaf02', reason: expect.stringMatching('too many outside prefixes') }],
+    })
+    expect((await showEndpoints(network)).notes).toMatchObject([{ code: 'prefixes-bounded' }])
+    expect((await createPipeline(network).run(25)).pages).toEqual([])
+  })
+
+  testAtScale('has only the default route of a table past MAX_OUTSIDE_PREFIXES, and says so', async () => {
+    suspendDeadlines()
+    const describeWith = async (count: number) => {
+      const { endpoints, notes = [] } = await showEndpoints(
+        await addPrefixes(createEdgeNetwork(), count).learn(),
+      )
+      const outside = endpoints.filter(({ kind }) => kind === 'outside')
+      return [outside.length, notes.some(({ code }) => code === 'prefixes-counted')]
+    }
+    const [at, past] = listSides('MAX_OUTSIDE_PREFIXES')
+    expect(await describeWith(at)).toEqual([at + 1, false])
+    expect(await describeWith(past)).toEqual([1, true])
   })
 })
 
@@ -330,4 +422,43 @@ describe('across a router without an agent', () => {
       traceBoth(await createSites(count).learn(), '192.168.2.10', 'h1')
     expect([await traceAmong(at), await traceAmong(past)]).toEqual(['not verified', 'unknown'])
   })
+
+  testAtScale('past MAX_REENTRIES gateways, the check is unknown, and pages no one', async () => {
+    suspendDeadlines()
+    const [at, past] = listSides('MAX_REENTRIES')
+    expect((await check(await createSites(at).learn())).outcome).toBe('passed')
+    const network = await createSites(past).learn()
+    expect(await check(network)).toMatchObject({
+      outcome: 'unknown',
+      unknownNodes: [{ reason: expect.stringMatching(`^over ${at} gateways have no agent`) }],
+    })
+    expect(await getState(network, 'h2')).toBe('partly verified')
+    expect((await createPipeline(network).run(25)).pages).toEqual([])
+  })
+})
+
+it('a host without an agent is not verified once a sticky FDB entry has another port', async () => {
+  const pin =
+    (egressPort: string): Change =>
+    (network) =>
+      network
+        .drop('mac', ({ row }) => row.macAddress === DB.mac)
+        .learned('leaf02', DB.mac, egressPort, { bridge: 'br10', vlan: null, sticky: true })
+  expect(await listPages(createEdgeNetwork, pin('swp7'))).toEqual([])
+  const pipeline = await createPipeline(await createEdgeNetwork().learn()).run(5)
+  const { pages, network } = await pipeline.report(pin('swp8')(createEdgeNetwork())).run(300)
+  expect(pages).toEqual([expect.stringMatching(/^WARNING cannot verify .* sticky FDB entry on leaf02/)])
+  expect(await getState(network, DB.ip)).toBe('unknown')
+  await network.editBaseline({ accept: 'all' })
+  const relearned = createPipeline(network)
+  await relearned.run(400, () => (relearned.isChanged = true))
+  expect([relearned.pages, await getState(relearned.network, DB.ip)]).toEqual([[], 'verified'])
+})
+
+it('a bridge that is down drops what an idle host sends to its neighbor', async () => {
+  const network = createEdgeNetwork().node('server03')
+  network.link('server03', 'eth1')
+  await network.address('server03', 'eth1', '172.16.10.3/24').learn()
+  ageOut(network).change('leaf02', 'br10', { state: 'down', adminState: 'down' })
+  expect((await traceJson(network, '172.16.10.3', DB.ip)).verdict).toBe('dropped')
 })

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { linuxRulesetTable } from '../../../../src/collect/linux/filter/ruleset.ts'
 import { runCheck } from '../../../support/limits.ts'
 import { createEdgeNetwork } from '../../../support/query/edge-network.ts'
-import { leafSpine, traceJson } from '../../query/trace/helpers.ts'
+import { leafSpine, overlay, traceJson } from '../../query/trace/helpers.ts'
 
 const listReasons = async (network) => (await runCheck(network, 'reachability')).reasons
 const getVerdict = async (network) => (await traceJson(network, '10.1.2.101', 'server01')).verdict
@@ -19,7 +19,7 @@ it('a TTL of 1 fails only on an interface with a gateway of that IP version', as
   expect(await listReasons(leafSpine().settings('server01', 'eth1', { ipv6HopLimit: 1 }))).toEqual([])
 })
 
-it('hairpin mode fails only on the port that leads to a gateway', async () => {
+it('hairpin mode fails on the port that leads to a gateway, and not on that of a host', async () => {
   const withHairpin = (port: string) =>
     createEdgeNetwork()
       .route('leaf02', '198.51.100.0/24', ['172.16.10.50: br10'], { protocol: 'static' })
@@ -28,6 +28,14 @@ it('hairpin mode fails only on the port that leads to a gateway', async () => {
     expect.stringContaining('leaf02 swp7 is in hairpin'),
   ])
   expect(await listReasons(withHairpin('swp8'))).toEqual([])
+  expect(await listReasons(withHairpin('swp1'))).toEqual([])
+})
+
+it('hairpin mode on a tunnel fails, and leaves its traces unverified', async () => {
+  const network = overlay().settings('leaf02', 'vni10', { hairpin: true })
+  expect(await listReasons(network)).toEqual([expect.stringContaining('leaf02 vni10 is in hairpin')])
+  const { paths } = await traceJson(network, '172.16.10.102', 'server01')
+  expect(paths[0].unverified).toContain('leaf02 vni10 is in hairpin')
 })
 
 it.for([
