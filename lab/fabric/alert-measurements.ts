@@ -9,6 +9,7 @@ import { type AlertResult, AlertRunner, formatAlertResult } from './alert-run.ts
 import { formatNotifications } from './alert-verdict.ts'
 import { runDay, WEEK } from './alert-week.ts'
 import { churnFabric } from './churn.ts'
+import { churnHosts, HOST_OFF_NOTICE } from './host-churn.ts'
 import { DEADLINE_MS, prepareOutageRunner, print } from './measurements.ts'
 import type { FabricNetwork } from './network.ts'
 import type { AlertOptions } from './options.ts'
@@ -57,9 +58,15 @@ export async function measureAlerts(
     for (const pair of pairs) verdicts.push(await runPair(runner, pair))
   })
   const quietAt = performance.now()
-  if (quietMinutes > 0) await churnFabric(fabric, netq, new Random(seed), quietMinutes * 60_000, print)
+  if (quietMinutes > 0) {
+    const [, changes] = await Promise.all([
+      churnFabric(fabric, netq, new Random(seed), quietMinutes * 60_000, print),
+      churnHosts(fabric, new Random(seed), quietMinutes * 60_000),
+    ])
+    print(`Hosts without an agent started, stopped, moved or aged out ${changes} times.`)
+  }
   await delay(holdMs)
-  const unexpected = runner.takeUnjudged()
+  const unexpected = runner.takeUnjudged().filter(({ text }) => !HOST_OFF_NOTICE.test(text))
   const period = quietMinutes > 0 ? `In ${quietMinutes} minutes of harmless changes` : 'Afterward'
   print(`${period}, the receivers got ${unexpected.length} notifications.`)
   if (unexpected.length > 0) {

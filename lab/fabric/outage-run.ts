@@ -127,6 +127,7 @@ export class OutageRunner {
     const isHealthy = async () => {
       await delay(POLL_INTERVAL_MS)
       await repairRouterMacs(this.fabric)
+      await this.announceServers()
       for (const target of [SAME_SUBNET, OTHER_SUBNET, EXTERNAL]) {
         if (!(await this.ping(target))) throw new Error(`${target} does not answer`)
         const { status, out } = await this.traceTo(target)
@@ -137,6 +138,13 @@ export class OutageRunner {
       return true
     }
     return until('the network is healthy, and netq agrees', isHealthy, RECOVERY_TIMEOUT_MS)
+  }
+
+  /** The kernel collects the neighbor entry of a silent server, and EVPN then withdraws the exit's route. */
+  private async announceServers(): Promise<void> {
+    const gateway = `$(ip -4 -o address show eth1 | sed -E 's/.* inet ([0-9.]+)\\.[0-9]+\\/.*/\\1.1/; q')`
+    const servers = this.fabric.nodes.filter(({ name }) => name.startsWith('server'))
+    await Promise.all(servers.map((node) => node.run('sh', '-c', `ping -n -c1 -W1 ${gateway}`)))
   }
 
   private traceTo(target: string): Promise<CommandOutput> {
