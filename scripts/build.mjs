@@ -4,7 +4,7 @@
  */
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
-import { basename, join, relative } from 'node:path'
+import { basename, extname, join, relative } from 'node:path'
 import { step } from './progress.mjs'
 import { SetupError } from './setup-error.mjs'
 
@@ -15,7 +15,7 @@ import { SetupError } from './setup-error.mjs'
 export function bundlesAreCurrent(root) {
   const stamp = stampPath(root)
   if (!existsSync(stamp) || readFileSync(stamp, 'utf8') !== hashSources(root)) return false
-  return listEntries(root).every((entry) => existsSync(bundlePath(root, entry)))
+  return listOutputs(listEntries(root)).every((file) => existsSync(join(root, 'dist', file)))
 }
 
 /**
@@ -51,32 +51,16 @@ export async function build(root) {
           logLevel: 'silent',
           write: false,
         }),
-        ...[false, true].map((asScript) =>
+        ...Object.entries(BUILD_OPTIONS).map(([kind, options]) =>
           esbuild.build({
             absWorkingDir: root,
             entryPoints: entries
-              .filter((entry) => isScript(entry) === asScript)
+              .filter((entry) => getProgramKind(bundleName(entry)) === kind)
               .map((entry) => ({ in: entry, out: bundleName(entry) })),
             outdir: join(root, 'dist'),
             bundle: true,
             platform: 'node',
-            ...(asScript
-              ? {
-                  format: 'cjs',
-                  // Few commands need npm packages, and every command parses the whole bundle.
-                  packages: 'external',
-                  minifyWhitespace: true,
-                  // The loader reads a single line fastest.
-                  supported: { 'template-literal': false },
-                  outExtension: { '.js': '.cjs' },
-                  define: { 'import.meta.dirname': '__dirname' },
-                }
-              : {
-                  format: 'esm',
-                  banner: { js: REQUIRE },
-                  plugins: [httpAsNeeded, englishOnly, sshWithoutAddons],
-                  external: UNBUNDLED,
-                }),
+            ...options,
             target: 'node24',
             // Keeps the output reproducible when node_modules is a symlink.
             preserveSymlinks: true,
@@ -88,19 +72,29 @@ export async function build(root) {
         ),
       ])
       mkdirSync(join(root, 'dist/web'), { recursive: true })
+      const [cliLoader, daemonLoader] = await Promise.all([
+        bundleLoader(root, 'cli', 'cjs'),
+        bundleLoader(root, 'daemon', 'esm'),
+      ])
       for (const { path, contents, text } of outputs.flatMap(({ outputFiles }) => outputFiles)) {
-        const code = /\.c?js$/.test(path) ? escapeNonAscii(text) : undefined
-        writeFileSync(
-          `${path}.new`,
-          code && path.endsWith('.cjs') ? addLoader(root, code) : (code ?? contents),
-        )
-        renameSync(`${path}.new`, path)
+        const kind = getProgramKind(basename(path, extname(path)))
+        if (kind === 'module') {
+          replaceFile(path, path.endsWith('.js') ? escapeNonAscii(text) : contents)
+          continue
+        }
+        const { source, digest } = wrapForLoader(escapeNonAscii(text))
+        if (kind === 'cli') {
+          replaceFile(
+            path,
+            `${cliLoader.replace('@DIGEST@', digest)}//=\n//${source.replaceAll('\n', '\n//')}`,
+          )
+        } else {
+          replaceFile(toDaemonBundle(path), `${source}\n//${digest}`)
+          replaceFile(path, daemonLoader)
+        }
       }
-      for (const [source, name] of Object.entries(COPIED_FILES)) {
-        const path = join(root, 'dist', name)
-        writeFileSync(`${path}.new`, readFileSync(join(root, source)))
-        renameSync(`${path}.new`, path)
-      }
+      for (const [source, name] of Object.entries(COPIED_FILES))
+        replaceFile(join(root, 'dist', name), readFileSync(join(root, source)))
       // The chunks of earlier builds would be served and packaged.
       for (const name of readdirSync(join(root, 'dist/web')))
         if (!outputs[0].outputFiles.some(({ path }) => basename(path) === name))
@@ -131,20 +125,42 @@ const COPIED_FILES = {
   'lab/demo/recorded/fabric.jsonl': 'demo-recording.jsonl',
 }
 
-const CLI_LOADER = 'scripts/cli-loader.cjs'
+/**
+ * @param {string} path
+ * @param {string | Uint8Array} contents
+ */
+function replaceFile(path, contents) {
+  writeFileSync(`${path}.new`, contents)
+  renameSync(`${path}.new`, path)
+}
 
 /**
- * Appends the CLI's code to its loader, so that the program remains a single file.
  * @param {string} root
+ * @param {string} name
+ * @param {import('esbuild').Format} format
+ */
+async function bundleLoader(root, name, format) {
+  const { outputFiles } = await (await import('esbuild')).build({
+    absWorkingDir: root,
+    entryPoints: [`scripts/loaders/${name}.mjs`],
+    bundle: true,
+    platform: 'node',
+    format,
+    logLevel: 'silent',
+    write: false,
+  })
+  return outputFiles.map(({ text }) => text).join('')
+}
+
+/**
+ * Turns a CommonJS bundle into the function that its loader calls.
  * @param {string} code
  */
-function addLoader(root, code) {
+function wrapForLoader(code) {
   // A cached vm.Script cannot use `import()`, so the loader lends its own.
   const body = code.replace(/\bimport\("/g, '__import("')
   const source = `(function (require, __dirname, __import) {${body}\n})`
-  const loader = readFileSync(join(root, CLI_LOADER), 'utf8')
-  const digest = createHash('sha256').update(source).digest('hex')
-  return `${loader.replace('@DIGEST@', digest)}//=\n//${source.replaceAll('\n', '\n//')}`
+  return { source, digest: createHash('sha256').update(source).digest('hex') }
 }
 
 /**
@@ -201,6 +217,30 @@ const sshWithoutAddons = {
   },
 }
 
+/** @type {import('esbuild').BuildOptions} */
+const FOR_LOADER = { format: 'cjs', define: { 'import.meta.dirname': '__dirname' } }
+
+/** @type {Record<ReturnType<typeof getProgramKind>, import('esbuild').BuildOptions>} */
+const BUILD_OPTIONS = {
+  // CommonJS starts in 1.4 times the time of an empty program, against 1.7 for an ES module.
+  cli: {
+    ...FOR_LOADER,
+    // Few commands need npm packages, and every command parses the whole bundle.
+    packages: 'external',
+    minifyWhitespace: true,
+    // The loader reads a single line fastest.
+    supported: { 'template-literal': false },
+    outExtension: { '.js': '.cjs' },
+  },
+  daemon: { ...FOR_LOADER, plugins: [englishOnly, sshWithoutAddons], external: UNBUNDLED },
+  module: {
+    format: 'esm',
+    banner: { js: REQUIRE },
+    plugins: [httpAsNeeded, englishOnly, sshWithoutAddons],
+    external: UNBUNDLED,
+  },
+}
+
 /**
  * Escapes non-ASCII characters: a single one beyond Latin-1 makes V8 store the whole source with two bytes
  * per character. esbuild leaves them only in comments and regular expressions, where escapes are equivalent.
@@ -253,17 +293,30 @@ const pages = ['index.html', 'icon.svg', 'styles/style.css', 'console.tsx']
 /** @param {string} root */
 const stampPath = (root) => join(root, 'dist/.built-from')
 
-/**
- * @param {string} root
- * @param {string} entry
- */
-const bundlePath = (root, entry) => join(root, 'dist', bundleName(entry) + (isScript(entry) ? '.cjs' : '.js'))
+/** These start through scripts/loaders/daemon.mjs, so they cannot use `await` at the top level. */
+const DAEMONS = [
+  ...['cts-auth', 'netqd', 'netqd-worker', 'netq-agent', 'netq-gui'],
+  ...['netq-history', 'netq-notifier', 'netq-poller', 'netq-stats-pushd'],
+]
+
+/** @param {string} name */
+const getProgramKind = (name) => (name === 'netq' ? 'cli' : DAEMONS.includes(name) ? 'daemon' : 'module')
+
+/** @param {string} loader */
+const toDaemonBundle = (loader) => loader.replace(/\.js$/, '.bundle.js')
 
 /**
- * The CLI is CommonJS, which starts in 1.4 times the time of an empty program, against 1.7 for an ES module.
- * @param {string} entry
+ * Lists the files of a program in dist/. The first is the one to run.
+ * @param {string} name
  */
-const isScript = (entry) => entry === 'src/cmd/netq.ts'
+export function listProgramFiles(name) {
+  const kind = getProgramKind(name)
+  const file = `${name}.${kind === 'cli' ? 'cjs' : 'js'}`
+  return kind === 'daemon' ? [file, toDaemonBundle(file)] : [file]
+}
+
+/** @param {readonly string[]} entries */
+const listOutputs = (entries) => entries.map(bundleName).flatMap(listProgramFiles)
 
 /**
  * Entry points outside src/cmd, with the name of each one's bundle.
@@ -301,21 +354,23 @@ function listEntries(root) {
  * @param {readonly string[]} entries
  */
 function removeStaleBundles(root, entries) {
-  const wanted = entries.map((entry) => bundlePath(root, entry))
+  const wanted = listOutputs(entries)
   for (const name of readdirSync(join(root, 'dist'))) {
     const path = join(root, 'dist', name)
-    if (/\.c?js$/.test(name) && !wanted.includes(path)) rmSync(path)
+    if (/\.c?js$/.test(name) && !wanted.includes(name)) rmSync(path)
   }
 }
 
 /**
- * Hashes all inputs of the build: the sources, the lock file, this script and the CLI's loader.
+ * Hashes all inputs of the build: the sources, the lock file, this script and the loaders.
  * @param {string} root
  */
 function hashSources(root) {
   const hash = createHash('sha256')
-  const sources = ['src', 'lab', 'bench', 'web'].flatMap((top) => listFiles(join(root, top))).sort()
-  const scripts = ['package-lock.json', 'scripts/build.mjs', CLI_LOADER].map((file) => join(root, file))
+  const sources = ['src', 'lab', 'bench', 'web', 'scripts/loaders']
+    .flatMap((top) => listFiles(join(root, top)))
+    .sort()
+  const scripts = ['package-lock.json', 'scripts/build.mjs'].map((file) => join(root, file))
   for (const path of [...sources, ...scripts]) {
     hash.update(`${path}\0`).update(readFileSync(path)).update('\0')
   }

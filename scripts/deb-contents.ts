@@ -1,7 +1,7 @@
 /** The file layout of the Debian packages. */
 import { spawnSync } from 'node:child_process'
 import { chmodSync, globSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { dirname, join, parse } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { resolvePaths } from '../src/platform/paths.ts'
 import {
@@ -11,6 +11,7 @@ import {
   type ServiceName,
 } from '../src/platform/service-catalog.ts'
 import { renderInfluxConfig } from '../src/stats/influx/config.ts'
+import { listProgramFiles } from './build.mjs'
 import {
   type Cpu,
   collectLicenses,
@@ -103,7 +104,8 @@ export function stagePackage(name: Package, staging: string, build: Build): void
   const shared = modules(agentPrograms)
   const own = name === 'netq-agent' ? shared : modules(programs).filter((folder) => !shared.includes(folder))
   for (const folder of own) copyModule(root, folder, join(staging, LIB), cache)
-  for (const file of programs) put(staging, `${LIB}/${file}`, readFileSync(join(root, 'dist', file)))
+  for (const file of programs.flatMap((program) => listProgramFiles(parse(program).name)))
+    put(staging, `${LIB}/${file}`, readFileSync(join(root, 'dist', file)))
   const bundles = programs.map((file) => join(root, 'dist', file))
   put(staging, `usr/share/doc/${name}/licences.gz`, gzip(collectLicenses(root, bundles)))
   stageCommon(name, staging, build)

@@ -7,7 +7,7 @@ import { collectLicenses, listWebBundles } from './deb-modules.ts'
 const root = dirname(import.meta.dirname)
 const { files }: { files: string[] } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
 const bundles = globSync(files, { cwd: root })
-  .filter((path) => /^dist\/[^/]+\.c?js$/.test(path))
+  .filter((path) => /^dist\/[^/.]+\.c?js$/.test(path))
   .map((path) => join(root, path))
 const ofBundles = collectLicenses(root, [...bundles, ...listWebBundles(root)])
 const ofManual = gunzipSync(readFileSync(join(root, 'dist/docs/licences.txt.gz')))

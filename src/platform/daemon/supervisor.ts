@@ -113,7 +113,7 @@ export function createChildProcessSupervisor(
         detached: true,
         stdio: ['ignore', logFd, logFd],
         env: {
-          // Node's compile cache cuts a daemon's startup from 0.32 s to 0.18 s of CPU time.
+          // The daemon's loader keeps its compiled code here; see scripts/README.md.
           NODE_COMPILE_CACHE: join(bundleDir, '.compile-cache'),
           ...environment,
           ...launch.environment,

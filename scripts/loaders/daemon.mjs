@@ -1,0 +1,19 @@
+// dist/<daemon>.js, which runs dist/<daemon>.bundle.js. In one file, Node would keep the source twice.
+import { compileBundle } from './code-cache.mjs'
+
+/** By then a daemon has run its usual code, and V8 has not yet discarded that of its start. */
+const WARM_UP_MS = 5000
+
+const require = process.getBuiltinModule('node:module').createRequire(import.meta.url)
+const filename = import.meta.filename.replace(/\.js$/, '.bundle.js')
+const source = process.getBuiltinModule('node:fs').readFileSync(filename, 'latin1')
+const { run, saveCache } = compileBundle(source, {
+  filename,
+  // The last line, so that an upgrade never pairs one release's code with the other's cache.
+  digest: source.slice(source.lastIndexOf('\n//') + 3),
+  directory: process.env.NODE_COMPILE_CACHE,
+  // A worker thread starts with the flags that its process has set by then.
+  key: `${filename.split('/').at(-1)}-${process.getBuiltinModule('node:v8').cachedDataVersionTag()}`,
+})
+if (saveCache) setTimeout(saveCache, WARM_UP_MS).unref()
+run(require, import.meta.dirname, (/** @type {string} */ name) => import(name))
