@@ -21,7 +21,7 @@ export const FULL_VARIANT: Variant = { hasOptionalFacts: true, isPlural: true, e
 
 /** Lists the schema of each code of a catalog: an object with `code` and `facts`. */
 export const listCodeSchemas = ({ schema }: Pick<AnyCatalog, 'schema'>) =>
-  (schema as z.ZodDiscriminatedUnion<z.ZodObject[]>).options
+  (schema as z.ZodLazy<z.ZodDiscriminatedUnion<z.ZodObject[]>>)._zod.innerType.options
 
 /** Generates a value for a schema. A string is the name of its fact in angle brackets. */
 export function createSample(schema: z.core.$ZodType, name: string, variant: Variant): unknown {
@@ -35,6 +35,8 @@ export function createSample(schema: z.core.$ZodType, name: string, variant: Var
       return createSample(def.innerType, name, variant)
     case 'pipe':
       return createSample(def.in, name, variant)
+    case 'lazy':
+      return createSample((schema as z.ZodLazy)._zod.innerType, name, variant)
     case 'union':
       // A nested catalog has its own snapshot, so one of its codes is enough here.
       return createSample(def.options[0]!, name, FULL_VARIANT)

@@ -6,14 +6,14 @@ import { safeNameSchema } from '../schemas.ts'
  * display, and programs never parse it. Values from the network are validated and made safe for a terminal.
  */
 
-/** The facts schema and the formatter of one code. */
+/** The schemas of the facts and the formatter of one code. */
 interface Template<S extends z.ZodRawShape = z.ZodRawShape> {
-  readonly facts: z.ZodObject<S>
+  readonly facts: S
   readonly format: (facts: never) => string
 }
 
 type Templates = Readonly<Record<string, Template>>
-type Facts<K extends Templates, C extends keyof K> = z.infer<K[C]['facts']>
+type Facts<K extends Templates, C extends keyof K> = z.infer<z.ZodObject<K[C]['facts']>>
 
 /** The union of all values of these templates, discriminated by `code`. */
 type CodedValue<K extends Templates> = {
@@ -49,7 +49,7 @@ export function defineMessage<S extends z.ZodRawShape>(
   facts: S,
   format: (facts: z.infer<z.ZodObject<S>>) => string,
 ): Template<S> {
-  return { facts: z.object(facts), format }
+  return { facts, format }
 }
 
 /** Defines a message without facts. */
@@ -62,10 +62,13 @@ export const serverMessage = (format: (facts: { server: string }) => string) =>
   defineMessage({ server: safeNameSchema }, format)
 
 export function defineCatalog<K extends Templates>(templates: K): Catalog<K> {
-  const choices = Object.entries(templates).map(([code, { facts }]) =>
-    z.object({ code: z.literal(code), facts }),
-  )
-  const schema = z.discriminatedUnion('code', choices as never) as unknown as z.ZodType<CodedValue<K>>
+  // Building the schemas of all catalogs takes a sixth of a daemon's load time, and few are ever used.
+  const schema = z.lazy(() => {
+    const choices = Object.entries(templates).map(([code, { facts }]) =>
+      z.object({ code: z.literal(code), facts: z.object(facts) }),
+    )
+    return z.discriminatedUnion('code', choices as never)
+  }) as unknown as z.ZodType<CodedValue<K>>
   const format = ({ code, facts }: CodedValue<K>) => templates[code]!.format(facts as never)
   return {
     create: (code, ...[facts = {}]) => ({ code, facts }) as CodedValue<K>,

@@ -84,11 +84,11 @@ function describeSchema(path: string, schema: z.core.$ZodType): string[] {
       return Object.values(def.entries).map((value) => `${path}: ${JSON.stringify(value)}`)
     case 'literal':
       return def.values.map((value) => `${path}: ${JSON.stringify(value)}`)
-    case 'union': {
+    case 'union':
+      return def.options.flatMap((option) => describeSchema(path, option))
+    case 'lazy': {
       const [catalog] = Object.entries(CATALOGS).find(([, other]) => other.schema === schema) ?? []
-      return catalog
-        ? [`${path}: code ${catalog}`]
-        : def.options.flatMap((option) => describeSchema(path, option))
+      return catalog ? [`${path}: code ${catalog}`] : describeSchema(path, def.getter())
     }
     default:
       return [`${path}: ${def.type}`]
