@@ -222,6 +222,7 @@ const checks: Record<Exclude<StorageFormat, 'statistics'>, (paths: InstallPaths)
     const recorded: unknown[] = []
     unrecorded.load()
     await unrecorded.flush(async (records) => recorded.push(...records))
+    await unrecorded.written
     expect(recorded).toMatchObject([
       { time: TIME_MS, integration: 'slack', tries: 2, event: { id: `writes-${TIME_MS}-end` } },
     ])

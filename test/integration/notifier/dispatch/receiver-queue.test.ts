@@ -440,6 +440,7 @@ test('notifications sent during a write outage are recorded once, even after a r
   await taking.flushDirect(neverAborted)
   await pendingRecords.flush(written)
   expect(await shown()).toEqual([...wanted, `taking sent ${event.id}-end`].sort())
+  await Promise.all([next.written, pendingRecords.written])
 })
 
 test('flushes the store before it sends, so that a power loss cannot give an event a second ID', async () => {
