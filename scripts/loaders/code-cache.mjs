@@ -10,8 +10,8 @@ const FLAG_HASH_OFFSET_BYTES = 12
 /**
  * Compiles a bundle, from its cache if there is a valid one. Otherwise the result has `saveCache`.
  * @param {string} source
- * @param {{ filename: string, digest: string, directory: string | undefined, key: string }} options V8 rejects
- *   a cache of another version, but compares only the length of the source, so `digest` identifies that
+ * @param {{ filename: string, digest: string, directory: string | undefined, key: string }} options
+ *   `digest` identifies the source, of which V8 compares only the length
  * @returns {{ run: Function, saveCache?: () => void }}
  */
 export function compileBundle(source, { filename, digest, directory, key }) {
@@ -20,7 +20,7 @@ export function compileBundle(source, { filename, digest, directory, key }) {
   const script = new Script(source, { filename, ...(cachedData && { cachedData }) })
   const run = script.runInThisContext()
   if (!directory || (cachedData && !script.cachedDataRejected)) return { run }
-  // Daemons tune the garbage collector once they run, and V8 accepts only a cache with the flags of the start.
+  // V8 accepts only a cache with the flags of the start. Those that daemons set later change no bytecode.
   const flagHash = new Script('').createCachedData().readUInt32LE(FLAG_HASH_OFFSET_BYTES)
   const serialize = () => {
     const data = script.createCachedData()
