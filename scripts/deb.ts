@@ -60,10 +60,15 @@ async function main(args: string[]): Promise<void> {
         writeControl(name, staging, { version, arch })
         normalize(staging, time)
         mkdirSync(target, { recursive: true })
+        // Compression takes most of the time, and each run of the machines tier asks for the packages.
+        const [stamp, digest] = [join(root, 'dist', `.${name}-${arch}-built-from`), hashTree(staging)]
+        const describeBuild = () => `${digest} ${md5(file)}`
+        if (existsSync(file) && existsSync(stamp) && readFileSync(stamp, 'utf8') === describeBuild()) return
         // Another test run may be installing the previous file.
         const partial = `${file}.${process.pid}`
         pack(staging, partial, time)
         renameSync(partial, file)
+        writeFileSync(stamp, describeBuild())
       })
       process.stdout.write(`${file}\n`)
     }
@@ -121,6 +126,16 @@ function writeControl(
 
 function md5(path: string): string {
   return createHash('md5').update(readFileSync(path)).digest('hex')
+}
+
+/** Hashes all that a package is made from, which includes this script. */
+function hashTree(staging: string): string {
+  const hash = createHash('sha256').update(readFileSync(import.meta.filename))
+  for (const path of listFiles(staging)) {
+    const { mode, mtimeMs } = lstatSync(join(staging, path))
+    hash.update(`${path} ${mode} ${mtimeMs} ${md5(join(staging, path))}\n`)
+  }
+  return hash.digest('hex')
 }
 
 /** npm packages set the executable bit on all kinds of files, so it is ignored there. */
