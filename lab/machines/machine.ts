@@ -46,6 +46,9 @@ export interface MachineOptions {
 /** A boot takes 4 s on two idle cores. */
 const BOOT_TIMEOUT_MS = 90_000
 
+/** dpkg resolves no dependencies, but saves the seconds in which apt-get computes four checksums. */
+const INSTALLERS = { 'apt-get': ['install', '--yes', '--quiet', '--reinstall'], dpkg: ['--install'] }
+
 /** cgroup mount points of the v1, hybrid and v2 layouts. Those in use contain `cgroup.procs`. */
 export const CGROUP_ROOTS = ['/sys/fs/cgroup/systemd', '/sys/fs/cgroup/unified', '/sys/fs/cgroup']
 
@@ -146,14 +149,13 @@ export class Machine implements CommandTarget {
     })
   }
 
-  /** Installs package files with apt-get. Rejects with its output on failure. */
-  async install(files: readonly string[]): Promise<string> {
+  /** Installs package files, also in a version that is present. Rejects with the output on failure. */
+  async install(files: readonly string[], installer: keyof typeof INSTALLERS = 'apt-get'): Promise<string> {
     const targets = files.map((file) => `/root/${basename(file)}`)
     for (const file of files) copyFileSync(file, join(this.root, 'root', basename(file)))
-    // Also install a version that is already present.
-    const options = ['--yes', '--quiet', '--reinstall']
-    const { out, err, status } = await this.system('apt-get', 'install', ...options, ...targets)
-    if (status !== 0) throw new Error(`${this.name}: apt-get exited with status ${status}:\n${out}${err}`)
+    const { out, err, status } = await this.system(installer, ...INSTALLERS[installer], ...targets)
+    if (status !== 0)
+      throw new Error(`${this.name}: ${installer} exited with status ${status}:\n${out}${err}`)
     return out
   }
 

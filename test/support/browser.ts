@@ -1,6 +1,7 @@
-import { existsSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
+import { createRequire } from 'node:module'
 import { setTimeout as delay } from 'node:timers/promises'
-import axe, { type AxeResults } from 'axe-core'
+import type { AxeResults } from 'axe-core'
 import type { Page } from 'playwright-core'
 import { CHROMIUM } from '../../lab/util/browser.ts'
 import { skip } from '../setup/skip.ts'
@@ -23,12 +24,23 @@ export async function diagnosePage(page: Page): Promise<string> {
     : 'the browser has stopped rendering it'
 }
 
+const AXE_SCRIPT = createRequire(import.meta.url).resolve('axe-core/axe.min.js')
+/** A violation has the impact of its rule, so the rules of a lower impact need not run. */
+const RUN_AXE = `axe.run({
+  resultTypes: ['violations'],
+  rules: Object.fromEntries(
+    axe._audit.rules
+      .filter(({ impact }) => impact === 'minor' || impact === 'moderate')
+      .map(({ id }) => [id, { enabled: false }]),
+  ),
+})`
+
 /** Lists the serious and critical accessibility violations that axe finds on the page. */
 export async function findA11yViolations(page: Page): Promise<string[]> {
   // The loading indicator has low contrast while it fades in.
   await page.locator('.loading').first().waitFor({ state: 'detached' })
-  await page.evaluate(axe.source)
-  const results = (await page.evaluate('axe.run({ resultTypes: ["violations"] })')) as AxeResults
+  if (!(await page.evaluate('"axe" in window'))) await page.evaluate(readFileSync(AXE_SCRIPT, 'utf8'))
+  const results = (await page.evaluate(RUN_AXE)) as AxeResults
   return results.violations
     .filter(({ impact }) => impact === 'serious' || impact === 'critical')
     .map(({ id, nodes }) => `${id}: ${nodes.map(({ html, failureSummary }) => `${html} ${failureSummary}`)}`)

@@ -36,7 +36,10 @@ export function ensureUncompressed(file: string): string {
 /** Installs the server or node packages and adds the operator to the netq group. */
 export async function installOn(machine: Machine, kind: 'server' | 'node', built?: string): Promise<void> {
   const names = kind === 'node' ? (['netq-agent'] as const) : (['netq-agent', 'netq-ts'] as const)
-  await machine.install(names.map((name) => ensureUncompressed(packageFile(name, built))))
+  await machine.install(
+    names.map((name) => ensureUncompressed(packageFile(name, built))),
+    'dpkg',
+  )
   expect(await machine.system('adduser', 'cumulus', 'netq')).toMatchObject({ status: 0 })
 }
 

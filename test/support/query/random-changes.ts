@@ -226,6 +226,8 @@ export async function compareOnNetwork(
   }
   const active: (() => unknown)[] = []
   const reasons = new Set<string>()
+  /** By the number of active faults. An undo returns to rows that have been evaluated in full before. */
+  const fullResults: Awaited<ReturnType<typeof evaluate>>[] = []
   for (let n = 0; n < count; n++) {
     // Undoing in reverse order restores the healthy network.
     if (
@@ -235,7 +237,9 @@ export async function compareOnNetwork(
       active.pop()!()
     else active.push(injectFault())
     const incremental = await evaluate(() => live.update())
-    for (const [i, full] of (await evaluate()).entries())
+    fullResults.length = active.length + 1
+    fullResults[active.length] ??= await evaluate()
+    for (const [i, full] of fullResults[active.length]!.entries())
       expect(incremental[i], `seed ${seed}, change ${n}`).toEqual(full)
     for (const finding of incremental[CHECKS.findIndex(({ line }) => line.name === 'check-reachability')]!
       .findings)

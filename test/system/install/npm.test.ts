@@ -55,7 +55,7 @@ async function createRepository(path: string): Promise<void> {
   for (const file of listed.split('\0').filter((file) => file !== '' && existsSync(join(checkout, file))))
     cpSync(join(checkout, file), join(path, file))
   await exec(path, 'git', 'init', '--quiet')
-  await exec(path, 'git', 'add', '--all')
+  await exec(path, 'git', '-c', 'core.compression=0', 'add', '--all')
   await exec(
     path,
     'git',
