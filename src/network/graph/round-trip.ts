@@ -18,21 +18,25 @@ const listSteps = (network: ForwardingView, { hostname, vrf, ingress }: RoutingP
   ...new L3Forwarder(network).route(vrf, packet, startPath(hostname), ingress).take(MAX_TRACE_STEPS + 1),
 ]
 
+/** Returns an unknown end at a node whose rules cannot be read now. */
+export function findUnreadRules(network: ForwardingView, hostname: string): FlowStop | undefined {
+  const blocker = network.provides(rulesetTable, hostname) && network.findBlocker(hostname, rulesetTable)
+  return blocker ? { hostname, stop: toUnknown(blocker) } : undefined
+}
+
 /** Returns a router on the way of a ping whose rules cannot be read now, so that it may translate it. */
 export function findUnreadRouter(
   network: ForwardingView,
   source: FlowEndpoint,
   destination: string,
 ): FlowStop | undefined {
-  const hops = listSteps(network, source, { source: source.ip, destination }).flatMap(
-    (path) => path?.hops ?? [],
-  )
-  for (const { hostname, outRouterIf } of hops) {
-    const isRouter = outRouterIf !== null && network.provides(rulesetTable, hostname)
-    const blocker = isRouter && network.findBlocker(hostname, rulesetTable)
-    if (blocker) return { hostname, stop: toUnknown(blocker) }
-  }
-  return undefined
+  return listSteps(network, source, { source: source.ip, destination })
+    .values()
+    .flatMap((path) => path?.hops ?? [])
+    .map(({ hostname, outRouterIf }) =>
+      outRouterIf === null ? undefined : findUnreadRules(network, hostname),
+    )
+    .find(Boolean)
 }
 
 /**

@@ -18,7 +18,7 @@ import type { FlowEnd, FlowStop } from '../../network/graph/elements.ts'
 import { getEndpointName, type HostEndpoint } from '../../network/graph/endpoints.ts'
 import { PING } from '../../network/graph/flow-solver.ts'
 import { crossGap } from '../../network/graph/gap-crossing.ts'
-import { findReplyStop, findUnreadRouter } from '../../network/graph/round-trip.ts'
+import { findReplyStop, findUnreadRouter, findUnreadRules } from '../../network/graph/round-trip.ts'
 import type { SourceSet } from '../../network/graph/source-set.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { rulesetTable } from '../../tables/l3/ruleset.ts'
@@ -210,13 +210,35 @@ class EdgePairChecker {
       const lost = sources
         .intersect(memory.remembered)
         .intersect(this.from.select('private', ({ ip }) => isPrivate(ip)))
-      const first = lost.findFirst()
-      if (first === undefined) continue
-      const unread = findUnreadRouter(this.context.network, this.from.ends[first]!, target.end.ip)
-      const end = unread ?? { hostname, stop: toDrop('untranslated', { hostname, interface: name }) }
       requests.stopped.addAll(lost)
+      for (const [unread, doubted] of this.groupByUnreadRouter(lost, hostname, target)) {
+        lost.removeAll(doubted)
+        this.reportExpected(requests, unread, doubted, memory)
+      }
+      const end = { hostname, stop: toDrop('untranslated', { hostname, interface: name }) }
       this.reportExpected(requests, end, lost, memory)
     }
+  }
+
+  /** Groups the sources that pass a router whose rules cannot be read now, so that it may translate them. */
+  private groupByUnreadRouter(
+    sources: SourceSet,
+    exit: string,
+    { end }: PairTarget,
+  ): [FlowStop, SourceSet][] {
+    const { network, snapshot, hasTime } = this.context
+    if (sources.isEmpty) return []
+    const atExit = findUnreadRules(network, exit)
+    if (atExit) return [[atExit, sources.clone()]]
+    const anywhere = snapshot.hostnames.map((hostname) => findUnreadRules(network, hostname)).find(Boolean)
+    const groups = new Map<string, [FlowStop, SourceSet]>()
+    for (const i of anywhere ? sources.list() : []) {
+      const unread = hasTime() ? findUnreadRouter(network, this.from.ends[i]!, end.ip) : anywhere
+      if (!unread) continue
+      if (!groups.has(unread.hostname)) groups.set(unread.hostname, [unread, this.none.clone()])
+      groups.get(unread.hostname)![1].add(i)
+    }
+    return [...groups.values()]
   }
 
   checkReplies(all: readonly Requests[]): void {

@@ -9,6 +9,7 @@ import { addressTable } from '../../../../src/tables/l3/address.ts'
 import { linkTable } from '../../../../src/tables/link/link.ts'
 import { listBaselineWarnings } from '../../../../src/validation/checks/reachability.ts'
 import { planLearning } from '../../../../src/validation/reachability/baseline-edits.ts'
+import { evaluatePairs } from '../../../../src/validation/reachability/forwarding-paths.ts'
 import { listNumbers, listSides, readLimit, runCheck } from '../../../support/limits.ts'
 import { AlertPipeline } from '../../../support/notifier/alert-pipeline.ts'
 import {
@@ -304,6 +305,23 @@ describe('the outside', () => {
     )
     expect(await getState(await createWithNat().learn(), 'Internet')).toBe('verified')
   })
+
+  it.for([
+    ['server01', 'leaf01 leaf02 server02'],
+    ['server02', 'leaf01 leaf02 server01'],
+    ['leaf01', 'leaf02 server02'],
+  ])(
+    'is lost without NAT for all but the sources behind the unreadable rules of %s',
+    async ([node, lost]) => {
+      const network = (await createWithNat().learn()).drop('ruleset', () => true)
+      network.silent(node, { ruleset: { since: 1, why: 'timeout' } })
+      const snapshot = await loadReachability({ store: network.reader() } as QueryDataSources, NOW)
+      const senders = evaluatePairs(snapshot)
+        .flows.filter(({ end }) => end.stop.reason.code === 'untranslated')
+        .flatMap(({ sources, members }) => members.list().map((i) => sources[i].hostname))
+      expect([...new Set(senders)].sort().join(' ')).toBe(lost)
+    },
+  )
 
   it.for<[string, Change, RegExp]>([
     ['the exit drops what leaves', dropForwarded('oifname "swp9" drop'), /packet filter on leaf02/],
