@@ -7,7 +7,7 @@ import { buildStoreKeys } from '../../store/client/keys.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { readLoginRevision, readLogins, readStoreAccess } from '../../store/settings/logins.ts'
 import { buildAgentAcl, buildDefaultUserAcl, buildPollerAcl, listPasswordHashes } from '../redis/acl.ts'
-import { readUser } from '../redis/live-credentials.ts'
+import { readDefaultUser } from '../redis/default-user.ts'
 
 const POLL_INTERVAL_MS = 500
 /** Redis needs 0.2 ms to create and save a user, and serves no client meanwhile. */
@@ -64,13 +64,10 @@ export class AclSynchronizer {
 
   private async observe({ prefix }: ClusterSecrets) {
     const store = { redis: await this.deps.openAdmin(), keys: buildStoreKeys(prefix) }
-    const [mode, revision, { flags, keys }] = await Promise.all([
-      readStoreAccess(store),
-      readLoginRevision(store),
-      readUser(store.redis, 'default'),
-    ])
-    if (mode === undefined || flags?.includes('off')) return undefined
-    return { store, mode, revision, isOpen: Boolean(keys) }
+    const [mode, revision] = await Promise.all([readStoreAccess(store), readLoginRevision(store)])
+    if (mode === undefined) return undefined
+    const { isDisabled, isOpen } = await readDefaultUser(store.redis, mode === 'enrolled')
+    return isDisabled ? undefined : { store, mode, revision, isOpen }
   }
 
   private async setDefaultUser(redis: Redis, secrets: ClusterSecrets, mode: StoreAccessMode): Promise<void> {

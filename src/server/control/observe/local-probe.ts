@@ -10,6 +10,7 @@ import { RedisInfo } from '../../../store/client/redis-info.ts'
 import type { ReplicationRelay } from '../../peers/replication-relay.ts'
 import { type AdminConnections, parseFieldPairs } from '../../redis/admin-connections.ts'
 import { FENCED_MASTER_ADDRESS, PAUSED_REPLICA_USER } from '../../redis/config.ts'
+import { readDefaultUser } from '../../redis/default-user.ts'
 import { readStoreEngine } from '../../redis/engine.ts'
 import { SENTINEL_INFO_PERIOD_MS } from '../../redis/sentinel-failover.ts'
 
@@ -77,7 +78,6 @@ async function readRedisReport(redis: Redis, prefix: string, relay?: RelayLookup
   pipeline.config('GET', 'min-replicas-to-write', 'replica-priority', 'dir', 'port', 'tls-port', 'masteruser')
   pipeline.hmget(keys.cluster, ...CLUSTER_FIELDS, ...RESTORE_FIELDS)
   pipeline.get(keys.applied)
-  pipeline.call('ACL', 'GETUSER', 'default')
   pipeline.call('ACL', 'GETUSER', LEGACY_ADMIN_USER)
   const [results, engine] = await Promise.all([pipeline.exec(), readStoreEngine(redis)])
   const replies = (results ?? []).map(([error, value]) => {
@@ -85,7 +85,7 @@ async function readRedisReport(redis: Redis, prefix: string, relay?: RelayLookup
     if (error && !error.message.startsWith('LOADING')) throw error
     return error ? undefined : value
   })
-  const [info, config, cluster, applied, defaultUser, legacyAdmin] = replies
+  const [info, config, cluster, applied, legacyAdmin] = replies
   const fields = new RedisInfo(info)
   const master = fields.text('role') === 'master'
   const settings = parseFieldPairs((config as string[] | undefined) ?? [])
@@ -99,7 +99,10 @@ async function readRedisReport(redis: Redis, prefix: string, relay?: RelayLookup
   // Redis stops its append-only file to load a full sync, and starts it again only if that succeeds.
   const syncFailed = !master && !linkUp && !loading && fields.text('aof_enabled') === '0'
   const requiresLogins = stored[CLUSTER_FIELDS.indexOf('store-access')] === 'enrolled'
-  const disk = await statfs(settings.get('dir') ?? '/')
+  const [disk, defaultUser] = await Promise.all([
+    statfs(settings.get('dir') ?? '/'),
+    readDefaultUser(redis, requiresLogins),
+  ])
   return {
     role: master ? 'master' : 'replica',
     ...(engine ? { engine } : {}),
@@ -121,7 +124,7 @@ async function readRedisReport(redis: Redis, prefix: string, relay?: RelayLookup
     everLinked: !master && !syncFailed && fields.number('master_link_down_since_seconds') !== -1,
     loading,
     ...(syncFailed ? { syncFailed } : {}),
-    ...(isUserDisabled(defaultUser as unknown[] | undefined) ? { closed: true } : {}),
+    ...(defaultUser.isDisabled ? { closed: true } : {}),
     ...(legacyAdmin ? { letsFormerIn: true } : {}),
     offset: fields.number(master ? 'master_repl_offset' : 'slave_repl_offset'),
     replicas: fields.listOnlineReplicas(),
@@ -139,7 +142,7 @@ async function readRedisReport(redis: Redis, prefix: string, relay?: RelayLookup
     ...(certificates ? { certificates } : {}),
     ...(clearText === 'refused' ? { clearText } : {}),
     ...(requiresLogins ? { storeAccess: 'enrolled' } : {}),
-    ...(requiresLogins && hasKeyRights(defaultUser as unknown[] | undefined) ? { isStillOpen: true } : {}),
+    ...(requiresLogins && defaultUser.isOpen ? { isStillOpen: true } : {}),
     ...parseRestoreFields(stored.slice(CLUSTER_FIELDS.length)),
   }
 }
@@ -168,15 +171,6 @@ function parseSyncProgress(info: RedisInfo): Pick<RedisReport, 'syncing' | 'sync
     syncedBytes,
     receivedBytes,
   }
-}
-
-/** @param user the reply of ACL GETUSER: `flags`, an array of flags, `passwords`, ... */
-function isUserDisabled(user: readonly unknown[] | undefined): boolean {
-  return (user?.[user.indexOf('flags') + 1] as string[] | undefined)?.includes('off') === true
-}
-
-function hasKeyRights(user: readonly unknown[] | undefined): boolean {
-  return !isUserDisabled(user) && Boolean(user?.[user.indexOf('keys') + 1])
 }
 
 /** Parses the fields that netq_restore writes. */
