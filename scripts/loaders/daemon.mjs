@@ -2,7 +2,7 @@
 import { compileBundle } from './code-cache.mjs'
 
 /** By then a daemon has run its usual code, and V8 has not yet discarded that of its start. */
-const WARM_UP_MS = 5000
+const WARM_UP_MS = 15_000
 
 const require = process.getBuiltinModule('node:module').createRequire(import.meta.url)
 const filename = import.meta.filename.replace(/\.js$/, '.bundle.js')
