@@ -55,8 +55,11 @@ function defineTests(previous: (typeof RELEASES)[number]): void {
     for (const writer of SERVERS)
       for (const probes of ['on', 'off']) {
         await cluster.run(writer, `netq config ts set probes ${probes}`)
-        for (const reader of SERVERS)
-          await expect.poll(() => query(reader, 'config ts show probes')).toMatchObject({ probes })
+        await Promise.all(
+          SERVERS.map((reader) =>
+            expect.poll(() => query(reader, 'config ts show probes')).toMatchObject({ probes }),
+          ),
+        )
       }
   }
 

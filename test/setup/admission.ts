@@ -30,8 +30,8 @@ function countFilesAhead(): number {
   return [...latest].filter(([pid, ticket]) => ticket < ownTicket && existsSync(`/proc/${pid}`)).length
 }
 
-/** Background runs count as spare time, because they give way. */
-const readSpareMs = () => cpus().reduce((sum, { times }) => sum + times.idle + times.nice, 0)
+/** A background run makes better use of a lull than a further cluster, which would outlast it. */
+const readSpareMs = () => cpus().reduce((sum, { times }) => sum + times.idle, 0)
 
 async function waitForAdmission(): Promise<void> {
   const samples: number[] = []

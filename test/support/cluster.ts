@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { LabCluster } from '../../lab/cluster/cluster.ts'
 import { LabServer } from '../../lab/cluster/server.ts'
 import { createSyntheticAgent, type SyntheticAgent } from '../../lab/cluster/synthetic-agent.ts'
-import { removeFolder, runCleanups } from '../../lab/util/cleanup.ts'
+import { killProcessesUnder, removeFolder, runCleanups } from '../../lab/util/cleanup.ts'
 import { WriteRecorder } from '../../lab/verify/recorder.ts'
 import { HistoryDb } from '../../src/history/storage/history-db.ts'
 import { resolvePaths } from '../../src/platform/paths.ts'
@@ -188,6 +188,9 @@ export class TestCluster extends LabCluster {
   async end(): Promise<void> {
     await runCleanups(
       () => Promise.all(this.agents.map(({ agent }) => agent.stop())),
+      () => Promise.all(this.servers.map(({ services }) => services.stop('cts-auth'))),
+      // The data is deleted next, so no service needs to save it, and no master to wait for its replicas.
+      () => killProcessesUnder(this.folder),
       () => this.stop(),
       () => removeFolder(this.folder),
     )
