@@ -9,7 +9,7 @@ import { findTable } from '../../../src/tables/index.ts'
 import { LiveModel } from '../../../src/validation/monitor/live-model.ts'
 import { centralGateway, leafSpine } from '../../unit/query/trace/helpers.ts'
 import { type FakeNetwork, linkLocal } from './fake-network.ts'
-import { agent, FakeReader, HOUR, NOW } from './fake-reader.ts'
+import { FakeReader, HOUR, NOW } from './fake-reader.ts'
 import { toChainRow } from './fake-rulesets.ts'
 import { poll } from './polled-network.ts'
 import { type RowChange, toLogEntry } from './shared-model.ts'
@@ -174,8 +174,9 @@ export async function compareOnNetwork(
     }
     if (kind < 2) {
       const unreadable = { [random.pick(['route', 'link', 'lldp', 'mac'])]: { since: 1, why: 'broken' } }
+      const before = network.agents.get(node)!
       network.silent(node, kind === 0 ? undefined : unreadable)
-      return () => network.agents.set(node, agent(node))
+      return () => network.agents.set(node, before)
     }
     if (kind === 2) {
       // Redis keeps rules of equal priority in their order, which the fake store does not.
