@@ -226,6 +226,8 @@ function excuseShortcut(
 function listPrefixes(snapshot: NetworkState, { network }: NetworkPaths) {
   const [holdings, subnets] = [RouteHoldings.of(snapshot, network), findSubnetOwners(snapshot)]
   const ports = PortMap.of(snapshot)
+  // `holdings.learners` also has the hosts that once had a learned route, whose subnet is a LAN again.
+  const isLearner = (hostname: string) => network.getRoutes(hostname)?.hasLearnedRoute()
   const isLink = (subnet: string) =>
     subnets
       .get(subnet)!
@@ -235,8 +237,8 @@ function listPrefixes(snapshot: NetworkState, { network }: NetworkPaths) {
           .some(
             ({ bundle, peer }) =>
               peer &&
-              holdings.learners.has(hostname) &&
-              holdings.learners.has(peer.hostname) &&
+              isLearner(hostname) &&
+              isLearner(peer.hostname) &&
               listInterfaceSubnets(snapshot, hostname, bundle).includes(subnet),
           ),
       )

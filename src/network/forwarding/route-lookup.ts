@@ -31,6 +31,7 @@ const MIN_ARRAY_DENSITY = 1 / 8
 export class RoutingTables {
   readonly registry: RouteRegistry
   private readonly tables: ReadonlyMap<string, ActionIndex>
+  private isLearner: boolean | undefined
   private gatewayInterfaces: ReadonlySet<string | undefined> | undefined
 
   private constructor(registry: RouteRegistry, tables: ReadonlyMap<string, ActionIndex>) {
@@ -112,6 +113,12 @@ export class RoutingTables {
     const actions = new Set<RouteAction | undefined>()
     this.forEachDifference(undefined, (_, __, action) => actions.add(action))
     return [...actions].flatMap((action) => (action?.nextHops.some((hop) => hop?.gateway) ? action : []))
+  }
+
+  /** True if a routing protocol has installed a route through a gateway. */
+  hasLearnedRoute(): boolean {
+    this.isLearner ??= this.listGatewayActions().some(({ isLearned }) => isLearned)
+    return this.isLearner
   }
 
   hasGatewayOn(name: string): boolean {
