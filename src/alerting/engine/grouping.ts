@@ -89,6 +89,8 @@ export const splitIntoFaults = (members: readonly TrackedCondition[]): TrackedCo
 export class CauseGrouper {
   private readonly context: GroupingContext
   private readonly index = new Map<string, Placed[]>()
+  /** The missing routes that no firing alert explains yet. */
+  private looseGaps: readonly TrackedCondition[] = []
 
   /** @param members of the firing alerts, and the accepted conditions */
   constructor(members: readonly TrackedCondition[], context: GroupingContext) {
@@ -104,6 +106,9 @@ export class CauseGrouper {
   group(loose: readonly TrackedCondition[]): { joined: TrackedCondition[]; groups: TrackedCondition[][] } {
     const faults = splitIntoFaults(loose).map((members) => this.toFault(members))
     const groups = new Map<Group, Fault>()
+    this.looseGaps = loose.filter(
+      ({ condition }) => getDiagnosis(condition).gap && !restsOnPolledTables(condition, this.context),
+    )
     for (const fault of faults.sort((a, b) => a.rank - b.rank || a.detectedAt - b.detectedAt)) {
       const group = this.place(fault)
       if (!groups.has(group)) groups.set(group, fault)
@@ -217,6 +222,10 @@ export class CauseGrouper {
     const mayBeLate =
       POLLED_KINDS.includes(fault.kind) || (fault.kind === 'drop' && getKind(member) === 'probe')
     if (!mayBeLate || (group.isQuiet && !fault.isSilenced)) return false
+    // A fault that is only seen late has had its effects. One that takes further routes is a second fault.
+    const isFurtherLoss = ({ detectedAt }: TrackedCondition) =>
+      Math.min(detectedAt, fault.detectedAt) - member.detectedAt > POLL_DELAY_MS
+    if (this.looseGaps.some(isFurtherLoss)) return false
     return isOpen(member) && getCausalRank(member.condition) > fault.rank && this.beginsWith(fault, effect)
   }
 
