@@ -70,11 +70,11 @@ function buildWiring(
     const [a, b, c] = members
     if (!a || !b) continue
     const hostnames = members.map(({ hostname }) => hostname)
-    for (const { hostname, interface: name } of members) {
-      peersByBundle.set(`${hostname} ${name}`, hostnames)
-      if (c) links.push([hostname, name, subnet, hostname])
-    }
-    if (!c) links.push([a.hostname, a.interface, b.hostname, b.interface])
+    for (const port of members) peersByBundle.set(formatPort(port), hostnames)
+    // The unnumbered ports of a router all have the address of its loopback.
+    if (hostnames.every((hostname) => hostname === a.hostname)) continue
+    if (c) for (const { hostname, interface: name } of members) links.push([hostname, name, subnet, hostname])
+    else links.push([a.hostname, a.interface, b.hostname, b.interface])
   }
   const isRouter = (hostname: string) => nodes.get(hostname)?.isRouter === true
   const listUsed = (hostname: string) =>

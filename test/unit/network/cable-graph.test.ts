@@ -123,3 +123,9 @@ it('a cable is current while one end reports it, and stale once both are silent'
   network.silent('r1')
   expect(await listEvidence()).toEqual(['stale'])
 })
+
+it('does not wire the unnumbered ports of a router to each other', async () => {
+  const network = createRouters('10.0.0.1/32')
+  network.link('r1', 'swp2')
+  expect(listLinks(await load(network.address('r1', 'swp2', '10.0.0.1/32')))).toEqual([])
+})
