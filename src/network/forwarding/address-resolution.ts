@@ -73,6 +73,25 @@ export function filterResolution(
   return { ...frame, ...warnings.reduce<PartialPath>(addPathWarning, frame) }
 }
 
+/** Casts doubt on a host without an agent whose gateway filters its ARP or NDP. Its cache is not known. */
+export function filterGatewayResolution(
+  network: ForwardingView,
+  gateway: PortRef & { readonly ip: string },
+  source: string,
+  path: PartialPath,
+): PartialPath {
+  const { ip } = gateway
+  const { stop } = chainSteps(
+    carry(network, undefined, gateway, [], { source, destination: toGroup(ip), resolution: 'request' }),
+    () => carry(network, gateway, undefined, [], { source: ip, destination: source, resolution: 'reply' }),
+  )
+  if (!stop) return path
+  return addPathWarning(
+    path,
+    pathWarnings.create('resolution-doubtful', { ...(stop.reason.facts as NodeRule), ip }),
+  )
+}
+
 /** Returns the way back to the hop `first`. Tunnels keep their cables. */
 function reversePath(path: PartialPath, first: number): PartialPath {
   const hops = path.hops

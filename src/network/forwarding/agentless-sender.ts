@@ -4,6 +4,7 @@ import { addressTable } from '../../tables/l3/address.ts'
 import { neighborTable } from '../../tables/l3/neighbor.ts'
 import { isInSubnet, isPrivate, parsePrefix } from '../../text/net/ip.ts'
 import type { PortRef } from '../cabling/ports.ts'
+import { filterGatewayResolution } from './address-resolution.ts'
 import type { IngressPoint } from './agentless-source.ts'
 import type { ForwardingView } from './forwarding-view.ts'
 import { isInside, listExitsTo, MAX_REENTRIES, mayTake, selectBranches } from './gaps.ts'
@@ -44,8 +45,11 @@ export function* sendFromHost(
     return yield markUntraceable(path, untraceableReasons.create('gateway-gone', facts))
   }
   if (!gateways && (!isLocal || owners.some(({ hostname }) => hostname === ingress.hostname))) {
-    if (ingress.isGateway || isLocal)
-      return yield* forwarder.route(ingress.vrf, packet, path, ingress.interface)
+    if (ingress.isGateway || isLocal) {
+      const own = subnets[0]?.split('/')[0]
+      const resolved = own ? filterGatewayResolution(network, { ...ingress, ip: own }, source, path) : path
+      return yield* forwarder.route(ingress.vrf, packet, resolved, ingress.interface)
+    }
     return yield* (yield* sendFromBeyond(network, forwarder, packet)) ?? [markUnseen(source)]
   }
   const link = network.findInterface(ingress)

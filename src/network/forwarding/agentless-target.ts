@@ -71,9 +71,12 @@ const enter = (path: PartialPath, hostname: string, ...warnings: readonly PathWa
 function deliverToHost(network: ForwardingView, exit: NetworkExit, path: TracePath): TracePath {
   const { hostname, outPort } = getLastHop(path)
   const facts = { ip: exit.ip, hostname, interface: outPort ?? exit.interface }
-  const isResolved = network
-    .findRows(neighborTable, exit.hostname, 'ipAddress', exit.ip)
-    .some((row) => row.interface === exit.interface)
+  // A switch that only passes the frame on has no entry of its own.
+  const isResolved = exit.isBridged
+    ? network.searchRows(neighborTable, 'ipAddress', exit.ip)?.length
+    : network
+        .findRows(neighborTable, exit.hostname, 'ipAddress', exit.ip)
+        .some((row) => row.interface === exit.interface)
   const warning = pathWarnings.create(isResolved ? 'target-without-agent' : 'target-not-seen', facts)
   return markDelivered(enter(path, exit.ip, warning), '')
 }

@@ -38,7 +38,16 @@ export function listReentries(
     const length = findExitRoute(network, port, address)?.prefix.length
     return length !== undefined && (length === 0 ? isDefault || isPrivate(port.ip) : !isUplink)
   }
-  return [...same, ...others.filter((port) => addresses.some((address) => leadsBack(port, address)))]
+  const all = [...same, ...others.filter((port) => addresses.some((address) => leadsBack(port, address)))]
+  // A packet between private networks does not come back from a provider if it has another way in.
+  const isInternal = (gateway: { readonly ip: string }) => isPrivate(gateway.ip) || isLinkLocal(gateway.ip)
+  const isProviderPort = (port: AgentlessGateway) =>
+    !isInternal(port) &&
+    !same.includes(port) &&
+    addresses.every((address) => !findExitRoute(network, port, address)?.prefix.length)
+  return isPrivate(ip) && isInternal(exit) && all.some(isInternal)
+    ? all.filter((port) => !isProviderPort(port))
+    : all
 }
 
 /** @param ip selects the IP version */

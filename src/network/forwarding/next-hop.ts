@@ -2,7 +2,7 @@ import { addressTable } from '../../tables/l3/address.ts'
 import { neighborStateTable, neighborTable } from '../../tables/l3/neighbor.ts'
 import type { Nexthop } from '../../tables/l3/route.ts'
 import { isInSubnet, isLinkLocal, toLinkLocal } from '../../text/net/ip.ts'
-import type { PortRef, TraceInterface } from '../cabling/ports.ts'
+import { formatPort, type PortRef, type TraceInterface } from '../cabling/ports.ts'
 import { filterResolution } from './address-resolution.ts'
 import { BRIDGE_TYPES, type EndedPath, isLeaving } from './bridge-ports.ts'
 import type { ForwardingView } from './forwarding-view.ts'
@@ -98,7 +98,12 @@ export class NextHopSender {
 
   /** Continues with a frame that a port of the last hop has received from a sender without an agent. */
   *inject(port: TraceInterface, tag: number | null, mac: string, path: PartialPath, ip?: string): L2Stream {
-    const sender = { hostname: getLastHop(path).hostname, interface: port.name, isHost: true }
+    const sender = {
+      hostname: getLastHop(path).hostname,
+      interface: port.name,
+      isHost: true,
+      isBridged: true,
+    }
     for (const result of this.l2.receive(port, tag, { mac, source: null }, path))
       yield (ip && result && 'end' in result && this.leave({ ...sender, ip }, mac, result)) || result
   }
@@ -260,18 +265,13 @@ export class NextHopSender {
   private leave(exit: Neighbor, mac: string, result: EndedPath): TracePath | undefined {
     if (result.clue === 'tunnel' || result.clue === 'underlay') return undefined
     const { network } = this
-    const { hostname, inPort } = getLastHop(result)
+    const { hostname, inTunnel } = getLastHop(result)
     const code = getDropCode(result)
-    // A host that has only been resolved on a bridge may be behind any of its ports.
-    const isEdgePort = (port: PortRef) => !BRIDGE_TYPES.includes(network.findInterface(port)?.type ?? '')
+    // A tunnel has no other members.
+    if (code === 'mac-elsewhere' && inTunnel !== null) return undefined
     // The node at the far end of the cable may only share a segment with it.
     const isBystander =
-      code === 'mac-elsewhere' ||
-      (code === 'sent-back' &&
-        !network
-          .recall(mac)
-          .listPorts(mac)
-          .some((port) => port.hostname === hostname && port.interface !== inPort && isEdgePort(port)))
+      (code === 'mac-elsewhere' || code === 'sent-back') && !this.findPortBeyond(mac, result)
     if (!(isBystander && result.hops.length > 1) && !(isLeaving(result) && result.clue === 'owner'))
       return undefined
     if (network.mayOwnMac(mac) || this.isMonitored(exit)) return undefined
@@ -279,6 +279,27 @@ export class NextHopSender {
       ? toUnknown(untraceableReasons.create('mac-unmonitored', { hostname, mac }))
       : (result.end as PathStop)
     return { ...result, hops: isBystander ? result.hops.slice(0, -1) : result.hops, end: { ...end, exit } }
+  }
+
+  /** Returns the remembered port of a host, if the node that has stopped its frame had to pass it on. */
+  private findPortBeyond(mac: string, drop: TracePath): PortRef | undefined {
+    const { network } = this
+    const { hostname, inPort, inTunnel } = getLastHop(drop)
+    // A host that has only been resolved on a bridge may be behind any of its ports.
+    const ports = network
+      .recall(mac)
+      .listPorts(mac)
+      .filter((port) => !BRIDGE_TYPES.includes(network.findInterface(port)?.type ?? ''))
+    if (getDropCode(drop) === 'sent-back')
+      return ports.find((port) => port.hostname === hostname && port.interface !== inPort)
+    const isPassed = (port: PortRef) =>
+      drop.hops.some(
+        (hop) => hop.hostname === port.hostname && [hop.inPort, hop.outPort].includes(port.interface),
+      )
+    if (inTunnel !== null) return ports[0]
+    return ports.some(isPassed)
+      ? undefined
+      : ports.find((port) => port.hostname === hostname && network.findInterface(port)?.master)
   }
 
   /** If the frame ends at a router with proxy ARP, that router answers the request instead of the owner. */
@@ -343,6 +364,8 @@ export class NextHopSender {
   private explainUnclaimed(neighbor: Neighbor, mac: string, start: PartialPath, drop: TracePath): TracePath {
     // A link-local gateway is the router at the other end of the cable.
     if (isLinkLocal(neighbor.ip)) return drop
+    const port = getDropCode(drop) === 'mac-elsewhere' && this.findPortBeyond(mac, drop)
+    if (port) return markDropped(drop, 'port-cut-off', { ...port, mac, sender: formatPort(neighbor) })
     const owners = this.listOtherOwners(neighbor)
     const macOwners = this.network.findPortsByMac(mac)
     if (

@@ -50,6 +50,8 @@ export interface NetworkExit extends PortRef {
   readonly ip: string
   /** True if the neighbor is the destination, and false for a gateway. */
   readonly isHost: boolean
+  /** True if the interface is a bridge port, on which the frame of another such host has come in. */
+  readonly isBridged?: boolean
 }
 
 /** Why a packet goes no further, or cannot be followed. */

@@ -79,6 +79,19 @@ describe('a host without an agent', () => {
     expect(await traceBoth(ageOut(network), DB.ip, 'server01')).toBe('not verified')
   })
 
+  it('is lost when the uplink of its access switch leaves the bridge', async () => {
+    const network = ageOut(createEdgeNetwork()).node('access')
+    network.link('access', 'br10', { type: 'bridge' })
+    for (const name of ['swp1', 'swp2']) network.link('access', name, { master: 'br10' })
+    network
+      .cable('leaf02', 'swp7', 'access', 'swp1')
+      .learned('access', DB.mac, 'swp2', { bridge: 'br10', vlan: null })
+    expect((await check(await attachHost(network).learn())).verdict).toBe('passed')
+    network.change('access', 'swp1', { master: null })
+    expect(await traceBoth(network, DB.ip, 'server01')).toBe('dropped')
+    expect((await check(network)).reasons).toEqual([expect.stringMatching(/access swp2, the port of/)])
+  })
+
   it.for<[string, Change, RegExp]>([
     [
       'its port joins another bridge',
