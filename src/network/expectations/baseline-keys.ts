@@ -28,6 +28,13 @@ type DestinationFields =
   | { readonly kind: 'outside'; readonly prefix: string }
   /** A next hop without an agent. The source is the node itself. */
   | { readonly kind: 'gateway'; readonly hostname: string; readonly interface: string; readonly ip: string }
+  /** A subnet that only routers without an agent learn. The source is the node itself. */
+  | {
+      readonly kind: 'announcement'
+      readonly hostname: string
+      readonly interface: string
+      readonly subnet: string
+    }
   /** A source is a node whose paths to it share nothing. */
   | { readonly kind: 'redundancy'; readonly target: string }
 
@@ -66,6 +73,7 @@ function formatName(fields: Fields): string {
     case 'router':
       return fields.ip
     case 'host':
+    case 'announcement':
       return `${fields.hostname} ${fields.interface} ${fields.subnet}`
     case 'route':
     case 'discard':
@@ -122,6 +130,12 @@ export const toOutsideKey = (prefix: string): DestinationKey<'outside'> => inter
 export const toGatewayKey = (hostname: string, port: string, ip: string): DestinationKey<'gateway'> =>
   intern({ kind: 'gateway', hostname, interface: port, ip })
 
+export const toAnnouncementKey = (
+  hostname: string,
+  port: string,
+  subnet: string,
+): DestinationKey<'announcement'> => intern({ kind: 'announcement', hostname, interface: port, subnet })
+
 export const qualifySource = (kind: QualifiedFields['kind'], source: PlainSource): BaselineSource =>
   intern({ kind, source })
 
@@ -169,6 +183,7 @@ export function parseStoredKey(text: string): DestinationKey | undefined {
   if (kind === 'endpoint' && words.length > 1) return toAgentlessKey(joinFrom(0), last)
   if (kind === 'outside' && words.length === 1) return toOutsideKey(last)
   if (kind === 'gateway' && words.length > 2) return toGatewayKey(first, joinFrom(1), last)
+  if (kind === 'announcement' && words.length > 2) return toAnnouncementKey(first, joinFrom(1), last)
   if (kind === 'table' && (last === '4' || last === '6'))
     return toTableKey(first, joinFrom(1), last === '4' ? 4 : 6)
   return kind === 'redundancy' ? toRedundancyKey(words.join(' ')) : undefined

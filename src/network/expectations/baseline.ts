@@ -73,11 +73,13 @@ const rowSchema = z.object({
   destinations: z.array(z.tuple([z.string()], z.string())),
   /** The destinations of these kinds are kept apart, where releases without them do not look. */
   redundancy: z.array(z.tuple([z.string()], z.string())).default([]),
+  announcements: z.array(z.tuple([z.string()], z.string())).default([]),
   tables: z.array(z.tuple([z.string(), tableSizeSchema], z.string())).default([]),
   agentless: z.array(z.tuple([z.string(), attachmentSchema], z.string())).default([]),
 })
 const SEPARATE_LISTS: Partial<Record<DestinationKind, string>> = {
   redundancy: 'redundancy',
+  announcement: 'announcements',
   table: 'tables',
   endpoint: 'agentless',
   outside: 'agentless',
@@ -277,7 +279,7 @@ export const addBaseline = (snapshot: NetworkState, rows: BaselineRows): Network
 function rankDestination(key: DestinationKey): number {
   if (key.kind === 'route' && parsePrefix(key.prefix)?.length === 0) return 1
   const ranks = { discard: 0, table: 1, gateway: 1, outside: 1, router: 2, host: 3, route: 4, adjacency: 5 }
-  return { ...ranks, endpoint: 6, redundancy: 7 }[key.kind]
+  return { ...ranks, announcement: 5, endpoint: 6, redundancy: 7 }[key.kind]
 }
 
 export const NO_SOURCES: ReadonlySet<never> = new Set()
@@ -323,7 +325,7 @@ function parseRow(text: string): (readonly [DestinationKey, Expectation])[] | un
   const row = parseJson(rowSchema, text)
   if (!row) return undefined
   const sources = new Set(row.sources.map(parseStoredSource))
-  const entries = [...row.destinations, ...row.redundancy].map(([key, ...stored]) => {
+  const entries = [...row.destinations, ...row.redundancy, ...row.announcements].map(([key, ...stored]) => {
     const origins = stored.filter((origin) => !origin.startsWith(ADDRESS_MARK))
     const address = stored.find((origin) => origin.startsWith(ADDRESS_MARK))?.slice(1)
     return [parseStoredKey(key), { sources, origins, ...(address && { address }) }] as const

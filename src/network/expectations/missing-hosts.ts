@@ -8,9 +8,9 @@ import type { NetworkState } from '../state/network-state.ts'
 import type { Baseline } from './baseline.ts'
 import { type BaselineSource, type DestinationKey, toPlainSource } from './baseline-keys.ts'
 
-/** An interface of a host that has lost its address and has no other, or its subnet and its gateway. */
+/** An interface or loopback that has lost its address and has no other, or its subnet and its gateway. */
 export interface MissingHost {
-  readonly key: DestinationKey<'host'>
+  readonly key: DestinationKey<'host' | 'router'>
   readonly hostname: string
   readonly interface: string
   readonly ip: string
@@ -18,8 +18,41 @@ export interface MissingHost {
   readonly hasAddress: boolean
 }
 
+export const listMissingHosts = (...args: Parameters<typeof listMissingInterfaces>): MissingHost[] => [
+  ...listMissingInterfaces(...args),
+  ...listMissingLoopbacks(...args),
+]
+
+/** A static route outlives the loopback that it leads to, so no lost route shows that the address is gone. */
+function listMissingLoopbacks(
+  snapshot: NetworkState,
+  network: ForwardingView,
+  baseline: Baseline,
+): MissingHost[] {
+  return baseline.list('router').flatMap(([key, { sources, origins }]) => {
+    const [{ ip }, hostname] = [key, origins[0]!]
+    if (origins.length !== 1 || network.mayOwnAddress(ip) || snapshot.isPolled(hostname)) return []
+    if (!snapshot.rows(addressTable, hostname) || hasAddressLike(snapshot, hostname, 'lo', ip)) return []
+    const hasStaticRoute = (source: BaselineSource) => {
+      if (typeof source !== 'string' || source === hostname) return false
+      const route = network.getRoutes(source)?.lookUp('default', ip)
+      return route?.prefix.isHost && route.action.type === 'unicast' && !route.action.isLearned
+    }
+    return sources.values().some(hasStaticRoute)
+      ? { key, hostname, interface: 'lo', ip, sources, hasAddress: false }
+      : []
+  })
+}
+
+/** True if an interface has a global address of the same IP version. */
+function hasAddressLike(snapshot: NetworkState, hostname: string, port: string, ip: string): boolean {
+  return snapshot
+    .findRows(addressTable, hostname, 'interface', port)
+    .some(({ row }) => getIpVersion(`${row.address}`) === getIpVersion(ip) && !isLinkLocal(`${row.address}`))
+}
+
 /** Leaves out the hosts whose interface was deleted, and those whose address has moved. */
-export function listMissingHosts(
+function listMissingInterfaces(
   snapshot: NetworkState,
   network: ForwardingView,
   baseline: Baseline,
@@ -28,11 +61,7 @@ export function listMissingHosts(
     if (ip === undefined || sources.size < 2) return []
     const { hostname, interface: port } = key
     if (!snapshot.findLink(hostname, port) || !snapshot.rows(addressTable, hostname)) return []
-    const hasAddress = snapshot
-      .findRows(addressTable, hostname, 'interface', port)
-      .some(
-        ({ row }) => getIpVersion(`${row.address}`) === getIpVersion(ip) && !isLinkLocal(`${row.address}`),
-      )
+    const hasAddress = hasAddressLike(snapshot, hostname, port, ip)
     const isMissing = hasAddress
       ? !listInterfaceSubnets(snapshot, hostname, port).includes(key.subnet) &&
         hasLostGateway(network, key, sources)

@@ -125,8 +125,18 @@ export class L3Forwarder {
         return yield markDropped(next, 'rp-filter', { hostname, interface: ingress!, ip: source })
     }
     const { type, nextHops } = route.action
-    if (type === 'local') return yield* this.deliver(at, nextHops[0]?.interface ?? 'lo', packet, next, stage)
-    for (const nextHop of nextHops) yield* this.forward(at, route.prefix.text, nextHop, packet, next, stage)
+    if (type === 'local') {
+      // The wrong node answers a request, but has no use for a reply.
+      const hidden = router.findHiddenOwner(route, packet.destination)
+      if (hidden && packet.request) return yield markDropped(next, 'taken-locally', hidden)
+      const noted = hidden ? addPathWarning(next, pathWarnings.create('answered-locally', hidden)) : next
+      return yield* this.deliver(at, nextHops[0]?.interface ?? 'lo', packet, noted, stage)
+    }
+    const { localPrefix: prefix } = route
+    const routed = prefix
+      ? addPathWarning(next, pathWarnings.create('maybe-local', { hostname, prefix }))
+      : next
+    for (const nextHop of nextHops) yield* this.forward(at, route.prefix.text, nextHop, packet, routed, stage)
   }
 
   private deliver(

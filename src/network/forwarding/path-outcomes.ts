@@ -24,6 +24,9 @@ const formatFilterRule = (f: { readonly chain: string; readonly rule: string }) 
 const resolutionRule = { ...filterRule, ip: safeNameSchema }
 const formatResolutionDrop = (f: NodeRule & { readonly ip: string }) =>
   `a packet filter on ${f.hostname} drops ${f.ip.includes(':') ? 'neighbor discovery' : 'ARP'} for ${f.ip} (${formatFilterRule(f)})`
+const localPrefix = { ...node, prefix: safeNameSchema, owner: safeNameSchema }
+const formatLocalPrefix = (f: Readonly<Record<keyof typeof localPrefix, string>>) =>
+  `${f.hostname} has all of ${f.prefix} on its loopback, and so takes the packets for ${f.owner}`
 const filters = { ...node, filters: safeTextSchema }
 
 /** Reasons why a packet is dropped. */
@@ -36,6 +39,7 @@ export const dropReasons = defineCatalog({
     { ...router, prefix: safeNameSchema, type: safeNameSchema },
     (f) => `${formatRouter(f)} matched the ${f.type} route for ${f.prefix}`,
   ),
+  'taken-locally': defineMessage(localPrefix, formatLocalPrefix),
   'interface-down': defineMessage(port, (f) => `${f.hostname} ${f.interface} is down`),
   'routing-loop': defineMessage(router, (f) => `routing loop at ${formatRouter(f)}`),
   'bridging-loop': defineMessage(bridge, (f) => `bridging loop at ${formatBridge(f)}`),
@@ -374,6 +378,12 @@ export const pathWarnings = defineCatalog({
     (f) =>
       `the router ${f.ip}, behind ${f.hostname} ${f.interface}, has no agent; its routes and filters are not known`,
   ),
+  'answered-locally': defineMessage(localPrefix, formatLocalPrefix),
+  'maybe-local': defineMessage(
+    { ...node, prefix: safeNameSchema },
+    (f) =>
+      `${f.hostname} has ${f.prefix} on its loopback, and takes the packet itself if its policy rules have ever changed`,
+  ),
   'hairpin-on': defineMessage(
     port,
     (f) =>
@@ -465,6 +475,8 @@ const UNVERIFIED_CODES: readonly string[] = [
   'target-not-seen',
   'gap-crossed',
   'hairpin-on',
+  'answered-locally',
+  'maybe-local',
 ]
 
 export const findUnverifiedWarning = ({ warnings }: PartialPath) =>

@@ -9,6 +9,8 @@ export const [LOCAL_TABLE, MAIN_TABLE] = ['table-local', 'default']
 export interface ResolvedRoute {
   readonly prefix: RoutePrefix
   readonly action: RouteAction
+  /** A shorter local prefix, which wins instead if the node has ever had another policy rule. */
+  readonly localPrefix?: string
 }
 
 /** Maps a prefix ID to the number of its action. An entry of `sparse` overrides `dense`. */

@@ -1,6 +1,6 @@
 import { addressTable } from '../../tables/l3/address.ts'
 import { ipRuleTable } from '../../tables/l3/ip-rule.ts'
-import { parsePrefix } from '../../text/net/ip.ts'
+import { isInSubnet, parsePrefix } from '../../text/net/ip.ts'
 import { type Mark, NO_MARK, toMark, UNKNOWN_MARK } from '../filtering/marks.ts'
 import type { NetworkTables } from './network-tables.ts'
 import { getIpVersion, type Packet, type RoutingPoint } from './packet.ts'
@@ -16,11 +16,16 @@ import {
   selectsOn,
 } from './policy-rules.ts'
 import { UNKNOWN_ROUTES } from './polled-routes.ts'
-import type { ResolvedRoute, RoutingTables } from './route-lookup.ts'
+import { MAIN_TABLE, type ResolvedRoute, type RoutingTables } from './route-lookup.ts'
 import type { RouteAction } from './route-registry.ts'
 
 /** What a node does with a reply to a packet; undefined if it has no route. */
 export type ReverseRoute = RouteAction | 'unknown' | undefined
+
+/** Those of the IPv4 rules that the kernel starts with. */
+const INITIAL_PRIORITIES = '0,32766,32767'
+
+type HiddenOwner = Readonly<Record<'hostname' | 'prefix' | 'owner', string>>
 
 const listBranches = (outcome: RuleOutcome) => (outcome && 'undecidedBy' in outcome && outcome.branches) || []
 
@@ -80,6 +85,19 @@ export class Router {
     if ('discardedBy' in outcome) return toDrop('rule-discards', this.describeRule(outcome.discardedBy))
     const { undecidedBy } = outcome as { readonly undecidedBy: PolicyRule }
     return toUnknown(untraceableReasons.create('rule-unknown', this.describeRule(undecidedBy)))
+  }
+
+  /** The kernel makes the whole subnet of an IPv4 loopback local. Describes it if it hides another node. */
+  findHiddenOwner({ prefix, action }: ResolvedRoute, ip: string): HiddenOwner | undefined {
+    const { network, hostname } = this
+    if (action.type !== 'local' || prefix.isHost) return undefined
+    // A transparent proxy has a local route without such an address.
+    const hasSubnet = network
+      .findRows(addressTable, hostname, 'interface', action.nextHops[0]?.interface ?? 'lo')
+      .some(({ address }) => isInSubnet(String(address), ip))
+    const owners = hasSubnet ? network.findPortsByIp(ip).map((port) => port.hostname) : []
+    if (owners.length === 0 || owners.includes(hostname)) return undefined
+    return { hostname, prefix: prefix.text, owner: owners.sort()[0]! }
   }
 
   /** Returns the packet once for each outcome that undecided rules may have; none if they are too many. */
@@ -146,7 +164,16 @@ export class Router {
     const mark =
       reverseMark ?? (packet.mark !== undefined && at.ingress === undefined ? toMark(packet.mark) : carried)
     const input = { packet, at, tables: this.tables, mark, isReverse: reverseMark !== undefined }
-    return applyRules(this.rules[getIpVersion(packet.destination)], input)
+    const outcome = applyRules(this.rules[getIpVersion(packet.destination)], input)
+    return (outcome && 'action' in outcome && this.findLongerRoute(outcome, packet.destination)) || outcome
+  }
+
+  /** Until its first IPv4 rule, the kernel keeps `local` and `main` in one trie: the longest prefix wins. */
+  private findLongerRoute({ prefix, action }: ResolvedRoute, ip: string): ResolvedRoute | undefined {
+    if (action.type !== 'local' || prefix.isHost || prefix.version !== 4) return undefined
+    const isMerged = this.rules[4].map(({ priority }) => priority).join() === INITIAL_PRIORITIES
+    const route = isMerged ? this.tables.lookUp(MAIN_TABLE, ip) : undefined
+    return route && route.prefix.length > prefix.length ? { ...route, localPrefix: prefix.text } : undefined
   }
 
   /** In a VRF too, `ip_rcv_finish` routes with the receiving interface, not with the VRF's device. */

@@ -1,4 +1,5 @@
 import { getIpVersion, type Packet } from '../forwarding/packet.ts'
+import { toDrop } from '../forwarding/path-outcomes.ts'
 import { selectsOn } from '../forwarding/policy-rules.ts'
 import type { RouteAction, RoutePrefix } from '../forwarding/route-registry.ts'
 import { toBits, toBounds } from './address-index.ts'
@@ -90,6 +91,12 @@ export class Decider {
     if (!packet && !('action' in route) && route.reason.code === 'rule-unknown') return BY_RULES
     if (!('action' in route))
       return toEndDecision({ hostname: state.node.hostname, stop: route }, compiled.hasArrivalRules)
+    const hidden = destination.isPrefix ? undefined : router.findHiddenOwner(route, ip)
+    if (hidden)
+      return toEndDecision(
+        { hostname: hidden.hostname, stop: toDrop('taken-locally', hidden) },
+        compiled.hasArrivalRules,
+      )
     if (route.action.type === 'local') return final
     const { isHost, length } = route.prefix
     return this.follow(state, destination, route.action, {

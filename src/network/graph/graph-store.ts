@@ -44,6 +44,8 @@ export class GraphStore implements SolverContext {
   private readonly underlay: TunnelUnderlay
   private readonly addresses = new Map<string, AddressGraphs>()
   private readonly hostRoutes = new Set<RoutePrefix>()
+  /** The nodes that have had a whole subnet as local. Their decisions depend on who else has an address. */
+  private readonly subnetTakers = new Set<GraphNode>()
   private indexes: Partial<Record<4 | 6, AddressIndex<AddressGraphs>>> = {}
   /** By list of sources. */
   private readonly solvers = new Map<string, { readonly solver: FlowSolver; lastUpdate: number }>()
@@ -89,6 +91,7 @@ export class GraphStore implements SolverContext {
 
   /** Notes a route for a single address, unless it is the local one of a node that has the address. */
   noteRoute(node: GraphNode, prefix: RoutePrefix, action: RouteAction | undefined): void {
+    if (!prefix.isHost && action?.type === 'local') this.subnetTakers.add(node)
     if (!prefix.isHost || !action || this.hostRoutes.has(prefix)) return
     if (action.type !== 'local' || !this.nodes.getFacts(node).addresses.has(formatIp(prefix)))
       this.hostRoutes.add(prefix)
@@ -170,7 +173,8 @@ export class GraphStore implements SolverContext {
       )
       const covered = this.indexes[version].listWithin(prefix)
       for (const { ip } of covered) inputs.add(toRouteInput(ip))
-      for (const entry of covered) this.changeAddress(entry, nodes)
+      const deciders = prefix.isHost && this.subnetTakers.size > 0 ? [...nodes, ...this.subnetTakers] : nodes
+      for (const entry of covered) this.changeAddress(entry, deciders)
       const validators = nodes.flatMap(({ reverseRoutes }) => reverseRoutes ?? [])
       const hasSource = ({ solver: { list } }: { solver: FlowSolver }) =>
         list.version === version && list.byAddress.listWithin(prefix).length > 0

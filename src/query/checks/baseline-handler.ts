@@ -48,6 +48,7 @@ const KIND_TITLES = {
   endpoint: 'host without agent',
   outside: 'outside',
   gateway: 'next hop',
+  announcement: 'announcement',
 } as const
 
 const SCHEMA = {

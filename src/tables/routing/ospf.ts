@@ -52,7 +52,7 @@ export const ospfTable: Table = {
   toEvent,
 }
 
-const getOspfVersion = ({ daemon }: Row) => (String(daemon).endsWith('ospf6d') ? 3 : 2)
+export const getOspfVersion = ({ daemon }: Row): 2 | 3 => (String(daemon).endsWith('ospf6d') ? 3 : 2)
 
 function buildFilter(args: QueryArguments): (stored: StoredRow) => boolean {
   const name = createNameFilter(args, 'remote-interface')

@@ -1,6 +1,7 @@
 import type { BaselineEdit, BaselineEditReply } from '../../contracts/protocol/baseline.ts'
 import { findRedundancy, observeRedundancy } from '../../network/analysis/redundancy.ts'
 import { observeAdjacencies } from '../../network/expectations/adjacencies.ts'
+import { observeAnnouncements } from '../../network/expectations/announcements.ts'
 import { Baseline, type Loss } from '../../network/expectations/baseline.ts'
 import { toRouteKey } from '../../network/expectations/baseline-keys.ts'
 import {
@@ -35,6 +36,7 @@ function observeNetwork(snapshot: NetworkState): NetworkObservation | undefined 
   const [paths, baseline] = [findPaths(snapshot), Baseline.of(snapshot.baseline)]
   observeRoutes(snapshot, paths, baseline, observations)
   observeAdjacencies(snapshot, baseline, observations)
+  observeAnnouncements(snapshot, paths.network, baseline, observations)
   observeRedundancy(snapshot, observations)
   return {
     destinations: observations,

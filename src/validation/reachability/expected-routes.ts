@@ -23,6 +23,7 @@ import type { CheckTest, TestFinding } from '../engine/types.ts'
 import { listTableFindings } from './lost-tables.ts'
 import { type RouteProblem, toRouteParts } from './route-parts.ts'
 import { listStopNodes } from './stop-diagnosis.ts'
+import { listWithdrawalFindings } from './withdrawals.ts'
 
 /** A node's first few prefixes are separate findings, so that an old one does not hide a new one. */
 export const MAX_LISTED_PREFIXES = 5
@@ -37,8 +38,8 @@ export const expectedRoutesTest: CheckTest = {
     const baseline = Baseline.of(snapshot.baseline)
     if (baseline.isUnreadable)
       return () => toUnknownOutcome('the baseline is damaged, or from a later release')
-    const tables = baseline.list('table')
-    if (baseline.prefixes.length + tables.length === 0) return () => ({ checked: 0, findings: [] })
+    const others = [...baseline.list('table'), ...baseline.list('announcement')]
+    if (baseline.prefixes.length + others.length === 0) return () => ({ checked: 0, findings: [] })
     const paths = findPaths(snapshot)
     const routes = compareExpectedRoutes(snapshot, paths, baseline)
     const loopbacks = new Set(paths.endpoints.routers.map(({ ip, vrf }) => `${vrf} ${ip}`))
@@ -54,15 +55,13 @@ export const expectedRoutesTest: CheckTest = {
       new Set(hostnames),
       snapshot,
     )
-    for (const [hostname, finding] of listTableFindings(
-      snapshot,
-      paths.network,
-      baseline,
-      new Set(hostnames),
-    ))
+    for (const [hostname, finding] of [
+      ...listWithdrawalFindings(snapshot, paths.network, baseline),
+      ...listTableFindings(snapshot, paths.network, baseline, new Set(hostnames)),
+    ])
       findings.set(hostname, [finding, ...(findings.get(hostname) ?? [])])
     const groups = [
-      ...Map.groupBy([...routes, ...tables.map(([, expected]) => expected)], ({ sources }) => sources),
+      ...Map.groupBy([...routes, ...others.map(([, expected]) => expected)], ({ sources }) => sources),
     ]
     return (hostname) => {
       const checked = groups.reduce(

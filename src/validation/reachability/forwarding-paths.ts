@@ -67,7 +67,7 @@ function toMissingHostFinding(host: MissingHost): TestFinding {
   const { key, hostname, interface: port, ip, sources, hasAddress } = host
   const others = [...sources].map(getSourceHost).filter((name) => name !== hostname)
   const [from = hostname] = others
-  const title = `${hostname} ${port} has lost its ${hasAddress ? `subnet ${key.subnet}` : `address ${ip}`}`
+  const title = `${hostname} ${port} has lost its ${hasAddress && key.kind === 'host' ? `subnet ${key.subnet}` : `address ${ip}`}`
   const diagnosis = { kind: 'drop', title, loss: { from: others, to: [hostname] } } as const
   const losses: Loss[] = [[key, sources]]
   return {

@@ -16,7 +16,7 @@ import { isGap } from './stop-diagnosis.ts'
 /** The drops with which networks are kept apart on purpose. Between default routes, that ends in a loop. */
 const ISOLATING_CODES: readonly string[] = [
   ...['no-route', 'sent-outside', 'route-to-nowhere', 'rule-discards', 'routing-loop'],
-  ...['rp-filter', 'forwarding-off', 'ports-isolated'],
+  ...['rp-filter', 'forwarding-off', 'ports-isolated', 'taken-locally'],
   ...['wireguard-no-peer', 'wireguard-source', 'wireguard-no-endpoint'],
 ]
 

@@ -74,8 +74,10 @@ export function evaluateRouterPairs(context: PairContext, version: 4 | 6): PairG
         const isWithdrawal = loop?.some((name) => isConverging(name, ip))
         // Only the main loopback of a node is followed across a gap.
         const isBeyondGap = isHandedOver(stop) && !destination.isPrimary
+        // Servers may all answer for one subnet.
+        const isShared = stop.reason.code === 'taken-locally'
         const required =
-          isMissingRoute(stop) || isFilterDrop(stop) || isWithdrawal || isBeyondGap
+          isMissingRoute(stop) || isFilterDrop(stop) || isWithdrawal || isBeyondGap || isShared
             ? certain
             : offered.clone().addAll(certain)
         const flow = { end: { hostname, stop }, destination, sources: solver.sources, members }
