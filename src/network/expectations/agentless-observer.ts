@@ -137,12 +137,9 @@ function locateHost(snapshot: NetworkState, { network, endpoints }: NetworkPaths
       .find((text) => isInSubnet(text, ip))
     const origins = [...new Set(ports.map(({ hostname }) => hostname))]
     const isVague = !edge && ports.some((port) => BRIDGE_TYPES.includes(network.findInterface(port)!.type))
-    return [
-      [
-        toAgentlessKey(vrf, ip),
-        { attachment: { mac, subnet, ports, gateways }, origins, isVague, isSticky: edge?.isSticky },
-      ] as const,
-    ]
+    const isLocked = ports.some((port) => network.settings.get(port.hostname, port.interface).locked === true)
+    const attachment = { mac, subnet, ports, gateways, ...(isLocked && { isLocked }) }
+    return [[toAgentlessKey(vrf, ip), { attachment, origins, isVague, isSticky: edge?.isSticky }] as const]
   })
 }
 

@@ -64,6 +64,7 @@ const attachmentSchema = z.object({
   subnet: z.string().optional(),
   ports: portsSchema,
   gateways: portsSchema,
+  isLocked: z.boolean().optional(),
   isLearned: z.boolean().optional(),
   isBounded: z.boolean().optional(),
 })

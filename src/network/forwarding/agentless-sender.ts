@@ -74,7 +74,13 @@ export function* sendFromHost(
     )
   for (const mac of new Set(macs))
     yield* forwarder.followAll(
-      forwarder.sender.inject(edge.port, edge.tag, mac, received, isLocal ? ip : undefined),
+      forwarder.sender.inject(
+        edge.port,
+        edge.tag,
+        { mac, source: ingress.mac ?? null },
+        received,
+        isLocal ? ip : undefined,
+      ),
       packet,
     )
 }

@@ -136,7 +136,9 @@ export function mayTake(
   const isLeaving = route?.action.nextHops.some(
     (hop) =>
       hop?.interface === port.interface ||
-      gateways.some((one) => one.hostname === hostname && one.ip === hop?.gateway),
+      gateways.some(
+        (one) => one.hostname === hostname && one.interface === hop?.interface && one.ip === hop.gateway,
+      ),
   )
   return (
     !isLeaving &&

@@ -46,6 +46,7 @@ import {
   isPeerLink,
   type RoutedVni,
 } from './polled-switch.ts'
+import { crossSwitch } from './switch-gap.ts'
 import { type TunnelExit, type Underlay, VxlanTunnels } from './vxlan-tunnel.ts'
 
 export interface Frame {
@@ -425,6 +426,8 @@ export class L2Forwarder {
     const sent = updateLastHop(lowerLastHopMtu(path, port.mtu), { outPort: port.name, outVlan: vlan })
     const peers = cabling.listLldpPeers(localPort)
     if (peers.length > 1) return yield* this.transmitOnSegment(port, peers, vlan, frame, sent)
+    const beyond = peers[0] && crossSwitch(this.network, localPort, peers[0].hostname, frame, sent)
+    if (beyond) return yield beyond
     const destination = frame.isGuess ? undefined : frame
     const found = peers.length > 0 ? peers : cabling.inferPeers(localPort, destination)
     const onward = found.filter((peer) => !isBystander(this.network, peer, vlan, frame.mac))

@@ -20,6 +20,7 @@ import {
 } from './path.ts'
 import {
   addPathWarning,
+  findGap,
   markDelivered,
   markDropped,
   markNotProvided,
@@ -97,15 +98,15 @@ export class NextHopSender {
   }
 
   /** Continues with a frame that a port of the last hop has received from a sender without an agent. */
-  *inject(port: TraceInterface, tag: number | null, mac: string, path: PartialPath, ip?: string): L2Stream {
+  *inject(port: TraceInterface, tag: number | null, frame: Frame, path: PartialPath, ip?: string): L2Stream {
     const sender = {
       hostname: getLastHop(path).hostname,
       interface: port.name,
       isHost: true,
       isBridged: true,
     }
-    for (const result of this.l2.receive(port, tag, { mac, source: null }, path))
-      yield (ip && result && 'end' in result && this.leave({ ...sender, ip }, mac, result)) || result
+    for (const result of this.l2.receive(port, tag, frame, path))
+      yield (ip && result && 'end' in result && this.leave({ ...sender, ip }, frame.mac, result)) || result
   }
 
   private *sendThroughVni({ gateway, overlay }: Nexthop, path: PartialPath): L2Stream {
@@ -163,7 +164,10 @@ export class NextHopSender {
     for (const mac of macs)
       for (const result of this.sendToOwner(neighbor, { mac, source, isUnresolved: hasNeighbors }, sent)) {
         hasArrived ||= result !== undefined && !('end' in result)
-        if (result && !('end' in result))
+        // Only the kernel's own attempt shows what a gap does with the request.
+        if (result && state === 'failed' && !neighbor.isHost && !findGap(path) && findGap(result))
+          yield markDropped(path, 'next-hop-dead', toFacts(neighbor))
+        else if (result && !('end' in result))
           yield this.isOffLink(neighbor, result) ? markUnresolved() : (this.findArpDrop(result, ip) ?? result)
         // Of several owners, only those in this subnet would answer.
         else if (macs.length > 1 || !result) yield undefined
@@ -245,7 +249,9 @@ export class NextHopSender {
   /** True if only its MAC address puts the owner of an address on the segment, and their subnets differ. */
   private isOffLink(neighbor: Neighbor, arrival: L2DeliveredPath): boolean {
     const isInferred = arrival.warnings.some(
-      ({ code, facts }) => code === 'no-lldp' && (facts as PortRef).hostname === neighbor.hostname,
+      ({ code, facts }) =>
+        (code === 'no-lldp' || code === 'switch-crossed') &&
+        (facts as PortRef).hostname === neighbor.hostname,
     )
     const owner = { hostname: getLastHop(arrival).hostname, interface: arrival.interface }
     return (

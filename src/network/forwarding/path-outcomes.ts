@@ -378,6 +378,11 @@ export const pathWarnings = defineCatalog({
     (f) =>
       `the router ${f.ip}, behind ${f.hostname} ${f.interface}, has no agent; its routes and filters are not known`,
   ),
+  'switch-crossed': defineMessage(
+    { ...port, peer: safeNameSchema },
+    (f) =>
+      `the switch ${f.peer}, behind ${f.hostname} ${f.interface}, has no agent; its VLANs and filters are not known`,
+  ),
   'answered-locally': defineMessage(localPrefix, formatLocalPrefix),
   'maybe-local': defineMessage(
     { ...node, prefix: safeNameSchema },
@@ -474,6 +479,7 @@ const UNVERIFIED_CODES: readonly string[] = [
   'provider-crossed',
   'target-not-seen',
   'gap-crossed',
+  'switch-crossed',
   'hairpin-on',
   'answered-locally',
   'maybe-local',
@@ -481,6 +487,13 @@ const UNVERIFIED_CODES: readonly string[] = [
 
 export const findUnverifiedWarning = ({ warnings }: PartialPath) =>
   warnings.find(({ code }) => UNVERIFIED_CODES.includes(code))
+
+/** Names the first router or switch without an agent that a path crosses, and the node before it. */
+export function findGap({ warnings }: PartialPath): { hostname: string; device: string } | undefined {
+  const warning = warnings.find(({ code }) => code === 'gap-crossed' || code === 'switch-crossed')
+  const facts = warning?.facts as { hostname: string; ip?: string; peer?: string } | undefined
+  return facts && { hostname: facts.hostname, device: facts.ip ?? facts.peer! }
+}
 
 export const isFilterDrop = ({ reason }: PathStop): boolean =>
   reason.code === 'filter-rule' || reason.code === 'resolution-filtered'

@@ -61,8 +61,8 @@ export interface PathStop {
   readonly exit?: NetworkExit
   /** Set if the outer packet of a tunnel has left. */
   readonly outerExit?: NetworkExit | undefined
-  /** Set in the graph if the packet also goes on, through a tunnel whose underlay has a gap. */
-  readonly isTunnelGap?: true
+  /** Set in the graph if the packet also goes on, past a switch or an underlay without an agent. */
+  readonly isLinkGap?: true
 }
 
 /**

@@ -43,7 +43,7 @@ export function crossGap(
     const selected = selectOutcomes(
       outcomes.map((ends) => ends.flatMap(([one, some]) => (some.has(first) ? one : []))),
       (ends) => ends.some(({ stop }) => isHandedOver(stop)),
-      (ends) => ends.every(({ stop }) => !stop || stop.exit || stop.isTunnelGap),
+      (ends) => ends.every(({ stop }) => !stop || stop.exit || stop.isLinkGap),
     )
     return (selected.length > 0 ? selected.flat() : [end]).map((one) => [one, alike] as const)
   })

@@ -1,9 +1,11 @@
 import { addressTable } from '../../tables/l3/address.ts'
 import type { Nexthop } from '../../tables/l3/route.ts'
+import type { PortRef } from '../cabling/ports.ts'
+import { ONE_WAY_CODES, sendToGateway } from '../forwarding/host-access.ts'
 import { NextHopSender } from '../forwarding/next-hop.ts'
 import { getIpVersion, type RoutingPoint } from '../forwarding/packet.ts'
-import { getLastHop, type NetworkExit, type PartialPath, startPath } from '../forwarding/path.ts'
-import { toUnknown, untraceableReasons } from '../forwarding/path-outcomes.ts'
+import { getLastHop, type PartialPath, startPath } from '../forwarding/path.ts'
+import { findGap, toUnknown, untraceableReasons } from '../forwarding/path-outcomes.ts'
 import { listFilteredPorts, markTunneledCables } from '../forwarding/port-filters.ts'
 import type { Underlay } from '../forwarding/vxlan-tunnel.ts'
 import {
@@ -35,6 +37,8 @@ export interface HopQuery {
   /** Set if the hop leads elsewhere for other addresses. */
   readonly ip?: string | undefined
   readonly vni?: number
+  /** Set for the frames that the host `ip` sends into the interface of `nextHop`. */
+  readonly isFromHost?: true
 }
 
 interface Hop {
@@ -44,8 +48,8 @@ interface Hop {
   readonly settings: string
 }
 
-const formatKey = ({ node, nextHop, version, ip, vni }: HopQuery) =>
-  `${node?.hostname ?? vni} ${ip ?? version} ${nextHop?.interface} ${nextHop?.gateway} ${nextHop?.encap}${nextHop?.overlay ? JSON.stringify(nextHop.overlay) : ''}`
+const formatKey = ({ node, nextHop, version, ip, vni, isFromHost }: HopQuery) =>
+  `${isFromHost ? '<' : ''}${node?.hostname ?? vni} ${ip ?? version} ${nextHop?.interface} ${nextHop?.gateway} ${nextHop?.encap}${nextHop?.overlay ? JSON.stringify(nextHop.overlay) : ''}`
 
 /** Resolves next hops into edges with the trace's L2 model, and keeps them until what they read changes. */
 export class HopCache {
@@ -89,6 +93,20 @@ export class HopCache {
     return [
       ...new Map(edges.map((edge) => [describeTarget(edge), edge.arrival ?? (edge.to as FlowStop)])).values(),
     ]
+  }
+
+  /** Returns where the frames of a host without an agent die on their way to its gateway, if they all do. */
+  findAccessDrop(ip: string, ports: readonly PortRef[]): FlowStop | undefined {
+    const ends = ports.flatMap(({ hostname, interface: name }) => {
+      const [node, nextHop] = [
+        this.nodes.getNode(hostname),
+        { interface: name, isDead: false, isForTos: false },
+      ]
+      return this.get({ node, nextHop, version: getIpVersion(ip), ip, isFromHost: true }).map(({ to }) => to)
+    })
+    const isDrop = (end: Edge['to']): end is FlowStop =>
+      !(end instanceof State) && ONE_WAY_CODES.includes(end.stop?.reason.code ?? '')
+    return ends.every(isDrop) ? ends[0] : undefined
   }
 
   /** Resolves the hops that read these inputs again, and returns those that now lead elsewhere. */
@@ -140,7 +158,7 @@ export class HopCache {
     }))
   }
 
-  private send(from: string, { nextHop, version, ip = nextHop!.gateway! }: HopQuery): Edge[] {
+  private send(from: string, { nextHop, version, ip = nextHop!.gateway!, isFromHost }: HopQuery): Edge[] {
     const { network } = this.nodes
     const toEdge = (
       legs: readonly HopLeg[],
@@ -165,7 +183,11 @@ export class HopCache {
     if (!this.senders.has(network)) this.senders.set(network, new NextHopSender(network, this.underlay))
     const edges: Edge[] = []
     let steps = 0
-    for (const path of this.senders.get(network)!.send(nextHop, ip, startPath(from))) {
+    const sender = this.senders.get(network)!
+    const paths = isFromHost
+      ? sendToGateway(network, sender, { hostname: from, interface: nextHop!.interface }, ip)
+      : sender.send(nextHop, ip, startPath(from))
+    for (const path of paths) {
       if (++steps > MAX_STEPS_PER_HOP) {
         const stop = toUnknown(untraceableReasons.create('not-read', { hostname: from }))
         return [toEdge(NO_LEGS, { hostname: from, stop })]
@@ -174,10 +196,10 @@ export class HopCache {
       const { hostname } = getLastHop(path)
       // A frame that arrives may still be refused, and then has both an interface and an end.
       const end = 'end' in path ? path.end : undefined
-      const gap = path.warnings.find(({ code }) => code === 'gap-crossed')?.facts as NetworkExit | undefined
+      const gap = findGap(path)
       if (gap && end?.verdict !== 'dropped') {
-        const stop = toUnknown(untraceableReasons.create('no-agent', { hostname: gap.ip }))
-        edges.push(toEdge(listLegs(path), { hostname: gap.hostname, stop: { ...stop, isTunnelGap: true } }))
+        const stop = toUnknown(untraceableReasons.create('no-agent', { hostname: gap.device }))
+        edges.push(toEdge(listLegs(path), { hostname: gap.hostname, stop: { ...stop, isLinkGap: true } }))
       }
       if (end && end.verdict !== 'delivered')
         edges.push(

@@ -10,7 +10,7 @@ import {
 import { NO_SOURCES } from '../../network/expectations/baseline.ts'
 import { type BaselineSource, qualifySource } from '../../network/expectations/baseline-keys.ts'
 import { SetAlgebra } from '../../network/expectations/set-algebra.ts'
-import { findExitRoute, isHandedOver, MAX_REENTRIES } from '../../network/forwarding/gaps.ts'
+import { findExitRoute, isHandedOver, isTransit, MAX_REENTRIES } from '../../network/forwarding/gaps.ts'
 import { getIpVersion } from '../../network/forwarding/packet.ts'
 import type { TracePath } from '../../network/forwarding/path.ts'
 import { isFilterDrop, toDrop } from '../../network/forwarding/path-outcomes.ts'
@@ -20,9 +20,10 @@ import { PING } from '../../network/graph/flow-solver.ts'
 import { crossGap } from '../../network/graph/gap-crossing.ts'
 import { findReplyStop, findUnreadRouter, findUnreadRules } from '../../network/graph/round-trip.ts'
 import type { SourceSet } from '../../network/graph/source-set.ts'
+import type { Row } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { rulesetTable } from '../../tables/l3/ruleset.ts'
-import { isPrivate } from '../../text/net/ip.ts'
+import { isLinkLocal, isPrivate } from '../../text/net/ip.ts'
 import type { PairMemory } from './culprits.ts'
 import { listUnanswered } from './edge-replies.ts'
 import { toEndpointKey } from './gateways.ts'
@@ -139,7 +140,7 @@ class EdgePairChecker {
     for (const [end, all] of outcome.ends) {
       const sources = all.subtract(skipped)
       if (sources.isEmpty) continue
-      if (end.stop?.isTunnelGap) {
+      if (end.stop?.isLinkGap) {
         gapped.addAll(sources)
         this.reportExpected(requests, end as FlowStop, sources.subtract(covered), this.recall(target))
         continue
@@ -154,7 +155,7 @@ class EdgePairChecker {
       const crossing =
         isHanded && !(isOutside && this.isIntendedExit(target, end)) ? sources.clone() : solver.createSet()
       for (const [far, some] of farEnds)
-        if (far.stop?.isTunnelGap) continue
+        if (far.stop?.isLinkGap) continue
         else if (!far.stop || far.stop.exit?.isHost || (isOutside && isHanded))
           requests.arrivals.push([far, some])
         else if (isIdleStop(this.context.network, destination.ip, far.stop))
@@ -168,7 +169,15 @@ class EdgePairChecker {
         this.reportExpected(requests, end as FlowStop, crossing.subtract(covered), this.recall(target))
     }
     if (key.kind === 'outside') this.checkTranslations(requests)
+    if (key.kind === 'endpoint') this.checkAccess(requests)
     return requests
+  }
+
+  /** The replies of a host without an agent are followed from its gateway, which they must reach first. */
+  private checkAccess(requests: Requests): void {
+    const { ip, attachment, isAttached } = requests.target.agentless!
+    const drop = isAttached && this.context.hops.findAccessDrop(ip, attachment.ports)
+    if (drop) for (const [, sources] of requests.arrivals) this.report(requests, drop, sources, sources, true)
   }
 
   /** Subnets of different VRFs are not expected to meet. */
@@ -202,11 +211,14 @@ class EdgePairChecker {
   private checkTranslations(requests: Requests): void {
     const { target, arrivals } = requests
     const memory = this.recall(target, 'nat')
+    const isPublic = ({ address }: Row) => !isPrivate(String(address)) && !isLinkLocal(String(address))
     for (const [{ stop, isTranslated }, sources] of memory.remembered.isEmpty ? [] : arrivals) {
       if (isTranslated || !stop?.exit) continue
       const { hostname, interface: name } = stop.exit
       const uplinks = this.context.network.findRows(addressTable, hostname, 'interface', name)
       if (target.repliers.length > 1 && uplinks.some(({ address }) => isPrivate(String(address)))) continue
+      // A router of the network's own may pass the packets on to the exit that translates them.
+      if (!uplinks.some(isPublic) && isTransit(this.context.network, stop.exit, target.end.ip)) continue
       const lost = sources
         .intersect(memory.remembered)
         .intersect(this.from.select('private', ({ ip }) => isPrivate(ip)))

@@ -50,7 +50,7 @@ export function listUnanswered(
             !(to.ends[i]!.name && sender.subnet && to.ends[i]!.subnet === sender.subnet),
         )
     const ends = [...solver.solveReplies(graph, only).ends].flatMap(([end, some]): EndedSources[] => {
-      if (!isHandedOver(end.stop) && !end.stop?.isTunnelGap) return [[end, some]]
+      if (!isHandedOver(end.stop) && !end.stop?.isLinkGap) return [[end, some]]
       const asked = listAsked(some)
       for (const i of asked) repliers.get(i)!.requests.gapped.add(source)
       return asked.length > 0 && end.stop!.exit
@@ -58,7 +58,7 @@ export function listUnanswered(
         : []
     })
     for (const [{ hostname, stop, needsRequest }, some] of ends)
-      for (const i of stop && !stop.exit?.isHost && !stop.isTunnelGap ? listAsked(some) : []) {
+      for (const i of stop && !stop.exit?.isHost && !stop.isLinkGap ? listAsked(some) : []) {
         const { requests } = repliers.get(i)!
         if (needsRequest && mayTrackRequest(from.solver, requests.graph, requests.outcome, hostname, source))
           continue

@@ -141,7 +141,7 @@ function evaluateGateway(
   const destination = { hostname, vrf, ip }
   if (network.findPortsByIp(ip).length > 0) {
     tally.countPairs(hostname, 1)
-    for (const end of stops) if (!end.stop.isTunnelGap) tally.addPair(end, host, destination)
+    for (const end of stops) if (!end.stop.isLinkGap) tally.addPair(end, host, destination)
     return results.flatMap((result) =>
       'stop' in result ? [] : { hostname: result.hostname, vrf: result.vrf, ip },
     )

@@ -46,9 +46,9 @@ export function judgeFlow(
   memory?: PairMemory,
 ): SourceSet {
   const { hostname, stop } = flow.end
-  const isGap = isHandedOver(stop) || stop.isTunnelGap === true
+  const isGap = isHandedOver(stop) || stop.isLinkGap === true
   // What has worked on both sides of a gap is checked by `evaluateEdgePairs`, and stated as not verified.
-  const required = stop.isTunnelGap
+  const required = stop.isLinkGap
     ? offered.subtract(offered)
     : isGap && memory
       ? offered.subtract(memory.names.toSources(baseline.getQualified(memory.key, 'gap')))

@@ -46,7 +46,7 @@ async function traceBoth(network: FakeNetwork, to: string, from: string): Promis
 
 function createPipeline(network: FakeNetwork): AlertPipeline {
   const pipeline = new AlertPipeline(network)
-  pipeline.tables = [...pipeline.tables, 'neighbor', 'neighbor-state', 'mac', 'ruleset']
+  pipeline.tables = [...pipeline.tables, 'neighbor', 'neighbor-state', 'mac', 'ruleset', 'forwarding']
   return pipeline
 }
 
@@ -79,6 +79,11 @@ describe('a host without an agent', () => {
     expect(await traceBoth(ageOut(network), DB.ip, 'server01')).toBe('not verified')
   })
 
+  it('may log off from a port that has always been locked', async () => {
+    const network = await createEdgeNetwork().settings('leaf02', 'swp7', { locked: true }).learn()
+    expect((await check(ageOut(network))).verdict).toBe('passed')
+  })
+
   it('is lost when the uplink of its access switch leaves the bridge', async () => {
     const network = ageOut(createEdgeNetwork()).node('access')
     network.link('access', 'br10', { type: 'bridge' })
@@ -102,6 +107,11 @@ describe('a host without an agent', () => {
       'its port is shut down',
       (one) => ageOut(one).change('leaf02', 'swp7', { state: 'down', adminState: 'down' }),
       /leaf02 swp7/,
+    ],
+    [
+      'its port locks it out',
+      (one) => ageOut(one).settings('leaf02', 'swp7', { locked: true }),
+      /swp7 is locked/,
     ],
     ['a filter drops what it gets', dropForwarded(`ip daddr ${DB.ip} drop`), /packet filter on leaf02/],
     [

@@ -1,0 +1,36 @@
+/** The way from a remembered host's port to its gateway, which may fail while the way back works. */
+
+import { macTable } from '../../tables/l2/mac.ts'
+import { formatPort, type PortRef } from '../cabling/ports.ts'
+import type { ForwardingView } from './forwarding-view.ts'
+import type { L2Stream } from './l2-forwarding.ts'
+import type { NextHopSender } from './next-hop.ts'
+import { startPath } from './path.ts'
+import { markDropped } from './path-outcomes.ts'
+import { findAnsweringMac } from './polled-switch.ts'
+
+/** The drops that concern one direction. The packets to the host, or between the VTEPs, show the others. */
+export const ONE_WAY_CODES: readonly string[] = ['flooding-off', 'sent-back', 'port-locked']
+
+/** Follows a frame of a host without an agent. It yields nothing if the host may no longer be at the port. */
+export function* sendToGateway(
+  network: ForwardingView,
+  sender: NextHopSender,
+  port: PortRef,
+  ip: string,
+): L2Stream {
+  const { hostname } = port
+  const hosts = network.recall(ip).listHosts(ip)
+  const host = hosts.find(({ ports }) => ports.some((one) => formatPort(one) === formatPort(port)))
+  const link = network.findInterface(port)
+  if (!host?.mac || !link?.master || network.findBridgingBlocker(host.mac, hostname)) return
+  const entries = network.findRows(macTable, hostname, 'macAddress', host.mac)
+  // On a port that has always been locked, the entry ends with the host's session.
+  if (entries.length === 0 && !host.isLocked && network.settings.get(hostname, link.name).locked === true)
+    return yield markDropped(startPath(hostname), 'port-locked', { ...port, mac: host.mac })
+  const entry = entries.find(({ egressPort }) => egressPort === link.name)
+  if (!entry || host.gateways.some((gateway) => gateway.hostname === hostname)) return
+  const tag = typeof entry.vlan === 'number' && entry.vlan !== link.pvid ? entry.vlan : null
+  for (const mac of new Set(host.gateways.flatMap((gateway) => findAnsweringMac(network, gateway) ?? [])))
+    yield* sender.inject(link, tag, { mac, source: host.mac }, startPath(hostname))
+}

@@ -1,0 +1,32 @@
+import { isManagementPort, type PortRef } from '../cabling/ports.ts'
+import type { ForwardingView } from './forwarding-view.ts'
+import type { Frame, L2DeliveredPath } from './l2-forwarding.ts'
+import { appendHop, type PartialPath } from './path.ts'
+import { addPathWarning, pathWarnings } from './path-outcomes.ts'
+
+/**
+ * Resumes a routed frame at its next hop, if the LLDP neighbor in between is a switch without an agent.
+ * @param peer the name that the neighbor of `port` advertises
+ */
+export function crossSwitch(
+  network: ForwardingView,
+  port: PortRef,
+  peer: string,
+  { ip, mac, isGuess }: Frame,
+  path: PartialPath,
+): L2DeliveredPath | undefined {
+  if (ip === undefined || isManagementPort(port.interface) || network.resolveHost(peer)) return undefined
+  const [owner, other] = network
+    .findPortsByIp(ip)
+    .filter((one) => network.findInterface(one)?.macAddress === mac)
+  if (!owner || other || owner.hostname === port.hostname || !network.findInterface(owner)!.isUp)
+    return undefined
+  // The way through a bridge must not depend on an FDB entry, which ages out.
+  const isBridged = isGuess !== undefined
+  if (isBridged && !network.cabling.listPeersBelow(owner).some(({ hostname }) => hostname === peer))
+    return undefined
+  const crossed = addPathWarning(path, pathWarnings.create('switch-crossed', { ...port, peer }))
+  const entered = appendHop(crossed, { hostname: peer, inPort: null, inVlan: null })
+  const hop = { hostname: owner.hostname, inPort: owner.interface, inVlan: null }
+  return { ...appendHop(entered, hop), interface: owner.interface }
+}
