@@ -76,6 +76,7 @@ class Sources {
 class RedundancyModel {
   private inputs: readonly unknown[] = []
   private edges = new Sources([])
+  private cabled: CabledSubnets = new Map()
   private ports: PortMap | undefined
   /** By the path model's outcome. All but the redundant ones hold for the ports of one map. */
   private redundant = new WeakMap<object, Redundancy>()
@@ -94,6 +95,7 @@ class RedundancyModel {
     if (inputs.some((input, i) => input !== this.inputs[i])) {
       this.inputs = inputs
       this.edges = new Sources(listEdgeRouters(snapshot, paths))
+      this.cabled = groupCablesBySubnet(snapshot, ports)
       this.redundant = new WeakMap()
       this.partial = new WeakMap()
     }
@@ -105,7 +107,7 @@ class RedundancyModel {
     const getSolver = createRouteSolvers(snapshot, paths)
     const found = [
       ...([4, 6] as const).flatMap((version) => this.assessLoopbacks(paths, version, assess)),
-      ...listPrefixes(snapshot, paths).map(({ vrf, ip, ...destination }) =>
+      ...listPrefixes(snapshot, paths, this.cabled).map(({ vrf, ip, ...destination }) =>
         assess(destination, vrf, getSolver(vrf, getIpVersion(ip)), paths.graphs.getGraph(ip, true)),
       ),
       ...assessGateways(finder, paths),
@@ -222,26 +224,29 @@ function excuseShortcut(
   return listShared(({ neighbor }) => neighbor).some(isUnread) ? 'unknown' : result
 }
 
+/** The two nodes of each cable that has a subnet on it. */
+type CabledSubnets = ReadonlyMap<string, readonly { readonly hostname: string; readonly peer: string }[]>
+
+function groupCablesBySubnet(snapshot: NetworkState, { all }: PortMap): CabledSubnets {
+  const cables = all.flatMap(({ hostname, bundle, peer }) =>
+    peer
+      ? listInterfaceSubnets(snapshot, hostname, bundle).map((subnet) => ({
+          subnet,
+          hostname,
+          peer: peer.hostname,
+        }))
+      : [],
+  )
+  return Map.groupBy(cables, ({ subnet }) => subnet)
+}
+
 /** Prefixes from outside are left out: their paths change with the routing of other networks. */
-function listPrefixes(snapshot: NetworkState, { network }: NetworkPaths) {
+function listPrefixes(snapshot: NetworkState, { network }: NetworkPaths, cabled: CabledSubnets) {
   const [holdings, subnets] = [RouteHoldings.of(snapshot, network), findSubnetOwners(snapshot)]
-  const ports = PortMap.of(snapshot)
   // `holdings.learners` also has the hosts that once had a learned route, whose subnet is a LAN again.
   const isLearner = (hostname: string) => network.getRoutes(hostname)?.hasLearnedRoute()
   const isLink = (subnet: string) =>
-    subnets
-      .get(subnet)!
-      .some((hostname) =>
-        ports
-          .list(hostname)
-          .some(
-            ({ bundle, peer }) =>
-              peer &&
-              isLearner(hostname) &&
-              isLearner(peer.hostname) &&
-              listInterfaceSubnets(snapshot, hostname, bundle).includes(subnet),
-          ),
-      )
+    cabled.get(subnet)?.some(({ hostname, peer }) => isLearner(hostname) && isLearner(peer))
   return [...holdings.listCandidates()].flatMap(([vrf, prefixes]) =>
     [...prefixes].flatMap((prefix) => {
       const { text, length, version } = prefix

@@ -83,6 +83,16 @@ export function listLostTables(snapshot: NetworkState, network: ForwardingView, 
   })
 }
 
+/** Most fabrics have few outside prefixes in all, which saves counting the routes of each node. */
+function mayHaveLargeTable(snapshot: NetworkState, network: ForwardingView): boolean {
+  if (snapshot.hostnames.some((hostname) => snapshot.listUnheldRoutes(hostname).length > 0)) return true
+  const owners = findSubnetOwners(snapshot)
+  return [...RouteHoldings.of(snapshot, network).listCandidates()].some(
+    ([, prefixes]) =>
+      [...prefixes].filter(({ isHost, text }) => !isHost && !owners.has(text)).length > MAX_OUTSIDE_PREFIXES,
+  )
+}
+
 /**
  * Adds the large tables, and those to keep expecting. A stored size never follows a loss, so that a slow one
  * is noticed too.
@@ -95,6 +105,7 @@ export function observeTables(
   observations: Observations,
 ): ReadonlySet<TableKey> {
   const counted = new Set(baseline.list('table').map(([key]) => key))
+  if (counted.size === 0 && !mayHaveLargeTable(snapshot, network)) return counted
   for (const key of counted) observations.set(key, { working: NO_SOURCES, findOrigins: () => [] })
   const holdings = RouteHoldings.of(snapshot, network)
   const exits: TableKey[] = []
