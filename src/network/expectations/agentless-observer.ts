@@ -58,7 +58,9 @@ export function observeAgentless(
           place.attachment.gateways.some((port) => getEntryState(network, port, ip) === 'permanent')) &&
         !isAccepted(baseline, key, earlier)
       const isVague = earlier?.mac === place.attachment.mac && place.isVague
-      places.set(key, isPinned || isVague ? { ...places.get(key)!, isAbsent: false } : place)
+      // An authenticator pins the hosts that it lets in.
+      const attachment = { ...earlier!, isLocked: place.attachment.isLocked ?? earlier?.isLocked }
+      places.set(key, isPinned || isVague ? { ...places.get(key)!, attachment, isAbsent: false } : place)
     }
   const used = new Set(
     network.routes.registry.actions.flatMap((action) => action?.nextHops.map((hop) => hop?.gateway)),
@@ -137,8 +139,9 @@ function locateHost(snapshot: NetworkState, { network, endpoints }: NetworkPaths
       .find((text) => isInSubnet(text, ip))
     const origins = [...new Set(ports.map(({ hostname }) => hostname))]
     const isVague = !edge && ports.some((port) => BRIDGE_TYPES.includes(network.findInterface(port)!.type))
-    const isLocked = ports.some((port) => network.settings.get(port.hostname, port.interface).locked === true)
-    const attachment = { mac, subnet, ports, gateways, ...(isLocked && { isLocked }) }
+    const locks = ports.map((port) => network.settings.get(port.hostname, port.interface).locked)
+    const isLocked = locks.every((lock) => typeof lock === 'boolean') ? locks.includes(true) : undefined
+    const attachment = { mac, subnet, ports, gateways, isLocked }
     return [[toAgentlessKey(vrf, ip), { attachment, origins, isVague, isSticky: edge?.isSticky }] as const]
   })
 }

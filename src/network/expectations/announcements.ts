@@ -93,11 +93,15 @@ export function listWithdrawals(
   baseline: Baseline,
 ): AnnouncementKey[] {
   const expected = baseline.list('announcement').map(([key]) => key)
+  // Another interface may announce the same subnet.
+  const toRoute = (key: AnnouncementKey) => `${network.findInterface(key)?.vrf} ${key.subnet}`
   return [...Map.groupBy(expected, ({ hostname }) => hostname)].flatMap(([hostname, keys]) => {
-    const announced = new Set(listAnnounced(snapshot, hostname, baseline.edges.gateways) ?? keys)
+    const announced = new Set(
+      (listAnnounced(snapshot, hostname, baseline.edges.gateways) ?? keys).map(toRoute),
+    )
     return keys.filter(
       (key) =>
-        !announced.has(key) &&
+        !announced.has(toRoute(key)) &&
         network.findInterface(key)?.isUp &&
         isWatched(snapshot, network, baseline, key),
     )

@@ -2,6 +2,7 @@
 
 import { macTable } from '../../tables/l2/mac.ts'
 import { formatPort, type PortRef } from '../cabling/ports.ts'
+import { findIngressPoints } from './agentless-source.ts'
 import type { ForwardingView } from './forwarding-view.ts'
 import type { L2Stream } from './l2-forwarding.ts'
 import type { NextHopSender } from './next-hop.ts'
@@ -26,7 +27,8 @@ export function* sendToGateway(
   if (!host?.mac || !link?.master || network.findBridgingBlocker(host.mac, hostname)) return
   const entries = network.findRows(macTable, hostname, 'macAddress', host.mac)
   // On a port that has always been locked, the entry ends with the host's session.
-  if (entries.length === 0 && !host.isLocked && network.settings.get(hostname, link.name).locked === true)
+  const isNewlyLocked = host.isLocked === false && network.settings.get(hostname, link.name).locked === true
+  if (isNewlyLocked && entries.length === 0 && !findIngressPoints(network, ip).some(({ edge }) => edge))
     return yield markDropped(startPath(hostname), 'port-locked', { ...port, mac: host.mac })
   const entry = entries.find(({ egressPort }) => egressPort === link.name)
   if (!entry || host.gateways.some((gateway) => gateway.hostname === hostname)) return

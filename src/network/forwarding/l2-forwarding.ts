@@ -559,7 +559,8 @@ export class L2Forwarder {
     const { hostname } = getLastHop(path)
     const location = { hostname, interface: port.name }
     const end = findPortStateDrop(network, hostname, port.name)
-    if (end) return yield { ...path, end, ...(port.type === 'vxlan' && { clue: 'tunnel' }) }
+    const clue = port.type === 'vxlan' && ({ clue: 'tunnel' } as const)
+    if (end) return yield { ...path, end, ...clue }
     const isVlanAware = network.isVlanAware(hostname, bridge.name)
     const vlan = isVlanAware ? (tag ?? port.pvid) : tag
     const routed =
@@ -573,7 +574,7 @@ export class L2Forwarder {
       const blocker = network.findBridgingBlocker(frame.source, hostname)
       if (blocker) return yield markUntraceable(path, blocker)
       if (network.findFdbEntry(hostname, bridge, vlan, frame.source)?.egressPort !== port.name)
-        return yield markDropped(path, 'port-locked', { ...location, mac: frame.source })
+        return yield { ...markDropped(path, 'port-locked', { ...location, mac: frame.source }), ...clue }
     }
     yield* this.forward(bridge, vlan, frame, path, port.name)
   }

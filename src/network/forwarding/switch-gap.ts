@@ -19,8 +19,7 @@ export function crossSwitch(
   const [owner, other] = network
     .findPortsByIp(ip)
     .filter((one) => network.findInterface(one)?.macAddress === mac)
-  if (!owner || other || owner.hostname === port.hostname || !network.findInterface(owner)!.isUp)
-    return undefined
+  if (!owner || other || owner.hostname === port.hostname || !mayReceive(network, owner)) return undefined
   // The way through a bridge must not depend on an FDB entry, which ages out.
   const isBridged = isGuess !== undefined
   if (isBridged && !network.cabling.listPeersBelow(owner).some(({ hostname }) => hostname === peer))
@@ -29,4 +28,12 @@ export function crossSwitch(
   const entered = appendHop(crossed, { hostname: peer, inPort: null, inVlan: null })
   const hop = { hostname: owner.hostname, inPort: owner.interface, inVlan: null }
   return { ...appendHop(entered, hop), interface: owner.interface }
+}
+
+/** False for an interface that is down, has joined a bridge, or is cabled straight to another node's. */
+function mayReceive(network: ForwardingView, owner: PortRef): boolean {
+  const { isUp, master } = network.findInterface(owner)!
+  if (!isUp || network.links(owner.hostname).get(master ?? '')?.type === 'bridge') return false
+  const peers = network.cabling.listPeersBelow(owner)
+  return peers.length === 0 || peers.some((peer) => network.findInterface(peer)?.master !== null)
 }

@@ -11,7 +11,7 @@ export interface Attachment {
   readonly ports: readonly PortRef[]
   /** The interfaces that may route the packets of a host, the likeliest first. */
   readonly gateways: readonly PortRef[]
-  /** True for a host on a locked bridge port, as with 802.1X. */
+  /** True for a host on a locked bridge port, as with 802.1X. Undefined if that is not known. */
   readonly isLocked?: boolean | undefined
   /** True for a prefix that a routing protocol announces. */
   readonly isLearned?: boolean | undefined

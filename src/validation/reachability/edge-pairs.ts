@@ -218,7 +218,13 @@ class EdgePairChecker {
       const uplinks = this.context.network.findRows(addressTable, hostname, 'interface', name)
       if (target.repliers.length > 1 && uplinks.some(({ address }) => isPrivate(String(address)))) continue
       // A router of the network's own may pass the packets on to the exit that translates them.
-      if (!uplinks.some(isPublic) && isTransit(this.context.network, stop.exit, target.end.ip)) continue
+      const hasOtherExit = target.agentless!.entries.some((entry) => entry.hostname !== hostname)
+      if (
+        hasOtherExit &&
+        !uplinks.some(isPublic) &&
+        isTransit(this.context.network, stop.exit, target.end.ip)
+      )
+        continue
       const lost = sources
         .intersect(memory.remembered)
         .intersect(this.from.select('private', ({ ip }) => isPrivate(ip)))

@@ -4,6 +4,7 @@ import type { ForwardingView } from '../../network/forwarding/forwarding-view.ts
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 import type { TestFinding } from '../engine/types.ts'
+import { listDistinct } from './stop-diagnosis.ts'
 import { toUnverifiedPart } from './unverified-paths.ts'
 
 /** Returns one finding for each router that has stopped announcing subnets to a neighbor without an agent. */
@@ -18,17 +19,16 @@ export function listWithdrawalFindings(
 
 /** It is unknown, because the router may redistribute the subnet instead. */
 function toFinding(snapshot: NetworkState, hostname: string, keys: readonly AnnouncementKey[]): TestFinding {
-  const subnets = keys.map(({ subnet }) => subnet)
-  const [prefix, ports] = [subnets, [...new Set(keys.map((key) => key.interface))]].map((names) =>
-    formatShortList(names),
-  )
+  const subnets = listDistinct(keys.map(({ subnet }) => subnet))
+  const prefix = formatShortList(subnets)
+  const ports = formatShortList(listDistinct(keys.map((key) => key.interface)))
   const losses = keys.map((key): Loss => [key, [hostname]])
   const cause = `OSPF or IS-IS no longer runs on ${hostname} ${ports}`
   // Any node may talk to the subnet from behind that neighbor.
   const doubt = { from: snapshot.hostnames.filter((name) => name !== hostname), to: [hostname, ...subnets] }
   return {
     verdict: 'unknown',
-    about: { prefix: prefix!, pairs: String(keys.length), lossId: formatLossId('announcement', losses) },
+    about: { prefix, pairs: String(keys.length), lossId: formatLossId('announcement', losses) },
     reason: `${cause}, so its neighbor without an agent may have lost the route to ${prefix}`,
     listLosses: () => losses,
     listParts: () => [toUnverifiedPart(`announcement ${prefix}`, `the routes to ${prefix}: ${cause}`, doubt)],

@@ -46,7 +46,7 @@ async function traceBoth(network: FakeNetwork, to: string, from: string): Promis
 
 function createPipeline(network: FakeNetwork): AlertPipeline {
   const pipeline = new AlertPipeline(network)
-  pipeline.tables = [...pipeline.tables, 'neighbor', 'neighbor-state', 'mac', 'ruleset', 'forwarding']
+  pipeline.tables = [...pipeline.tables, 'neighbor', 'neighbor-state', 'mac', 'ruleset']
   return pipeline
 }
 
@@ -79,9 +79,14 @@ describe('a host without an agent', () => {
     expect(await traceBoth(ageOut(network), DB.ip, 'server01')).toBe('not verified')
   })
 
-  it('may log off from a port that has always been locked', async () => {
-    const network = await createEdgeNetwork().settings('leaf02', 'swp7', { locked: true }).learn()
-    expect((await check(ageOut(network))).verdict).toBe('passed')
+  it.for([
+    ['was open', false, 'failed'],
+    ['has always been locked', true, 'passed'],
+    ['was not reported', null, 'passed'],
+  ])('loses its entry on a locked port that %s', async ([, locked, verdict]) => {
+    const network = await createEdgeNetwork().settings('leaf02', 'swp7', { locked }).learn()
+    network.drop('forwarding', () => true).settings('leaf02', 'swp7', { locked: true })
+    expect((await check(ageOut(network))).verdict).toBe(verdict)
   })
 
   it('is lost when the uplink of its access switch leaves the bridge', async () => {
@@ -107,11 +112,6 @@ describe('a host without an agent', () => {
       'its port is shut down',
       (one) => ageOut(one).change('leaf02', 'swp7', { state: 'down', adminState: 'down' }),
       /leaf02 swp7/,
-    ],
-    [
-      'its port locks it out',
-      (one) => ageOut(one).settings('leaf02', 'swp7', { locked: true }),
-      /swp7 is locked/,
     ],
     ['a filter drops what it gets', dropForwarded(`ip daddr ${DB.ip} drop`), /packet filter on leaf02/],
     [
@@ -502,4 +502,30 @@ it('a bridge that is down drops what an idle host sends to its neighbor', async 
   await network.address('server03', 'eth1', '172.16.10.3/24').learn()
   ageOut(network).change('leaf02', 'br10', { state: 'down', adminState: 'down' })
   expect((await traceJson(network, '172.16.10.3', DB.ip)).verdict).toBe('dropped')
+})
+
+it('a switch without an agent is a gap, which hides no fault of the next hop', async () => {
+  const network = createEdgeNetwork()
+  const ends = [
+    ['server01', 'eth1'],
+    ['leaf01', 'swp1'],
+  ]
+  for (const [i, [node, port]] of ends.entries())
+    network
+      .drop('lldp', ({ hostname, row }) => hostname === node && row.interface === port)
+      .put('lldp', node, { interface: port, peerHostname: 'unmanaged', peerInterface: `port${i}` })
+  expect((await check(await network.learn())).verdict).toBe('passed')
+  expect(await traceBoth(network, DB.ip, 'server01')).toBe('not verified')
+  network.link('leaf01', 'br99', { type: 'bridge' })
+  expect((await check(network.change('leaf01', 'swp1', { master: 'br99' }))).verdict).toBe('unknown')
+})
+
+it('the only exit may not lose its NAT, even if its gateway also leads to another site', async () => {
+  const network = createSites()
+    .drop('route', ({ hostname, row }) => hostname === 'r2' && row.prefix === '0.0.0.0/0')
+    .route('r2', '192.168.1.0/24', ['10.0.2.1: swp1'], { protocol: 'static' })
+    .route('r1', '192.168.2.0/24', ['10.0.1.1: swp1'], { protocol: 'static' })
+  await putChain(network, 'r1', 'postrouting', ['ip daddr != 192.168.0.0/16 masquerade'], 'nat').learn()
+  const { reasons } = await check(network.drop('ruleset', () => true))
+  expect(reasons).toEqual([expect.stringMatching(/NAT used to replace/)])
 })

@@ -34,6 +34,15 @@ describe.for([
     expect((await check(network)).verdict).toBe('passed')
   })
 
+  it('is no withdrawal while another interface announces it', async () => {
+    const network = withdraw(await create())
+    network.link('r1', 'vrrp', { type: 'macvlan', parent: 'swp2' })
+    network
+      .address('r1', 'vrrp', '192.168.1.254/24')
+      .put(table, 'r1', { ...common, interface: 'vrrp', passive: true })
+    expect(JSON.stringify(await check(network))).not.toMatch(/no longer runs/)
+  })
+
   it('is left to the check of the protocol if that has stopped', async () => {
     const network = (await create()).drop(table, () => true)
     expect(JSON.stringify(await check(network))).not.toMatch(/no longer runs/)
