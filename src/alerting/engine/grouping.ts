@@ -352,7 +352,21 @@ const isSymptom = (kind: FaultKind) => kind === 'probe' || kind === 'host-gap'
 function coversLoss(outer: TrafficLoss, { from, to }: TrafficLoss, kind: FaultKind): boolean {
   const covers = (sources: readonly string[], targets: readonly string[]) =>
     sources.every((node) => outer.from.includes(node)) && targets.every((node) => outer.to.includes(node))
-  return covers(from, to) || (kind === 'probe' && covers(to, from))
+  if (kind === 'probe') return covers(from, to) || covers(to, from)
+  // A node that is cut off both ways puts all others into both lists, although they still reach each other.
+  const { victims } = outer
+  return (
+    covers(from, to) &&
+    (!victims ||
+      [from, to].some((end) => end.every((node) => victims.includes(node))) ||
+      hasPairs(outer, from, to))
+  )
+}
+
+function hasPairs({ parts }: TrafficLoss, from: readonly string[], to: readonly string[]): boolean {
+  const isLost = (source: string, target: string) =>
+    parts!.some((part) => part.from.includes(source) && part.to.includes(target))
+  return parts !== undefined && from.every((source) => to.every((target) => isLost(source, target)))
 }
 
 /** Prefers a fault that goes on, then the deepest, then the latest. */
