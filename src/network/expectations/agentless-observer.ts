@@ -7,6 +7,7 @@ import { formatPort, isManagementPort, type PortRef } from '../cabling/ports.ts'
 import { findIngressPoints } from '../forwarding/agentless-source.ts'
 import { BRIDGE_TYPES } from '../forwarding/bridge-ports.ts'
 import type { ForwardingView } from '../forwarding/forwarding-view.ts'
+import { MAX_REENTRIES } from '../forwarding/gaps.ts'
 import { getIpVersion } from '../forwarding/packet.ts'
 import type { RoutePrefix } from '../forwarding/route-registry.ts'
 import { findSubnetOwners, listInterfaceSubnets } from '../graph/endpoints.ts'
@@ -83,7 +84,7 @@ export function observeAgentless(
     if (i >= slots && !places.has(toOutsideKey(prefix.text))) bounded.add(exits[0]!.gateway)
     else
       places.set(toOutsideKey(prefix.text), {
-        attachment: { ports: [], gateways: [], isLearned: exits.some(({ isLearned }) => isLearned) },
+        attachment: toOutsideAttachment(exits),
         origins: [...new Set(exits.map(({ gateway }) => gateway.hostname))].sort(),
       })
   for (const gateway of gateways) {
@@ -95,6 +96,19 @@ export function observeAgentless(
     })
   }
   return { places, gateways }
+}
+
+function toOutsideAttachment(routes: readonly ExitRoute[]): Attachment {
+  const isListed = routes[0]!.prefix.length === 0 && routes.length <= MAX_REENTRIES
+  const exits = routes
+    .map(({ gateway }) => ({ hostname: gateway.hostname, interface: gateway.interface }))
+    .sort((a, b) => naturalCompare(formatPort(a), formatPort(b)))
+  return {
+    ports: [],
+    gateways: [],
+    ...(isListed && { exits }),
+    isLearned: routes.some(({ isLearned }) => isLearned),
+  }
 }
 
 /** True if the only sources left are its neighbors without an agent, whose packets are not followed. */

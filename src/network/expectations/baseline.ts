@@ -65,6 +65,7 @@ const attachmentSchema = z.object({
   ports: portsSchema,
   gateways: portsSchema,
   isLocked: z.boolean().optional(),
+  exits: portsSchema.optional(),
   isLearned: z.boolean().optional(),
   isBounded: z.boolean().optional(),
 })
@@ -205,6 +206,7 @@ export class Baseline {
             ...attachment,
             ports: attachment.ports.map(renamePort),
             gateways: attachment.gateways.map(renamePort),
+            exits: attachment.exits?.map(renamePort),
           },
         })
       }

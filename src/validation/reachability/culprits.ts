@@ -1,5 +1,6 @@
 import { formatScope, type TrafficLoss } from '../../contracts/alerts/diagnosis.ts'
 import { selectVictims, toInternetLoss } from '../../contracts/alerts/victims.ts'
+import { formatPort } from '../../network/cabling/ports.ts'
 import { Baseline, formatLossId, type Loss } from '../../network/expectations/baseline.ts'
 import type { BaselineSource, DestinationKey } from '../../network/expectations/baseline-keys.ts'
 import type { LagJudge } from '../../network/forwarding/lag-judge.ts'
@@ -179,7 +180,10 @@ export class CulpritTally {
     )
     if (flows.length === 0) return []
     const [ends, reason] = [listPacketEnds(flows), describeStops(flows, this.snapshot)]
-    const what = `${listSorted(ends.from)} to ${listSorted(ends.to)}: ${reason}`
+    const { exit } = flows[0]!.end.stop
+    const why =
+      exit?.isHost === false ? `${formatPort(exit)} now routes to ${exit.ip}, which has no agent` : reason
+    const what = `${listSorted(ends.from)} to ${listSorted(ends.to)}: ${why}`
     return [
       { ...toUnverifiedPart(key.replace('\t', ' '), what, ends), finding: toFinding(flows, reason, key) },
     ]

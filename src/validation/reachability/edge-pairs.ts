@@ -3,6 +3,7 @@
  * loopback. None is required: each counts once its round trip has worked.
  */
 
+import { formatPort } from '../../network/cabling/ports.ts'
 import {
   type AgentlessEndpoint,
   listAgentlessEndpoints,
@@ -12,7 +13,7 @@ import { type BaselineSource, qualifySource } from '../../network/expectations/b
 import { SetAlgebra } from '../../network/expectations/set-algebra.ts'
 import { findExitRoute, isHandedOver, isTransit, MAX_REENTRIES } from '../../network/forwarding/gaps.ts'
 import { getIpVersion } from '../../network/forwarding/packet.ts'
-import type { TracePath } from '../../network/forwarding/path.ts'
+import type { NetworkExit, TracePath } from '../../network/forwarding/path.ts'
 import { isFilterDrop, toDrop } from '../../network/forwarding/path-outcomes.ts'
 import type { FlowEnd, FlowStop } from '../../network/graph/elements.ts'
 import { getEndpointName, type HostEndpoint } from '../../network/graph/endpoints.ts'
@@ -20,7 +21,6 @@ import { PING } from '../../network/graph/flow-solver.ts'
 import { crossGap } from '../../network/graph/gap-crossing.ts'
 import { findReplyStop, findUnreadRouter, findUnreadRules } from '../../network/graph/round-trip.ts'
 import type { SourceSet } from '../../network/graph/source-set.ts'
-import type { Row } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { rulesetTable } from '../../tables/l3/ruleset.ts'
 import { isLinkLocal, isPrivate } from '../../text/net/ip.ts'
@@ -203,28 +203,32 @@ class EdgePairChecker {
   }
 
   /** A default route is no way to a private prefix that has a route of its own. */
-  private isIntendedExit({ end: { ip } }: PairTarget, { stop }: FlowEnd): boolean {
-    return !isPrivate(ip) || findExitRoute(this.context.network, stop!.exit!, ip)?.prefix.length !== 0
+  private isIntendedExit(target: PairTarget, { stop }: FlowEnd): boolean {
+    const [{ ip }, exit] = [target.end, stop!.exit!]
+    if (!isPrivate(ip)) return !this.isDetour(target, exit)
+    return findExitRoute(this.context.network, exit, ip)?.prefix.length !== 0
+  }
+
+  /** True if a default route newly leads to a router of the network's own, which may or may not pass it on. */
+  private isDetour({ key, end }: PairTarget, exit: NetworkExit): boolean {
+    const { baseline, network } = this.context
+    const isNew = baseline.expectations
+      .get(key)
+      ?.attachment?.exits?.every((one) => formatPort(one) !== formatPort(exit))
+    return isNew === true && isTransit(network, exit, end.ip)
   }
 
   /** Fails the private sources that NAT used to translate. Another exit may leave that to its provider. */
   private checkTranslations(requests: Requests): void {
     const { target, arrivals } = requests
     const memory = this.recall(target, 'nat')
-    const isPublic = ({ address }: Row) => !isPrivate(String(address)) && !isLinkLocal(String(address))
     for (const [{ stop, isTranslated }, sources] of memory.remembered.isEmpty ? [] : arrivals) {
-      if (isTranslated || !stop?.exit) continue
+      if (isTranslated || !stop?.exit || this.isDetour(target, stop.exit)) continue
       const { hostname, interface: name } = stop.exit
       const uplinks = this.context.network.findRows(addressTable, hostname, 'interface', name)
-      if (target.repliers.length > 1 && uplinks.some(({ address }) => isPrivate(String(address)))) continue
-      // A router of the network's own may pass the packets on to the exit that translates them.
-      const hasOtherExit = target.agentless!.entries.some((entry) => entry.hostname !== hostname)
-      if (
-        hasOtherExit &&
-        !uplinks.some(isPublic) &&
-        isTransit(this.context.network, stop.exit, target.end.ip)
-      )
-        continue
+      const isInternal =
+        isLinkLocal(stop.exit.ip) || uplinks.some(({ address }) => isPrivate(String(address)))
+      if (target.repliers.length > 1 && isInternal) continue
       const lost = sources
         .intersect(memory.remembered)
         .intersect(this.from.select('private', ({ ip }) => isPrivate(ip)))
