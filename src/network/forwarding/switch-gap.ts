@@ -1,6 +1,5 @@
 import { isManagementPort, type PortRef } from '../cabling/ports.ts'
 import type { ForwardingView } from './forwarding-view.ts'
-import type { Frame, L2DeliveredPath } from './l2-forwarding.ts'
 import { appendHop, type PartialPath } from './path.ts'
 import { addPathWarning, pathWarnings } from './path-outcomes.ts'
 
@@ -12,9 +11,9 @@ export function crossSwitch(
   network: ForwardingView,
   port: PortRef,
   peer: string,
-  { ip, mac, isGuess }: Frame,
+  { ip, mac, isGuess }: { readonly ip?: string; readonly mac: string; readonly isGuess?: boolean },
   path: PartialPath,
-): L2DeliveredPath | undefined {
+): (PartialPath & { readonly interface: string }) | undefined {
   if (ip === undefined || isManagementPort(port.interface) || network.resolveHost(peer)) return undefined
   const [owner, other] = network
     .findPortsByIp(ip)

@@ -209,7 +209,7 @@ class EdgePairChecker {
     return findExitRoute(this.context.network, exit, ip)?.prefix.length !== 0
   }
 
-  /** True if a default route newly leads to a router of the network's own, which may or may not pass it on. */
+  /** True if a default route newly leads to a router of the network's own, which may not pass it on. */
   private isDetour({ key, end }: PairTarget, exit: NetworkExit): boolean {
     const { baseline, network } = this.context
     const isNew = baseline.expectations
