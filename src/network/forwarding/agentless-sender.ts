@@ -30,10 +30,13 @@ export function* sendFromHost(
   const { edge, gateways } = ingress
   const { source = '', destination: ip } = packet
   const owners = network.findPortsByIp(ip)
-  const subnets = (gateways ?? [ingress])
-    .flatMap((gateway) => network.findRows(addressTable, gateway.hostname, 'interface', gateway.interface))
-    .map(({ address }) => String(address))
-    .filter((subnet) => isInSubnet(subnet, source))
+  const addresses = (gateways ?? [ingress]).flatMap((gateway) =>
+    network
+      .findRows(addressTable, gateway.hostname, 'interface', gateway.interface)
+      .map(({ address }) => ({ ...gateway, subnet: String(address), ip: String(address).split('/')[0]! }))
+      .filter(({ subnet }) => isInSubnet(subnet, source)),
+  )
+  const subnets = addresses.map(({ subnet }) => subnet)
   // A host keeps its subnet when its gateway loses that address.
   const remembered = network
     .recall(source)
@@ -44,12 +47,11 @@ export function* sendFromHost(
     const facts = { hostname: ingress.hostname, interface: ingress.interface, ip: source }
     return yield markUntraceable(path, untraceableReasons.create('gateway-gone', facts))
   }
+  const resolveGateway = () =>
+    addresses.reduce((known, gateway) => filterGatewayResolution(network, gateway, source, known), path)
   if (!gateways && (!isLocal || owners.some(({ hostname }) => hostname === ingress.hostname))) {
-    if (ingress.isGateway || isLocal) {
-      const own = subnets[0]?.split('/')[0]
-      const resolved = own ? filterGatewayResolution(network, { ...ingress, ip: own }, source, path) : path
-      return yield* forwarder.route(ingress.vrf, packet, resolved, ingress.interface)
-    }
+    if (ingress.isGateway || isLocal)
+      return yield* forwarder.route(ingress.vrf, packet, resolveGateway(), ingress.interface)
     return yield* (yield* sendFromBeyond(network, forwarder, packet)) ?? [markUnseen(source)]
   }
   const link = network.findInterface(ingress)
@@ -61,7 +63,10 @@ export function* sendFromHost(
     const facts = { hostname: ingress.hostname, interface: ingress.interface, ip }
     return yield markUntraceable(startPath(source), untraceableReasons.create('unseen-segment', facts))
   }
-  const received = updateLastHop(path, { inPort: edge.port.name, inVlan: edge.tag })
+  const received = updateLastHop(isLocal ? path : resolveGateway(), {
+    inPort: edge.port.name,
+    inVlan: edge.tag,
+  })
   const macs = isLocal ? listMacs(network, ip) : gateways!.map(({ mac }) => mac)
   if (macs.length === 0)
     yield markUntraceable(

@@ -85,7 +85,8 @@ export class L3Forwarder {
     const router = this.network.getRouter(hostname)
     const version = getIpVersion(packet.destination)
     // A packet may pass a node twice if rules send it through a firewall and back.
-    const entry = router.dependsOnIngress(version) ? ingress : ''
+    const mark = packet.nodeMark?.hostname === hostname ? JSON.stringify(packet.nodeMark.mark) : ''
+    const entry = `${router.dependsOnIngress(version) ? ingress : ''} ${mark}`
     // Each tunnel's outer packet is a packet of its own.
     const tunnel = packet.udpPort === undefined ? 0 : path.tunnels.length
     let next = markVisited(path, `${hostname} ${vrf} ${entry} ${tunnel} ${packet.destination}`)
