@@ -13,6 +13,7 @@ import {
   getKind,
   isOpen,
   isWorse,
+  POLL_DELAY_MS,
   type TrackedCondition,
 } from './tracked-condition.ts'
 
@@ -180,6 +181,7 @@ export class ConditionTable {
       this.members.delete(id)
     else if (hasReturned && condition.forMs && now - condition.since < condition.forMs) return
     else if (member.isAccepted && isWorse(condition, member.condition)) this.members.delete(id)
+    else if (hasNewDoubt(member, condition, now)) this.members.delete(id)
     else if (isNew) {
       const { isHostOff: _, ...returned } = open
       this.members.set(id, { ...returned, condition, detectedAt: now })
@@ -220,6 +222,13 @@ export class ConditionTable {
       else if (isMasked) this.put({ ...open, clearedAt: now })
     }
   }
+}
+
+/** A fault has had its effects once all tables are polled, so further unknown paths have another cause. */
+function hasNewDoubt(member: TrackedCondition, condition: AlertCondition, now: number): boolean {
+  const [before, after] = [getDiagnosis(member.condition).doubt, getDiagnosis(condition).doubt]
+  if (!member.causes || !before || !after || before === after) return false
+  return now - member.detectedAt > POLL_DELAY_MS && !new Set(after.to).isSubsetOf(new Set(before.to))
 }
 
 function isMaskedBy(fault: AlertCondition, others: readonly AlertCondition[], graph: NetworkGraph): boolean {

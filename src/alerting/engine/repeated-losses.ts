@@ -27,7 +27,9 @@ export function findEarlierFaults(
   const earlier = paged
     .filter(mayCover)
     .filter((other) => member.detectedAt - other.detectedAt > POLL_DELAY_MS)
-    .flatMap((other) => listLostRoundTrips(other, graph).map((lost) => ({ ...lost, other })))
+    .flatMap((other) =>
+      listLostRoundTrips({ ...other, isOriginal: true }, graph).map((lost) => ({ ...lost, other })),
+    )
   const covering = new Set<TrackedCondition>()
   for (const { from, to, scope } of lostNow)
     for (const target of to) {
@@ -44,7 +46,7 @@ function listLostPairs(member: TrackedCondition, graph: NetworkGraph): readonly 
   const [{ loss }, path] = [getDiagnosis(member.condition), member.condition.examplePath]
   if (!loss || !path) return []
   const scope = formatScope(path.to, path.vrf)
-  if (loss.prefix === undefined) return loss.parts ?? [{ from: loss.from, to: loss.to, scope }]
+  if (loss.prefix === undefined) return (loss.parts ?? [loss]).map((part) => ({ scope, ...part }))
   // A router has an address in many subnets, so the hosts of a prefix stand for it, or else it does itself.
   const hosts = (loss.receivers ?? []).filter((name) => name !== loss.prefix && !loss.to.includes(name))
   const { from } = findUserLoss(member, graph) ?? loss

@@ -1,4 +1,4 @@
-import { formatScope, type TrafficLoss } from '../../contracts/alerts/diagnosis.ts'
+import { formatScope, type LostPairs, type TrafficLoss } from '../../contracts/alerts/diagnosis.ts'
 import { selectVictims, toInternetLoss } from '../../contracts/alerts/victims.ts'
 import { formatPort } from '../../network/cabling/ports.ts'
 import { Baseline, formatLossId, type Loss } from '../../network/expectations/baseline.ts'
@@ -221,7 +221,7 @@ export class CulpritTally {
     return {
       diagnosis: {
         kind,
-        loss: listPacketEnds(flows),
+        loss: separateScopes(flows),
         gap,
         ...(isLoop && { title: `${stop.reason.sentence} for ${gap.target}` }),
       },
@@ -276,6 +276,20 @@ function listPacketEnds(flows: readonly FailedFlow[]): TrafficLoss {
   }
 }
 
+function getScope({ sources, members }: FailedFlow): string {
+  const { ip, vrf } = sources[members.findFirst()!]!
+  return formatScope(ip, vrf)
+}
+
+/** The route to a VTEP carries other IP versions and VRFs. */
+function separateScopes(flows: readonly FailedFlow[]): TrafficLoss {
+  const parts = [...Map.groupBy(flows, getScope)].map(([scope, some]) => ({ ...listPacketEnds(some), scope }))
+  return { ...listPacketEnds(flows), ...(parts.length > 1 && areFew(parts) && { parts }) }
+}
+
+const areFew = (parts: readonly LostPairs[]): boolean =>
+  parts.reduce((sum, { from, to }) => sum + from.length + to.length, 0) <= MAX_NAMES_IN_PARTS
+
 /** If both directions are lost, the lists of ends overlap, and only the flows show which side is cut off. */
 function separateEnds(flows: readonly FailedFlow[], snapshot: NetworkState): TrafficLoss {
   const loss = listEnds(flows)
@@ -284,11 +298,8 @@ function separateEnds(flows: readonly FailedFlow[], snapshot: NetworkState): Tra
   ])
   const isOneWay = new Set(loss.from).isDisjointFrom(new Set(loss.to))
   if (isOneWay && (groups.length === 1 || groups.length > MAX_NAMES_IN_PARTS)) return loss
-  const parts = groups.map((some) => {
-    const { ip, vrf } = some[0]!.sources[some[0]!.members.findFirst()!]!
-    return { ...listEnds(some), scope: formatScope(ip, vrf) }
-  })
-  const listed = parts.flatMap(({ from, to }) => [...from, ...to]).length <= MAX_NAMES_IN_PARTS && { parts }
+  const parts = groups.map((some) => ({ ...listEnds(some), scope: getScope(some[0]!) }))
+  const listed = areFew(parts) && { parts }
   if (isOneWay) return { ...loss, ...listed }
   const gateways = Baseline.of(snapshot.baseline).edges.gateways.map(({ ip }) => ip)
   return { ...(toInternetLoss(parts, gateways) ?? { ...loss, victims: selectVictims(parts) }), ...listed }
