@@ -121,6 +121,7 @@ const COLLECTOR_INTROS: Readonly<Record<Collector, string>> = {
   protocols: 'BGP, OSPF, BFD, MLAG and EVPN. The `peer` of an OSPF neighbor is its router ID.',
   health: 'Sensors, services and clock synchronization.',
   probes: 'The results of [probes](../guides/probes.md), if they are on.',
+  flows: 'The declared and learned [flows](../guides/flows.md).',
   checks: `The checks that the master runs when their tables change, and the scheduled validations. A validation
     that is five minutes overdue does not count as passed. This collector also exports the two
     \`netq_alerting\` metrics.`,

@@ -22,6 +22,8 @@ const SECTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
       \`local\` and \`remote\` are the endpoints of other tunnels.`,
     port: 'Physical ports. `module` is the transceiver type, `empty`, `RJ45`, or null if it is not reported.',
     probe: 'Results of the pings that agents send while [probes](../guides/probes.md) are on.',
+    flow_probe: 'Results of the [probes of intent rules](../guides/flows.md#probe-a-flow).',
+    socket: 'The summary of the TCP sockets, while [flow learning](../guides/flows.md#learn-flows) is on.',
     lldp: 'LLDP neighbors, as reported by lldpd.',
     interface_stats: `Interface counters over the last 5 minutes, from the nodes that collect
       [statistics](../guides/statistics.md). This table has no change table, and custom checks cannot use it.`,

@@ -86,7 +86,15 @@ export class Agent implements HeartbeatSource {
     writer.attach(this.source)
     this.pusher = new Pusher(
       { ...options, statusFile: paths.agentStatus, hasStats: sample !== undefined },
-      { outbox, state, listener: writer, heartbeat: this, probes: this.source.probes, samples },
+      {
+        outbox,
+        state,
+        listener: writer,
+        heartbeat: this,
+        probes: this.source.probes,
+        onFlowLearning: this.source.onFlowLearning,
+        samples,
+      },
     )
     this.pusher.start()
     this.source.start()

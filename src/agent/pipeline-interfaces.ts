@@ -1,6 +1,6 @@
 /**
  * The interfaces between the agent's stages: sources -> collect -> diff -> spool -> push. Data flows only to
- * the right. Acknowledgments, requests for a full sync and probe assignments are the only feedback.
+ * the right. Acknowledgments, requests for a full sync, probe assignments and one setting are the feedback.
  */
 
 import type { ChangeAges } from '../collect/linux/core/linux-table.ts'
@@ -23,7 +23,9 @@ export interface RowSource {
   /** Number of rows that are over the row limit or malformed, per table. */
   readonly leftOut?: Readonly<Record<string, number>>
   /** Absent if the source cannot probe. */
-  readonly probes?: ProbeAssignmentListener
+  readonly probes?: ProbeAssignmentListener | undefined
+  /** Receives that setting with each heartbeat, and the telemetry servers. Safe to call unbound. */
+  readonly onFlowLearning?: (isOn: boolean, servers: readonly string[]) => void
 }
 
 /** Receives the probe targets that the master assigns (contracts/protocol/probe-assignment.ts). */

@@ -9,6 +9,7 @@ import { Prober } from '../agent/probe/prober.ts'
 import { HostSampler } from '../agent/sample/host-sampler.ts'
 import { InterfaceCounterSampler } from '../agent/sample/interface-counters.ts'
 import { createTableSampler } from '../agent/sample/table-sampler.ts'
+import { SocketSource } from '../agent/sockets/socket-source.ts'
 import { UserCommandRunner } from '../agent/user-commands.ts'
 import { linuxTables } from '../collect/linux/index.ts'
 import { readNetqConfig } from '../config/netq-yml.ts'
@@ -45,7 +46,10 @@ export class AgentDaemon extends Daemon<AgentDaemonDeps> {
       const onSourceRead = createTableSampler(samples)
       const createCollector = (sink: RowSink) =>
         new TableCollector({ tables: linuxTables, sink, log, maxRows: config.rowsPerTable, onSourceRead })
-      return new Prober({ sink: rows, stateFile: paths.agentProbes, log, createCollector })
+      return new SocketSource(
+        new Prober({ sink: rows, stateFile: paths.agentProbes, log, createCollector }),
+        rows,
+      )
     }
     const createAgent = (host: string) =>
       new Agent({

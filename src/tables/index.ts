@@ -6,6 +6,7 @@ import { inventoryTables } from './host/inventory.ts'
 import { ntpTable } from './host/ntp.ts'
 import { sensorsTable } from './host/sensors.ts'
 import { servicesTable } from './host/services.ts'
+import { socketTable } from './host/socket.ts'
 import { clagTable } from './l2/clag.ts'
 import { macTable } from './l2/mac.ts'
 import { stpTable } from './l2/stp.ts'
@@ -16,7 +17,7 @@ import { forwardingTable } from './l3/forwarding.ts'
 import { ipRuleTable } from './l3/ip-rule.ts'
 import { neighborStateTable, neighborTable } from './l3/neighbor.ts'
 import { packetFilterTable } from './l3/packet-filter.ts'
-import { probeTable } from './l3/probe.ts'
+import { flowProbeTable, probeTable } from './l3/probe.ts'
 import { routeTable } from './l3/route.ts'
 import { rulesetTable } from './l3/ruleset.ts'
 import { tunnelTable } from './l3/tunnel.ts'
@@ -45,6 +46,7 @@ export const tables: readonly Table[] = [
   ...[forwardingTable, packetFilterTable, rulesetTable],
   ...[probeTable, configTable, configOrderTable],
   ...[neighborStateTable, linkDetailsTable],
+  ...[socketTable, flowProbeTable],
 ]
 
 export const publicTables: readonly Table[] = tables.filter(({ isInternal }) => !isInternal)

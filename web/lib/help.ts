@@ -36,6 +36,7 @@ export const QUERIES_BY_GUIDE: Readonly<Record<string, string>> = {
   'guides/history': 'changes key-changes events diff mac-history address-history',
   'guides/impact': 'impact check-redundancy',
   'guides/endpoints': 'endpoints',
+  'guides/flows': 'flows sockets',
   'guides/intent': 'learned-intent',
   'guides/labels': 'labels',
   'guides/maintenance': 'silences',

@@ -1,6 +1,6 @@
 import {
   type AssignedPair,
-  assignedPairsSchema,
+  assignmentSchema,
   PROBES_OFF,
   splitAssignment,
   toPairKey,
@@ -9,9 +9,10 @@ import type { CollectionFailure } from '../../contracts/queries/store-reader.ts'
 import { parseJsonWithSchema } from '../../contracts/schemas.ts'
 import { describeError, errorMessage, type Logger } from '../../platform/log.ts'
 import type { Row } from '../../tables/core/table.ts'
-import { probeTable } from '../../tables/l3/probe.ts'
+import { flowProbeTable, probeTable } from '../../tables/l3/probe.ts'
 import type { ProbeAssignmentListener, RowSink, RowSource } from '../pipeline-interfaces.ts'
 import { ThrottledLog } from '../throttled-log.ts'
+import { FlowProber } from './flow-prober.ts'
 import { describeJob, type FpingJob, FpingProcess, findFpingProblem, PROBE_PERIOD_MS } from './fping.ts'
 import { type Gateway, LocalNetwork, MAX_GATEWAYS } from './local-network.ts'
 import { PairMonitor } from './pair-monitor.ts'
@@ -51,6 +52,7 @@ export class Prober implements RowSource, ProbeAssignmentListener {
   private readonly collector: RowSource
   private readonly network = new LocalNetwork()
   private readonly abortController = new AbortController()
+  private readonly flows = new FlowProber(this.abortController.signal, () => this.publish())
   private assigned: readonly AssignedPair[] = []
   /** `tick` is when a route last used the gateway. */
   private gateways: readonly { readonly gateway: Gateway; readonly tick: number }[] = []
@@ -76,7 +78,7 @@ export class Prober implements RowSource, ProbeAssignmentListener {
     const findLocalMtu = ({ vrf, source }: MonitoredPair) => this.network.findMtu(vrf, source)
     const onError = (error: unknown) => this.log.warn(`cannot send extra probes: ${describeError(error)}`)
     this.runners = [
-      (now: number) => planLossRound(this.listMonitoredPairs(), now),
+      (now: number) => planLossRound(this.listMonitoredPairs(), now, this.flows.saved.length),
       (now: number) => planSizeRound(this.listMonitoredPairs(), findLocalMtu, now),
     ].map((plan) => new RoundRunner(plan, this.abortController.signal, onError))
   }
@@ -90,7 +92,12 @@ export class Prober implements RowSource, ProbeAssignmentListener {
   }
 
   get unreadable(): Readonly<Record<string, CollectionFailure>> {
-    return { ...this.collector.unreadable, ...(this.failure && { [probeTable.name]: this.failure }) }
+    const tables = [probeTable, ...(this.flows.saved.length > 0 ? [flowProbeTable] : [])]
+    const { failure } = this
+    return {
+      ...this.collector.unreadable,
+      ...(failure && Object.fromEntries(tables.map(({ name }) => [name, failure]))),
+    }
   }
 
   get leftOut(): Readonly<Record<string, number>> {
@@ -112,7 +119,11 @@ export class Prober implements RowSource, ProbeAssignmentListener {
   async stop(): Promise<void> {
     this.abortController.abort()
     clearTimeout(this.timer)
-    await Promise.all([this.collector.stop(), this.running, ...this.runners.map(({ finished }) => finished)])
+    await Promise.all([
+      this.collector.stop(),
+      this.running,
+      ...[this.flows, ...this.runners].map(({ finished }) => finished),
+    ])
     await Promise.all([...this.jobs.values()].map(({ process }) => process.stop()))
   }
 
@@ -121,8 +132,13 @@ export class Prober implements RowSource, ProbeAssignmentListener {
     if (version === this.assignmentVersion) return
     const wasOn = this.isOn
     try {
-      this.assigned =
-        version === PROBES_OFF ? [] : parseJsonWithSchema(assignedPairsSchema, json, 'invalid assignment')
+      const { pairs, flows } = parseJsonWithSchema(
+        assignmentSchema,
+        version === PROBES_OFF ? '[]' : json,
+        'invalid assignment',
+      )
+      this.assigned = pairs
+      this.flows.assign(flows)
     } catch (error) {
       this.log.warn(`ignoring the probe targets from the master: ${errorMessage(error)}`)
       return
@@ -139,6 +155,7 @@ export class Prober implements RowSource, ProbeAssignmentListener {
       if (!state) return
       this.assignmentVersion = state.version
       this.assigned = state.assigned
+      this.flows.assign(state.flows ?? [])
       this.gateways = state.gateways.map((gateway) => ({ gateway, tick: 0 }))
       this.monitors = new Map(Object.entries(state.results).map(([key, one]) => [key, new PairMonitor(one)]))
       this.saved = JSON.stringify(state)
@@ -173,6 +190,7 @@ export class Prober implements RowSource, ProbeAssignmentListener {
     const problem = this.updateJobs()
     this.publish()
     this.setProblem(problem)
+    this.flows.send(({ vrf, source }) => this.network.hasAddress(vrf, source))
     for (const runner of this.runners) runner.wake()
   }
 
@@ -255,8 +273,11 @@ export class Prober implements RowSource, ProbeAssignmentListener {
       const { vrf, source, target, targetHostname = null, kind = 'gateway' } = pair
       return { vrf, source, target, targetHostname, kind, ...this.monitors.get(toPairKey(pair))!.fields }
     })
-    const text = JSON.stringify(rows)
-    if (text !== this.published) this.options.sink.onRows(probeTable, rows)
+    const text = JSON.stringify([rows, this.flows.rows])
+    if (text !== this.published) {
+      this.options.sink.onRows(flowProbeTable, this.flows.rows)
+      this.options.sink.onRows(probeTable, rows)
+    }
     this.published = text
     if (this.isOn || this.saved !== undefined) this.save()
   }
@@ -267,6 +288,7 @@ export class Prober implements RowSource, ProbeAssignmentListener {
       assigned: this.assigned,
       gateways: this.gateways.map(({ gateway }) => gateway),
       results: Object.fromEntries([...this.monitors].map(([key, { saved }]) => [key, saved])),
+      ...(this.flows.saved.length > 0 && { flows: this.flows.saved }),
     }
     const text = JSON.stringify(state)
     if (text === this.saved) return

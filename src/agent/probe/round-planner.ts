@@ -37,11 +37,15 @@ const findOldest = (pairs: readonly MonitoredPair[]) =>
   pairs.toSorted((a, b) => a.monitor.lastRoundAt - b.monitor.lastRoundAt)[0]
 
 /** Selects the pair that gets the next round of extra requests, if any. */
-export function planLossRound(all: readonly MonitoredPair[], now: number): PlannedRound | undefined {
+export function planLossRound(
+  all: readonly MonitoredPair[],
+  now: number,
+  flowProbeCount = 0,
+): PlannedRound | undefined {
   const pairs = all.filter(({ monitor }) => monitor.isUp)
   const listBusy = () =>
     pairs.filter(({ monitor: { loss } }) => loss.isTesting || loss.lossPercent !== undefined)
-  const regularRate = all.length * REGULAR_RATE
+  const regularRate = (all.length + flowProbeCount) * REGULAR_RATE
   const sources = all.length <= MAX_FULL_MESH_PAIRS ? all.length : MAX_SOURCES
   const findMaxRate = ({ kind }: MonitoredPair) =>
     Math.min(MAX_EXTRA_RATE, MAX_TOTAL_RATE - regularRate, TARGET_RATES[kind ?? 'gateway'] / sources)

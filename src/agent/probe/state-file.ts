@@ -1,9 +1,13 @@
 import { z } from 'zod'
-import { assignedPairsSchema } from '../../contracts/protocol/probe-assignment.ts'
+import {
+  assignedPairsSchema,
+  flowProbeSchema,
+  MAX_FLOW_PROBES,
+} from '../../contracts/protocol/probe-assignment.ts'
 import { parseJsonWithSchema, type SchemaOutput } from '../../contracts/schemas.ts'
 import { replaceFile } from '../../platform/files.ts'
 import { readVersionedFile } from '../../platform/versioned-files.ts'
-import { PROBE_STATES } from '../../tables/l3/probe.ts'
+import { FLOW_PROBE_STATES, PROBE_STATES } from '../../tables/l3/probe.ts'
 import { MAX_GATEWAYS } from './local-network.ts'
 
 const stateSchema = z.object({
@@ -25,6 +29,10 @@ const stateSchema = z.object({
       losesLargePackets: z.boolean().optional(),
     }),
   ),
+  flows: z
+    .array(flowProbeSchema.extend({ state: z.enum(FLOW_PROBE_STATES).optional() }))
+    .max(MAX_FLOW_PROBES)
+    .optional(),
 })
 
 /** What the prober needs to continue after a restart, even if no server can be reached. */

@@ -19,7 +19,12 @@ import {
   RetryLaterError,
 } from '../../store/ingest/session.ts'
 import type { PersistentAgentState } from '../identity/agent-state.ts'
-import type { DeliveryListener, HeartbeatSource, ProbeAssignmentListener } from '../pipeline-interfaces.ts'
+import type {
+  DeliveryListener,
+  HeartbeatSource,
+  ProbeAssignmentListener,
+  RowSource,
+} from '../pipeline-interfaces.ts'
 import type { PendingSamples } from '../sample/pending-samples.ts'
 import type { BatchOutbox } from '../spool/batch-outbox.ts'
 import { ThrottledLog } from '../throttled-log.ts'
@@ -63,6 +68,7 @@ interface PusherDeps {
   readonly listener: DeliveryListener
   readonly heartbeat: HeartbeatSource
   readonly probes?: ProbeAssignmentListener | undefined
+  readonly onFlowLearning?: RowSource['onFlowLearning']
   readonly samples?: PendingSamples
 }
 
@@ -268,6 +274,7 @@ export class Pusher {
         isHeartbeatRefused = !info
         if (info) {
           if (info.probeAssignment) probes?.onAssignment(info.probeAssignment)
+          this.deps.onFlowLearning?.(info.learnsFlows === true, [master.ip, ...info.servers])
           if (probes?.isOn) nextHeartbeat = Math.min(nextHeartbeat, now + PROBING_HEARTBEAT_INTERVAL_MS)
           pacer.recordReply(0, performance.now() - now)
           state.update(info)

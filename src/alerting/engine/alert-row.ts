@@ -1,5 +1,5 @@
 import type { ProbableCause, StoredAlert } from '../../contracts/alerts/alert.ts'
-import type { FaultKind } from '../../contracts/alerts/diagnosis.ts'
+import { type FaultKind, limitFlowNames, UNNAMED_FLOWS } from '../../contracts/alerts/diagnosis.ts'
 import { isFlapping } from '../../contracts/alerts/resolution-wait.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import type { AlertRouter } from './alert-router.ts'
@@ -130,6 +130,14 @@ export function describeAlert(
   return alert.state === 'firing' ? withNotification(described, members, impact, context) : described
 }
 
+const listFilteredFlows = (members: readonly TrackedCondition[]): string[] =>
+  limitFlowNames(
+    members.flatMap((member) => {
+      const { isFilter, flows = [] } = getDiagnosis(member.condition)
+      return isFilter && isOpen(member) ? flows : []
+    }),
+  )
+
 function withNotification(
   alert: StoredAlert,
   members: readonly TrackedCondition[],
@@ -158,11 +166,17 @@ function withNotification(
   )
   const isLasting = isFlapping(recurrence) && returnedAt > alert.firedAt! && now - returnedAt >= lastingMs
   const lasting = isLasting ? `has now lasted for ${formatAge(lastingMs)}` : undefined
+  const { filteredFlows: knownFlows = [] } = alert
+  const filtered = listFilteredFlows(members)
+  const addedFlows =
+    isOnset || knownFlows.includes(UNNAMED_FLOWS) ? [] : filtered.filter((one) => !knownFlows.includes(one))
+  const spread =
+    addedFlows.length > 0 ? `now also drops ${formatNames(addedFlows, 2, 'other flow')}` : undefined
   const notification = router.findNotification(alert, {
     open,
     faults,
     fixedSeverity,
-    update: hasSpread ? `now affects ${formatNames(affected, 3)}` : lasting,
+    update: hasSpread ? `now affects ${formatNames(affected, 3)}` : (spread ?? lasting),
     isAcknowledged: isAcknowledged(alert.id),
     time: now,
   })
@@ -170,6 +184,7 @@ function withNotification(
   return {
     ...alert,
     lostNodeCount,
+    ...(filtered.length > 0 && { filteredFlows: limitFlowNames([...knownFlows, ...filtered]) }),
     ...(isLasting && { recurrence: { ...recurrence!, lastingMs: LASTING_RETURN_FACTOR * lastingMs } }),
     ...(notification && { notification }),
   }

@@ -185,7 +185,10 @@ export class CauseGrouper {
     )
     const loss = isSymptom(fault.kind) ? getLoss(fault.members[0]!) : undefined
     const predicted = loss ? this.find('losses', [loss.from[0]!, loss.to[0]!]) : []
-    const covering = predicted.filter(({ member }) => coversLoss(getLoss(member)!, loss!, fault.kind))
+    const covering = predicted.filter(
+      ({ member }) =>
+        coversPackets(member, fault.members[0]!) && coversLoss(getLoss(member)!, loss!, fault.kind),
+    )
     return broken.length > 0 ? broken : covering.filter((other) => precedes(other, fault))
   }
 
@@ -347,6 +350,12 @@ const precedes = ({ member }: Placed, { rank }: Fault) => getCausalRank(member.c
 const getLoss = ({ condition }: TrackedCondition) => getDiagnosis(condition).loss
 /** These show that a pair fails, which another condition may have predicted. */
 const isSymptom = (kind: FaultKind) => kind === 'probe' || kind === 'host-gap'
+
+/** The loss of a port explains only the probes of the same flow. */
+function coversPackets({ condition }: TrackedCondition, effect: TrackedCondition): boolean {
+  const { hasPorts, flows = [] } = getDiagnosis(condition)
+  return !hasPorts || flows.some((name) => getDiagnosis(effect.condition).flows?.includes(name))
+}
 
 /** A probe needs both directions. One without a monitored target is for a gateway. */
 function coversLoss(outer: TrafficLoss, { from, to }: TrafficLoss, kind: FaultKind): boolean {

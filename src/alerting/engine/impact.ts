@@ -21,9 +21,9 @@ export interface Impact {
 
 /** A spine that loses a link also loses its own path to that leaf, which no user notices. */
 export function findUserLoss(member: TrackedCondition, graph: NetworkGraph): TrafficLoss | undefined {
-  const { loss } = getDiagnosis(member.condition)
+  const { loss, hasPorts } = getDiagnosis(member.condition)
   const isByLink = !member.isOriginal || getKind(member) === 'link-down'
-  if (!loss || (isByLink && graph.isIncidental(loss))) return undefined
+  if (!loss || (isByLink && !hasPorts && graph.isIncidental(loss))) return undefined
   const { senders = {}, receivers } = loss
   // No host is on the link between two routers.
   const isRouter = (name: string) => !graph.endHosts.has(name) && !parsePrefix(name)

@@ -182,7 +182,8 @@ const RULES: Readonly<Record<FaultKind, (facts: Facts, cuts: CutFinder) => Relat
     bursts: [`duplicate ${hostname}`],
   }),
   drop: (facts) => {
-    const { hostname, signatures = [], loss, vnis } = facts
+    const { hostname, signatures = [], vnis } = facts
+    const loss = facts.hasPorts ? undefined : facts.loss
     const victims = loss ? selectSmallerEnd(loss) : []
     return {
       needs: toKeys('port', listPorts(facts)),

@@ -54,8 +54,8 @@ function listLostPairs(member: TrackedCondition, graph: NetworkGraph): readonly 
 }
 
 function listLostRoundTrips(member: TrackedCondition, graph: NetworkGraph): readonly LostPairs[] {
-  const { loss, isFilter } = getDiagnosis(member.condition)
+  const { loss, isFilter, hasPorts } = getDiagnosis(member.condition)
   // A filter may drop only pings, or only one direction. With `victims`, the lists have pairs that work.
-  if (!findUserLoss(member, graph) || isFilter || (loss!.victims && !loss!.parts)) return []
+  if (!findUserLoss(member, graph) || isFilter || hasPorts || (loss!.victims && !loss!.parts)) return []
   return listLostPairs(member, graph).flatMap((part) => [part, { ...part, from: part.to, to: part.from }])
 }

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import type { ProbableCause, StoredAlert } from '../../contracts/alerts/alert.ts'
 import { mayIncludeNode, shortenNodes, toNodeList, uniteNodes } from '../../contracts/outages/node-list.ts'
 import { type Boundary, type LostPaths, MIN_OUTAGE_MS, type Outage } from '../../contracts/outages/outage.ts'
@@ -12,6 +13,7 @@ import {
   isOpen,
   type TrackedCondition,
 } from '../engine/tracked-condition.ts'
+import { followFlows } from './flow-spans.ts'
 import { isProbe, type LossSelector, type UserLoss } from './loss-selection.ts'
 
 const MAX_PATH_GROUPS = 6
@@ -102,6 +104,9 @@ export class OutageBuilder {
     )
     if (timeoutMs > (this.outage.timeoutMs ?? 0)) this.outage = { ...this.outage, timeoutMs }
     const isOnset = this.isDraft || now - this.createdAt <= ONSET_MS
+    const lostFlows = new Set(losses.flatMap(({ member }) => member.condition.diagnosis?.flows ?? []))
+    const flows = followFlows(this.outage.flows ?? [], lostFlows, isOnset ? undefined : now, now)
+    if (!isDeepStrictEqual(flows, this.outage.flows ?? [])) this.outage = { ...this.outage, flows }
     if (!hasNews && !isOnset) return
     const { end: _, isSampled, ...outage } = this.outage
     const faults = listOwnFaults(members)

@@ -87,6 +87,8 @@ export interface StoredAlert {
   readonly recurrence?: Recurrence
   /** The number of nodes with lost paths that its notifications stand for. */
   readonly lostNodeCount?: number
+  /** Likewise, the flows that a packet filter drops. */
+  readonly filteredFlows?: readonly string[]
   /** The most significant first. */
   readonly conditions: readonly StoredCondition[]
   /** The number of further conditions that did not fit. */

@@ -18,10 +18,16 @@ type ConditionSourceName = (typeof CONDITION_SOURCES)[number]
 export type ConditionScope = 'node' | 'link' | 'session' | 'path' | 'local'
 
 /** The arguments of a trace that follows one of the failed paths. */
-export interface ExamplePath {
+export interface ExamplePath extends ExamplePacket {
   readonly from: string
   readonly to: string
   readonly vrf: string
+}
+
+/** Empty for a ping. */
+export interface ExamplePacket {
+  readonly protocol?: 'tcp' | 'udp'
+  readonly port?: string
 }
 
 /** What a check's condition is about. */

@@ -70,6 +70,15 @@ export const formatScope = (ip: string, vrf: string): string => `${ip.includes('
 /** True for the end of a path that stands for all that a default route leads to. */
 export const isInternet = (name: string): boolean => name === '0.0.0.0/0' || name === '::/0'
 
+export const MAX_NAMED_FLOWS = 200
+/** Stands for the flows beyond that number. */
+export const UNNAMED_FLOWS = '*'
+
+export function limitFlowNames(all: readonly string[]): string[] {
+  const names = [...new Set(all)]
+  return names.length > MAX_NAMED_FLOWS ? [...names.slice(0, MAX_NAMED_FLOWS), UNNAMED_FLOWS] : names
+}
+
 export interface RouteGap {
   /** The address or prefix, as a title names it. */
   readonly target: string
@@ -134,6 +143,10 @@ export interface Diagnosis {
   /** The other nodes that the finding is about. */
   readonly remoteNodes?: readonly string[]
   readonly loss?: TrafficLoss
+  /** The names of the flows that are lost. See `limitFlowNames`. */
+  readonly flows?: readonly string[]
+  /** Set if the loss is that of some ports, and says nothing about the others. */
+  readonly hasPorts?: true
   /** The expected paths of which it is unknown whether they deliver. */
   readonly doubt?: TrafficLoss
   /** How long packets may have been lost before a timer expired and showed it. */

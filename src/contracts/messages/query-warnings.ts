@@ -484,6 +484,19 @@ export const queryWarnings = defineCatalog({
       `NO CHANNEL: ${f.name} cannot notify ${f.channels.join(', ')}, which no longer exists. To remove it: netq add tca tca_id ${f.name} channel drop ${f.channels.join(',')}`,
   ),
 
+  'no-flows': fixedMessage(
+    'No flow is declared or learned. Run: netq config ts set flow-learning on, or netq config ts add intent <file>',
+  ),
+  'flows-cut': defineMessage(
+    { count: numberFactSchema },
+    (f) =>
+      `NOTE: only ${f.count} flows are listed, the worst first. To see others, add a name or a hostname.`,
+  ),
+  'sockets-truncated': defineMessage(
+    { nodes: safeTextSchema },
+    (f) =>
+      `NOTE: the socket summary of ${f.nodes} is full, so its newer flows are not learned. Declare those that matter as intent.`,
+  ),
   'intent-omitted': defineMessage(
     { targets: safeTextSchema },
     (f) =>

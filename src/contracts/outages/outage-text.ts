@@ -1,6 +1,7 @@
 /** The wording that the CLI, the incident report and the console share. */
 
 import { formatAge } from '../../text/format/duration.ts'
+import { formatShortList } from '../../text/format/short-list.ts'
 import { formatNodes } from './node-list.ts'
 import type { GapJson, OutageJson } from './outage-json.ts'
 
@@ -39,7 +40,7 @@ export function listOutageFacts(
   outage: OutageJson,
   formatTime: TimeFormatter,
 ): [label: string, text: string][] {
-  const { state, end, cause, alertId } = outage
+  const { state, end, cause, alertId, flows = [] } = outage
   const ending =
     state === 'accepted'
       ? 'when an operator accepted the loss'
@@ -49,6 +50,7 @@ export function listOutageFacts(
     Ended: end === null ? 'not yet' : `${formatTime(end)} ${ending}`,
     Duration: formatSeconds(outage.durationSeconds),
     Affected: formatAffected(outage),
+    ...(flows.length > 0 && { Flows: formatShortList(flows) }),
     'Probable cause': cause ? `${cause.hostname}: ${cause.text} (${formatTime(cause.time)})` : 'unknown',
     'Seen by': outage.source === 'model' ? 'the forwarding model' : 'probes only',
     Alert: alertId ?? (end === null ? 'none yet' : 'none; it ended before an alert was due'),

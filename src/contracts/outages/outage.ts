@@ -28,6 +28,13 @@ export interface LostPaths {
   readonly to: NodeList
 }
 
+/** Flows that an outage had at the same time, by default from its start to its end. */
+export interface FlowSpan {
+  readonly names: readonly string[]
+  readonly start?: number
+  readonly end?: number
+}
+
 /** The row `outage <id>`: a time in which one fault kept expected traffic from arriving. */
 export interface Outage {
   readonly id: string
@@ -47,6 +54,7 @@ export interface Outage {
   /** The nodes that were cut off at its worst. */
   readonly affected: NodeList
   readonly paths: readonly LostPaths[]
+  readonly flows?: readonly FlowSpan[]
   readonly examplePath?: ExamplePath
   readonly cause?: ProbableCause
   /** Absent if it was too short to alert. */

@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { containsSubnet, type IpPrefix, isRoutable, parsePrefix } from '../../text/net/ip.ts'
 import type { SchemaOutput } from '../schemas.ts'
+import type { IntentRule } from '../settings/intent.ts'
 
 /**
  * The pairs that the master assigns to an agent. They are stored, and sent in the reply to a heartbeat, as
@@ -51,6 +52,38 @@ export const assignedPairsSchema = z
     (pairs) => new Set(pairs.map(({ vrf, source }) => `${vrf} ${source}`)).size <= MAX_ASSIGNED_SOURCES,
     'too many source addresses',
   )
+
+/** They count toward `MAX_ASSIGNED_PAIRS`. */
+export const MAX_FLOW_PROBES = 4
+
+/** The probe of an intent rule: a TCP connection, or without a port a ping. Older agents get none. */
+export const flowProbeSchema = probePairSchema
+  .pick({ vrf: true, source: true, target: true })
+  .extend({ kind: z.literal('flow'), port: z.int().min(1).max(65_535).nullable() })
+export type FlowProbe = SchemaOutput<typeof flowProbeSchema>
+
+export const assignmentSchema = z
+  .array(z.discriminatedUnion('kind', [probePairSchema, flowProbeSchema]))
+  .max(MAX_ASSIGNED_PAIRS)
+  .transform((all) => ({
+    pairs: all.filter((one) => one.kind !== 'flow'),
+    flows: all.filter((one) => one.kind === 'flow'),
+  }))
+  .pipe(z.object({ pairs: assignedPairsSchema, flows: z.array(flowProbeSchema).max(MAX_FLOW_PROBES) }))
+
+/** Returns why no packet may be sent for a rule, or undefined if it can be probed. */
+export function findProbeProblem({
+  kind,
+  targets,
+  protocol,
+  ports = [],
+}: Omit<IntentRule, 'name'>): string | undefined {
+  if (kind !== 'reach') return 'only a `reach` rule can be probed'
+  if (targets.length > 1 || !addressSchema.safeParse(targets[0]).success)
+    return 'a probe needs one unicast address in `reach`, which is not link-local'
+  if (protocol === 'udp') return 'UDP cannot be probed'
+  return ports.length > 1 || ports[0]?.includes('-') ? 'a probe needs a single port' : undefined
+}
 
 /** Splits an assignment into its version and its unvalidated JSON. */
 export function splitAssignment(text: string): { readonly version: string; readonly json: string } {

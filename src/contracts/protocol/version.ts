@@ -43,10 +43,12 @@ export const PROTOCOL_VERSIONS = {
   logins: 14,
   /** Release 0.4.0. Servers test the paths between them, and recover from damaged files and wrong clocks. */
   recovery: 15,
+  /** Release 0.4.0. Intent rules with ports, their probes, and the agents' socket summaries. */
+  flows: 16,
 } as const
 
 /** The protocol version of this build. */
-export const PROTOCOL_VERSION: number = PROTOCOL_VERSIONS.recovery
+export const PROTOCOL_VERSION: number = PROTOCOL_VERSIONS.flows
 
 /**
  * Returns the protocol version of a server, a store or an agent.

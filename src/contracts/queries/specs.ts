@@ -72,6 +72,12 @@ export const builtinQueries = withNames({
       'Show the loopbacks, the hosts with and without an agent and the outside, and which are verified',
     queryClass: 'compared',
   },
+  flows: {
+    usage: 'show flows [<name>] [between <text-time> and <text-endtime>] [count] [json]',
+    summary:
+      'Show the state and path of the declared and learned flows, and their availability (default: last day)',
+    queryClass: 'compared',
+  },
   impact: {
     usage:
       'show impact [interface <physical-port>] [nodes <hostnames>] [links <links>] [detail] [around <text-time>] [json]',
@@ -300,6 +306,7 @@ export function usesLiveModel(request: QueryRequest): boolean {
   const isCheck = question.startsWith('check-') && question !== checkSpecs.cluster.name
   const solvesPairs =
     question === builtinQueries.endpoints.name ||
+    question === builtinQueries.flows.name ||
     (question === builtinQueries.baseline.name && args['never-worked'] === true)
   if (!isCheck && !solvesPairs && question !== builtinQueries.impact.name) return false
   return classifyQuery(request) === 'compared' && !args['mac-consistency'] && !args.vrf

@@ -1,6 +1,8 @@
 /** What operators declare about their network. server/api/settings/intent-file.ts reads their file. */
 
 export const INTENT_RULE_KINDS = ['reach', 'never', 'anycast'] as const
+export const INTENT_PROTOCOLS = ['tcp', 'udp', 'icmp'] as const
+export const FLOW_ORIGINS = ['intent', 'trace', 'learned'] as const
 
 export interface IntentRule {
   readonly name: string
@@ -10,6 +12,37 @@ export interface IntentRule {
   /** Like `sources`. For `anycast`, only addresses and prefixes. */
   readonly targets: readonly string[]
   readonly vrf?: string
+  /** Without one, `reach` means a ping, and `never` every packet. */
+  readonly protocol?: (typeof INTENT_PROTOCOLS)[number]
+  /** Destination ports, each as `5432` or `8000-8080`. */
+  readonly ports?: readonly string[]
+  /** Set if some of its sources test it with real packets. */
+  readonly probe?: true
+  /** Since when it has been watched as it is, in epoch milliseconds. Release 0.3.0 did not store that. */
+  readonly since?: number
+  /** Set if it stands for a scheduled trace. Such a rule is not stored. */
+  readonly trace?: {
+    readonly isOneWay: boolean
+    readonly sourcePort: number | undefined
+    readonly size: number | undefined
+  }
+}
+
+export const omitStartTime = ({ since: _, ...rule }: IntentRule): IntentRule => rule
+
+export const ALL_PORTS = '1-65535'
+
+export function parsePortRange(text: string): [first: number, last: number] {
+  const [first = 0, last = first] = text.split('-').map(Number)
+  return [first, last]
+}
+
+export const includesPort = (ports: readonly string[], port: number): boolean =>
+  ports.map(parsePortRange).some(([first, last]) => port >= first && port <= last)
+
+/** For example `tcp/80,443`. */
+export function formatService({ kind, protocol, ports }: IntentRule): string {
+  return `${protocol ?? (kind === 'never' ? 'any' : 'icmp')}${ports ? `/${ports.join()}` : ''}`
 }
 
 export const MAX_INTENT_RULES = 5000
@@ -21,11 +54,14 @@ const MAX_LINE_CHARS = 100
 /** Formats rules as an intent file, which is read back as the same rules. */
 export function formatIntentFile(rules: readonly IntentRule[]): string {
   if (rules.length === 0) return 'rules: {}\n'
-  const lines = rules.flatMap(({ name, kind, sources, targets, vrf }) => [
+  const lines = rules.flatMap(({ name, kind, sources, targets, vrf, protocol, ports, probe }) => [
     `  ${quoteYaml(name)}:`,
     ...(sources.length > 0 ? formatList('from', sources) : []),
     ...formatList(kind, targets),
     ...(vrf === undefined ? [] : formatList('vrf', [vrf])),
+    ...(protocol ? [`    protocol: ${protocol}`] : []),
+    ...(ports ? [`    port: ${ports.length === 1 ? ports[0] : `[${ports.join(', ')}]`}`] : []),
+    ...(probe ? ['    probe: true'] : []),
   ])
   return `rules:\n${lines.join('\n')}\n`
 }

@@ -1,5 +1,8 @@
+import { getStringArgument } from '../../tables/core/filters.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
+import { normalizeIp } from '../../text/net/ip.ts'
 import { builtinQueries } from '../queries/specs.ts'
+import { INTENT_PROTOCOLS, type IntentRule } from './intent.ts'
 
 /**
  * The `check` of a validation that runs a trace. A master of an older release stores such a record, does not
@@ -31,3 +34,29 @@ export function formatTraceArguments(args: QueryArguments): string {
 /** Returns true if the arguments have both a destination and a source. */
 export const hasTraceEndpoints = (args: QueryArguments) =>
   typeof args.source === 'string' && !formatTraceArguments(args).startsWith(`${FROM_KEYWORD} `)
+
+/** Returns the flow of a scheduled trace; none for one to a MAC address, or with an invalid packet. */
+export function toTraceRules(saved: { name: string; created: number; args: QueryArguments }): IntentRule[] {
+  const read = (name: string) => getStringArgument(saved.args, name)
+  const [source, target, vrf] = [read('source'), read('ip') ?? read('target'), read('vrf')]
+  const numbers = ['dst-port', 'src-port', 'packet-size']
+    .map(read)
+    .map((one) => (one ? Number(one) : undefined))
+  const [port, sourcePort, size] = numbers
+  const name = read('ip-protocol')?.toLowerCase() ?? (port || sourcePort ? 'tcp' : 'icmp')
+  const protocol = INTENT_PROTOCOLS.find((one) => one === name)
+  if (!source || !target || !protocol || numbers.some(Number.isNaN)) return []
+  return [
+    {
+      name: `${TRACE_CHECK}/${saved.name}`,
+      kind: 'reach',
+      sources: [normalizeIp(source)],
+      targets: [normalizeIp(target)],
+      ...(vrf && { vrf }),
+      protocol,
+      ...(port && { ports: [String(port)] }),
+      since: saved.created,
+      trace: { isOneWay: saved.args.bidir !== true, sourcePort, size },
+    },
+  ]
+}

@@ -77,6 +77,20 @@ const probesSetting = defineScalarSetting({
   wire: { toRequest: (value) => ({ on: value === 'on' }) },
 })
 
+const flowLearningSetting = defineScalarSetting({
+  name: 'flow-learning',
+  restore: 'adopt',
+  values: ['on', 'off'],
+  default: 'off',
+  commands: {
+    set: 'Let agents summarize their TCP sockets, so that netq learns the flows in use. It is off by default',
+    show: 'Show whether flows are learned',
+    example: 'on',
+  },
+  guide: 'guides/flows.md',
+  requiredProtocol: PROTOCOL_VERSIONS.flows,
+})
+
 export const enrollmentSetting = defineScalarSetting({
   name: 'enrollment',
   restore: 'never',
@@ -148,6 +162,7 @@ const settings = [
   readAccessSetting,
   storeAccessSetting,
   probesSetting,
+  flowLearningSetting,
   enrollmentSetting,
   alertNotificationsSetting,
   alertSeveritySetting,

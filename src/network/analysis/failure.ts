@@ -22,7 +22,7 @@ export type PairResult = (typeof PAIR_RESULTS)[number]
 export const IMPACT_CODES = [
   ...['no-cabling', 'no-next-hop', 'withdrawal', 'doubtful-path', 'route', 'bridged', 'gateway', 'mlag'],
   ...['bgp', 'unmonitored', 'not-modeled', 'not-current', 'not-found', 'too-large', 'no-path'],
-  ...['capacity', 'open-fault'],
+  ...['capacity', 'open-fault', 'flow'],
 ] as const
 
 /** One reason why a failure is not safe. */
@@ -35,4 +35,6 @@ export interface ImpactFinding {
   readonly reason: string
   readonly pairs?: number
   readonly example?: string
+  /** The names of the flows that it is about. */
+  readonly flows?: readonly string[]
 }

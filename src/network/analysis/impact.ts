@@ -7,6 +7,7 @@ import { vrrpTable } from '../../tables/routing/vrrp.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { describeNode } from '../cabling/data-ports.ts'
 import { describeWiring } from '../cabling/wiring.ts'
+import type { RulePlan } from '../expectations/intent/rule-plan.ts'
 import { toBareAddress } from '../expectations/routing-ports.ts'
 import { PER_NODE_TABLES, ROUTING_TABLES } from '../forwarding/network-tables.ts'
 import { findPaths, type NetworkPaths } from '../graph/path-model.ts'
@@ -16,6 +17,7 @@ import { assessAttachments } from './attachment-impact.ts'
 import { CablingIslands } from './cabling-islands.ts'
 import { FailedGraphs, type TrafficShift } from './failed-graph.ts'
 import { type Failure, IMPACT_RESULTS, type ImpactFinding, type ImpactResult } from './failure.ts'
+import { assessFlows } from './flow-impact.ts'
 import { assessPairs, type PairImpact, type PairListener } from './pair-impact.ts'
 import { type Port, PortMap } from './port-map.ts'
 import { assessRoutes } from './route-impact.ts'
@@ -50,6 +52,7 @@ export function* assessImpact(
   failure: Failure,
   onPair?: PairListener,
   followsDetour = true,
+  flows: readonly RulePlan[] = [],
 ): Generator<void, Impact> {
   const [paths, ports] = [findPaths(snapshot), PortMap.of(snapshot)]
   const failed = new FailedGraphs(paths, ports, failure)
@@ -68,7 +71,13 @@ export function* assessImpact(
   const local = [...assessAttachments(context), ...assessSessions(context)]
   const pairs = yield* assessPairs(context, onPair)
   const routes = yield* assessRoutes(context, pairs.reportedIps)
-  const findings = [...pairs.findings, ...local, ...routes, ...listStaleNodes(snapshot, snapshot.hostnames)]
+  const findings = [
+    ...pairs.findings,
+    ...(yield* assessFlows(context, flows)),
+    ...local,
+    ...routes,
+    ...listStaleNodes(snapshot, snapshot.hostnames),
+  ]
   return {
     ...summarizeImpact(findings, pairs.counts),
     shifts: failed.listShifts(),

@@ -3,24 +3,25 @@ import { type FlowEndpoint, getEndpointName } from '../graph/endpoints.ts'
 import type { PacketKind } from '../graph/filter-guards.ts'
 import { type FlowSolver, PING } from '../graph/flow-solver.ts'
 import type { ForwardingGraph } from '../graph/forwarding-graph.ts'
+import type { SourceSet } from '../graph/source-set.ts'
 import type { HostGroup } from './agentless-impact.ts'
 import { OUTSIDE } from './cabling-islands.ts'
 import { FATE, isDoubtful } from './failed-graph.ts'
 import type { ImpactFinding, PairResult } from './failure.ts'
 import type { ImpactContext } from './impact-context.ts'
 
-const OUTCOMES = {
+export const OUTCOMES = {
   'no-cabling': { result: 'cut', reason: 'no cabling is left' },
   'no-path': { result: 'cut', reason: 'no forwarding path is left' },
   'no-next-hop': { result: 'reconvergence', reason: 'no installed path is left' },
   withdrawal: { result: 'reconvergence', reason: 'some flows are lost until the failed path is withdrawn' },
   'doubtful-path': { result: 'unknown', reason: 'the remaining path drops packets, or cannot be traced' },
 } as const
-type PairCode = keyof typeof OUTCOMES
+export type PairCode = keyof typeof OUTCOMES
 
 /** What a failure does to the packets of one source. The first three bits are those of `FATE`, for now. */
 export const CHANGE = { lost: 8, avoided: 16, doubtful: 32, cut: 64, translated: 128 } as const
-const SAFE = FATE.delivered | CHANGE.avoided
+export const SAFE = FATE.delivered | CHANGE.avoided
 const MAY_ARRIVE = FATE.delivered | FATE.unknown
 
 export type PairListener = (source: FlowEndpoint, destination: FlowEndpoint, result: PairResult) => void
@@ -32,7 +33,7 @@ export interface PairImpact {
   readonly reportedIps: ReadonlySet<string>
 }
 
-interface End {
+export interface PairSide {
   readonly endpoint: FlowEndpoint
   /** Its position among the solver's sources. */
   readonly index: number
@@ -42,6 +43,9 @@ interface End {
   /** The changes for the requests and the replies to it, by source. */
   requests: Uint8Array
   replies: Uint8Array
+}
+
+interface End extends PairSide {
   /** By source: 1 if its replies to that source are anything but `SAFE`. */
   hasOddReply?: Uint8Array
   /** The number of its pairs that do not survive. */
@@ -117,10 +121,10 @@ export function* assessPairs(context: ImpactContext, onPair?: PairListener): Gen
 }
 
 /** Returns undefined for a pair that does not work now. */
-function assessPair(
+export function assessPair(
   { findIsland, mayReroute }: ImpactContext,
-  from: End,
-  owners: readonly End[],
+  from: Pick<PairSide, 'endpoint' | 'index' | 'replies'>,
+  owners: readonly PairSide[],
 ): PairCode | 'survives' | undefined {
   const request = owners[0]!.requests[from.index]!
   if (!(request & MAY_ARRIVE)) return undefined
@@ -203,11 +207,12 @@ export function listChanges(
   solver: FlowSolver,
   graph: ForwardingGraph,
   kind: PacketKind,
+  only?: SourceSet,
 ): Uint8Array {
   const { length } = solver.sources
   const toFates = (solved: ForwardingGraph) => {
     const fates = new Uint8Array(length)
-    for (const [end, sources] of solver.solve(solved, undefined, kind).ends) {
+    for (const [end, sources] of solver.solve(solved, only, kind).ends) {
       const fate = failed.resolveFate(end, graph.destination.ip) | (end.isTranslated ? CHANGE.translated : 0)
       // Whether the node would see the request is not known.
       sources.mark(fates, end.needsRequest ? 0 : fate)

@@ -3,6 +3,8 @@
  * maps and members of sets. `name` and `text` are for storage, digests and display: logic reads the fields.
  */
 
+import { parsePrefix } from '../../text/net/ip.ts'
+
 type DestinationFields =
   /** A loopback or VTEP address. A source is a node's main loopback, or its VTEP. */
   | { readonly kind: 'router'; readonly ip: string }
@@ -35,10 +37,16 @@ type DestinationFields =
       readonly interface: string
       readonly subnet: string
     }
+  /** A TCP port in steady use. A source is a `client` in that VRF. */
+  | { readonly kind: 'flow'; readonly vrf: string; readonly ip: string; readonly port: number }
+  /** A TCP port that clients from outside use. The source is the node itself. */
+  | { readonly kind: 'service'; readonly vrf: string; readonly ip: string; readonly port: number }
   /** A source is a node whose paths to it share nothing. */
   | { readonly kind: 'redundancy'; readonly target: string }
 
-type RoleFields = { readonly kind: 'vtep' | 'path'; readonly hostname: string }
+type RoleFields =
+  | { readonly kind: 'vtep' | 'path'; readonly hostname: string }
+  | { readonly kind: 'client'; readonly hostname: string; readonly ip: string }
 /** A source whose path crosses a router without an agent, or whose address NAT replaces. */
 type QualifiedFields = { readonly kind: 'gap' | 'nat'; readonly source: PlainSource }
 type Fields = DestinationFields | RoleFields | QualifiedFields
@@ -90,6 +98,11 @@ function formatName(fields: Fields): string {
       return fields.prefix
     case 'gateway':
       return `${fields.hostname} ${fields.interface} ${fields.ip}`
+    case 'flow':
+    case 'service':
+      return `${fields.vrf} ${fields.ip} ${fields.port}`
+    case 'client':
+      return `${fields.hostname} ${fields.ip}`
     case 'gap':
     case 'nat':
       return formatSource(fields.source)
@@ -136,6 +149,14 @@ export const toAnnouncementKey = (
   subnet: string,
 ): DestinationKey<'announcement'> => intern({ kind: 'announcement', hostname, interface: port, subnet })
 
+export type FlowKey = DestinationKey<'flow' | 'service'>
+
+export const toFlowKey = (kind: FlowKey['kind'], vrf: string, ip: string, port: number): FlowKey =>
+  intern({ kind, vrf, ip, port })
+
+export const toClientSource = (hostname: string, ip: string): PlainSource =>
+  intern({ kind: 'client', hostname, ip })
+
 export const qualifySource = (kind: QualifiedFields['kind'], source: PlainSource): BaselineSource =>
   intern({ kind, source })
 
@@ -158,7 +179,7 @@ const KIND_MARK = '~'
 
 export function formatSource(source: BaselineSource): string {
   if (typeof source === 'string') return source
-  return 'hostname' in source ? source.name : KIND_MARK + source.text
+  return 'hostname' in source && source.kind !== 'client' ? source.name : KIND_MARK + source.text
 }
 
 /** Returns a key or a source as it is once a node has another name. */
@@ -184,6 +205,8 @@ export function parseStoredKey(text: string): DestinationKey | undefined {
   if (kind === 'outside' && words.length === 1) return toOutsideKey(last)
   if (kind === 'gateway' && words.length > 2) return toGatewayKey(first, joinFrom(1), last)
   if (kind === 'announcement' && words.length > 2) return toAnnouncementKey(first, joinFrom(1), last)
+  if ((kind === 'flow' || kind === 'service') && words.length === 3 && parsePrefix(second))
+    return toFlowKey(kind, first, second, Number(last))
   if (kind === 'table' && (last === '4' || last === '6'))
     return toTableKey(first, joinFrom(1), last === '4' ? 4 : 6)
   return kind === 'redundancy' ? toRedundancyKey(words.join(' ')) : undefined
@@ -195,6 +218,7 @@ export function parseStoredSource(text: string): BaselineSource | undefined {
   const [kind] = words
   if (kind === undefined) return hostname
   if (hostname === `${KIND_MARK}endpoint`) return parseStoredKey(text.slice(1)) as PlainSource | undefined
+  if (hostname === `${KIND_MARK}client`) return words[1] ? toClientSource(kind, words[1]) : undefined
   const qualifier = (['gap', 'nat'] as const).find((one) => hostname === KIND_MARK + one)
   const inner = qualifier && parseStoredSource(words.join(' '))
   if (qualifier) return inner === undefined ? undefined : qualifySource(qualifier, toPlainSource(inner))

@@ -1,6 +1,12 @@
 import { parsePrefix } from '../../text/net/ip.ts'
 import { type Baseline, type Expectation, type Expectations, type Loss, NO_SOURCES } from './baseline.ts'
-import { type BaselineSource, type DestinationKey, getSourceHost, toPlainSource } from './baseline-keys.ts'
+import {
+  type BaselineSource,
+  type DestinationKey,
+  formatSource,
+  getSourceHost,
+  toPlainSource,
+} from './baseline-keys.ts'
 import { SetAlgebra } from './set-algebra.ts'
 
 /** What has worked for this long is expected, and what has been removed for this long expires. */
@@ -9,11 +15,16 @@ const LEARNING_TIME_MS = 120_000
 /** A host without an agent is forgotten once its path has worked for this long without a sign of it. */
 const MAX_ABSENCE_MS = 3_600_000
 
+/** A flow is forgotten this long after its agent stops reporting it, which outlasts a restart. */
+const MAX_IDLE_MS = 600_000
+
 /** What works now for one destination. */
-interface Observation extends Pick<Expectation, 'address' | 'size' | 'attachment'> {
+interface Observation extends Pick<Expectation, 'address' | 'size' | 'attachment' | 'since'> {
   /** True for a host that is only remembered. */
   readonly isAbsent?: boolean
   readonly working: ReadonlySet<BaselineSource>
+  /** The sources of a flow that no longer use it, although the network would carry it. */
+  readonly idle?: readonly BaselineSource[]
   findOrigins(): readonly string[]
 }
 
@@ -43,7 +54,13 @@ interface Candidate {
 /** A subnet can be on every leaf. A longer list is cut to one more than this, which marks it. */
 export const MAX_ORIGINS = 16
 
-function locate({ findOrigins, address, size, attachment }: Observation): Omit<Expectation, 'sources'> {
+function locate({
+  findOrigins,
+  address,
+  size,
+  attachment,
+  since,
+}: Observation): Omit<Expectation, 'sources'> {
   return {
     origins: findOrigins()
       .toSorted()
@@ -51,6 +68,7 @@ function locate({ findOrigins, address, size, attachment }: Observation): Omit<E
     address,
     size,
     attachment,
+    since,
   }
 }
 
@@ -104,6 +122,10 @@ export class BaselineLearner {
     for (const [key, observed] of network.destinations) {
       const [{ working }, expected] = [observed, next.get(key)]
       let sources: Expectation['sources'] = expected?.sources ?? NO_SOURCES
+      const unused = observed.idle?.filter((one) =>
+        hasWaited(`${key.text}\t${formatSource(one)}`, MAX_IDLE_MS),
+      )
+      if (unused?.length) sources = sources.difference(new Set(unused))
       let unclaimed = sets.apply('difference', working, sources)
       const candidates: Candidate[] = []
       for (const { sources: claimed, since } of [
@@ -120,7 +142,10 @@ export class BaselineLearner {
       }
       // A candidate stays until the store has it.
       if (candidates.length > 0) this.candidates.set(key, candidates)
-      if (sources.size === 0) continue
+      if (sources.size === 0) {
+        next.delete(key)
+        continue
+      }
       // While a destination is lost, what seems to be its origin is only where the remaining routes end.
       const isIntact = sets.apply('difference', sources, working).size === 0
       if (observed.isAbsent && hasWaited(`absent\t${key.text}`, MAX_ABSENCE_MS) && isIntact) {

@@ -27,8 +27,13 @@ export interface Expectation {
   readonly sources: ReadonlySet<BaselineSource>
   /** The nodes that the destination is on or behind. Decommissioning them all ends the expectation. */
   readonly origins: readonly string[]
-  /** The last address of a `host`, which tells a move from a loss. Of a link's `route`, its `gateway`. */
+  /**
+   * The last address of a `host`, which tells a move from a loss. Of a link's `route`, its `gateway`. Of a
+   * `service`, the address that clients use.
+   */
   readonly address?: string | undefined
+  /** When a `flow` or a `service` was learned, in epoch milliseconds. */
+  readonly since?: number | undefined
   /** The size of a `table`. */
   readonly size?: TableSize | undefined
   /** Set for an `endpoint`, an `outside` prefix and a `gateway`. */
@@ -78,6 +83,7 @@ const rowSchema = z.object({
   announcements: z.array(z.tuple([z.string()], z.string())).default([]),
   tables: z.array(z.tuple([z.string(), tableSizeSchema], z.string())).default([]),
   agentless: z.array(z.tuple([z.string(), attachmentSchema], z.string())).default([]),
+  flows: z.array(z.tuple([z.string(), z.number()], z.string())).default([]),
 })
 const SEPARATE_LISTS: Partial<Record<DestinationKind, string>> = {
   redundancy: 'redundancy',
@@ -86,6 +92,8 @@ const SEPARATE_LISTS: Partial<Record<DestinationKind, string>> = {
   endpoint: 'agentless',
   outside: 'agentless',
   gateway: 'agentless',
+  flow: 'flows',
+  service: 'flows',
 }
 const revisionSchema = z.object({
   version: z.number(),
@@ -282,7 +290,7 @@ export const addBaseline = (snapshot: NetworkState, rows: BaselineRows): Network
 function rankDestination(key: DestinationKey): number {
   if (key.kind === 'route' && parsePrefix(key.prefix)?.length === 0) return 1
   const ranks = { discard: 0, table: 1, gateway: 1, outside: 1, router: 2, host: 3, route: 4, adjacency: 5 }
-  return { ...ranks, announcement: 5, endpoint: 6, redundancy: 7 }[key.kind]
+  return { ...ranks, announcement: 5, endpoint: 6, redundancy: 7, service: 8, flow: 8 }[key.kind]
 }
 
 export const NO_SOURCES: ReadonlySet<never> = new Set()
@@ -328,18 +336,24 @@ function parseRow(text: string): (readonly [DestinationKey, Expectation])[] | un
   const row = parseJson(rowSchema, text)
   if (!row) return undefined
   const sources = new Set(row.sources.map(parseStoredSource))
-  const entries = [...row.destinations, ...row.redundancy, ...row.announcements].map(([key, ...stored]) => {
+  const parsePlace = (stored: readonly string[]) => {
     const origins = stored.filter((origin) => !origin.startsWith(ADDRESS_MARK))
     const address = stored.find((origin) => origin.startsWith(ADDRESS_MARK))?.slice(1)
-    return [parseStoredKey(key), { sources, origins, ...(address && { address }) }] as const
-  })
+    return { sources, origins, ...(address && { address }) }
+  }
+  const entries = [...row.destinations, ...row.redundancy, ...row.announcements].map(
+    ([key, ...stored]) => [parseStoredKey(key), parsePlace(stored)] as const,
+  )
+  const flows = row.flows.map(
+    ([key, since, ...stored]) => [parseStoredKey(key), { ...parsePlace(stored), since }] as const,
+  )
   const tables = row.tables.map(
     ([key, size, ...origins]) => [parseStoredKey(key), { sources, origins, size }] as const,
   )
   const agentless = row.agentless.map(
     ([key, attachment, ...origins]) => [parseStoredKey(key), { sources, origins, attachment }] as const,
   )
-  const all = [...entries, ...tables, ...agentless]
+  const all = [...entries, ...tables, ...agentless, ...flows]
   const isMalformed =
     sources.has(undefined) ||
     all.some(
@@ -351,12 +365,12 @@ function parseRow(text: string): (readonly [DestinationKey, Expectation])[] | un
   return isMalformed ? undefined : (all as (readonly [DestinationKey, Expectation])[])
 }
 
-const formatEntry = ([key, { origins, address, size, attachment }]: readonly [
+const formatEntry = ([key, { origins, address, size, attachment, since }]: readonly [
   DestinationKey,
   Expectation,
 ]) => [
   key.text,
-  ...(size ? [size] : attachment ? [attachment] : []),
+  ...[size ?? attachment ?? since].filter((detail) => detail !== undefined),
   ...(address ? [ADDRESS_MARK + address, ...origins].sort() : origins),
 ]
 

@@ -17,6 +17,7 @@ import { RouteOverflow } from '../state/route-overflow.ts'
 import { INTERNET_ADDRESSES } from './agentless-endpoints.ts'
 import { addBaseline, Baseline } from './baseline.ts'
 import { HostCensus } from './host-census.ts'
+import { listFlowAddresses } from './socket-usage.ts'
 
 /** The routes that are held whole: of one node, and on average of all. Larger tables are filtered. */
 const WHOLE_ROUTES = { maxPerNode: 20_000, minPerNode: 2500, total: 2_500_000 }
@@ -89,6 +90,7 @@ async function loadSelection(
     ...small.keep(HostCensus).addresses,
     ...Object.values(INTERNET_ADDRESSES),
     ...listTunnelEndpoints(small),
+    ...listFlowAddresses(small, baseline),
     ...extraIps,
   ]
   const prefixes = [

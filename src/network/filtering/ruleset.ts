@@ -37,12 +37,17 @@ export interface Ruleset {
   readonly altersConnections: boolean
   /** True if a rule looks up the route back to the source. */
   readonly readsRoutes: boolean
+  readonly readsSizes: boolean
+  /** No rule tells apart two ports that lie between the same bounds. */
+  listPortBounds(): number[]
   /** The destination ports that the rules name. Of a range, it has the ends. */
   listPorts(): number[]
   /** The addresses that rules drop in all protocols, other than by a named set. */
   listDropped(): { readonly sources: string[]; readonly destinations: string[] }
   /** In ascending order. No rule tells apart two addresses that lie between the same bounds. */
   readonly addressBounds: readonly bigint[]
+  /** Like `addressBounds`, without the addresses that are only banned. */
+  listAllowedBounds(): bigint[]
   /** Equal for equal bounds. */
   readonly addressKey: string
   /** Equal for equal rules. */
@@ -115,6 +120,7 @@ export function compileRuleset(rows: readonly Row[], digest = ''): Ruleset {
   const addressBounds = listAddressBounds(texts)
   return {
     addressBounds,
+    listAllowedBounds: () => listAllowedBounds(rows),
     addressKey: addressBounds.join(),
     digest,
     listInterfaceMatches: createInterfaceMatcher(rows),
@@ -124,9 +130,19 @@ export function compileRuleset(rows: readonly Row[], digest = ''): Ruleset {
     setsMarks: mentions(/mark/i) || rows.some((row) => isChain(row) && row.entries === null),
     altersConnections: mentions(/notrack|ct mark set|-j CONNMARK/i),
     readsRoutes: mentions(/fib saddr .*oif|-m rpfilter/),
+    readsSizes: mentions(SIZE_MATCH),
+    listPortBounds: () => listPortBounds(texts),
     listDropped: () => listDropped(active),
     listPorts: () => [...new Set(texts.flatMap((text) => text.match(PORT_NUMBER) ?? []).map(Number))],
   }
+}
+
+export const SIZE_MATCH = /\blength /
+
+/** Takes every number that is no part of a name or of an IPv4 prefix for a port. */
+export function listPortBounds(texts: readonly string[]): number[] {
+  const numbers = new Set(texts.flatMap((text) => text.match(/(?<![\w./])\d{1,5}(?![\w.])/g) ?? []))
+  return [...numbers].flatMap((text) => [Number(text), Number(text) + 1])
 }
 
 /** A number in a match of the destination port, or at the start of a set's element. */
@@ -162,6 +178,20 @@ function listAddressBounds(texts: readonly string[]): bigint[] {
     return range ? [range[0], range[1] + 1n] : []
   })
   return [...new Set(bounds)].sort((a, b) => (a < b ? -1 : 1))
+}
+
+function listAllowedBounds(rows: readonly Row[]): bigint[] {
+  const listTexts = (some: readonly Row[]) => some.flatMap(({ entries }) => toListItems(entries))
+  const rules = listTexts(rows.filter(isChain)).filter(
+    (text) => text.includes('!') || !/drop|reject/i.test(text),
+  )
+  const sets = new Set<unknown>(
+    rules.flatMap((text) => [...text.matchAll(SET_REFERENCE)].map(([, name]) => name)),
+  )
+  return listAddressBounds([
+    ...rules,
+    ...listTexts(rows.filter((row) => !isChain(row) && sets.has(row.name))),
+  ])
 }
 
 function createInterfaceMatcher(rows: readonly Row[]): Ruleset['listInterfaceMatches'] {

@@ -117,6 +117,10 @@ export const dropReasons = defineCatalog({
     { ...port, ttl: numberFactSchema },
     (f) => `the TTL of ${f.ttl} that ${f.hostname} ${f.interface} gives it expires on the way`,
   ),
+  'wrong-receiver': defineMessage(
+    { hostname: safeNameSchema, ip: safeNameSchema, owner: safeNameSchema },
+    (f) => `${f.hostname} takes the packets for ${f.ip} itself, so they do not get to ${f.owner}`,
+  ),
   untranslated: defineMessage(
     port,
     (f) =>

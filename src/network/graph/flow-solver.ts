@@ -1,4 +1,4 @@
-import type { RoutingPoint } from '../forwarding/packet.ts'
+import type { RoutingPoint, Transport } from '../forwarding/packet.ts'
 import type { Decider } from './decider.ts'
 import { type Dependency, describeEnd, type FlowEnd, State } from './elements.ts'
 import { type FlowEndpoint, getEndpointName } from './endpoints.ts'
@@ -26,12 +26,21 @@ export interface FlowOutcome {
 }
 
 export const PING: PacketKind = {}
-const PING_REPLY: PacketKind = { isReply: true }
+export const PING_REPLY: PacketKind = { isReply: true }
 const udpKinds = new Map<number, PacketKind>()
 
 /** Returns the outer packet of a tunnel. Results are kept by the identity of a kind. */
 export const toUdpKind = (udpPort: number): PacketKind =>
   udpKinds.get(udpPort) ?? udpKinds.set(udpPort, { udpPort }).get(udpPort)!
+
+const transportKinds = new Map<string, PacketKind>()
+
+export function toPacketKind(transport: Transport, isReply?: true): PacketKind {
+  const { protocol, sourcePort, destinationPort, size } = transport
+  const key = `${protocol} ${sourcePort} ${destinationPort} ${size} ${isReply}`
+  if (!transportKinds.has(key)) transportKinds.set(key, { transport, ...(isReply && { isReply }) })
+  return transportKinds.get(key)!
+}
 
 /** Returns `base` plus the sources that have a delivered path or, if `isStrict`, only such paths. */
 export function collectDelivered(

@@ -1,12 +1,13 @@
 import { rulesetTable } from '../../tables/l3/ruleset.ts'
 import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import { L3Forwarder } from '../forwarding/l3-forwarding.ts'
-import type { Packet, RoutingPoint } from '../forwarding/packet.ts'
+import type { Packet, RoutingPoint, Transport } from '../forwarding/packet.ts'
 import { getLastHop, startPath, type TracePath } from '../forwarding/path.ts'
 import { toUnknown, untraceableReasons } from '../forwarding/path-outcomes.ts'
 import { listReplies } from '../forwarding/replies.ts'
 import type { FlowStop } from './elements.ts'
 import type { FlowEndpoint } from './endpoints.ts'
+import type { PacketKind } from './filter-guards.ts'
 import type { FlowOutcome, FlowSolver } from './flow-solver.ts'
 import type { ForwardingGraph } from './forwarding-graph.ts'
 import type { SourceSet } from './source-set.ts'
@@ -14,9 +15,12 @@ import type { SourceSet } from './source-set.ts'
 /** Bounds the paths of a ping and its replies, which ECMP multiplies. */
 const MAX_TRACE_STEPS = 20_000
 
-const listSteps = (network: ForwardingView, { hostname, vrf, ingress }: RoutingPoint, packet: Packet) => [
-  ...new L3Forwarder(network).route(vrf, packet, startPath(hostname), ingress).take(MAX_TRACE_STEPS + 1),
-]
+export const traceSteps = (
+  network: ForwardingView,
+  { hostname, vrf, ingress }: RoutingPoint,
+  packet: Packet,
+): IteratorObject<TracePath | undefined> =>
+  new L3Forwarder(network).route(vrf, packet, startPath(hostname), ingress).take(MAX_TRACE_STEPS + 1)
 
 /** Returns an unknown end at a node whose rules cannot be read now. */
 export function findUnreadRules(network: ForwardingView, hostname: string): FlowStop | undefined {
@@ -30,8 +34,7 @@ export function findUnreadRouter(
   source: FlowEndpoint,
   destination: string,
 ): FlowStop | undefined {
-  return listSteps(network, source, { source: source.ip, destination })
-    .values()
+  return traceSteps(network, source, { source: source.ip, destination })
     .flatMap((path) => path?.hops ?? [])
     .map(({ hostname, outRouterIf }) =>
       outRouterIf === null ? undefined : findUnreadRules(network, hostname),
@@ -40,25 +43,30 @@ export function findUnreadRouter(
 }
 
 /**
- * Traces a ping, and returns where its reply stops: a drop if there is one, and `not-read` at the limit. A
- * ping that is not delivered has no reply.
- * @param isJudged selects the paths of the ping whose replies are followed
+ * Traces a request, and returns where its reply stops: a drop if there is one, and `not-read` at the limit.
+ * One that is not delivered has no reply.
+ * @param isJudged selects the paths of the request whose replies are followed
  */
 export function findReplyStop(
   network: ForwardingView,
   source: FlowEndpoint,
   target: FlowEndpoint,
   isJudged: (request: TracePath) => boolean = () => true,
+  transport?: Transport,
 ): FlowStop | undefined {
   let steps = 0
   const trace = (start: RoutingPoint, packet: Packet): TracePath[] => {
-    const all = listSteps(network, start, packet)
+    const all = [...traceSteps(network, start, packet)]
     steps += all.length
     return all.filter((path) => path !== undefined)
   }
-  const requests = trace(source, { source: source.ip, destination: target.ip })
+  const requests = trace(source, { source: source.ip, destination: target.ip, transport })
   let unknown: FlowStop | undefined
-  for (const { from = target.ip, to = source.ip, packet, paths } of listReplies({}, requests, source.ip)) {
+  for (const { from = target.ip, to = source.ip, packet, paths } of listReplies(
+    { transport },
+    requests,
+    source.ip,
+  )) {
     if (steps > MAX_TRACE_STEPS || !paths.some(isJudged)) continue
     const { hostname, inVrf } = getLastHop(paths[0]!)
     const vrf = hostname === target.hostname ? target.vrf : (inVrf ?? 'default')
@@ -92,10 +100,11 @@ export function mayTrackRequest(
   outcome: FlowOutcome,
   hostname: string,
   source: number,
+  kind?: PacketKind,
 ): boolean {
   if (!crossedNodes.has(outcome)) {
     const byHost = new Map<string, SourceSet>()
-    for (const [{ node }, { arrived }] of solver.explore(graph).flow.crossings)
+    for (const [{ node }, { arrived }] of solver.explore(graph, undefined, kind).flow.crossings)
       byHost.set(node.hostname, byHost.get(node.hostname)?.addAll(arrived) ?? arrived)
     crossedNodes.set(outcome, byHost)
   }

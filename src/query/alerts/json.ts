@@ -14,6 +14,7 @@ import {
   createArraySchema,
   createEnumSchema,
   createObjectSchema,
+  examplePathSchema,
   labelsSchema,
   nullableStringSchema,
   numberSchema,
@@ -68,7 +69,7 @@ export const ALERTS_SCHEMA: ResultSchema = {
           interface: nullableStringSchema,
           peer: nullableStringSchema,
           examplePath: {
-            ...orNull(createObjectSchema({ from: stringSchema, to: stringSchema, vrf: stringSchema })),
+            ...orNull(examplePathSchema),
             description: 'the arguments of a trace that follows one of the failed paths',
           },
           message: stringSchema,

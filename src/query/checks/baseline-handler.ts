@@ -1,8 +1,9 @@
 import { toCheckName } from '../../contracts/queries/check-specs.ts'
 import { builtinQueries } from '../../contracts/queries/specs.ts'
+import type { IntentRule } from '../../contracts/settings/intent.ts'
 import { ADJACENCY_TABLES } from '../../network/expectations/adjacencies.ts'
 import { Baseline } from '../../network/expectations/baseline.ts'
-import { getSourceHost } from '../../network/expectations/baseline-keys.ts'
+import { type DestinationKey, getSourceHost } from '../../network/expectations/baseline-keys.ts'
 import { selectReachabilityRows, takeCensus } from '../../network/expectations/load-rows.ts'
 import { NetworkModel } from '../../network/state/network-model.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
@@ -10,18 +11,20 @@ import { getStringArgument } from '../../tables/core/filters.ts'
 import type { Table } from '../../tables/core/table.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
+import { formatEndpoint } from '../../text/net/endpoint.ts'
 import { bgpLossTest } from '../../validation/checks/bgp.ts'
 import { isisLossTest } from '../../validation/checks/isis.ts'
 import { ospfLossTest } from '../../validation/checks/ospf.ts'
 import { listBaselineWarnings, reachabilityCheck } from '../../validation/checks/reachability.ts'
 import { ripLossTest } from '../../validation/checks/rip.ts'
 import { toCheckFinding } from '../../validation/engine/evaluate.ts'
+import { selectIntentRows } from '../../validation/flows/intent-rules.ts'
 import { selectAlertLosses } from '../../validation/monitor/accepted-failures.ts'
 import {
   type LossSelector,
   planAcceptance,
   planImmediateLearning,
-} from '../../validation/reachability/baseline-edits.ts'
+} from '../../validation/monitor/baseline-edits.ts'
 import { createTally, evaluatePairs } from '../../validation/reachability/forwarding-paths.ts'
 import { lostRedundancyTest } from '../../validation/redundancy/lost-redundancy.ts'
 import {
@@ -49,6 +52,8 @@ const KIND_TITLES = {
   outside: 'outside',
   gateway: 'next hop',
   announcement: 'announcement',
+  flow: 'flow',
+  service: 'flow from outside',
 } as const
 
 const SCHEMA = {
@@ -129,7 +134,7 @@ function listExpected({ expectations }: Baseline, selected: ReadonlySet<string>)
           ? { vrf: key.vrf, prefix: `${size!.outside} outside IPv${key.version} prefixes` }
           : {
               vrf: 'vrf' in key ? key.vrf : null,
-              prefix: 'prefix' in key ? key.prefix : kind === 'endpoint' ? key.ip : key.name,
+              prefix: nameDestination(key),
             }
       const record = {
         kind: KIND_TITLES[kind],
@@ -144,6 +149,11 @@ function listExpected({ expectations }: Baseline, selected: ReadonlySet<string>)
   })
   const toOrder = ({ kind, vrf, destination }: BaselineRecord) => `${kind} ${vrf} ${destination}`
   return records.sort((a, b) => naturalCompare(toOrder(a), toOrder(b)))
+}
+
+function nameDestination(key: DestinationKey): string {
+  if ('port' in key) return formatEndpoint(key.ip, key.port)
+  return 'prefix' in key ? key.prefix : key.kind === 'endpoint' ? key.ip : key.name
 }
 
 function listNeverWorked(snapshot: NetworkState, selected: ReadonlySet<string>): BaselineRecord[] {
@@ -162,11 +172,16 @@ function listNeverWorked(snapshot: NetworkState, selected: ReadonlySet<string>):
     }))
 }
 
+interface FurtherRows {
+  readonly otherTables?: readonly Table[]
+  readonly rules?: readonly IntentRule[]
+  readonly findsHosts?: boolean
+}
+
 export async function loadReachability(
   { store, model: getModel }: QueryDataSources,
   at: number,
-  otherTables: readonly Table[] = [],
-  findsHosts = false,
+  { otherTables = [], rules = [], findsHosts = false }: FurtherRows = {},
 ): Promise<NetworkState> {
   const [agents, health] = await Promise.all([store.agents(), store.health()])
   const model = (await getModel?.()) ?? new NetworkModel()
@@ -181,7 +196,7 @@ export async function loadReachability(
   )
   const selector = model.createSelector(store)
   if (findsHosts) await takeCensus(small, selector, Infinity)
-  return selectReachabilityRows(small, selector)
+  return rules.length > 0 ? selectIntentRows(small, selector, rules) : selectReachabilityRows(small, selector)
 }
 
 /** Serves `EDIT_BASELINE_QUERY`. */
@@ -191,7 +206,7 @@ export async function executeBaselineEdit(
   at: number,
 ): Promise<SerializedQueryResult> {
   const isChosen = await selectLosses(args, sources)
-  const snapshot = await loadReachability(sources, at, [], !isChosen)
+  const snapshot = await loadReachability(sources, at, { findsHosts: !isChosen })
   const reply = isChosen
     ? planAcceptance(snapshot, isChosen, [...ADJACENCY_TESTS, lostRedundancyTest])
     : planImmediateLearning(snapshot)

@@ -16,7 +16,7 @@ import {
   isCutShort,
   toFindingKey,
 } from '../../validation/engine/evaluate.ts'
-import type { CheckDefinition } from '../../validation/engine/types.ts'
+import type { CheckDefinition, PairList } from '../../validation/engine/types.ts'
 import type { QueryDataSources, QueryParams } from '../core/handler.ts'
 import { createEnumSchema, stringSchema } from '../core/json-schema.ts'
 import { createListSchema, defineColumns, toHeaders } from '../core/result-columns.ts'
@@ -141,8 +141,11 @@ function classifyChanges(before: CheckResult, after: CheckResult, snapshot: Netw
   const failsNow = createFindingMatcher([...after.failed, ...after.suppressed, ...after.accepted])
   const wasUnknown = createFindingMatcher(before.unknownByTest)
   const isUnknown = createFindingMatcher(after.unknownByTest)
+  const lostBefore = [...before.failed, ...before.suppressed, ...before.accepted]
+  const [wasLost, hasNewLoss] = [createFindingMatcher(lostBefore), createGrowthTest(lostBefore)]
+  const hasNewDoubt = createGrowthTest([...lostBefore, ...before.unknownByTest])
   const classifyFailure = (finding: CheckFinding): ChangeKind => {
-    if (failedBefore(finding)) return 'still failing'
+    if (failedBefore(finding)) return hasNewLoss(finding) ? 'new' : 'still failing'
     // If it was unknown then, it may have been failing for weeks.
     return appliesToFindingOrHost(wasUnknown, finding) ? 'not judged then' : 'new'
   }
@@ -154,12 +157,17 @@ function classifyChanges(before: CheckResult, after: CheckResult, snapshot: Netw
     return toUnknown(failedBefore(finding) || finding.test === oneWayLldpTest.name ? counted : finding)
   }
   // A limit may hide a new failure, even if it applied at the earlier time too.
-  const undecided = after.unknownByTest.filter((finding) => isCutShort(finding) || !wasUnknown(finding))
+  const undecided = after.unknownByTest.filter(
+    (finding) => isCutShort(finding) || !wasUnknown(finding) || hasNewDoubt(finding),
+  )
   const unfinished = new Set(
     undecided.flatMap(({ cutShortBy, test }) => (cutShortBy === 'deadline' ? test : [])),
   )
   return [
     ...after.failed.map((finding): FindingChange => ({ finding, change: classifyFailure(finding) })),
+    ...after.accepted
+      .filter((finding) => wasLost(finding) && hasNewLoss(finding))
+      .map((finding): FindingChange => ({ finding, change: 'new' })),
     ...dedupeFindings(undecided).map(toNewlyUnknown),
     ...before.failed.flatMap((finding): FindingChange | [] => {
       if (failsNow(finding) || unfinished.has(finding.test)) return []
@@ -170,6 +178,19 @@ function classifyChanges(before: CheckResult, after: CheckResult, snapshot: Netw
       return appliesToFindingOrHost(isUnknown, finding) ? [] : { finding, change: 'healed' }
     }),
   ]
+}
+
+const listPairs = (finding: CheckFinding): readonly PairList[] =>
+  finding.listPairs?.() ?? finding.listLosses?.() ?? []
+
+/** Returns a test for a finding with a pair that none of the earlier ones had. */
+function createGrowthTest(earlier: readonly CheckFinding[]): (finding: CheckFinding) => boolean {
+  let known: ReadonlyMap<unknown, readonly PairList[]> | undefined
+  return (finding) =>
+    listPairs(finding).some(([destination, sources]) => {
+      known ??= Map.groupBy(earlier.flatMap(listPairs), ([one]) => one)
+      return !new Set(sources).isSubsetOf(new Set(known.get(destination)?.flatMap(([, some]) => [...some])))
+    })
 }
 
 /** Lists the sessions, VNIs and other items that a host had earlier and is known not to have now. */

@@ -14,6 +14,8 @@ import { findPaths } from '../../network/graph/path-model.ts'
 import { bgpPrefixesTable } from '../../tables/routing/bgp.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 import { toPrintable } from '../../text/format/table.ts'
+import { planRules } from '../../validation/flows/intent-rules.ts'
+import { planLearnedFlows } from '../../validation/flows/learned-flows.ts'
 import { buildAlertingWarnings } from '../alerts/warnings.ts'
 import type { QueryDataSources } from '../core/handler.ts'
 import { loadReachability } from './baseline-handler.ts'
@@ -59,20 +61,29 @@ export async function assessFailure(
 
 /** Gives way to the monitor between steps, and starts over if one of its polls has changed the paths. */
 async function assessPaths(
-  { selection, at, createPairListener }: AssessmentRequest,
+  { selection, at, isPast, createPairListener }: AssessmentRequest,
   alerts: readonly OpenAlert[],
   sources: QueryDataSources,
 ): Promise<Impact> {
   const calledAt = performance.now()
+  // The history can be queried while the store is down.
+  const declared = await (isPast ? sources.intent().catch(() => []) : sources.intent())
+  const rules = declared.filter(({ kind }) => kind !== 'anycast')
   let deadline: number | undefined
   for (let isRestart = false; ; isRestart = true) {
     const time = isRestart ? at + Math.round(performance.now() - calledAt) : at
-    const snapshot = (await loadReachability(sources, time, [bgpPrefixesTable])).detach()
+    const snapshot = (
+      await loadReachability(sources, time, { otherTables: [bgpPrefixesTable], rules })
+    ).detach()
     deadline ??= performance.now() + MAX_ASSESSMENT_MS
     const failure = resolveFailure(snapshot, selection)
     const onPair = createPairListener()
     if (Array.isArray(failure)) return summarizeImpact(failure)
-    const [paths, steps] = [findPaths(snapshot), assessImpact(snapshot, failure, onPair, alerts.length > 0)]
+    const flows = [...planRules(snapshot, rules), ...planLearnedFlows(snapshot)]
+    const [paths, steps] = [
+      findPaths(snapshot),
+      assessImpact(snapshot, failure, onPair, alerts.length > 0, flows),
+    ]
     for (const { revision } = paths; paths.revision === revision; ) {
       const { done, value } = steps.next()
       if (done) {

@@ -76,6 +76,7 @@ const SCHEMA = {
     reason: stringSchema,
     pairs: nullableNumberSchema,
     example: nullableStringSchema,
+    flows: createArraySchema(stringSchema),
   },
   extraFields: {
     safe: { ...booleanSchema, description: 'True only if `result` is `survives`' },
@@ -160,10 +161,11 @@ export const impactHandler: QueryHandler = {
       result,
       headline,
       pairCounts: counts,
-      impact: findings.map(({ pairs = null, example = null, ...finding }) => ({
+      impact: findings.map(({ pairs = null, example = null, flows = [], ...finding }) => ({
         ...finding,
         pairs,
         example,
+        flows,
       })),
       ...(args.detail === true && { pairs }),
     }

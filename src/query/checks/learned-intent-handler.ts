@@ -8,14 +8,17 @@ import {
   groupIntoRules,
   type LearnedTarget,
   listLearnedTargets,
+  toDeclaredRules,
 } from '../../network/expectations/intent/learned-rules.ts'
 import { NodeAddresses } from '../../network/expectations/intent/node-addresses.ts'
+import type { JudgedRule } from '../../network/expectations/intent/rule-evaluator.ts'
 import { viewLoadedNetwork } from '../../network/graph/loaded-network.ts'
 import { NetworkModel } from '../../network/state/network-model.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 import { listBaselineWarnings, reachabilityCheck } from '../../validation/checks/reachability.ts'
-import { type JudgedRule, judgeRules, selectIntentRows } from '../../validation/reachability/intent-rules.ts'
+import { judgeRules, selectIntentRows } from '../../validation/flows/intent-rules.ts'
+import { judgeLearnedFlows } from '../../validation/flows/learned-flows.ts'
 import { buildResultJson, defineQuery, readSelectedHosts } from '../core/handler.ts'
 import { stringSchema } from '../core/json-schema.ts'
 import { defineColumns } from '../core/result-columns.ts'
@@ -24,8 +27,22 @@ const listSchema = { type: 'array', items: stringSchema } as const
 
 const SCHEMA = {
   name: 'rules',
-  columns: defineColumns({ name: 'Name', from: 'From', reach: 'Reach', vrf: 'VRF' }),
-  fields: { name: stringSchema, from: listSchema, reach: listSchema, vrf: stringSchema },
+  columns: defineColumns({
+    name: 'Name',
+    from: 'From',
+    reach: 'Reach',
+    vrf: 'VRF',
+    protocol: 'Protocol',
+    port: 'Port',
+  }),
+  fields: {
+    name: stringSchema,
+    from: listSchema,
+    reach: listSchema,
+    vrf: stringSchema,
+    protocol: stringSchema,
+    port: listSchema,
+  },
 }
 
 /** Handles `show learned-intent`. A hostname selects the sources. */
@@ -49,12 +66,20 @@ export const learnedIntentHandler = defineQuery(
     const snapshot = await selectIntentRows(small, model.createSelector(store), candidates)
     const verified = judgeRules(snapshot, candidates).flatMap(keepVerified)
     const shorten = createListShortener(small, nodes)
-    const rules = groupIntoRules(verified).map(
+    const flows = judgeLearnedFlows(snapshot).filter(
+      ({ isFromOutside, pairs }) => !isFromOutside && pairs > 0,
+    )
+    const failing = flows.flatMap(({ problems, rule }) => (problems.length > 0 ? rule.name : []))
+    const flowRules = flows.flatMap((flow) =>
+      flow.problems.length > 0 ? [] : toDeclaredRules(flow, nodes, wanted),
+    )
+    const rules = [...groupIntoRules(verified), ...flowRules].map(
       (rule): IntentRule => ({ ...rule, sources: shorten(rule.sources), targets: shorten(rule.targets) }),
     )
-    const omitted = [...new Set(verified.flatMap(({ target, isPartial }) => (isPartial ? target : [])))].sort(
-      naturalCompare,
-    )
+    const omitted = [
+      ...new Set(verified.flatMap(({ target, isPartial }) => (isPartial ? target : []))),
+      ...failing,
+    ].sort(naturalCompare)
     const isTooLarge = rules.length > MAX_INTENT_RULES || JSON.stringify(rules).length > MAX_CHECK_INPUT_CHARS
     const warnings = [
       ...hostWarnings,
@@ -65,12 +90,16 @@ export const learnedIntentHandler = defineQuery(
       ...(isTooLarge ? [queryWarnings.create('intent-too-large')] : []),
     ]
     if (params.args.json !== true) return { text: formatIntentFile(rules), warnings }
-    const records = rules.map(({ name, sources: from, targets: reach, vrf = 'default' }) => ({
-      name,
-      from,
-      reach,
-      vrf,
-    }))
+    const records = rules.map(
+      ({ name, sources: from, targets: reach, vrf = 'default', protocol = 'icmp', ports: port = [] }) => ({
+        name,
+        from,
+        reach,
+        vrf,
+        protocol,
+        port,
+      }),
+    )
     return { json: buildResultJson({ rules: records }, {}, warnings, { health, at }), warnings }
   },
 )

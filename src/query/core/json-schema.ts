@@ -43,3 +43,7 @@ export const messageJsonSchema: JsonSchema = {
 /** The labels of a node, by key. */
 export const labelsSchema: JsonSchema = { type: 'object', additionalProperties: stringSchema }
 export const orNull = (schema: JsonSchema): JsonSchema => ({ ...schema, type: [schema.type, 'null'] })
+/** The arguments of a trace. A ping has no protocol and port. */
+export const examplePathSchema = createObjectSchema(
+  Object.fromEntries(['from', 'to', 'vrf', 'protocol', 'port'].map((key) => [key, stringSchema])),
+)

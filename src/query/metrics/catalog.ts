@@ -6,6 +6,7 @@ import {
   openAlertMetrics,
   validationMetrics,
 } from './alert-metrics.ts'
+import { flowMetrics } from './flow-metrics.ts'
 import {
   agentInfoMetrics,
   deviceMetrics,
@@ -36,6 +37,7 @@ export function listNetworkMetrics(): NetworkMetric[] {
     ...tableMetricSets.flatMap((set) => describe(set.collector, set)),
     ...describe('checks', checkMetrics, validationMetrics),
     ...describe('alerts', alertingMetrics, alertCountMetrics, openAlertMetrics),
+    ...describe('flows', flowMetrics),
     ...sampleSources.flatMap(({ collector, sets }) => describe(collector, ...sets)),
   ]
 }

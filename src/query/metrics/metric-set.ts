@@ -3,7 +3,7 @@ import type { MetricFamily } from '../../text/format/prometheus.ts'
 /** The parts of the endpoint that a scrape gets without `collect[]`. */
 export const DEFAULT_COLLECTORS = [
   ...['hosts', 'interfaces', 'protocols', 'health', 'probes'],
-  ...['checks', 'alerts', 'counters', 'resources', 'optics'],
+  ...['checks', 'alerts', 'counters', 'resources', 'optics', 'flows'],
 ] as const
 /** The others would double the series of a port, and are rarely needed. */
 export const COLLECTORS = [...DEFAULT_COLLECTORS, 'details', 'hardware'] as const

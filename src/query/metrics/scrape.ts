@@ -10,11 +10,14 @@ import { requireSelectedHosts } from '../../contracts/labels/selectors.ts'
 import { isReplicaStale } from '../../contracts/protocol/heartbeat-timing.ts'
 import { isSampleStale, type SampleKind } from '../../contracts/protocol/samples.ts'
 import type { AgentRecord, StoreHealth } from '../../contracts/queries/store-reader.ts'
+import { Baseline } from '../../network/expectations/baseline.ts'
 import { evaluateDevice, evaluateLiveness, isPolled } from '../../network/state/agent-liveness.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { readAlertingStatus, readAlerts } from '../../store/read/alerts.ts'
 import { LatestSampleReader } from '../../store/read/latest-samples.ts'
+import { readOutageState } from '../../store/read/outages.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
+import { readDeclaredRules } from '../../store/settings/read.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
 import { linkTable } from '../../tables/link/link.ts'
@@ -29,6 +32,7 @@ import {
   validationMetrics,
 } from './alert-metrics.ts'
 import { Exposition } from './exposition.ts'
+import { flowMetrics, listFlowItems } from './flow-metrics.ts'
 import {
   agentInfoMetrics,
   deviceMetrics,
@@ -106,6 +110,7 @@ class NetworkScrape {
     for (const [kind, ofKind] of Map.groupBy(sources, ({ kind }) => kind))
       await this.collectSamples(kind, ofKind as SampleSource<SampleKind>[], current)
     if (this.isWanted('hosts')) this.collectHosts(agents, new Set(current))
+    if (this.isWanted('flows')) await this.collectFlows()
     if (!this.isWanted('checks') && !this.isWanted('alerts')) return
     const status = await this.readCurrentAlertingStatus()
     this.context.exposition.add(alertingMetrics, [status])
@@ -234,6 +239,16 @@ class NetworkScrape {
   }
 
   /** Without evaluation, open alerts stay as they are, but a count of 0 would claim that all is well. */
+  private async collectFlows(): Promise<void> {
+    const { handle, store, exposition, now } = this.context
+    const [rules, rows, outages] = await Promise.all([
+      readDeclaredRules(handle),
+      store.baseline(),
+      readOutageState(handle),
+    ])
+    exposition.add(flowMetrics, listFlowItems(rules, Baseline.of(rows), outages, now))
+  }
+
   private async collectAlerts(status: AlertingStatus | undefined): Promise<void> {
     const { handle, exposition } = this.context
     const open = (await readAlerts(handle)).filter(({ state }) => state !== 'resolved')

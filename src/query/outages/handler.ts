@@ -235,14 +235,13 @@ function formatIncident(
 function listCommands({ start, end, examplePath: path, alertId }: OutageJson): string[] {
   const until = end === null ? 'now' : formatIsoSeconds(1000 * (end + MARGIN_SECONDS))
   const range = `between ${formatIsoSeconds(1000 * (start - MARGIN_SECONDS))} and ${until}`
+  const options = (['vrf', 'protocol', 'port'] as const).map((key) =>
+    path?.[key] && path[key] !== 'default' ? ` ${key} ${path[key]}` : '',
+  )
   // A device chooses the name of a VRF, which may be unsafe in a shell.
   const isSafe = path && Object.values(path).every((word) => /^[\w:][\w.:-]*$/.test(word))
   return [
-    ...(isSafe
-      ? [
-          `netq trace ${path.to} from ${path.from}${path.vrf === 'default' ? '' : ` vrf ${path.vrf}`} ${range}`,
-        ]
-      : []),
+    ...(isSafe ? [`netq trace ${path.to} from ${path.from}${options.join('')} ${range}`] : []),
     `netq show changes ${range}`,
     ...(alertId === null ? [] : [`netq show alerts ${alertId} ${range}`]),
   ]

@@ -32,7 +32,7 @@ import { readDevices } from '../../store/settings/devices.ts'
 import {
   readBlueprint,
   readCustomChecks,
-  readIntent,
+  readDeclaredRules,
   readNamedRecord,
   readNamedRecords,
 } from '../../store/settings/read.ts'
@@ -136,7 +136,7 @@ export class QueryExecutor {
       storedLabels: async () => (await this.read(readStoredLabels)).stored,
       devices: () => this.read(readDevices),
       blueprint: () => this.read(readBlueprint),
-      intent: () => this.read(readIntent),
+      intent: () => this.read(readDeclaredRules),
       customChecks: () => this.read(readCustomChecks),
       ...(!isHistorical && {
         cacheKey: this,

@@ -26,6 +26,7 @@ import {
   type SerializedQueryResult,
 } from '../core/handler.ts'
 import { resolveSelector } from '../core/label-selection.ts'
+import { flowsHandler } from '../flows/handler.ts'
 import { outageCauseHandler } from '../outages/cause-query.ts'
 import { outagesHandler } from '../outages/handler.ts'
 import { domHandler } from '../samples/dom.ts'
@@ -66,6 +67,7 @@ const builtinHandlers: Readonly<Record<keyof typeof builtinQueries, QueryHandler
   topology: topologyHandler,
   baseline: baselineHandler,
   endpoints: endpointsHandler,
+  flows: flowsHandler,
   impact: impactHandler,
   'learned-intent': learnedIntentHandler,
   audit: auditLogHandler,

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { StoredLabels } from '../../contracts/labels/stored-labels.ts'
+import { type IntentRule, omitStartTime } from '../../contracts/settings/intent.ts'
 import type { RestoreItem } from '../../contracts/settings/restore-rules.ts'
 
 /** The parts of a setting that an operator knows by name, each with its stored text. */
@@ -27,7 +28,7 @@ const SPLITTERS: Readonly<Record<string, (hash: StoredHash) => [name: string, va
     return Object.keys({ ...cli, ...ansible }).map((node) => [node, [cli[node], ansible[node]]])
   },
   'c:intent': ({ rules }) =>
-    (JSON.parse(rules ?? '[]') as { name: string }[]).map((rule) => [rule.name, rule]),
+    (JSON.parse(rules ?? '[]') as IntentRule[]).map((rule) => [rule.name, omitStartTime(rule)]),
 }
 
 /** Splits a stored setting into its records. */

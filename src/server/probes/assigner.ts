@@ -1,9 +1,16 @@
 import { hash } from 'node:crypto'
-import { type AssignedPair, splitAssignment, toPairKey } from '../../contracts/protocol/probe-assignment.ts'
+import {
+  type AssignedPair,
+  type FlowProbe,
+  MAX_ASSIGNED_PAIRS,
+  splitAssignment,
+  toPairKey,
+} from '../../contracts/protocol/probe-assignment.ts'
 import { isRecent } from '../../contracts/protocol/recency.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
 import { runPipelined } from '../../store/read/table-scan.ts'
+import { readIntent } from '../../store/settings/read.ts'
 import { formatRowKey, type Row, toListItems } from '../../tables/core/table.ts'
 import { vxlanTable } from '../../tables/l2/vxlan.ts'
 import { addressTable } from '../../tables/l3/address.ts'
@@ -19,6 +26,7 @@ import {
   selectEndpoints,
   toBareAddress,
 } from './endpoints.ts'
+import { selectFlowProbes } from './flow-probes.ts'
 import { mergePairs, pairEndpoints } from './pairing.ts'
 import { forEachInSlices } from './time-slices.ts'
 
@@ -65,12 +73,22 @@ export class ProbeAssigner {
     for (const hostname of await store.redis.hkeys(store.keys.devices)) endpoints.delete(hostname)
     const probers = new Set(nodes.filter((node) => node.agentAddress).map((node) => node.hostname))
     const wantedByHost = await pairEndpoints(endpoints, probers)
+    const rules = (await readIntent(store)).filter(({ probe }) => probe)
+    const flowsByHost = await selectFlowProbes(
+      rules,
+      rules.length > 0 ? await reader.agents() : [],
+      endpoints,
+    )
     const stored = new Map(Object.entries(await store.redis.hgetall(store.keys.probes)))
     const held = new Map(nodes.map((node) => [node.hostname, new Set(node.addresses.map(toBareAddress))]))
     const changes = [...stored.keys()].filter((host) => !probers.has(host)).map((host) => [host, ''])
     const withdrawnAt = new Map<string, number>()
     await forEachInSlices(wantedByHost, async ([host, wanted]) => {
-      const previous = JSON.parse(splitAssignment(stored.get(host) ?? 'none []').json) as AssignedPair[]
+      const assigned = JSON.parse(splitAssignment(stored.get(host) ?? 'none []').json) as (
+        | AssignedPair
+        | FlowProbe
+      )[]
+      const [previous, flows] = [assigned.filter((one) => one.kind !== 'flow'), flowsByHost.get(host) ?? []]
       const wantedKeys = new Set(wanted.map(toPairKey))
       const withdrawn = previous.filter(
         (pair) =>
@@ -87,7 +105,10 @@ export class ProbeAssigner {
         withdrawnAt.set(key, this.withdrawnAt.get(key) ?? now)
         return isRecent(withdrawnAt.get(key)!, now, WITHDRAWAL_DELAY_MS)
       })
-      const json = JSON.stringify(mergePairs(wanted, previous, kept))
+      const json = JSON.stringify([
+        ...mergePairs(wanted, previous, kept, MAX_ASSIGNED_PAIRS - flows.length),
+        ...flows,
+      ])
       const text = `${hash('sha1', json).slice(0, 16)} ${json}`
       if (text !== stored.get(host)) changes.push([host, text])
     })

@@ -103,6 +103,7 @@ export function mergePairs(
   wanted: readonly AssignedPair[],
   previous: readonly AssignedPair[],
   kept: readonly AssignedPair[],
+  maxPairs = MAX_ASSIGNED_PAIRS,
 ): AssignedPair[] {
   const previousKeys = new Set(previous.map(toPairKey))
   const isOld = (pair: AssignedPair) => previousKeys.has(toPairKey(pair))
@@ -112,6 +113,6 @@ export function mergePairs(
       if (sources.size < MAX_ASSIGNED_SOURCES) sources.add(`${vrf} ${source}`)
       return sources.has(`${vrf} ${source}`)
     })
-    .slice(0, MAX_ASSIGNED_PAIRS)
+    .slice(0, maxPairs)
     .sort((a, b) => (toPairKey(a) < toPairKey(b) ? -1 : 1))
 }

@@ -71,6 +71,7 @@ export interface AgentCredentials {
 interface HeartbeatReply extends ClusterInfo {
   /** Unvalidated, and empty if the agent's assignment is current. */
   readonly probeAssignment?: string
+  readonly learnsFlows?: true
 }
 
 /** After this long without an acknowledgment the master rejects writes too, so the agent searches again. */
@@ -207,7 +208,13 @@ export class IngestSession {
     // If the cluster has formed since the hello, later writes need a replica's acknowledgment.
     this.highAvailability ||= cluster.servers.length > 1
     // A master of an older release sends no assignment, and has no command to turn probes off.
-    return probeVersion === undefined ? cluster : { ...cluster, probeAssignment: parsed[9] ?? PROBES_OFF }
+    return probeVersion === undefined
+      ? cluster
+      : {
+          ...cluster,
+          probeAssignment: parsed[9] ?? PROBES_OFF,
+          ...(parsed[10] === 'sockets' && { learnsFlows: true }),
+        }
   }
 
   /** False while the master runs a release that has no place for samples. */

@@ -172,7 +172,7 @@ end
 -- Records a heartbeat, which is neither numbered nor logged. `info` is the agent's status as JSON
 -- (AgentReportedInfo in contracts/queries/store-reader.ts). Returns the same reply as netq_hello. An agent
 -- that can probe adds the version of its assignment and the address that it connects from, and gets its
--- assignment as a tenth element.
+-- assignment as a tenth element. An eleventh turns its socket summary on.
 local function agent_heartbeat(_, args)
   local host, session, agent_time, info = canonical_host(args[1]), args[2], parse_uint(args[3]),
     parse_agent_info(args[4])
@@ -193,6 +193,7 @@ local function agent_heartbeat(_, args)
   if args[6] then
     if fields[4] ~= args[6] then call('HSET', key, 'address', sub(args[6], 1, 45)) end
     reply[10] = read_probe_assignment(host, args[5], cluster)
+    if call('HGET', CONTROL .. 'cluster', 'flow-learning') == 'on' then reply[11] = 'sockets' end
   end
   return reply
 end

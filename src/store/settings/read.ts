@@ -2,6 +2,7 @@ import { VALIDATION_KEY_PREFIX } from '../../contracts/events/system-events.ts'
 import type { CustomCheck } from '../../contracts/settings/custom-check.ts'
 import type { IntentRule } from '../../contracts/settings/intent.ts'
 import type { NamedSettingRecord, SettingStorage } from '../../contracts/settings/named-setting.ts'
+import { TRACE_CHECK, toTraceRules } from '../../contracts/settings/saved-trace.ts'
 import { enrollmentSetting } from '../../contracts/settings/scalar-settings.ts'
 import {
   type ValidationResult,
@@ -86,6 +87,15 @@ export async function readBlueprint({ redis, keys }: StoreHandle): Promise<Expec
 /** Reads the rules of the declared intent, in the order of their file. */
 export async function readIntent({ redis, keys }: StoreHandle): Promise<IntentRule[]> {
   return JSON.parse((await redis.hget(keys.intent, 'rules')) ?? '[]') as IntentRule[]
+}
+
+/** Reads the intent, and a rule for each scheduled trace. */
+export async function readDeclaredRules(store: StoreHandle): Promise<IntentRule[]> {
+  const [rules, validations] = await Promise.all([
+    readIntent(store),
+    readNamedRecords(store, validationSetting),
+  ])
+  return [...rules, ...validations.filter(({ check }) => check === TRACE_CHECK).flatMap(toTraceRules)]
 }
 
 /**

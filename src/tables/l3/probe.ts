@@ -77,3 +77,16 @@ function buildFilter(args: QueryArguments): (stored: StoredRow) => boolean {
   return ({ row }) =>
     [row.target, row.targetHostname].some(target) && vrf(row.vrf) && matchesFilter(state, String(row.state))
 }
+
+/** `lossy` means that a recent probe has failed, and `refused` that the connection is reset. */
+export const FLOW_PROBE_STATES = ['ok', 'lossy', 'refused', 'down'] as const
+export type FlowProbeState = (typeof FLOW_PROBE_STATES)[number]
+
+/** The results of the probes that intent rules ask for, which `show flows` has. A ping has no `port`. */
+export const flowProbeTable: Table = {
+  name: 'flow-probe',
+  fields: ['vrf', 'source', 'target', 'port', 'state'],
+  types: { integer: ['port'] },
+  keys: ['vrf', 'source', 'target', 'port'],
+  shows: [],
+}

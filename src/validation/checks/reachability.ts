@@ -4,26 +4,38 @@ import { Baseline } from '../../network/expectations/baseline.ts'
 import { hasRuleFeed } from '../../network/expectations/discarding-rules.ts'
 import { HostCensus } from '../../network/expectations/host-census.ts'
 import { RouteHoldings } from '../../network/expectations/route-holdings.ts'
+import { listTruncatedHosts } from '../../network/expectations/socket-usage.ts'
 import { PER_NODE_TABLES } from '../../network/forwarding/network-tables.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
+import { socketTable } from '../../tables/host/socket.ts'
+import { flowProbeTable } from '../../tables/l3/probe.ts'
 import { bgpDetailsTable } from '../../tables/routing/bgp.ts'
 import { ROUTING_PROTOCOL_TABLES } from '../../tables/routing/protocols.ts'
 import { vrrpTable } from '../../tables/routing/vrrp.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 import { type CheckDefinition, NODE_SUMMARY_COUNTERS } from '../engine/types.ts'
+import { createIntentTest, unreadIntentTest } from '../flows/intent-rules.ts'
+import { learnedFlowsTest } from '../flows/learned-flows.ts'
 import { announcedBridgesTest } from '../reachability/announced-bridges.ts'
 import { expectedRoutesTest } from '../reachability/expected-routes.ts'
 import { forwardingTest } from '../reachability/forwarding-paths.ts'
 import { harmfulSettingsTest } from '../reachability/harmful-settings.ts'
-import { createIntentTest, unreadIntentTest } from '../reachability/intent-rules.ts'
 import { listLossWarnings } from '../reachability/lost-adjacencies.ts'
 import { PROBE_TEST_TABLES, probeTest } from '../reachability/probe-results.ts'
 import { queueDropsTest } from '../reachability/queue-drops.ts'
 
 export const reachabilityCheck: CheckDefinition = {
   line: checkSpecs.reachability,
-  reads: [...PER_NODE_TABLES, ...PROBE_TEST_TABLES, ...ROUTING_PROTOCOL_TABLES, bgpDetailsTable, vrrpTable],
+  reads: [
+    ...PER_NODE_TABLES,
+    ...PROBE_TEST_TABLES,
+    ...ROUTING_PROTOCOL_TABLES,
+    bgpDetailsTable,
+    vrrpTable,
+    socketTable,
+    flowProbeTable,
+  ],
   columns: { pairs: 'Pairs', example: 'Example', prefix: 'Prefix', lossId: 'Loss ID', rule: 'Rule' },
   detailColumns: ['pairs', 'example', 'lossId'],
   summary: [...NODE_SUMMARY_COUNTERS, ['Checked Pairs', 'checkedPairCount', 'checkedItems']],
@@ -36,6 +48,7 @@ export const reachabilityCheck: CheckDefinition = {
     announcedBridgesTest,
     queueDropsTest,
     harmfulSettingsTest,
+    learnedFlowsTest,
   ],
   async prepare({ intent }) {
     const intentTest = await intent().then(createIntentTest, () => unreadIntentTest)
@@ -46,7 +59,11 @@ export const reachabilityCheck: CheckDefinition = {
   },
   listLimits: listBaselineLimits,
   listWarnings(_, snapshot, failed) {
-    return [...listBaselineWarnings(Baseline.of(snapshot.baseline), snapshot), ...listLossWarnings(failed)]
+    return [
+      ...listBaselineWarnings(Baseline.of(snapshot.baseline), snapshot),
+      ...listFlowWarnings(snapshot),
+      ...listLossWarnings(failed),
+    ]
   },
 }
 
@@ -86,4 +103,9 @@ export function listBaselineWarnings(baseline: Baseline, snapshot?: NetworkState
       snapshot?.hostnames.filter((name) => hasRuleFeed(snapshot, name)),
     ),
   ]
+}
+
+export function listFlowWarnings(snapshot: NetworkState): QueryWarning[] {
+  const nodes = formatShortList(listTruncatedHosts(snapshot).sort(naturalCompare))
+  return nodes ? [queryWarnings.create('sockets-truncated', { nodes })] : []
 }

@@ -16,7 +16,7 @@ export interface CheckSources {
   alertMembers?(selection: 'all' | 'accepted'): Promise<readonly AlertMember[]>
   /** The expected topology, or undefined if none is configured. */
   blueprint(): Promise<readonly ExpectedCable[] | undefined>
-  /** The rules that operators have declared; empty if there are none. */
+  /** The rules that operators have declared, including those of the scheduled traces. */
   intent(): Promise<readonly IntentRule[]>
   customChecks(): Promise<readonly CustomCheck[]>
 }

@@ -45,6 +45,8 @@ export interface TestFinding {
   readonly examplePath?: ExamplePath
   /** What has to leave the baseline for the finding to end. `about.lossId` then identifies it. */
   listLosses?(): readonly Loss[]
+  /** The pairs that it sums up, so that a comparison sees it grow. */
+  listPairs?(): readonly PairList[]
   /** The node at the other end, if no column names it. */
   readonly peer?: string
   /** The further nodes that the reason names. */
@@ -56,6 +58,8 @@ export interface TestFinding {
    */
   listParts?(): readonly FindingPart[]
 }
+
+export type PairList = readonly [destination: unknown, sources: Iterable<unknown>]
 
 /** One failed object of a finding. It becomes a condition. */
 export interface FindingPart {

@@ -5,7 +5,7 @@ import { takeCensus } from '../../network/expectations/load-rows.ts'
 import type { RowSelector } from '../../network/state/network-model.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { neighborTable } from '../../tables/l3/neighbor.ts'
-import { planLearning } from '../reachability/baseline-edits.ts'
+import { planLearning } from './baseline-edits.ts'
 
 /** With 1,000 agents, a changing network is shown to the learner every 20 s. */
 const INTERVAL_PER_AGENT_MS = 20

@@ -5,7 +5,12 @@ import {
   formatTestId,
   type TestReport,
 } from '../../contracts/alerts/continuous-checks.ts'
-import { type Diagnosis, LOGIN_OBJECT, type TrafficLoss } from '../../contracts/alerts/diagnosis.ts'
+import {
+  type Diagnosis,
+  LOGIN_OBJECT,
+  limitFlowNames,
+  type TrafficLoss,
+} from '../../contracts/alerts/diagnosis.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { selectListed } from '../../text/format/short-list.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
@@ -218,6 +223,7 @@ function mergeLosses(a: Diagnosis, b: Diagnosis): Diagnosis {
   return {
     ...a,
     ...(a.loss && b.loss && { loss: merge(a.loss, b.loss) }),
+    ...(b.flows && { flows: limitFlowNames([...(a.flows ?? []), ...b.flows]) }),
     ...(b.doubt && { doubt: merge(a.doubt ?? b.doubt, b.doubt) }),
     ...(a.gap &&
       b.gap && {
@@ -233,10 +239,11 @@ function mergeLosses(a: Diagnosis, b: Diagnosis): Diagnosis {
   }
 }
 
-const toPrintablePath = ({ from, to, vrf }: ExamplePath): ExamplePath => ({
+const toPrintablePath = ({ from, to, vrf, ...packet }: ExamplePath): ExamplePath => ({
   from: truncatePrintable(from),
   to: truncatePrintable(to),
   vrf: truncatePrintable(vrf),
+  ...packet,
 })
 
 /** For example `leaf01 swp51: BGP session to spine01: not established`. */

@@ -1,4 +1,10 @@
-import { formatScope, type LostPairs, type TrafficLoss } from '../../contracts/alerts/diagnosis.ts'
+import type { ExamplePacket } from '../../contracts/alerts/condition.ts'
+import {
+  formatScope,
+  type LostPairs,
+  limitFlowNames,
+  type TrafficLoss,
+} from '../../contracts/alerts/diagnosis.ts'
 import { selectVictims, toInternetLoss } from '../../contracts/alerts/victims.ts'
 import { formatPort } from '../../network/cabling/ports.ts'
 import { Baseline, formatLossId, type Loss } from '../../network/expectations/baseline.ts'
@@ -15,8 +21,9 @@ import type { NetworkState } from '../../network/state/network-state.ts'
 import { formatVrfSuffix } from '../../tables/core/event-builder.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
+import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
-import type { FindingPart, HostTestOutcome, TestFinding } from '../engine/types.ts'
+import type { FindingPart, HostTestOutcome, PairList, TestFinding } from '../engine/types.ts'
 import {
   diagnoseDrop,
   findExpectedPrefix,
@@ -55,8 +62,10 @@ export interface FailedFlow {
   readonly verified?: SourceSet | undefined
   /** Set if the requests arrive, and `end` is that of the replies. */
   readonly isReply?: true
-  /** Set if a new rule discards a part of a prefix. Accepting that must leave the rest expected. */
-  readonly discard?: Loss
+  /** What accepting it changes, if not the pairs: a new discard of a part of a prefix, or a learned flow. */
+  readonly loss?: Loss
+  /** Set if the packets are those of a declared or learned flow. */
+  readonly flow?: { readonly name: string; readonly label: string; readonly packet: ExamplePacket }
 }
 
 const listDestinations = ({ destination, peers = [] }: FailedFlow) => [
@@ -64,8 +73,8 @@ const listDestinations = ({ destination, peers = [] }: FailedFlow) => [
   ...peers.map((peer) => peer.destination),
 ]
 
-export function listLosses({ memory, peers = [], discard }: FailedFlow): Loss[] {
-  if (discard) return [discard]
+export function listLosses({ memory, peers = [], loss }: FailedFlow): Loss[] {
+  if (loss) return [loss]
   const names = memory?.names.toNames(memory.remembered)
   return names ? [memory!, ...peers].map(({ key }) => [key, names]) : []
 }
@@ -139,7 +148,7 @@ export class CulpritTally {
       }
       const listParts = () =>
         groupIntoParts(flows, (flow) => this.identifyPart(flow), `other ${culprit} ${code}`).map(
-          ([subject, some]) => ({ ...this.diagnose(some), subject, finding: describe(some) }),
+          ([subject, some]) => ({ ...this.describePart(some), subject, finding: describe(some) }),
         )
       const finding = describe(flows)
       const listDoubts = () => this.listUnverifiedParts(flows, key)
@@ -187,6 +196,21 @@ export class CulpritTally {
     return [
       { ...toUnverifiedPart(key.replace('\t', ' '), what, ends), finding: toFinding(flows, reason, key) },
     ]
+  }
+
+  /** @param flows those that one object stops */
+  describePart(flows: readonly FailedFlow[]): Pick<FindingPart, 'subject' | 'interface' | 'diagnosis'> {
+    const [part, { flow, end }] = [
+      { ...this.diagnose(flows), subject: this.identifyPart(flows[0]!) },
+      flows[0]!,
+    ]
+    if (!flow) return part
+    const names = limitFlowNames(flows.map((one) => one.flow!.name))
+    const [node, rule] = [this.findCulprit(end), getFact(end.stop, 'rule')]
+    const verb = names.length > 1 ? 'are' : 'is'
+    const title = rule && { title: `${labelFlows(flows)} ${verb} dropped on ${node} by rule ${rule}` }
+    const ports = flow.packet.protocol && { hasPorts: true as const }
+    return { ...part, diagnosis: { ...part.diagnosis, flows: names, ...ports, ...title } }
   }
 
   private identifyPart(flow: FailedFlow): string {
@@ -258,6 +282,11 @@ export class CulpritTally {
     return (flow) =>
       isMissingRoute(flow.end.stop) && nodesByOwner.get(toOwner(flow))! > ownersByNode.get(toNode(flow))!
   }
+}
+
+function labelFlows(flows: readonly FailedFlow[]): string {
+  const others = new Set(flows.map(({ flow }) => flow!.name)).size - 1
+  return `${flows[0]!.flow!.label}${others > 0 ? ` and ${pluralize(others, 'other flow')}` : ''}`
 }
 
 const listEnds = (flows: readonly FailedFlow[]) => ({
@@ -347,14 +376,21 @@ function countPairs(flows: readonly FailedFlow[]): number {
   return pairs
 }
 
+function listPairs(failed: FailedFlow): PairList[] {
+  const { sources, members, flow } = failed
+  const from = members.list().map((i) => `${getEndpointName(sources[i]!)} ${sources[i]!.ip}`)
+  return listDestinations(failed).map(({ vrf, ip }) => [`${flow?.name} ${vrf} ${ip}`, from])
+}
+
 function toFinding(flows: readonly FailedFlow[], reason: string, key: string): TestFinding {
   const pairs = countPairs(flows)
-  const { sources, members, destination, end } = flows[0]!
+  const { sources, members, destination, end, flow } = flows[0]!
   const source = sources[members.findFirst()!]!
-  const example = `${getEndpointName(source)} to ${destination.name ?? destination.ip}${formatVrfSuffix(source.vrf)}`
+  const pair = `${getEndpointName(source)} to ${destination.name ?? destination.ip}${formatVrfSuffix(source.vrf)}`
+  const example = flow ? labelFlows(flows) : pair
   const verdict = end.stop.verdict === 'dropped' ? 'failed' : 'unknown'
   const pathStop = { code: end.stop.reason.code }
-  const examplePath = { from: getEndpointName(source), to: destination.ip, vrf: source.vrf }
+  const examplePath = { from: getEndpointName(source), to: destination.ip, vrf: source.vrf, ...flow?.packet }
   const about = { pairs: String(pairs), example }
   if (pathStop.code === 'not-sampled')
     return { verdict, about, reason, pathStop, examplePath, isPending: true }
@@ -362,7 +398,15 @@ function toFinding(flows: readonly FailedFlow[], reason: string, key: string): T
   const losses = isMissingData(end.stop) ? [] : flows.flatMap(listLosses)
   const stopped = isMissingRoute(end.stop) ? listDistinct(flows.map((flow) => flow.end.hostname)) : []
   const namedNodes = listDistinct([...listStopNodes(end.stop), ...stopped.sort(naturalCompare)])
-  const finding = { verdict, about, reason, namedNodes, pathStop, examplePath } as const
+  const finding = {
+    verdict,
+    about,
+    reason,
+    namedNodes,
+    pathStop,
+    examplePath,
+    listPairs: () => flows.flatMap(listPairs),
+  } as const
   if (losses.length === 0) return finding
   return { ...finding, about: { ...about, lossId: formatLossId(key, losses) }, listLosses: () => losses }
 }

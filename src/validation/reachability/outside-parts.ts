@@ -50,7 +50,7 @@ export function evaluateOutsideParts(
       const { stop } = flow.end
       if (!RULE_CODES.includes(stop.reason.code) || !added.has(getFact(stop, 'hostname'))) continue
       // Packets never get to the same rule on a later node, which would be the next loss.
-      tally.add({ ...flow, discard: [key, added] })
+      tally.add({ ...flow, loss: [key, added] })
       tally.lostParts.set(whole!.end.name!, key.prefix)
     }
     // Another fault may hide what a new rule does.

@@ -13,7 +13,7 @@ const NETWORK_LAYERS = [
   'expectations',
   'analysis',
 ].map((name) => `network/${name}`)
-const VALIDATION_LAYERS = ['engine', 'reachability', 'redundancy', 'checks', 'monitor'].map(
+const VALIDATION_LAYERS = ['engine', 'reachability', 'redundancy', 'flows', 'checks', 'monitor'].map(
   (name) => `validation/${name}`,
 )
 
@@ -75,8 +75,15 @@ const allowedImports: Record<string, readonly string[]> = {
   'src/validation/engine': [...NETWORK_LAYERS, 'history', 'contracts', 'tables', 'text'],
   'src/validation/reachability': [...NETWORK_LAYERS, 'validation/engine', 'contracts', 'tables', 'text'],
   'src/validation/redundancy': [...NETWORK_LAYERS, ...VALIDATION_LAYERS.slice(0, 2), 'tables', 'text'],
+  'src/validation/flows': [
+    ...NETWORK_LAYERS,
+    ...VALIDATION_LAYERS.slice(0, 2),
+    'contracts',
+    'tables',
+    'text',
+  ],
   'src/validation/checks': [
-    ...[...NETWORK_LAYERS, ...VALIDATION_LAYERS.slice(0, 3)],
+    ...[...NETWORK_LAYERS, ...VALIDATION_LAYERS.slice(0, 4)],
     ...['history', 'store', 'contracts', 'tables', 'text'],
   ],
   'src/validation/monitor': [...NETWORK_LAYERS, ...VALIDATION_LAYERS, 'store', 'contracts', 'tables', 'text'],

@@ -45,6 +45,8 @@ const QUERIES_BY_SUBJECT: Readonly<Record<string, readonly string[]>> = {
     'trace',
     'trace-history',
     'impact',
+    'flows',
+    'sockets',
     'endpoints',
     'baseline',
     'learned-intent',

@@ -65,7 +65,7 @@ export function listAlertLinks(alert: ApiAlert): AlertLink[] {
   const toTraceLink = ({ examplePath }: ApiCondition): AlertLink[] => {
     if (!examplePath) return []
     const { from, to, vrf } = examplePath
-    const params = { from, to, vrf: vrf === 'default' ? '' : vrf }
+    const params = { ...examplePath, vrf: vrf === 'default' ? '' : vrf }
     return [{ label: `Trace ${from} to ${to}`, path: '/trace', params }]
   }
   const onNodes = alert.conditions.filter(isAboutNode)

@@ -1,4 +1,4 @@
-import type { IntentRule } from '../../../contracts/settings/intent.ts'
+import { type IntentRule, omitStartTime } from '../../../contracts/settings/intent.ts'
 import { naturalCompare } from '../../../text/format/natural-sort.ts'
 import { formatIp, parsePrefix } from '../../../text/net/ip.ts'
 import { findSelectorProblem } from '../../../text/net/node-selector.ts'
@@ -8,6 +8,8 @@ import type { BaselineSource, DestinationKey } from '../baseline-keys.ts'
 import { SetAlgebra } from '../set-algebra.ts'
 import type { NodeAddress, NodeAddresses } from './node-addresses.ts'
 import { isHostPrefix } from './prefix-samples.ts'
+import type { RuleSource } from './rule-parts.ts'
+import type { RulePlan } from './rule-plan.ts'
 
 /** A target, and the hostnames and addresses that reach it. Equal sources often share one set. */
 export interface LearnedTarget {
@@ -81,6 +83,25 @@ export function groupIntoRules(learned: readonly LearnedTarget[]): IntentRule[] 
       ...(vrf !== 'default' && { vrf }),
     }
   })
+}
+
+/** Returns the rule that declares a learned flow, if one of its clients is among the wanted nodes. */
+export function toDeclaredRules(
+  { rule, sources, learned }: RulePlan,
+  nodes: NodeAddresses,
+  wanted: ReadonlySet<string>,
+): IntentRule[] {
+  const isMain = ({ hostname, vrf, ip }: RuleSource) =>
+    nodes.listMain(hostname, vrf).some((one) => one.ip === ip)
+  const clients = sources.flatMap((one) =>
+    !wanted.has(one.hostname) ? [] : isMain(one) ? one.hostname : one.ip,
+  )
+  const name = `tcp-${learned!.port}-${learned!.ip}${rule.vrf ? `-${rule.vrf}` : ''}`
+    .replace(/[^\w.-]/g, '_')
+    .slice(0, 64)
+  return clients.length > 0
+    ? [{ ...omitStartTime(rule), name, sources: clients.sort(naturalCompare), targets: [learned!.ip] }]
+    : []
 }
 
 /** Fewer nodes are clearer by name. */

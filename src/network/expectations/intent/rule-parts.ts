@@ -1,4 +1,5 @@
 import type { IpPrefix } from '../../../text/net/ip.ts'
+import type { Port } from '../../filtering/rule.ts'
 import type { PathStop } from '../../forwarding/path.ts'
 import type { FlowEndpoint } from '../../graph/endpoints.ts'
 import type { NodeAddress } from './node-addresses.ts'
@@ -9,6 +10,8 @@ export interface RuleSource extends FlowEndpoint {
   readonly interface?: string
   /** Set for a host without an agent. */
   readonly hostSubnet?: string | undefined
+  /** Set if it is behind a router without an agent. Of the sources with its name, one is enough. */
+  readonly isOutside?: true
 }
 
 export interface RuleDestination {
@@ -24,6 +27,8 @@ export interface RuleDestination {
   readonly prefix?: IpPrefix
   /** The addresses that monitored nodes have in its subnet. Empty if it is outside their subnets. */
   readonly attached: readonly NodeAddress[]
+  /** Where its replies start, if they are checked: for the outside, at each exit. */
+  readonly repliers: readonly RuleSource[]
 }
 
 /** Pairs of a rule that fail, or cannot be evaluated, for one reason. */
@@ -37,6 +42,14 @@ export interface RuleProblem {
   readonly isLimit?: true
   /** Set if the packets are sent to another address, which NAT turns into the destination. */
   readonly entrance?: string
+  /** Set if the packets arrive, as far as the agents on both sides of a device without one see. */
+  readonly isAcrossGap?: boolean
+  /** Set if the requests arrive, and their replies do not. */
+  readonly isReply?: true
+  /** The destination port, if the filters may tell it from the rule's others. */
+  readonly port?: Port
+  /** Set if a probe has found it. */
+  readonly probe?: 'refused' | 'down'
   readonly pairs: number
   readonly example: { readonly source: RuleSource; readonly destination: RuleDestination }
   listSources(): readonly RuleSource[]

@@ -1,17 +1,23 @@
-import type { IntentRule } from '../../../contracts/settings/intent.ts'
+import { formatService, type IntentRule } from '../../../contracts/settings/intent.ts'
 import { addressTable } from '../../../tables/l3/address.ts'
 import { linkTable } from '../../../tables/link/link.ts'
-import { containsSubnet, formatIp, type IpPrefix, isInSubnet, parsePrefix } from '../../../text/net/ip.ts'
+import { formatIp, type IpPrefix, isInSubnet, isPrivate, parsePrefix } from '../../../text/net/ip.ts'
+import type { PortRef } from '../../cabling/ports.ts'
 import type { ForwardingView } from '../../forwarding/forwarding-view.ts'
+import { findExitRoute, listExitsTo } from '../../forwarding/gaps.ts'
 import { getIpVersion } from '../../forwarding/packet.ts'
+import { listSourceAddresses } from '../../forwarding/source-address.ts'
+import { selectTargetAddress } from '../../forwarding/target-host.ts'
+import { getEndpointName } from '../../graph/endpoints.ts'
 import type { NetworkState } from '../../state/network-state.ts'
 import { listAgentlessEndpoints, recallAgentless } from '../agentless-endpoints.ts'
 import { Baseline } from '../baseline.ts'
+import type { FlowKey } from '../baseline-keys.ts'
 import { RouteHoldings } from '../route-holdings.ts'
 import { EntranceIndex, type RuleEntrance } from './entrances.ts'
 import { type NodeAddress, NodeAddresses } from './node-addresses.ts'
 import { isHostPrefix, type PrefixSample, RoutingBoundaries, SortedPrefixes } from './prefix-samples.ts'
-import type { RuleDestination, RuleSource } from './rule-parts.ts'
+import type { RuleDestination, RuleProblem, RuleSource } from './rule-parts.ts'
 
 /** Why a part of a rule cannot be evaluated. */
 export interface RuleGap {
@@ -28,6 +34,10 @@ export interface RulePlan {
   /** Only for `never`. */
   readonly entrances: readonly RuleEntrance[]
   readonly gaps: readonly RuleGap[]
+  /** Set for a learned flow. */
+  readonly learned?: FlowKey
+  /** Set if the sources are samples of the Internet. */
+  readonly isFromOutside?: true
 }
 
 /** Bounds the work of all rules together. Each destination is solved once for all sources of its rule. */
@@ -47,7 +57,7 @@ export class RulePlanner {
   private readonly holdings: RouteHoldings
   private readonly boundaries: SortedPrefixes
   private readonly discards: SortedPrefixes
-  private hosts: readonly RuleSource[] | undefined
+  private hosts: SortedPrefixes<RuleSource & IpPrefix> | undefined
   private entrances: EntranceIndex | undefined
   private remainingDestinations = MAX_DESTINATIONS
 
@@ -63,10 +73,10 @@ export class RulePlanner {
 
   plan(rule: IntentRule): RulePlan {
     const gaps: RuleGap[] = []
-    const sources = rule.sources.flatMap((item) => this.listSources(rule, item, gaps))
+    const named = rule.sources.flatMap((item) => this.listSources(rule, item, gaps))
     const destinations: RuleDestination[] = []
     for (const item of rule.targets)
-      for (const destination of this.listDestinations(rule, item, gaps)) {
+      for (const destination of this.listDestinations(rule, this.resolveTarget(rule, item), gaps)) {
         if (this.remainingDestinations-- <= 0) {
           gaps.push({
             item: destination.target,
@@ -75,8 +85,11 @@ export class RulePlanner {
           })
           break
         }
-        destinations.push(destination)
+        const isOneWay = rule.kind === 'never' || rule.trace?.isOneWay
+        destinations.push(isOneWay ? { ...destination, repliers: [] } : destination)
       }
+    const sources =
+      rule.trace && destinations[0] ? this.selectTraceSources(rule, named, destinations[0]) : named
     // A host's packets are followed from its gateway, which those to its own subnet do not pass.
     for (const { ip, hostSubnet } of rule.kind === 'never' ? sources : [])
       if (hostSubnet && destinations.some((one) => one.ip !== ip && isInSubnet(hostSubnet, one.ip)))
@@ -85,11 +98,58 @@ export class RulePlanner {
     return { rule, sources, destinations, entrances, gaps }
   }
 
+  /** Describes one address, with whoever answers for it. */
+  locate(ip: string, target = ip): RuleDestination {
+    const address = parsePrefix(ip)!
+    const [owner, ...others] = this.nodes.listWithin(address)
+    const found = { target, ip, version: address.version, attached: this.nodes.listAttached(address) }
+    if (owner) {
+      const isAnycast = others.some(({ hostname }) => hostname !== owner.hostname)
+      return isAnycast ? { ...found, repliers: [] } : { ...found, owner, repliers: [owner] }
+    }
+    const [host] = this.listHosts(address)
+    if (host) return { ...found, host, repliers: [host] }
+    const exits = found.attached.length > 0 ? [] : listExitsTo(this.network, ip)
+    return { ...found, repliers: exits.map((exit) => this.toOutsideSource(exit, ip)) }
+  }
+
+  toOutsideSource(exit: PortRef, ip: string, name = ip): RuleSource {
+    const [{ hostname, interface: ingress }, vrf = 'default'] = [exit, this.network.findInterface(exit)?.vrf]
+    return {
+      hostname,
+      vrf,
+      ip,
+      name,
+      ingress,
+      interface: ingress,
+      version: getIpVersion(ip),
+      isOutside: true,
+    }
+  }
+
+  /** A trace to a node goes to one of its addresses. */
+  private resolveTarget({ trace, vrf, sources }: IntentRule, item: string): string {
+    if (!trace || parsePrefix(item)) return item
+    const ip = selectTargetAddress(this.network, item, vrf, parsePrefix(sources[0]!)?.version)
+    return typeof ip === 'string' ? ip : item
+  }
+
+  /** A trace from a node has the source address that its route selects. */
+  private selectTraceSources(
+    rule: IntentRule,
+    named: readonly RuleSource[],
+    { ip, version }: RuleDestination,
+  ): readonly RuleSource[] {
+    const [{ network }, at] = [this, named[0]]
+    if (!at || parsePrefix(rule.sources[0]!)) return named
+    const [hop] = network.getRoutes(at.hostname)?.lookUp(at.vrf, ip)?.action.nextHops ?? []
+    const [own] = listSourceAddresses(network, at, version, hop?.interface, hop?.gateway ?? ip)
+    const selected = this.nodes.listAll(at.hostname).find((one) => one.ip === own && one.vrf === at.vrf)
+    return selected ? [selected] : named
+  }
+
   /** The first is the example, and a client most likely uses the address in its own subnet. */
-  private listEntrances(
-    sources: readonly RuleSource[],
-    destinations: readonly RuleDestination[],
-  ): RuleEntrance[] {
+  listEntrances(sources: readonly RuleSource[], destinations: readonly RuleDestination[]): RuleEntrance[] {
     this.entrances ??= new EntranceIndex(this.network, this.nodes)
     const all = this.entrances.list(destinations)
     const senders = new Set(all.length > 1 ? sources.map(({ ip }) => ip) : [])
@@ -101,21 +161,23 @@ export class RulePlanner {
   /** Lists the remembered hosts without an agent in a prefix, each where its gateway receives its packets. */
   private listHosts(prefix: IpPrefix): RuleSource[] {
     const { snapshot, network } = this
-    this.hosts ??= listAgentlessEndpoints(
-      snapshot,
-      { network },
-      recallAgentless({ network }, Baseline.of(snapshot.baseline)),
-    )
-      .filter(({ isAttached }) => isAttached)
-      .flatMap(({ entries, attachment }) =>
-        entries.map((at) => ({
-          ...at,
-          version: getIpVersion(at.ip),
-          interface: at.ingress!,
-          hostSubnet: attachment.subnet,
-        })),
+    this.hosts ??= new SortedPrefixes(
+      listAgentlessEndpoints(
+        snapshot,
+        { network },
+        recallAgentless({ network }, Baseline.of(snapshot.baseline)),
       )
-    return this.hosts.filter(({ ip }) => containsSubnet(prefix, parsePrefix(ip)!))
+        .filter(({ isAttached }) => isAttached)
+        .flatMap(({ entries, attachment }) =>
+          entries.map((at) => ({
+            ...at,
+            ...parsePrefix(at.ip)!,
+            interface: at.ingress!,
+            hostSubnet: attachment.subnet,
+          })),
+        ),
+    )
+    return [...this.hosts.listWithin(prefix)]
   }
 
   private selectNodes(item: string, gaps: RuleGap[]): readonly string[] {
@@ -135,6 +197,8 @@ export class RulePlanner {
       const owned = [...nodes.listWithin(prefix), ...this.listHosts(prefix)].filter(
         ({ vrf }) => vrf === (rule.vrf ?? vrf),
       )
+      if (owned.length === 0 && rule.kind === 'reach' && rule.protocol && isHostPrefix(prefix))
+        owned.push(...this.listEntries(item).filter(({ vrf }) => vrf === (rule.vrf ?? vrf)))
       if (owned.length === 0)
         gaps.push({
           item,
@@ -167,19 +231,47 @@ export class RulePlanner {
         const addresses = this.listTargetAddresses(rule, hostname)
         if (addresses.length === 0) gaps.push({ item: hostname, reason: `${hostname} has no address` })
         for (const owner of addresses)
-          yield { target: hostname, ip: owner.ip, version: owner.version, owner, attached: [owner] }
+          yield {
+            target: hostname,
+            ip: owner.ip,
+            version: owner.version,
+            owner,
+            attached: [owner],
+            repliers: [owner],
+          }
       }
       return
     }
     const { version } = prefix
+    if (rule.kind === 'reach' && rule.protocol) {
+      if (isHostPrefix(prefix)) return yield this.locate(item)
+      // A port is open or closed on each host.
+      for (const { ip } of prefix.length > 0 ? this.listMembers(prefix) : []) yield this.locate(ip, item)
+    }
     for (const whole of rule.kind === 'reach' ? this.resolveRange(rule, prefix) : [prefix])
       for (const { ip } of rule.kind === 'reach'
         ? this.listTypicalSamples(whole)
         : this.boundaries.listSamples(whole)) {
         const attached = this.nodes.listAttached(parsePrefix(ip)!)
-        const details = isHostPrefix(whole) ? { host: this.listHosts(whole)[0] } : { prefix: whole }
-        yield { target: item, ip, version, attached, ...details }
+        const repliers = isHostPrefix(whole) ? this.listHosts(whole).slice(0, 1) : []
+        const details = isHostPrefix(whole) ? { host: repliers[0] } : { prefix: whole }
+        yield { target: item, ip, version, attached, repliers, ...details }
       }
+  }
+
+  /** A default route is no way to a private address, which is more likely a mistake. */
+  private listEntries(ip: string): RuleSource[] {
+    const isRouted = ({ hostname, ingress }: RuleSource) =>
+      !isPrivate(ip) || findExitRoute(this.network, { hostname, interface: ingress! }, ip)!.prefix.length > 0
+    return this.locate(ip).repliers.filter((one) => one.isOutside && isRouted(one))
+  }
+
+  private listMembers(prefix: IpPrefix): RuleSource[] {
+    const { nodes } = this
+    const main = nodes
+      .listWithin(prefix)
+      .filter((one) => nodes.listMain(one.hostname, 'default').includes(one))
+    return [...main, ...this.listHosts(prefix)]
   }
 
   private listTargetAddresses(
@@ -226,4 +318,11 @@ export class RulePlanner {
     const discarded = [...this.discards.listWithin(whole)].filter(({ length }) => length > whole.length)
     return [own, ...discarded.flatMap((part) => findOwn(part) ?? [])]
   }
+}
+
+/** For example `web-to-db (tcp/5432)`, or `web01 to db01 (tcp/5432)` for a learned flow. */
+export function labelFlow({ rule, learned, isFromOutside }: RulePlan, problem?: RuleProblem): string {
+  const from = problem && !isFromOutside ? getEndpointName(problem.example.source) : rule.sources[0]
+  const ports = typeof problem?.port === 'number' && { ports: [String(problem.port)] }
+  return `${learned ? `${from} to ${rule.targets[0]}` : rule.name} (${formatService({ ...rule, ...ports })})`
 }

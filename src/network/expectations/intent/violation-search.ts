@@ -1,3 +1,4 @@
+import { includesPort } from '../../../contracts/settings/intent.ts'
 import type { ForwardingView } from '../../forwarding/forwarding-view.ts'
 import { L3Forwarder } from '../../forwarding/l3-forwarding.ts'
 import type { Transport } from '../../forwarding/packet.ts'
@@ -10,6 +11,12 @@ import type { RuleProblem, RuleSource } from './rule-parts.ts'
 const MAX_TRACE_STEPS = 50_000
 /** Whatever the destination, a packet that ends with one of these may go anywhere. */
 const OPEN_CODES: readonly string[] = ['nat-unknown', 'rule-unknown', 'filter-limit']
+
+/** What a `never` rule with a protocol forbids, and the packets that NAT might turn into that. */
+interface ForbiddenService {
+  readonly ports: readonly string[] | undefined
+  readonly transports: readonly Transport[]
+}
 
 export const getFact = ({ reason }: PathStop, name: string): string =>
   String((reason.facts as Record<string, unknown>)[name])
@@ -47,12 +54,12 @@ export class ViolationSearch {
     this.deadlineMs = deadlineMs
   }
 
-  /** @param problem has pings that the solver delivers */
-  confirmPing(problem: RuleProblem): RuleProblem {
+  /** @param problem has packets that the solver delivers */
+  confirmDelivery(problem: RuleProblem, transport: Transport): RuleProblem {
     const { destination } = problem.example
     let filtered: string | undefined
     for (const source of problem.listSources()) {
-      for (const path of this.trace(source, destination.ip, { protocol: 'icmp' })) {
+      for (const path of this.trace(source, destination.ip, transport)) {
         if (this.isCertain(path, destination.ip)) return { ...problem, example: { source, destination } }
         filtered ??= this.findFilter(path)
       }
@@ -76,19 +83,34 @@ export class ViolationSearch {
   }
 
   /** Looks for a packet that an entrance lets in. Returns undefined if there is none. */
-  confirmEntrance(problem: RuleProblem, entrance: RuleEntrance): RuleProblem | undefined {
+  confirmEntrance(
+    problem: RuleProblem,
+    entrance: RuleEntrance,
+    service?: ForbiddenService,
+  ): RuleProblem | undefined {
     const { ip, hostname, destination } = entrance
-    const mayArrive = ({ packet, end }: TracePath) =>
-      packet?.doubts?.destination !== undefined ||
-      mayEnter(entrance, packet?.destination ?? ip, end.verdict === 'delivered' ? undefined : end)
+    const isForbidden = ({ packet }: TracePath) => {
+      const port = packet?.transport?.destinationPort
+      return !service?.ports || typeof port !== 'number' || includesPort(service.ports, port)
+    }
+    const mayArrive = (path: TracePath) => {
+      const stop = path.end.verdict === 'delivered' ? undefined : path.end
+      const reached = path.packet?.destination ?? ip
+      if (path.packet?.doubts?.destination) return true
+      return mayEnter(entrance, reached, stop) && (reached !== destination.ip || isForbidden(path))
+    }
+    const candidates: readonly Transport[] = service?.transports ?? [{ protocol: 'any' }]
     const source = problem
       .listSources()
-      .find((one) => this.trace(one, ip, { protocol: 'any' }).some(mayArrive))
+      .find((one) => candidates.some((transport) => this.trace(one, ip, transport).some(mayArrive)))
     if (!source) return this.isExhausted ? toLimit(problem) : undefined
     const found = { ...problem, example: { source, destination } }
-    for (const transport of this.listTransports(hostname)) {
+    for (const transport of service?.transports ?? this.listTransports(hostname)) {
       const path = this.trace(source, ip, transport).find(
-        (one) => one.packet?.destination === destination.ip && this.isCertain(one, destination.ip),
+        (one) =>
+          one.packet?.destination === destination.ip &&
+          isForbidden(one) &&
+          this.isCertain(one, destination.ip),
       )
       const translation = path?.warnings.findLast(
         ({ code, facts }) => code === 'translated' && (facts as { side: string }).side === 'destination',
@@ -97,7 +119,7 @@ export class ViolationSearch {
       const { protocol, destinationPort: port } = transport
       const way = port ? `${ip} ${protocol.toUpperCase()} port ${port}` : ip
       const reason = `delivered to ${getLastHop(path!).hostname} through ${way}: ${translation.sentence}`
-      return { ...found, verdict: 'failed', reason }
+      return { ...found, verdict: 'failed', reason, port }
     }
     return { ...found, reason: `${hostname} may translate packets for ${ip}, so that they arrive` }
   }

@@ -7,7 +7,14 @@ import {
   strictMappingSchema,
   toConfigIssues,
 } from '../../../config/yaml-validation.ts'
-import { INTENT_RULE_KINDS, type IntentRule, MAX_INTENT_RULES } from '../../../contracts/settings/intent.ts'
+import { findProbeProblem } from '../../../contracts/protocol/probe-assignment.ts'
+import {
+  INTENT_PROTOCOLS,
+  INTENT_RULE_KINDS,
+  type IntentRule,
+  MAX_INTENT_RULES,
+  parsePortRange,
+} from '../../../contracts/settings/intent.ts'
 import { SETTING_NAME_PATTERN } from '../../../contracts/settings/named-setting.ts'
 import { normalizeHostname } from '../../../text/net/hostname.ts'
 import { findSelectorProblem, isLabelSelector } from '../../../text/net/node-selector.ts'
@@ -20,6 +27,7 @@ export interface IntentFile {
 }
 
 const MAX_REPORTED_ISSUES = 100
+const MAX_PORTS = 64
 const MAX_QUOTED_CHARS = 60
 const EXAMPLE_RULE = '`web-to-db: {from: role=web, reach: role=db}`'
 const NAME_RULE = 'a rule name must be 1 to 64 letters, digits, dots, dashes or underscores'
@@ -78,6 +86,13 @@ function parseEndpoint(text: string): ParsedItem {
   return { problem: `${quote(text)} is not a hostname, a glob, a label selector, an address or a prefix` }
 }
 
+function parsePort(text: string): ParsedItem {
+  const [first, last] = /^\d+([-:]\d+)?$/.test(text) ? parsePortRange(text.replace(':', '-')) : [0, 0]
+  if (first >= 1 && first <= last && last <= 65_535)
+    return { item: first === last ? `${first}` : `${first}-${last}` }
+  return { problem: `${quote(text)} is not a port from 1 to 65535, or a range such as 8000-8080` }
+}
+
 /** Also accepts a list without brackets, except of label selectors, where it could mean "all" or "any". */
 function parseItems(written: string, parseItem: (text: string) => ParsedItem): ParsedItem[] {
   const text = written.trim()
@@ -105,6 +120,7 @@ function createListSchema(key: string, expected: string, parseItem: (text: strin
 const createEndpointsSchema = (key: string) =>
   createListSchema(key, 'a hostname, a glob, a label selector, an address or a prefix', parseEndpoint)
 
+const PROTOCOL_RULE = '`protocol` must be tcp, udp or icmp'
 const VRF_RULE = '`vrf` must be the name of one VRF'
 
 const ruleSchema = strictMappingSchema(
@@ -119,6 +135,14 @@ const ruleSchema = strictMappingSchema(
       .trim()
       .regex(/^[\w.:@+-]{1,64}$/, VRF_RULE)
       .optional(),
+    protocol: z
+      .string(PROTOCOL_RULE)
+      .trim()
+      .toLowerCase()
+      .pipe(z.enum(INTENT_PROTOCOLS, PROTOCOL_RULE))
+      .optional(),
+    port: createListSchema('port', 'a number or a range such as 8000-8080', parsePort).optional(),
+    probe: z.boolean('`probe` must be true or false').optional(),
   },
   `a rule must have keys below its name, as in ${EXAMPLE_RULE}`,
 ).transform((rule, context): Omit<IntentRule, 'name'> => {
@@ -131,8 +155,30 @@ const ruleSchema = strictMappingSchema(
   if (second) return reject(`a rule cannot have both \`${kind}\` and \`${second}\`: write two rules`, second)
   if (kind === 'anycast' && rule.from) return reject('an `anycast` rule has no `from`: remove it', 'from')
   if (kind !== 'anycast' && !rule.from) return reject("the rule needs `from`; for all nodes, write from: '*'")
-  return { kind, sources: rule.from ?? [], targets: rule[kind]!, ...(rule.vrf && { vrf: rule.vrf }) }
+  const { vrf, port: ports, protocol = ports && 'tcp', probe } = rule
+  const parsed = {
+    kind,
+    sources: rule.from ?? [],
+    targets: rule[kind]!,
+    ...(vrf && { vrf }),
+    ...(protocol && { protocol }),
+    ...(ports && { ports }),
+    ...(probe && { probe }),
+  }
+  const packetProblem = findPacketProblem(parsed)
+  if (packetProblem) return reject(packetProblem, ports ? 'port' : 'protocol')
+  const probeProblem = probe && findProbeProblem(parsed)
+  return probeProblem ? reject(`${probeProblem}: remove \`probe\`, or change the rule`, 'probe') : parsed
 })
+
+function findPacketProblem({ kind, protocol, ports }: Omit<IntentRule, 'name'>): string | undefined {
+  if (!protocol) return undefined
+  if (kind === 'anycast') return 'an `anycast` rule has no protocol or port: remove it'
+  if (protocol === 'icmp') return ports && 'ICMP has no ports: remove `port`, or write `protocol: tcp`'
+  if (ports && ports.length > MAX_PORTS)
+    return `a rule has at most ${MAX_PORTS} ports or ranges: write two rules`
+  return kind === 'reach' && !ports ? `\`reach\` with ${protocol} needs \`port\`` : undefined
+}
 
 const FILE_RULE = `expected \`rules:\`, and below it named rules such as ${EXAMPLE_RULE}`
 

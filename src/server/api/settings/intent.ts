@@ -3,7 +3,13 @@ import { commandResults } from '../../../contracts/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import type { JsonFlagRequest, UploadFileRequest } from '../../../contracts/protocol/local-api.ts'
 import { MAX_CHECK_INPUT_CHARS } from '../../../contracts/protocol/setting-writes.ts'
-import { formatIntentFile, MAX_INTENT_UPLOAD_BYTES } from '../../../contracts/settings/intent.ts'
+import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
+import {
+  formatIntentFile,
+  type IntentRule,
+  MAX_INTENT_UPLOAD_BYTES,
+  omitStartTime,
+} from '../../../contracts/settings/intent.ts'
 import { readIntent } from '../../../store/settings/read.ts'
 import {
   type MasterForwardDeps,
@@ -12,6 +18,7 @@ import {
   replyWithCommandResults,
   writeSetting,
 } from '../core/forward-to-master.ts'
+import { requireProtocol } from '../core/require-protocol.ts'
 import { parseUpload } from './parse-worker.ts'
 
 const NO_INTENT = 'No intent is declared. To declare it, run: netq config ts add intent <file>\n'
@@ -21,9 +28,13 @@ export function registerIntentRoutes(server: FastifyInstance, deps: MasterForwar
   const bodyLimit = MAX_INTENT_UPLOAD_BYTES
   server.post<{ Body: UploadFileRequest }>('/v1/intent/add', { bodyLimit }, async (request, reply) => {
     const { rules, warnings } = await parseUpload('intent', request.body ?? {})
+    // An older server would take such a rule for a ping, or for all packets.
+    if (rules.some(({ protocol, probe }) => protocol ?? probe))
+      await requireProtocol(deps, PROTOCOL_VERSIONS.flows)
     const text = rules.length === 0 ? '' : JSON.stringify(rules)
     if (text.length > MAX_CHECK_INPUT_CHARS) throw new ApiError(apiErrors.create('large-intent'))
-    await writeSetting(deps, 'intent', { text })
+    const dated = text && JSON.stringify(addStartTimes(rules, await readIntent(await openLocalStore(deps))))
+    await writeSetting(deps, 'intent', { text: dated.length > MAX_CHECK_INPUT_CHARS ? text : dated })
     const result = commandResults.create('intent-added', { rules: rules.length })
     const warned = warnings.map((warning) => commandResults.create('intent-warning', { warning }))
     return replyWithCommandResults(reply, request.body, result, ...warned)
@@ -35,8 +46,14 @@ export function registerIntentRoutes(server: FastifyInstance, deps: MasterForwar
   server.post<{ Body: JsonFlagRequest }>('/v1/intent/show', async (request, reply) => {
     const rules = await readIntent(await openLocalStore(deps))
     return replyFromLocalStore(deps, reply, request.body, {
-      json: () => ({ rules }),
+      json: () => ({ rules: rules.map(omitStartTime) }),
       text: () => (rules.length === 0 ? NO_INTENT : formatIntentFile(rules)),
     })
   })
+}
+
+/** A rule that has not changed keeps its time, and so its availability. */
+function addStartTimes(rules: readonly IntentRule[], stored: readonly IntentRule[]): IntentRule[] {
+  const known = new Map(stored.map((rule) => [JSON.stringify(omitStartTime(rule)), rule]))
+  return rules.map((rule) => known.get(JSON.stringify(rule)) ?? { ...rule, since: Date.now() })
 }

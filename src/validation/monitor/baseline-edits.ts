@@ -22,8 +22,10 @@ import { rulesetTable } from '../../tables/l3/ruleset.ts'
 import { ROUTING_PROTOCOL_TABLES } from '../../tables/routing/protocols.ts'
 import { hasOldAgent } from '../engine/old-agents.ts'
 import type { CheckTest, TestFinding } from '../engine/types.ts'
-import { expectedRoutesTest } from './expected-routes.ts'
-import { evaluatePairs, forwardingTest } from './forwarding-paths.ts'
+import { observeFlows } from '../flows/flow-observer.ts'
+import { learnedFlowsTest } from '../flows/learned-flows.ts'
+import { expectedRoutesTest } from '../reachability/expected-routes.ts'
+import { evaluatePairs, forwardingTest } from '../reachability/forwarding-paths.ts'
 
 /** Without one of these, a node's endpoints and routes may seem to be gone. */
 const DEFINING_TABLES = [...ROUTING_TABLES, ...ROUTING_PROTOCOL_TABLES, addressTable, vxlanTable]
@@ -38,6 +40,7 @@ function observeNetwork(snapshot: NetworkState): NetworkObservation | undefined 
   observeAdjacencies(snapshot, baseline, observations)
   observeAnnouncements(snapshot, paths.network, baseline, observations)
   observeRedundancy(snapshot, observations)
+  observeFlows(snapshot, baseline, observations)
   return {
     destinations: observations,
     missingHosts: new Set(listMissingHosts(snapshot, paths.network, baseline).map(({ key }) => key)),
@@ -87,7 +90,7 @@ export function planAcceptance(
   isChosen: LossSelector,
   otherTests: readonly CheckTest[],
 ): BaselineEditReply {
-  const chosen = [forwardingTest, expectedRoutesTest, ...otherTests].flatMap((test) => {
+  const chosen = [forwardingTest, expectedRoutesTest, learnedFlowsTest, ...otherTests].flatMap((test) => {
     const evaluateHost = test.createEvaluator(snapshot)
     return snapshot.hostnames.flatMap((hostname) =>
       evaluateHost(hostname)

@@ -1,7 +1,8 @@
+import type { Diagnosis } from '../../contracts/alerts/diagnosis.ts'
 import type { IntentRule } from '../../contracts/settings/intent.ts'
-import { RuleEvaluator, type RuleResult } from '../../network/expectations/intent/rule-evaluator.ts'
+import { type JudgedRule, RuleEvaluator } from '../../network/expectations/intent/rule-evaluator.ts'
 import type { RuleProblem } from '../../network/expectations/intent/rule-parts.ts'
-import { type RulePlan, RulePlanner } from '../../network/expectations/intent/rule-plan.ts'
+import { labelFlow, type RulePlan, RulePlanner } from '../../network/expectations/intent/rule-plan.ts'
 import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
 import { getEndpointName } from '../../network/graph/endpoints.ts'
 import { viewLoadedNetwork } from '../../network/graph/loaded-network.ts'
@@ -14,8 +15,11 @@ import { linkTable } from '../../tables/link/link.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { parsePrefix } from '../../text/net/ip.ts'
 import type { CheckTest, FindingPart, TestFinding } from '../engine/types.ts'
-import { diagnoseDrop, isGap, listDistinct, listStopNodes } from './stop-diagnosis.ts'
-import { isAwaitingData, toUnverifiedPart } from './unverified-paths.ts'
+import { createTally } from '../reachability/forwarding-paths.ts'
+import { diagnoseDrop, getFact, isGap, listDistinct, listStopNodes } from '../reachability/stop-diagnosis.ts'
+import { isAwaitingData, toUnverifiedPart } from '../reachability/unverified-paths.ts'
+import { toExamplePacket, toFailedFlows } from './failed-flows.ts'
+import { applyProbes, describeRefuted, type ProbedRule } from './probe-verdicts.ts'
 
 /** A rule that fails on more nodes has one finding for the rest, so that it cannot crowd out other rules. */
 const MAX_FINDINGS_PER_RULE = 5
@@ -56,7 +60,7 @@ export function createIntentTest(declared: readonly IntentRule[]): CheckTest {
           selected,
           anchor ?? (isAll ? [...selected].sort(naturalCompare)[0] : undefined),
           snapshot,
-        )
+        ).map((one) => softenTrace(judged, one))
       })
       const byHost = Map.groupBy(findings, ([hostname]) => hostname)
       return (hostname) => ({
@@ -90,21 +94,33 @@ export async function selectIntentRows(
   return selectReachabilityRows(routed, selector, { ...needs, ips: [...ips] })
 }
 
-export type JudgedRule = RulePlan & RuleResult
-
 /** @param snapshot has the rows of `selectIntentRows` */
-export function judgeRules(snapshot: NetworkState, rules: readonly IntentRule[]): JudgedRule[] {
-  const paths = findPaths(snapshot)
-  const planner = new RulePlanner(snapshot, paths.network)
-  const plans = rules.map((rule) => planner.plan(rule))
-  const evaluator = new RuleEvaluator(snapshot, paths, plans)
-  return plans.map((plan) => ({ ...plan, ...evaluator.evaluate(plan) }))
+export function planRules(snapshot: NetworkState, rules: readonly IntentRule[]): RulePlan[] {
+  const planner = rules.length > 0 && new RulePlanner(snapshot, findPaths(snapshot).network)
+  return planner ? rules.map((rule) => planner.plan(rule)) : []
+}
+
+export function judgeRules(snapshot: NetworkState, rules: readonly IntentRule[]): ProbedRule[] {
+  const plans = planRules(snapshot, rules)
+  const evaluator = new RuleEvaluator(snapshot, findPaths(snapshot), plans)
+  return plans.map((plan) => applyProbes(snapshot, evaluator.evaluate(plan)))
+}
+
+/** A scheduled trace that is unknown says so in its own result. */
+function softenTrace({ rule }: RulePlan, [hostname, finding]: HostFinding): HostFinding {
+  const { listParts: _, ...plain } = finding
+  const isSoft = rule.trace && finding.verdict === 'unknown' && !finding.cutShortBy
+  return [hostname, isSoft ? { ...plain, isAdvisory: true } : finding]
 }
 
 const listRuleHosts = ({ sources, destinations }: RulePlan) => [
   ...sources.map(({ hostname }) => hostname),
   ...destinations.flatMap(({ owner }) => owner?.hostname ?? []),
 ]
+
+/** A rule for pings has been unknown across a gap since 0.3.0. */
+const isPartlySeen = ({ protocol }: IntentRule, { isAcrossGap }: RuleProblem): boolean =>
+  protocol !== undefined && isAcrossGap === true
 
 type HostFinding = readonly [hostname: string, finding: TestFinding]
 
@@ -113,18 +129,20 @@ type HostFinding = readonly [hostname: string, finding: TestFinding]
  * @param anchor takes what concerns the rule as a whole
  */
 function listFindings(
-  judged: JudgedRule,
+  judged: ProbedRule,
   selected: ReadonlySet<string>,
   anchor: string | undefined,
   snapshot: NetworkState,
 ): HostFinding[] {
-  const { rule, gaps, skipped, pairs, problems } = judged
+  const { rule, gaps, skipped, problems, refuted = [] } = judged
   const findHost = ({ culprit = '', example, listSources, listDestinations }: RuleProblem) =>
     [culprit, example.source.hostname].find((name) => selected.has(name)) ??
     [...listSources(), ...listDestinations().flatMap(({ owner }) => owner ?? [])].find(({ hostname }) =>
       selected.has(hostname),
     )?.hostname
-  const findings = [...Map.groupBy(problems, ({ verdict }) => verdict).values()].flatMap((alike) => {
+  const findings = [
+    ...Map.groupBy(problems, (one) => isPartlySeen(rule, one) || one.verdict).values(),
+  ].flatMap((alike) => {
     const byHost = Map.groupBy(alike, findHost)
     const hosts = [...byHost.keys()].filter((name) => name !== undefined).sort(naturalCompare)
     return hosts.slice(0, MAX_FINDINGS_PER_RULE).map((hostname, i): HostFinding => {
@@ -132,23 +150,20 @@ function listFindings(
       return [
         hostname,
         toRuleFinding(
-          rule,
+          judged,
           covered.flatMap((name) => byHost.get(name)!),
           snapshot,
         ),
       ]
     })
   })
-  const isEmpty = pairs === 0 && problems.length === 0
-  const limits = gaps.filter(({ isLimit }) => isLimit)
-  const [first, ...others] = new Set([...limits, ...gaps].map(({ reason }) => reason))
-  const gap = first && `${first}${others.length > 0 ? ` (and ${others.length} more)` : ''}`
-  const reason =
-    skipped.length > 0
-      ? 'not all targets were checked in time'
-      : (gap ?? (isEmpty ? 'it has no pair of a source and another target' : undefined))
+  if (refuted[0] && anchor !== undefined) {
+    const reason = `rule ${labelFlow(judged)}: ${describeRefuted(refuted[0])}`
+    findings.push([anchor, { verdict: 'unknown', isAdvisory: true, about: { rule: rule.name }, reason }])
+  }
+  const reason = explainIncomplete(judged)
   if (reason === undefined || anchor === undefined) return findings
-  const cutShortBy = skipped.length > 0 ? 'deadline' : limits.length > 0 && 'limit'
+  const cutShortBy = skipped.length > 0 ? 'deadline' : gaps.some(({ isLimit }) => isLimit) && 'limit'
   const unknown = {
     verdict: 'unknown',
     about: { rule: rule.name },
@@ -156,6 +171,17 @@ function listFindings(
   } as const
   const listParts = () => listGapParts(judged, reason, snapshot)
   return [...findings, [anchor, { ...unknown, listParts, ...(cutShortBy && { cutShortBy }) }]]
+}
+
+/** Returns why some pairs of a rule were not followed, if any. */
+export function explainIncomplete({ gaps, skipped, pairs, problems }: JudgedRule): string | undefined {
+  const isEmpty = pairs === 0 && problems.length === 0
+  const limits = gaps.filter(({ isLimit }) => isLimit)
+  const [first, ...others] = new Set([...limits, ...gaps].map(({ reason }) => reason))
+  const gap = first && `${first}${others.length > 0 ? ` (and ${others.length} more)` : ''}`
+  return skipped.length > 0
+    ? 'not all targets were checked in time'
+    : (gap ?? (isEmpty ? 'it has no pair of a source and another target' : undefined))
 }
 
 /** A node without current data has an alert of its own, and may have an address in any prefix. */
@@ -170,10 +196,11 @@ function listGapParts({ rule, gaps }: RulePlan, reason: string, snapshot: Networ
 }
 
 function toRuleFinding(
-  rule: IntentRule,
+  plan: RulePlan,
   problems: readonly RuleProblem[],
   snapshot: NetworkState,
 ): TestFinding {
+  const { rule } = plan
   const { name, kind } = rule
   const { verdict, reason, stop, example } = problems[0]!
   const { source, destination } = example
@@ -194,30 +221,42 @@ function toRuleFinding(
   return {
     verdict,
     about,
-    reason: `rule ${name}: ${claim}: ${reason}${more}`,
+    reason: `rule ${rule.protocol ? labelFlow(plan, problems[0]) : name}: ${claim}: ${reason}${more}`,
     namedNodes: [...listStopNodes(stop), ...destination.attached.map(({ hostname }) => hostname)],
     examplePath: {
       from: getEndpointName(source),
       to: problems[0]!.entrance ?? destination.ip,
       vrf: source.vrf,
+      ...toExamplePacket(rule, problems[0]),
     },
+    listPairs: () =>
+      problems.flatMap((one) => {
+        const from = one.listSources().map(({ hostname, ip }) => `${hostname} ${ip}`)
+        const { port } = toExamplePacket(rule, one)
+        return one.listDestinations().map(({ ip }) => [`${name} ${ip} ${port}`, from] as const)
+      }),
     ...(problems.some((one) => one.stop?.reason.code === 'not-sampled') && { isPending: true }),
+    ...(isPartlySeen(rule, problems[0]!) && { isAdvisory: true }),
     ...(problems.some((one) => one.isLimit) && { cutShortBy: 'limit' }),
     ...(problems.some((one) => one.stop?.reason.code === 'not-read') && { cutShortBy: 'deadline' }),
     // Without it, an unknown finding keeps the rule's condition open.
-    ...(stop && verdict === 'failed' && { pathStop: { code: stop.reason.code } }),
+    ...(stop &&
+      (verdict === 'failed' || isPartlySeen(rule, problems[0]!)) && { pathStop: { code: stop.reason.code } }),
     listParts: () =>
-      problems.flatMap((one) => (isAwaitingData(one.stop) ? [] : toRulePart(rule, one, snapshot))),
+      problems.flatMap((one) =>
+        isAwaitingData(one.stop) || isPartlySeen(rule, one) ? [] : toRulePart(plan, one, snapshot),
+      ),
   }
 }
 
-function toRulePart(rule: IntentRule, problem: RuleProblem, snapshot: NetworkState): FindingPart {
+function toRulePart(plan: RulePlan, problem: RuleProblem, snapshot: NetworkState): FindingPart {
+  const { rule } = plan
   const { stop, example, culprit: hostname = example.source.hostname } = problem
   const { target } = example.destination
   const part = {
     hostname,
     subject: `${rule.name} ${target}`,
-    finding: toRuleFinding(rule, [problem], snapshot),
+    finding: toRuleFinding(plan, [problem], snapshot),
   }
   const to = listDistinct(
     problem.listDestinations().flatMap(({ owner, host }) => owner?.hostname ?? host?.name ?? []),
@@ -228,10 +267,38 @@ function toRulePart(rule: IntentRule, problem: RuleProblem, snapshot: NetworkSta
     const doubt = rule.kind === 'reach' ? { from, to: to.length > 0 ? to : [target] } : undefined
     return { ...part, ...toUnverifiedPart(rule.name, part.finding.reason, doubt) }
   }
-  if (rule.kind === 'never' || !stop)
-    return { ...part, diagnosis: { kind: 'other', signatures: [rule.name] } }
+  const flows = [rule.name]
+  if (problem.probe) {
+    const title = `${labelFlow(plan)}: ${problem.reason}`
+    const lost = { from, to: to.length > 0 ? to : [target] }
+    const diagnosis: Diagnosis =
+      problem.probe === 'refused'
+        ? { kind: 'other', title, signatures: flows }
+        : { kind: 'probe', title, isUnanswered: true, loss: lost, flows, hasPorts: true }
+    const server = problem.probe === 'refused' && example.destination.owner?.hostname
+    return { ...part, hostname: server || hostname, subject: `${part.subject} ${problem.probe}`, diagnosis }
+  }
+  if (rule.kind === 'never' || !stop) return { ...part, diagnosis: { kind: 'other', signatures: flows } }
+  if (rule.protocol) {
+    const { subject, ...found } = createTally(snapshot).describePart(toFailedFlows(plan, problem, stop))
+    const blamed = getFact(stop, 'hostname')
+    return {
+      ...part,
+      ...found,
+      hostname: snapshot.hasAgent(blamed) ? blamed : hostname,
+      subject: `${rule.name} ${subject}`,
+    }
+  }
   if (isGap(stop, snapshot))
-    return { ...part, diagnosis: { kind: 'host-gap', loss, gap: { target, nodes: [hostname], origins: to } } }
+    return {
+      ...part,
+      diagnosis: { kind: 'host-gap', loss, flows, gap: { target, nodes: [hostname], origins: to } },
+    }
   const drop = diagnoseDrop(stop)
-  return { ...part, ...drop, subject: `${rule.name} ${drop.subject}`, diagnosis: { ...drop.diagnosis, loss } }
+  return {
+    ...part,
+    ...drop,
+    subject: `${rule.name} ${drop.subject}`,
+    diagnosis: { ...drop.diagnosis, loss, flows },
+  }
 }

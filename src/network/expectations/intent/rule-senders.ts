@@ -1,0 +1,73 @@
+import { formatService } from '../../../contracts/settings/intent.ts'
+import type { FlowSolver } from '../../graph/flow-solver.ts'
+import type { NetworkPaths } from '../../graph/path-model.ts'
+import type { SourceSet } from '../../graph/source-set.ts'
+import type { RuleSource } from './rule-parts.ts'
+import type { RulePlan } from './rule-plan.ts'
+
+const toKey = ({ hostname, vrf, ip, ingress }: RuleSource) => `${hostname} ${vrf} ${ip} ${ingress}`
+
+/** Senders of one IP version, and the solver that follows their packets. */
+export class RuleSenders {
+  readonly solver: FlowSolver
+  private readonly senders: readonly RuleSource[]
+  private readonly indexes: ReadonlyMap<string, number>
+
+  constructor(paths: NetworkPaths, all: readonly RuleSource[], version: 4 | 6) {
+    const byKey = new Map(all.filter((one) => one.version === version).map((one) => [toKey(one), one]))
+    this.senders = [...byKey.values()]
+    this.indexes = new Map(byKey.keys().map((key, i) => [key, i]))
+    this.solver = paths.graphs.getSolver(this.senders, version)
+  }
+
+  findIndex(sender: RuleSource): number {
+    return this.indexes.get(toKey(sender))!
+  }
+
+  toSet(senders: readonly RuleSource[]): SourceSet {
+    const set = this.solver.createSet()
+    for (const sender of senders) set.add(this.findIndex(sender))
+    return set
+  }
+
+  getFirst(set: SourceSet): RuleSource {
+    return this.senders[set.findFirst()!]!
+  }
+
+  list(set: SourceSet): RuleSource[] {
+    return set.list().map((i) => this.senders[i]!)
+  }
+}
+
+/** The two ends of the rules that share their routing decisions. */
+export interface RuleSides {
+  readonly clients: RuleSenders
+  readonly servers: RuleSenders
+}
+
+/** A solver describes each of its senders once per kind of packet, so each service has solvers of its own. */
+export class SenderIndex {
+  private readonly paths: NetworkPaths
+  private readonly plans: ReadonlyMap<string, readonly RulePlan[]>
+  private readonly sides = new Map<string, RuleSides>()
+
+  constructor(paths: NetworkPaths, plans: readonly RulePlan[]) {
+    this.paths = paths
+    this.plans = Map.groupBy(plans, toGroupName)
+  }
+
+  get(plan: RulePlan, version: 4 | 6): RuleSides {
+    const name = toGroupName(plan)
+    if (!this.sides.has(name + version)) {
+      const collect = (list: (one: RulePlan) => readonly RuleSource[]) =>
+        new RuleSenders(this.paths, this.plans.get(name)!.flatMap(list), version)
+      this.sides.set(name + version, {
+        clients: collect(({ sources }) => sources),
+        servers: collect(({ destinations }) => destinations.flatMap(({ repliers }) => repliers)),
+      })
+    }
+    return this.sides.get(name + version)!
+  }
+}
+
+const toGroupName = ({ rule, isFromOutside }: RulePlan): string => `${formatService(rule)} ${isFromOutside}`

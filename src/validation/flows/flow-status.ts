@@ -1,0 +1,124 @@
+import type { ExamplePath } from '../../contracts/alerts/condition.ts'
+import { formatPort } from '../../network/cabling/ports.ts'
+import type { JudgedRule } from '../../network/expectations/intent/rule-evaluator.ts'
+import { selectSourcePort } from '../../network/expectations/intent/rule-packets.ts'
+import { getOwnName } from '../../network/expectations/intent/rule-pairs.ts'
+import type { RuleProblem, RuleSource } from '../../network/expectations/intent/rule-parts.ts'
+import { isListening } from '../../network/expectations/socket-usage.ts'
+import type { Transport } from '../../network/forwarding/packet.ts'
+import type { TracePath } from '../../network/forwarding/path.ts'
+import { findUnverifiedWarning } from '../../network/forwarding/path-outcomes.ts'
+import { getEndpointName } from '../../network/graph/endpoints.ts'
+import { findPaths } from '../../network/graph/path-model.ts'
+import { traceSteps } from '../../network/graph/round-trip.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
+import { listDistinct } from '../reachability/stop-diagnosis.ts'
+import { toExamplePacket } from './failed-flows.ts'
+import { explainIncomplete } from './intent-rules.ts'
+import { isOutOfSight } from './learned-flows.ts'
+import { describeClosedPort, describeRefuted, type ProbedRule } from './probe-verdicts.ts'
+
+/** Worst first. `unverified` is delivery as far as agents see. */
+export const FLOW_STATES = [
+  'dropped',
+  'lost',
+  'lost outside',
+  'not listening',
+  'unknown',
+  'unverified',
+  'gone',
+  'delivered',
+] as const
+
+export interface FlowStatus {
+  readonly state: (typeof FLOW_STATES)[number]
+  readonly reason: string | null
+  /** The nodes on one path of one pair, which is a failing one if there is any. */
+  readonly path: readonly string[]
+  readonly examplePath: ExamplePath | null
+}
+
+const findWorst = ({ problems }: JudgedRule): RuleProblem | undefined =>
+  problems.find(({ verdict }) => verdict === 'failed') ??
+  problems.find((one) => !isOutOfSight(one)) ??
+  problems[0]
+
+/** Sums up a `reach` rule or a learned flow. Only a trace knows the rules that the graph has to pass. */
+export function describeFlow(snapshot: NetworkState, judged: ProbedRule): FlowStatus {
+  const { rule, sources, destinations } = judged
+  const problem = findWorst(judged)
+  const destination = problem?.example.destination ?? destinations[0]
+  const isSender = (one: RuleSource) =>
+    one.version === destination?.version && getEndpointName(one) !== getOwnName(destination)
+  const source = problem?.example.source ?? sources.find(isSender)
+  if (!source || !destination) return { ...classifyFlow(snapshot, judged), path: [], examplePath: null }
+  const packet = toExamplePacket(rule, problem)
+  const transport: Transport | undefined = packet.protocol && {
+    protocol: packet.protocol,
+    sourcePort: selectSourcePort(rule),
+    destinationPort: packet.port ? Number(packet.port) : undefined,
+  }
+  const sent = { source: source.interface && source.ip, destination: destination.ip, transport }
+  const findPath = (verdict?: string) =>
+    traceSteps(findPaths(snapshot).network, source, sent).find(
+      (one) => one && one.end.verdict === (verdict ?? one.end.verdict),
+    )
+  const path =
+    (!problem?.isReply && problem?.stop?.verdict === 'dropped' && findPath('dropped')) || findPath()
+  return {
+    ...classifyFlow(snapshot, judged, path),
+    path: listDistinct([getEndpointName(source), ...(path?.hops ?? []).map(({ hostname }) => hostname)]),
+    examplePath: {
+      from: source.interface ? source.ip : source.hostname,
+      to: destination.ip,
+      vrf: source.vrf,
+      ...packet,
+    },
+  }
+}
+
+export function classifyFlow(
+  snapshot: NetworkState,
+  judged: ProbedRule,
+  path?: TracePath,
+): Pick<FlowStatus, 'state' | 'reason'> {
+  const { exit, probes = [], refuted = [] } = judged
+  const problem = findWorst(judged)
+  if (problem?.verdict === 'failed') {
+    const state = { refused: 'not listening', down: exit ? 'lost outside' : 'lost', none: 'dropped' } as const
+    return { state: state[problem.probe ?? 'none'], reason: problem.reason }
+  }
+  if (judged.learned && judged.pairs === 0)
+    return { state: 'gone', reason: 'its server or its clients have left' }
+  const unknown =
+    explainIncomplete(judged) ??
+    (problem && !(judged.learned ? isOutOfSight(problem) : problem.isAcrossGap) ? problem.reason : undefined)
+  if (unknown) return { state: 'unknown', reason: unknown }
+  if (probes.some(({ state }) => state === 'lossy'))
+    return { state: 'unverified', reason: 'a recent probe has failed' }
+  if (!problem && probes.length > 0)
+    return { state: 'delivered', reason: refuted[0] ? describeRefuted(refuted[0]) : null }
+  const closed = findClosedPort(snapshot, judged)
+  if (closed && !problem) return { state: 'not listening', reason: closed }
+  const doubt =
+    problem?.reason ??
+    (exit && `delivered to the exit ${formatPort(exit)}, beyond which no agent sees`) ??
+    (judged.sources.some((one) => one.isOutside) ? 'no agent sees its way to the network' : undefined) ??
+    (path && findUnverifiedWarning(path)?.sentence)
+  return { state: doubt ? 'unverified' : 'delivered', reason: doubt ?? null }
+}
+
+/** A range says what must pass, and not that something listens on all of it. */
+function findClosedPort(
+  snapshot: NetworkState,
+  { rule, destinations, isTranslated }: JudgedRule,
+): string | undefined {
+  const ports = rule.protocol === 'tcp' ? (rule.ports ?? []).map(Number).filter(Number.isInteger) : []
+  for (const destination of destinations) {
+    const { owner, ip } = destination
+    if (!owner || (isTranslated && owner.ip === ip)) continue
+    const port = ports.find((one) => isListening(snapshot, owner, one) === false)
+    if (port !== undefined) return describeClosedPort(destination, port)
+  }
+  return undefined
+}

@@ -1,0 +1,105 @@
+import { Baseline, type Loss } from '../../network/expectations/baseline.ts'
+import { type BaselineSource, toClientSource } from '../../network/expectations/baseline-keys.ts'
+import { FlowPlanner, listLearnedFlows } from '../../network/expectations/intent/learned-flows.ts'
+import { type JudgedRule, RuleEvaluator } from '../../network/expectations/intent/rule-evaluator.ts'
+import type {
+  RuleDestination,
+  RuleProblem,
+  RuleSource,
+} from '../../network/expectations/intent/rule-parts.ts'
+import type { RulePlan } from '../../network/expectations/intent/rule-plan.ts'
+import { isOnSubnet } from '../../network/expectations/intent/violation-search.ts'
+import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
+import { isListening } from '../../network/expectations/socket-usage.ts'
+import { isHandedOver } from '../../network/forwarding/gaps.ts'
+import type { PathStop } from '../../network/forwarding/path.ts'
+import { isFilterDrop, toDrop } from '../../network/forwarding/path-outcomes.ts'
+import { findPaths } from '../../network/graph/path-model.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
+import { socketTable } from '../../tables/host/socket.ts'
+import { toUnknownOutcome } from '../engine/row-tests.ts'
+import type { CheckTest } from '../engine/types.ts'
+import { createTally } from '../reachability/forwarding-paths.ts'
+import { isIdleStop } from '../reachability/idle-hosts.ts'
+import { toFailedFlows } from './failed-flows.ts'
+
+/** Checks that the network still carries the flows that the agents have seen in steady use. */
+export const learnedFlowsTest: CheckTest = {
+  name: 'Learned Flows',
+  needs: [],
+  selectRows: selectReachabilityRows,
+  createEvaluator(snapshot, hostnames = snapshot.hostnames) {
+    // Each run also lets the learner look at the sockets.
+    snapshot.noteRead(socketTable, '')
+    const flows = judgeLearnedFlows(snapshot)
+    if (flows.length === 0) return () => ({ checked: 0, findings: [] })
+    const tally = createTally(snapshot)
+    for (const judged of flows) {
+      if (judged.pairs > 0)
+        tally.countPairs(judged.sources[0]!.hostname, judged.isFromOutside ? 1 : judged.pairs)
+      for (const problem of judged.problems.filter((one) => !isOutOfSight(one))) {
+        const loss: Loss = [judged.learned!, listClients(judged, problem.listSources())]
+        for (const flow of toFailedFlows(judged, problem, problem.stop ?? toMisdelivery(problem)))
+          tally.add({ ...flow, verified: flow.members, loss })
+      }
+    }
+    const evaluateHost = tally.createEvaluator(new Set(hostnames))
+    if (flows.every(({ skipped }) => skipped.length === 0)) return evaluateHost
+    const { findings: late } = toUnknownOutcome('some flows were not evaluated in time', 'deadline')
+    return (hostname) => {
+      const outcome = evaluateHost(hostname)
+      return { ...outcome, findings: [...outcome.findings, ...late] }
+    }
+  },
+}
+
+const toMisdelivery = ({ culprit, example: { destination } }: RuleProblem): PathStop =>
+  toDrop('wrong-receiver', { hostname: culprit!, ip: destination.ip, owner: destination.owner!.hostname })
+
+/** True where a healthy path leaves what agents see: at a device without one, or at a host that is off. */
+export const isOutOfSight = ({ verdict, stop, example }: RuleProblem): boolean =>
+  verdict === 'unknown' &&
+  (!stop || isHandedOver(stop) || stop.isLinkGap === true || isOnSubnet(stop, example.destination.ip))
+
+/** Names some sources of a flow as the baseline does. */
+export function listClients(
+  { isFromOutside, rule }: RulePlan,
+  sources: readonly RuleSource[],
+): BaselineSource[] {
+  return isFromOutside ? [...rule.targets] : sources.map(({ hostname, ip }) => toClientSource(hostname, ip))
+}
+
+/** @param snapshot has the rows of `selectReachabilityRows` */
+export function planLearnedFlows(
+  snapshot: NetworkState,
+  flows = listLearnedFlows(Baseline.of(snapshot.baseline)),
+): RulePlan[] {
+  const planner = flows.length > 0 && new FlowPlanner(snapshot)
+  return planner ? flows.map(([key, expected]) => planner.plan(key, expected)) : []
+}
+
+export function judgeLearnedFlows(snapshot: NetworkState, plans = planLearnedFlows(snapshot)): JudgedRule[] {
+  if (plans.length === 0) return []
+  const evaluator = new RuleEvaluator(snapshot, findPaths(snapshot), plans)
+  return plans.map((plan) => {
+    const judged = evaluator.evaluate(plan)
+    return judged.problems.length > 0 ? { ...judged, problems: selectProblems(snapshot, judged) } : judged
+  })
+}
+
+/** Leaves out what follows from an idle or stopped server. */
+function selectProblems(snapshot: NetworkState, judged: JudgedRule): RuleProblem[] {
+  const [{ ip, owner, host }] = judged.destinations as [RuleDestination]
+  const isClosed =
+    owner && !judged.isFromOutside && isListening(snapshot, owner, judged.learned!.port) === false
+  return judged.problems.filter(({ stop, culprit }) => {
+    if (!stop) return true
+    // A container takes the rules for its port with it.
+    if (isClosed && culprit === owner.hostname && isFilterDrop(stop) && hasNat(snapshot, culprit))
+      return false
+    return !(host && isIdleStop(findPaths(snapshot).network, ip, stop))
+  })
+}
+
+const hasNat = (snapshot: NetworkState, hostname: string): boolean =>
+  findPaths(snapshot).network.getFilter(hostname)?.ruleset.hasNat === true

@@ -1,0 +1,28 @@
+import { parseIntentFile } from '../../../src/server/api/settings/intent-file.ts'
+import { AlertPipeline } from '../notifier/alert-pipeline.ts'
+import { NOW, show } from './fake-reader.ts'
+
+export const [WEB, DATABASE] = ['10.1.1.101', '10.1.2.101']
+
+export const parseRule = async (rule: string) =>
+  (await parseIntentFile('intent.yml', `rules: {db: {${rule}}}`)).rules
+
+export const putSocket = (network, hostname, kind, address = null, port = null, peer = null) =>
+  network.put('socket', hostname, { kind, address, peer, port })
+
+/** Runs a query with these rules, and an empty record of outages. */
+export async function ask(network, question, rules = [], args = {}, hostname = undefined) {
+  const outages = async () => ({ outages: new Map(), gaps: new Map(), recordedUntil: NOW })
+  const request = { question, hostname, args: { json: true, ...args } }
+  const sources = { intent: async () => rules, outages }
+  return JSON.parse((await show(request, network.reader(), NOW, undefined, [], undefined, sources)).body)
+}
+
+export const listFlows = async (network, rules = []) =>
+  (await ask(network, 'flows', rules)).flows.map(({ name, state, reason }) => `${name} ${state}: ${reason}`)
+
+export function watchFlows(network, rules = []) {
+  const pipeline = Object.assign(new AlertPipeline(network), { rules, isDated: true })
+  pipeline.tables = [...pipeline.tables, 'neighbor', 'mac', 'ruleset', 'socket', 'flow-probe']
+  return pipeline.run(5)
+}

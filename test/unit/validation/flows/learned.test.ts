@@ -1,0 +1,232 @@
+import { describe, expect, it } from 'vitest'
+import { Baseline } from '../../../../src/network/expectations/baseline.ts'
+import { BaselineLearner } from '../../../../src/network/expectations/baseline-learner.ts'
+import { loadReachability } from '../../../../src/query/checks/baseline-handler.ts'
+import { prepareComparison } from '../../../../src/query/checks/compare-with-earlier.ts'
+import { runChecks } from '../../../../src/query/checks/run.ts'
+import { reachabilityCheck } from '../../../../src/validation/checks/reachability.ts'
+import { planAcceptance, planLearning } from '../../../../src/validation/monitor/baseline-edits.ts'
+import { listNumbers, readLimit } from '../../../support/limits.ts'
+import { createEdgeNetwork, DB } from '../../../support/query/edge-network.ts'
+import { NOW } from '../../../support/query/fake-reader.ts'
+import { putChain } from '../../../support/query/fake-rulesets.ts'
+import { ask, DATABASE, listFlows, putSocket, WEB, watchFlows } from '../../../support/query/flows.ts'
+import { leafSpine } from '../../query/trace/helpers.ts'
+
+const NAME = `${DATABASE}:5432`
+const connect = (network = leafSpine(), port = 5432, ip = DATABASE) =>
+  putSocket(network, 'server01', 'connect', WEB, port, ip)
+const filter = (network, ...rules) => putChain(network, 'leaf02', 'forward', rules)
+const block = (network) => filter(network, 'tcp dport 5432 drop')
+const load = (network) => loadReachability({ store: network.reader() }, NOW)
+const countFlows = (network) => Baseline.of(network.baseline).list('flow').length
+
+function applyEdit(network, edit) {
+  network.baseline = new Map(
+    [...new Map([...network.baseline, ...(edit?.rows ?? [])])].filter(([, text]) => text),
+  )
+}
+
+/** Returns the number of flows at each of these times, in seconds. */
+async function learnAt(network, ...times) {
+  const [learner, counts] = [new BaselineLearner(), []]
+  for (const time of times) {
+    applyEdit(network, planLearning(await load(network), learner, 1000 * time))
+    counts.push(countFlows(network))
+  }
+  return counts
+}
+
+describe('learning', () => {
+  it('takes two minutes, and needs a flow that works', async () => {
+    expect(await learnAt(connect(), 0, 119, 120)).toEqual([0, 0, 1])
+    expect(await learnAt(block(connect()), 0, 120)).toEqual([0, 0])
+  })
+
+  it('forgets an unused flow only while it could work', async () => {
+    const createUnused = async () => (await connect().learn()).drop('socket', () => true)
+    const seconds = readLimit('MAX_IDLE_MS') / 1000
+    expect(await learnAt(await createUnused(), 0, seconds - 1, seconds)).toEqual([1, 1, 0])
+    expect(await learnAt(block(await createUnused()), 0, 600, 86_400)).toEqual([1, 1, 1])
+  })
+
+  it('ignores invalid rows', async () => {
+    const network = leafSpine()
+    for (const [port, ip] of [
+      [0, DATABASE],
+      ['x', DATABASE],
+      [80, 'a b'],
+      [80, 'fd00::1'],
+      [80, '127.0.0.1'],
+    ])
+      connect(network, port, ip)
+    expect(countFlows(await network.learn())).toBe(0)
+  })
+
+  it('prints the flows as intent', async () => {
+    const { rules } = await ask(await connect().learn(), 'learned-intent')
+    expect(rules.at(-1)).toMatchObject({
+      from: ['server01'],
+      reach: [DATABASE],
+      protocol: 'tcp',
+      port: ['5432'],
+    })
+  })
+
+  it('says when a summary is full', async () => {
+    const network = await putSocket(connect(), 'server01', 'truncated').learn()
+    expect(JSON.stringify(await ask(network, 'flows'))).toContain('the socket summary of server01 is full')
+  })
+})
+
+describe('a loss', () => {
+  it('pages with the flow and the rule', async () => {
+    const pipeline = await watchFlows(await connect().learn())
+    expect((await pipeline.report(block(connect())).run(6)).pages).toEqual([
+      'CRITICAL server01 to server02 (tcp/5432) is dropped on leaf02 by rule tcp dport 5432 drop',
+    ])
+  })
+
+  it('is notified again if the same rule takes another flow', async () => {
+    const allow = (ports) =>
+      filter(connect(connect(), 443), `tcp dport { ${ports} } accept`, 'ip protocol tcp ct state new drop')
+    const pipeline = await watchFlows(await allow('22, 443, 5432').learn())
+    await pipeline.report(allow('22, 443')).run(30)
+    await pipeline.report(allow('22, 23')).run(10)
+    expect(pipeline.alerts).toMatchObject([{ notification: { update: `now also drops ${DATABASE}:443` } }])
+    const [{ flows }] = pipeline.recorder.getState().outages.values()
+    expect(flows).toEqual([{ names: [NAME] }, { names: [`${DATABASE}:443`], start: expect.any(Number) }])
+  })
+
+  it.each([
+    ['a filter', (network) => filter(network, `ip daddr ${DATABASE} drop`)],
+    [
+      'a route',
+      (network) =>
+        network.drop('route', ({ hostname, row }) => hostname === 'leaf01' && row.prefix === '10.1.2.0/24'),
+    ],
+  ])('shares its page with the pings that %s loses', async (_, change) => {
+    const pipeline = await watchFlows(await connect().learn())
+    expect((await pipeline.report(change(connect())).run(30)).pages).toHaveLength(1)
+    expect([...pipeline.recorder.getState().outages.values()]).toMatchObject([{ flows: [{ names: [NAME] }] }])
+  })
+
+  it.each([
+    [
+      'a pair',
+      (network, ips) =>
+        filter(
+          network,
+          `ip daddr ${DATABASE} ip saddr { ${ips} } icmp type echo-request accept`,
+          `ip daddr ${DATABASE} icmp type echo-request drop`,
+        ),
+      '10.0.0.0/24',
+      '10.9.9.9',
+    ],
+    [
+      'a flow',
+      (network, ports) =>
+        filter(network, `tcp dport { ${ports} } accept`, 'ip protocol tcp ct state new drop'),
+      '443',
+      '22',
+    ],
+  ])('is new to a comparison if it grows by %s', async (_, allow, before, after) => {
+    const run = async (allowed) => {
+      const store = allow(await connect(connect(), 443).learn(), allowed).reader()
+      return runChecks([reachabilityCheck], { args: {} }, { store, suppressions: async () => [] }, NOW)
+    }
+    const compare = async (a, b) =>
+      prepareComparison([reachabilityCheck], await run(a))(await run(b)).map(({ change }) => change)
+    expect(await compare(before, before)).toEqual(['still failing'])
+    expect(await compare(before, after)).toEqual(['new'])
+    expect(await compare(after, before)).toEqual(['still failing'])
+  })
+
+  it('can be accepted', async () => {
+    const network = block(await connect().learn())
+    expect((await ask(network, 'check-reachability')).verdict).toBe('failed')
+    applyEdit(network, planAcceptance(await load(network), () => true, []).edit)
+    expect((await ask(network, 'check-reachability')).verdict).toBe('passed')
+  })
+
+  it('is none if the server stops', async () => {
+    const network = await putSocket(
+      putSocket(connect(), 'server02', 'complete'),
+      'server02',
+      'listen',
+      '0.0.0.0',
+      5432,
+    ).learn()
+    expect(await listFlows(network)).toEqual([`${NAME} delivered: null`])
+    network.drop('socket', ({ row }) => row.kind === 'listen')
+    expect((await listFlows(network))[0]).toMatch(/ not listening: not the network/)
+    expect((await ask(network, 'check-reachability')).verdict).toBe('passed')
+  })
+
+  it('is none if a server without an agent is switched off', async () => {
+    const network = await connect(await createEdgeNetwork().learn(), 5432, DB.ip).learn()
+    network.drop('link', ({ row }) => row.interface === 'swp7')
+    expect((await listFlows(network))[0]).toMatch(/ gone: /)
+    expect((await ask(network, 'check-reachability')).verdict).toBe('passed')
+  })
+})
+
+describe('clients from outside', () => {
+  const publish = (network, port) =>
+    putChain(
+      network,
+      'leaf02',
+      'prerouting',
+      [`ip daddr 203.0.113.2 tcp dport ${port} dnat ip to ${DATABASE}`],
+      'nat',
+    )
+  const create = async () =>
+    putSocket(await publish(createEdgeNetwork(), 443).learn(), 'server02', 'outside', DATABASE, 443).learn()
+  const judge = async (network) => (await ask(network, 'check-reachability', [], { tests: '7' })).verdict
+
+  it.each([
+    [['ip saddr 192.0.43.8 tcp dport 443 drop'], 'passed'],
+    [['ip saddr 128.0.0.0/1 tcp dport 443 drop'], 'passed'],
+    [['ip saddr 198.51.100.0/24 accept', 'tcp dport 443 drop'], 'passed'],
+    [['ip saddr 10.0.0.0/8 accept', 'tcp dport 443 drop'], 'failed'],
+    [['tcp sport 443 drop'], 'failed'],
+  ])('behind %j: %s', async (rules, verdict) =>
+    expect(await judge(filter(await create(), ...rules))).toBe(verdict),
+  )
+
+  it('stay allowed, however many are banned or listed', async () => {
+    const count = readLimit('MAX_BOUND_SAMPLES') + 1
+    const list = (lead, verdict) =>
+      listNumbers(count).map((n) => `ip saddr ${lead}.${2 * n} tcp dport 443 ${verdict}`)
+    const rules = [...list('192.0.2', 'drop'), ...list('198.51.100', 'accept'), 'tcp dport 443 drop']
+    expect(await judge(filter(await create(), ...rules))).toBe('passed')
+  })
+
+  it('are cut off with the port forwarding', async () =>
+    expect(
+      await judge(
+        publish(
+          (await create()).drop('ruleset', () => true),
+          444,
+        ),
+      ),
+    ).toBe('failed'))
+})
+
+describe('impact', () => {
+  const findFlows = async (network, hostname) =>
+    (await ask(network, 'impact', [], {}, hostname)).impact.filter(({ code }) => code === 'flow')
+
+  it.each(['leaf01', 'leaf02', 'server02'])('of %s names the flow', async (hostname) =>
+    expect(await findFlows(await connect().learn(), hostname)).toMatchObject([
+      { result: 'cut', flows: [NAME], reason: expect.stringContaining('server01 to server02 (tcp/5432)') },
+    ]),
+  )
+
+  it('of a spine does so only if the other one drops the port', async () => {
+    const network = await connect().learn()
+    expect(await findFlows(network, 'spine01')).toEqual([])
+    putChain(network, 'spine02', 'forward', ['tcp dport 5432 drop'])
+    expect(await findFlows(network, 'spine01')).toMatchObject([{ result: 'cut' }])
+  })
+})
