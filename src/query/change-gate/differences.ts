@@ -5,12 +5,14 @@ import { listChangedFields } from '../changes/causes/row-timeline.ts'
 import { formatRowName, summarizeChange } from '../changes/change-summary.ts'
 import { compareConfigLines, isMeasurement } from '../changes/diff.ts'
 import { type GateContext, scanHosts } from './context.ts'
+import { findDerivedRows } from './derived-rows.ts'
 import type { FindingSubject } from './report-builder.ts'
 import { type ChangeScope, NAMED_NODE_NOTE } from './scope.ts'
+import { isWorkload } from './workloads.ts'
 
 /** The rows of the other tables change by themselves, and checks cover them. */
 export const COMPARED_TABLES = queryableTables.filter(
-  ({ name }) => !['ntp', 'sensors', 'probe'].includes(name),
+  ({ name }) => !['ntp', 'sensors', 'probe', 'socket'].includes(name),
 )
 export const COMPARED_TABLE_NAMES = COMPARED_TABLES.map(({ name }) => name)
 
@@ -20,6 +22,8 @@ const TRACE_FIELDS: Readonly<Record<string, readonly (string | undefined)[]>> = 
   bgp: ['reason'],
   bfd: ['diagnostic', 'peerDiagnostic'],
 }
+/** Further differences need declarations of their own. */
+const MAX_HELD_CHANGES = 100_000
 /** To name a node is to announce an edit or an upgrade of it. */
 const ANNOUNCED_KINDS = ['config', 'inventory']
 
@@ -45,9 +49,10 @@ export const toRowSubject = (change: ParsedChange): FindingSubject => ({
 })
 
 /** Adds the configuration edits, and the other rows that differ between the start and the end. */
-export function addDifferences(context: GateContext): Promise<void> {
-  const { range, report } = context
-  return scanHosts(range, (hostname) => {
+export async function addDifferences(context: GateContext): Promise<void> {
+  const { range, report, scope } = context
+  const changes: ParsedChange[] = []
+  await scanHosts(range, (hostname) => {
     const edits: ParsedChange[] = []
     forEachDifference(range.file, hostname, COMPARED_TABLE_NAMES, range, (transition) => {
       const change = parseTransition(transition)
@@ -60,13 +65,24 @@ export function addDifferences(context: GateContext): Promise<void> {
         })
       else if (isRoutine(change, context)) return
       else if (change.table.name === 'config') edits.push(change)
+      else if (changes.length < MAX_HELD_CHANGES) changes.push(change)
       else addDifference(context, toRowSubject(change))
     })
     for (const edit of edits.sort(compareConfigLines)) addDifference(context, toRowSubject(edit))
   })
+  const origins = findDerivedRows(changes, (one) => isWorkload(one) || !!scope.findExcuse(toRowSubject(one)))
+  for (const change of changes) {
+    const origin = origins.get(change)
+    const follows = origin && `follows from ${origin.table.name} ${formatRowName(origin)}`
+    addDifference(context, toRowSubject(change), isWorkload(origin ?? change) ? 'workload' : follows)
+  }
 }
 
-function addDifference({ scope, concurrent, report }: GateContext, subject: FindingSubject): void {
+function addDifference(
+  { scope, concurrent, report }: GateContext,
+  subject: FindingSubject,
+  derivation?: string,
+): void {
   const { kind, hostname } = subject
   const section = kind === 'config' ? 'config' : 'differences'
   const findExcuse = (owner: ChangeScope) =>
@@ -75,7 +91,7 @@ function addDifference({ scope, concurrent, report }: GateContext, subject: Find
   const other = scope.isNamed(hostname)
     ? undefined
     : concurrent.find((owner) => owner.isNamed(hostname) && findExcuse(owner))
-  const excuse = findExcuse(scope) ?? (other && `part of change ${other.change.name}`)
+  const excuse = findExcuse(scope) ?? derivation ?? (other && `part of change ${other.change.name}`)
   const mayEditAnyNode = kind === 'config' && scope.change.nodes === undefined
   report.addUnlessExpected(section, mayEditAnyNode ? 'noted' : 'failed', subject, excuse)
 }

@@ -3,6 +3,7 @@ import type { StoreReader } from '../../contracts/queries/store-reader.ts'
 import type { ParsedChange } from '../../history/read/parsed-change.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { routeTable } from '../../tables/l3/route.ts'
+import { linkTable } from '../../tables/link/link.ts'
 import { type IpPrefix, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
 
 const isHost = ({ version, length }: IpPrefix) => length === (version === 4 ? 32 : 128)
@@ -26,4 +27,24 @@ export async function createWorkloadTest(store: StoreReader): Promise<(change: P
       lengths.values().some((length) => length < prefix.length && subnets.has(toKey({ ...prefix, length })))
     )
   }
+}
+
+/** The names that Docker, Podman, LXC, Calico, Cilium, libvirt and Proxmox give the ports of their guests. */
+const GUEST_PREFIXES = ['veth', 'cali', 'lxc', 'vnet', 'tap', 'fwbr', 'fwpr', 'fwln']
+const CONTAINER_TABLES: readonly string[] = [
+  'docker-container',
+  'docker-service',
+  'docker-summary',
+  'containerd',
+]
+
+/** True if a container, or the port of a container or a virtual machine, came or went. */
+export function isWorkload({ table, before, after }: ParsedChange): boolean {
+  if (CONTAINER_TABLES.includes(table.name)) return true
+  if (table.name !== linkTable.name || (before && after)) return false
+  const { interface: name, type } = (after ?? before)!.row
+  return (
+    GUEST_PREFIXES.some((prefix) => String(name).startsWith(prefix)) &&
+    (type !== 'bridge' || String(name).startsWith('fw'))
+  )
 }

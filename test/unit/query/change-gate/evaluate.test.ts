@@ -308,3 +308,58 @@ it('accepts only well-formed patterns', () => {
   const valid = ['Route', 'route:fd00::/64', 'check-mlag@role=leaf', 'outage@server0[12],leaf01']
   expect([...invalid, ...valid].filter(findPatternProblem)).toEqual(invalid)
 })
+
+describe('interfaces', () => {
+  const link = (name, fields) => ({
+    link: { interface: name, state: 'up', adminState: 'up', mtu: 1500, ...fields },
+  })
+  const route = (prefix, fields) => ({
+    route: {
+      vrf: 'default',
+      prefix,
+      type: 'unicast',
+      metric: 20,
+      protocol: 'bgp',
+      nexthops: ['10.0.0.1: swp1'],
+      ...fields,
+    },
+  })
+  const listUnexpected = async (...patterns) =>
+    (await evaluate({ expect: patterns, isFinal: true })).report.findings
+      .filter(({ section, status }) => section === 'differences' && status === 'failed')
+      .map(({ what }) => what)
+
+  it('cover what follows from an expected one, and nothing else', async () => {
+    const address = { address: { interface: 'br30', address: '172.16.30.1/24', vrf: 'default' } }
+    for (const row of [
+      link('br30', { type: 'bridge' }),
+      link('vni30', { type: 'vxlan', master: 'br30' }),
+      address,
+    ])
+      fixture.add(DURING, 'leaf01', row)
+    fixture.add(DURING, 'spine01', route('172.16.30.0/24'))
+    expect(await listUnexpected()).toHaveLength(4)
+    expect(await listUnexpected('link:br30')).toEqual([])
+    fixture.add(
+      DURING,
+      'spine01',
+      route('172.16.30.0/25', { type: 'blackhole', protocol: 'static', nexthops: [] }),
+    )
+    fixture.add(DURING, 'leaf01', route('0.0.0.0/0', { nexthops: ['172.16.30.9: br30'] }))
+    fixture.add(DURING, 'spine01', link('br30', { type: 'bridge' }))
+    expect(await listUnexpected('link@leaf01:br30')).toHaveLength(3)
+  })
+
+  it('of a container need no declaration', async () => {
+    fixture.add(DURING, 'leaf01', link('cali12ab', { type: 'veth' }))
+    fixture.add(DURING, 'leaf01', route('10.244.0.7/32', { protocol: 'boot', nexthops: ['cali12ab'] }))
+    expect(await listUnexpected()).toEqual([])
+  })
+
+  it('leave it unknown whether a neighbor without an agent fits a lower MTU', async () => {
+    fixture.add(BEGIN - 1, 'leaf01', link('swp1', { type: 'swp' }))
+    fixture.add(DURING, 'leaf01', link('swp1', { type: 'swp', mtu: 1300 }))
+    expect((await evaluate({ expect: ['link'] })).verdict).toBe('unknown')
+    expect((await evaluate({ expect: ['link', 'check-mtu'] })).verdict).toBe('passed')
+  })
+})
