@@ -30,6 +30,7 @@ import { scale } from './scale.ts'
 import { shapes } from './shapes.ts'
 import { sites } from './sites.ts'
 import { runFakeSwitch, snmp } from './snmp.ts'
+import { sockets } from './sockets.ts'
 import { stanford } from './stanford.ts'
 import { runThresholdSource, thresholds } from './thresholds.ts'
 import { tls } from './tls.ts'
@@ -53,6 +54,7 @@ const benches: Record<string, Bench> = {
   relay,
   sites,
   probes,
+  sockets,
   devices,
   'full-table': fullTable,
   cli,

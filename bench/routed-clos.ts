@@ -36,7 +36,7 @@ export const ROUTED_SHAPES = {
 } as const satisfies Record<string, Record<string, RoutedShape>>
 
 export const ROUTED_FAULTS = ['loop', 'blackhole', 'dead switch'] as const
-export type RoutedFault = (typeof ROUTED_FAULTS)[number]
+export type RoutedFault = (typeof ROUTED_FAULTS)[number] | 'blocked port'
 
 type TableRow = readonly [table: string, row: Row]
 
@@ -51,6 +51,7 @@ const SPINES_PER_POD = 4
 const [VLAN, SVI, HOST_PORT, HOST_MTU] = [100, 'vlan100', 'eth0', 9000]
 const vrf = 'default'
 
+const SERVICE_PORTS = [80, 443, 2049, 3306, 5432, 5672, 6379, 8080, 9092, 9200]
 const FIREWALL = {
   input: [
     'ct state established,related accept',
@@ -58,7 +59,7 @@ const FIREWALL = {
     'iif "lo" accept',
     'meta l4proto { icmp, ipv6-icmp } accept',
     'ip saddr 10.255.0.0/24 tcp dport 22 accept',
-    'tcp dport { 80, 443 } accept',
+    `tcp dport { ${SERVICE_PORTS.join(', ')} } accept`,
   ],
   forward: [],
   output: [],
@@ -109,10 +110,29 @@ export class RoutedClos {
   }
 
   /** Generates the tables that the agents would report. */
-  *generateTables(): Generator<readonly [hostname: string, tables: NodeTables]> {
+  *generateTables(flowCount = 0): Generator<readonly [hostname: string, tables: NodeTables]> {
     for (const node of this.switches)
       yield [node.name, toTables([...this.listSwitchRows(node), ...this.listBgpRoutes(node)])]
-    for (const host of [...this.hosts.values()].flat()) yield [host.name, toTables(listHostRows(host))]
+    const hosts = [...this.hosts.values()].flat()
+    const flows = Map.groupBy(Array(flowCount).keys(), (n) => n % hosts.length)
+    for (const [i, host] of hosts.entries()) {
+      // Each flow has a server and port of its own, in the IP version that alternates with each round.
+      const sockets = (flows.get(i) ?? []).map((n, round): TableRow => {
+        const [address, peer] = [host, hosts[(7 * n + 31 + 60 * round) % hosts.length]!].map(
+          (one) => listHostIps(one)[round % 2]!,
+        )
+        return [
+          'socket',
+          {
+            kind: 'connect',
+            address: address!,
+            peer: peer!,
+            port: SERVICE_PORTS[(n + round) % SERVICE_PORTS.length]!,
+          },
+        ]
+      })
+      yield [host.name, toTables([...listHostRows(host), ...sockets])]
+    }
   }
 
   /**
@@ -121,6 +141,7 @@ export class RoutedClos {
    */
   listChanges(fault: RoutedFault, leafIndex: number): RowChange[] {
     const leaf = this.leaves[leafIndex]!
+    if (fault === 'blocked port') return [closePorts(this.hosts.get(leaf)![0]!)]
     const changes = fault === 'dead switch' ? this.listDeathChanges(leaf) : this.listMisroutes(fault, leaf)
     return changes.map(({ hostname, table, healthy, broken }) => ({
       hostname,
@@ -300,6 +321,16 @@ function listBridgeRows(leaf: ClosNode, hosts: readonly Host[]): TableRow[] {
       ]
     }),
   ]
+}
+
+function closePorts(host: Host): RowChange {
+  const healthy = completeRow(...listHostRows(host).find(([table]) => table === 'ruleset')!)
+  return {
+    hostname: host.name,
+    table: 'ruleset',
+    healthy,
+    broken: { ...healthy, entries: FIREWALL.input.slice(0, -1) },
+  }
 }
 
 function listHostRows(host: Host): TableRow[] {

@@ -19,23 +19,26 @@ const TARGETS = { conditionSeconds: 2, hostsMemoryMb: 1000 }
 /** A fault that takes longer counts as missed. */
 const DETECTION_TIMEOUT_MS = 30_000
 const [SHAPES, SIZES] = [['hosts', 'routers'] as const, ['tenth', 'full'] as const]
+const FLOW_COUNTS = { tenth: 1000, full: 10_000 }
 const PATH_TEST_ID = formatTestId('reachability', 'Forwarding Paths')
 const MESSAGE_BY_FAULT: Readonly<Record<RoutedFault, RegExp>> = {
   loop: /loop/,
   blackhole: /blackhole/,
   'dead switch': /is down/,
+  'blocked port': /packet filter.*tcp\/\d+/,
 }
 
 /** What should grow no faster than the rows, by name. */
 type Costs = Record<string, number>
 
 export const shapes: Bench = {
-  usage: `  shapes [hosts|routers] [tenth|full] [trials]   a loop, a blackhole and a dead switch, until they are conditions:
-      hosts, routers                  200 switches with 4,800 dual-stack hosts that have firewalls; 2,000 routers`,
+  usage: `  shapes [hosts|routers] [tenth|full] [flows] [trials]   a loop, a blackhole and a dead switch, until they are conditions:
+      hosts, routers                  200 switches with 4,800 dual-stack hosts that have firewalls; 2,000 routers
+      flows                           the hosts also have 10,000 learned flows, and one host closes its ports`,
   comparison: 'repeated',
   async run(options, report) {
     const { parts, trials = 1 } = options
-    const known: readonly string[] = [...SHAPES, ...SIZES]
+    const known: readonly string[] = [...SHAPES, ...SIZES, 'flows']
     const unknown = parts.find((part) => !known.includes(part))
     if (unknown) throw new Error(`unknown part ${unknown}: ${known.join(', ')}`)
     const select = <T extends string>(all: readonly T[]) =>
@@ -44,8 +47,9 @@ export const shapes: Bench = {
       const costs: Costs[] = []
       for (const size of select(SIZES)) {
         const clos = new RoutedClos(ROUTED_SHAPES[shape][size])
-        await withSeededServer(clos.generateTables(), options, report, async (seeded) => {
-          costs.push(await measureShape(seeded, clos, `${shape}, ${size}`, trials))
+        const flowCount = parts.includes('flows') && shape === 'hosts' ? FLOW_COUNTS[size] : 0
+        await withSeededServer(clos.generateTables(flowCount), options, report, async (seeded) => {
+          costs.push(await measureShape(seeded, clos, `${shape}, ${size}`, trials, flowCount))
         })
       }
       if (shape === 'hosts' && select(SIZES).includes('full'))
@@ -66,6 +70,7 @@ async function measureShape(
   clos: RoutedClos,
   label: string,
   trials: number,
+  flowCount: number,
 ): Promise<Costs> {
   const { server, report } = seeded
   const netqd = readPid(server, 'netqd')
@@ -74,7 +79,10 @@ async function measureShape(
   costs['its CPU (s)'] = readUsage(netqd).cpuSeconds - secondsBefore
   await learnBaseline(seeded)
   await expectAllEvaluated(seeded, label)
-  for (const [i, fault] of ROUTED_FAULTS.entries()) {
+  const flows =
+    flowCount > 0 && (await sendQuery(server, { question: 'flows', args: { json: true, count: true } }))
+  if (flows && flows.count !== flowCount) report.fail(`${label}: ${flows.count} flows were learned`)
+  for (const [i, fault] of [...ROUTED_FAULTS, ...(flows ? ['blocked port' as const] : [])].entries()) {
     const name = `${label}, ${fault}`
     for (let n = 0; n < trials; n++)
       await measureFault(seeded, clos, fault, (1 + i + n * ROUTED_FAULTS.length) % clos.leaves.length, name)
@@ -114,7 +122,7 @@ async function measureFault(
 ): Promise<void> {
   const changes = clos.listChanges(fault, leaf)
   const isExpected = ({ key, message }: AlertCondition) =>
-    key.startsWith(PATH_TEST_ID) && MESSAGE_BY_FAULT[fault].test(message)
+    (key.startsWith(PATH_TEST_ID) || fault === 'blocked port') && MESSAGE_BY_FAULT[fault].test(message)
   const time = async (series: string, state: 'broken' | 'healthy', isDone: () => boolean) => {
     const startedAt = await applyChanges(writer, changes, state)
     await timeUntil(series, isDone, startedAt, DETECTION_TIMEOUT_MS).then(

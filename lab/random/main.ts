@@ -41,7 +41,7 @@ async function main(words: string[]): Promise<number> {
     )
     return isHelp ? 0 : 2
   }
-  if (options.replay?.endsWith('.jsonl')) return replayRun(resolveArgument(options.replay))
+  if (options.replay?.endsWith('.jsonl')) return replayRun(resolveArgument(options.replay), options.flows)
   if (options.replay !== undefined) return replay(resolveArgument(options.replay))
   const blocker = options.kernel ? undefined : findFabricBlocker()
   if (blocker !== undefined) throw new Error(`${blocker}. Nothing was started`)
@@ -68,10 +68,10 @@ async function replay(path: string): Promise<number> {
 }
 
 /** Scores the trials of an earlier run with the present code. */
-async function replayRun(path: string): Promise<number> {
+async function replayRun(path: string, hasFlows = false): Promise<number> {
   const [tally, plans] = [new RunTally(), new Map<number, NetworkPlan>()]
   for await (const line of createInterface(createReadStream(path))) {
-    const trial = JSON.parse(line) as Trial
+    const trial = { ...(JSON.parse(line) as Trial), hasFlows }
     tally.add(trial, await replayTrial(trial, !plans.has(trial.plan.seed)))
     plans.set(trial.plan.seed, trial.plan)
   }

@@ -11,6 +11,7 @@ export interface RandomLabOptions {
   readonly jobs: number
   readonly real: boolean
   readonly kernel: boolean
+  readonly flows?: boolean
   readonly out?: string
   readonly replay?: string
   readonly shrink?: string
@@ -25,6 +26,7 @@ export const USAGE = `Usage: npm run lab -- random [option]...
   --kernel       add VRFs, VLANs and bonds, in User-mode Linux: one network at a time, and no firewalls
   --out DIR      where to save the trials and the failures (default: a new temporary directory)
   --replay FILE  score a saved case, or the trials.jsonl of a run, again without a network
+  --flows        with the replay of a run: let netq learn its TCP connections, or declare them
   --shrink FILE  replace a saved case with the smallest network that still shows its failure
 `
 
@@ -41,6 +43,7 @@ export function parseOptions(args: string[]): RandomLabOptions | string {
     jobs: text,
     real: { type: 'boolean' },
     kernel: { type: 'boolean' },
+    flows: { type: 'boolean' },
     ...files,
   } as const
   try {
@@ -50,7 +53,9 @@ export function parseOptions(args: string[]): RandomLabOptions | string {
       if (/^\d+$/.test(value) && Number(value) >= min && Number(value) <= max) return Number(value)
       throw new Error(`--${name} needs a number from ${min} to ${max}, but got "${value}"`)
     }
-    if ((values.replay ?? values.shrink) !== undefined && Object.keys(values).length > 1)
+    if (values.flows && !values.replay?.endsWith('.jsonl'))
+      throw new Error('--flows needs --replay with the trials.jsonl of a run')
+    if ((values.replay ?? values.shrink) !== undefined && Object.keys(values).length > (values.flows ? 2 : 1))
       throw new Error('--replay and --shrink take no other option')
     if (values.kernel && (values.real || values.jobs !== undefined))
       throw new Error('--kernel has one slow core, so it takes neither --real nor --jobs')

@@ -71,6 +71,8 @@ export interface Trial {
   /** In epoch milliseconds. Rows have times from around then. */
   readonly recordedAt: number
   readonly healthy: NetworkState
+  /** True if netq is told of the TCP connections. */
+  readonly hasFlows?: boolean
   readonly steps: readonly { readonly change: Change; readonly effect: ChangeEffect }[]
   /** Absent if the network did not recover when the changes were undone. */
   readonly repaired?: NetworkState | undefined

@@ -50,7 +50,7 @@ const TRACE_SAMPLES = { lost: 4, afterChange: 8, healthy: 60 }
 /** Asks netq about each state of a trial, and compares its answers with the packets. */
 export class TrialScorer {
   private readonly server: ScoredServer
-  private readonly trial: Pick<Trial, 'plan' | 'facts' | 'healthy'>
+  private readonly trial: Pick<Trial, 'plan' | 'facts' | 'healthy'> & { readonly flows?: readonly Probe[] }
   private readonly outcomes: Outcome[] = []
   private readonly classified: TrialScore['changes'][number][] = []
   private readonly changes: Change[] = []
@@ -121,6 +121,9 @@ export class TrialScorer {
         text: `no alert for ${packets.lost[0]}`,
       } as const
       this.add('large or TCP only', pages.length > 0 ? undefined : failure)
+      const flow = packets.lost.find((probe) => this.trial.flows?.includes(probe))
+      const missed = { kind: 'missed-flow', detail: change.family, text: `no alert for ${flow}` } as const
+      if (flow) this.add('only a flow', pages.length > 0 ? undefined : missed)
       this.add('gate on a loss', scoreGateOnLoss(gate, `${detail} only`))
     }
     if (packets.class !== 'agentless' && packets.class !== 'withdrawal') {

@@ -15,6 +15,7 @@ import {
   EVALUATE_CHANGE_QUERY,
   hasLiveModel,
 } from '../../../src/contracts/queries/specs.ts'
+import type { IntentRule } from '../../../src/contracts/settings/intent.ts'
 import { parseNotifierSections } from '../../../src/notifier/config/parse.ts'
 import type { Logger } from '../../../src/platform/log.ts'
 import { executeContinuousQuery } from '../../../src/query/checks/continuous-query.ts'
@@ -53,6 +54,7 @@ const STRICT_LOG: Logger = { debug() {}, info() {}, warning: fail, error: fail }
 
 /** netqd's queries and the notifier's alert engine in this process, on a fake store and a simulated clock. */
 export class SimulatedServer implements ScoredServer {
+  intent: readonly IntentRule[] = []
   private readonly store: MemoryStore
   private readonly history: LocalHistory
   private readonly alertStore: MemoryAlertStore
@@ -173,7 +175,7 @@ export class SimulatedServer implements ScoredServer {
     return result
   }
 
-  /** No statistics, samples or settings exist, and no scored command reads the servers or the audit log. */
+  /** No statistics or samples exist, and no scored command reads the servers or the audit log. */
   private createSources(request: QueryRequest): QueryDataSources {
     const { store, history, alertStore } = this
     const sources: Partial<QueryDataSources> = {
@@ -181,7 +183,7 @@ export class SimulatedServer implements ScoredServer {
         store,
         history,
         suppressions: none,
-        intent: none,
+        intent: async () => this.intent,
         customChecks: none,
         devices: none,
         snapshots: none,

@@ -4,6 +4,7 @@ import { AlertReceivers } from '../../../lab/fabric/alert-receivers.ts'
 import { AlertRunner } from '../../../lab/fabric/alert-run.ts'
 import { listPages } from '../../../lab/fabric/alert-verdict.ts'
 import { runDay, WEEK } from '../../../lab/fabric/alert-week.ts'
+import { DATABASE, startDatabase, stopDatabase } from '../../../lab/fabric/database-flow.ts'
 import { prepareOutageRunner } from '../../../lab/fabric/measurements.ts'
 import { findFabricBlocker } from '../../../lab/fabric/network.ts'
 import { OUTAGE_SOURCE, outages, runVtysh } from '../../../lab/fabric/outages.ts'
@@ -39,6 +40,8 @@ function defineTests() {
   beforeAll(async () => {
     server.extras = ['netq-history', 'netq-notifier']
     await watched.start(() => until('probes are on', () => turnProbesOn(netq).then(() => true)))
+    await netq('config', 'ts', 'set', 'flow-learning', 'on')
+    await startDatabase(fabric)
     await prepareOutageRunner(fabric, netq)
     await runner.waitUntilQuiet()
     await receivers.start(network, server.address, netq)
@@ -138,6 +141,42 @@ function defineTests() {
       expect(problems, evidence).toEqual([])
     },
   )
+
+  it('watches the port of a real client and server, with nothing declared', {
+    timeout: 600_000,
+  }, async () => {
+    const run = (line: string) => netq(...line.split(' '))
+    const name = `${DATABASE.ip}:${DATABASE.port}`
+    const waitForState = (state: string) =>
+      expect
+        .poll(async () => JSON.parse((await run(`show flows ${name} json`)).out).flows, {
+          timeout: 300_000,
+          interval: 1000,
+        })
+        .toMatchObject([{ state }])
+    await waitForState('delivered')
+    expect((await run(`${DATABASE.leaf} show impact`)).out).toContain('flow server01 to server04 (tcp/5432)')
+    const chain = 'type filter hook forward priority 0; tcp dport 5432 drop;'
+    const rule = {
+      nodes: [DATABASE.leaf],
+      begin: `nft 'table ip db { chain c { ${chain} }; }'`,
+      heal: 'nft delete table ip db',
+    }
+    await run(`change begin db nodes ${DATABASE.leaf}`)
+    const sent = receivers.notifications.length
+    await runner.apply(rule, 'begin')
+    // Its agent takes two samples to miss the listener.
+    await stopDatabase(fabric)
+    await expect
+      .poll(() => JSON.stringify(listPages(receivers.notifications.slice(sent))), { timeout: DEADLINE_MS })
+      .toContain('server01 to server04 (tcp/5432) is dropped on leaf04 by rule tcp dport 5432 drop')
+    const { status, out } = await run('change end db settle 2s expect tables')
+    expect([status, out]).toEqual([1, expect.stringContaining('(tcp/5432)')])
+    await runner.apply(rule, 'heal')
+    await runner.awaitRecovery()
+    await waitForState('not listening')
+    expect(listPages(runner.takeUnjudged())).toHaveLength(1)
+  })
 
   it('pages once during a maintenance window whose result is accepted', { timeout: 600_000 }, async () => {
     const work = WEEK.find(({ name }) => name === 'unplug a port')
