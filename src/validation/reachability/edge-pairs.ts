@@ -8,7 +8,7 @@ import {
   type AgentlessEndpoint,
   listAgentlessEndpoints,
 } from '../../network/expectations/agentless-endpoints.ts'
-import { NO_SOURCES } from '../../network/expectations/baseline.ts'
+import { type Expectation, NO_SOURCES } from '../../network/expectations/baseline.ts'
 import { type BaselineSource, qualifySource } from '../../network/expectations/baseline-keys.ts'
 import { SetAlgebra } from '../../network/expectations/set-algebra.ts'
 import { findExitRoute, isHandedOver, isTransit, MAX_REENTRIES } from '../../network/forwarding/gaps.ts'
@@ -212,10 +212,13 @@ class EdgePairChecker {
   /** True if a default route newly leads to a router of the network's own, which may not pass it on. */
   private isDetour({ key, end }: PairTarget, exit: NetworkExit): boolean {
     const { baseline, network } = this.context
-    const isNew = baseline.expectations
-      .get(key)
-      ?.attachment?.exits?.every((one) => formatPort(one) !== formatPort(exit))
-    return isNew === true && isTransit(network, exit, end.ip)
+    const isUsed = (expected?: Expectation) =>
+      expected?.attachment?.exits?.some((one) => formatPort(one) === formatPort(exit))
+    if (isUsed(baseline.expectations.get(key)) !== false) return false
+    const hasSite = baseline
+      .list('outside')
+      .some(([{ prefix }, expected]) => isPrivate(prefix) && isUsed(expected))
+    return hasSite || isTransit(network, exit, end.ip)
   }
 
   /** Fails the private sources that NAT used to translate. Another exit may leave that to its provider. */
