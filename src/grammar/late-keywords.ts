@@ -19,7 +19,7 @@ const LATE_KEYWORDS: readonly (readonly [RegExp, readonly string[]])[] = [
   [/\bshow sensors /, ['regulator']],
   [/\bshow validation/, ['type']],
   [/\bdiff /, ['aging', 'config', 'exclude', 'filter', 'forwarding', 'probe']],
-  [/\b(show changes|diff) /, ['isis', 'rip', 'socket', 'tunnel', 'vrrp', 'wireguard']],
+  [/\b(show changes|diff) /, ['isis', 'rip', 'tunnel', 'vrrp', 'wireguard']],
   [/\bcheck /, ['exclude', 'explain', 'junit']],
   [/\btrace /, ['port', 'protocol', 'size', 'source-port', 'strict']],
   [/\btrace .* from /, ['and', 'between']],

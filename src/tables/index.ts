@@ -66,8 +66,10 @@ export function getTableTitle(name: string): string {
   return parentByJoinedTable.get(name) ?? findTable(name)?.title ?? name
 }
 
-/** The tables with their own queries. Join-only tables, such as BGP prefix counts, change constantly. */
-export const queryableTables: readonly Table[] = tables.filter(({ shows }) => shows.length > 0)
+/** The tables with their own queries, except sockets. Those and join-only tables change constantly. */
+export const queryableTables: readonly Table[] = tables.filter(
+  (one) => one.shows.length > 0 && one !== socketTable,
+)
 
 export const queryableTableTitles: readonly string[] = [
   ...new Set(queryableTables.map(({ name, title = name }) => title)),

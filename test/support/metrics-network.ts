@@ -143,7 +143,7 @@ export class MetricsNetwork {
 
   async putAlertingStatus(time = Date.now()): Promise<void> {
     const checks = [{ check: 'bgp', verdict: 'failed', judged: 3, failed: 1, unknown: 0, time }] as const
-    const status: AlertingStatus = { time, checks, problems: [] }
+    const status: AlertingStatus = { time, checks, problems: [], outagesRecordedUntil: time }
     await this.store.redis.hset(this.store.keys.alerting, 'status', JSON.stringify(status))
   }
 }

@@ -1,4 +1,4 @@
-import { TCP_STATES, visitTcpSockets } from '../../platform/native/tcp-sockets.ts'
+import { TCP_STATES, type TcpSocket, visitTcpSockets } from '../../platform/native/tcp-sockets.ts'
 import type { Row } from '../../tables/core/table.ts'
 import { MAX_SOCKET_ROWS } from '../../tables/host/socket.ts'
 import { formatIp, isLinkLocal, isPrivate, isRoutable, parsePrefix } from '../../text/net/ip.ts'
@@ -12,8 +12,7 @@ const MAX_IDLE_SAMPLES = 240
 const MAX_CLOSED_SAMPLES = 1
 /** For each kind, including what is not yet in steady use. */
 const MAX_TRACKED = 8 * MAX_SOCKET_ROWS
-/** A socket from this port up is a client's, unless it listens. */
-const MIN_EPHEMERAL_PORT = 32_768
+const [MIN_EPHEMERAL_PORT, MAX_PRIVILEGED_PORT, NFS_PORT] = [32_768, 1023, 2049]
 /** BGP, MSDP, LDP and MLAG sessions have checks of their own, and end with their link. */
 const SESSION_PORTS: readonly number[] = [179, 639, 646, 5342]
 
@@ -24,6 +23,8 @@ interface Sighting {
   readonly row: Row | undefined
   count: number
   lastSample: number
+  /** Its only local port so far, while it may be the accepted socket of a listener that has closed. */
+  doubtfulPort: number | undefined
 }
 
 function toText(bytes: string): string {
@@ -38,6 +39,11 @@ function isOutside(remote: string, local: string): boolean {
   if (first === 10 || first === 127 || remote.startsWith(local.slice(0, 2))) return false
   return !isPrivate(`${first}.${second}.`) && !(first === 169 && second === 254)
 }
+
+const isClient = ({ localPort, remotePort }: TcpSocket) =>
+  localPort <= MAX_PRIVILEGED_PORT
+    ? remotePort === NFS_PORT
+    : localPort >= MIN_EPHEMERAL_PORT && remotePort < MIN_EPHEMERAL_PORT
 
 const isRouted = (ip: string) => isRoutable(parsePrefix(ip)!) && !isLinkLocal(ip)
 
@@ -69,8 +75,8 @@ export class SocketSummary {
       const [local, remote] = [socket.readAddress('local'), socket.readAddress('remote')]
       if (ports.has(localPort)) {
         if (isOutside(remote, local)) this.note('outside', local, '', localPort)
-      } else if (local !== remote && (localPort >= MIN_EPHEMERAL_PORT || remotePort < MIN_EPHEMERAL_PORT))
-        this.note('connect', local, remote, remotePort)
+      } else if (local !== remote)
+        this.note('connect', local, remote, remotePort, isClient(socket) ? undefined : localPort)
     })
     const rows = (['listen', 'connect', 'outside'] as const).flatMap((kind) => this.listRows(kind))
     const kind = this.sampleCount - this.truncatedAt <= MAX_IDLE_SAMPLES ? 'truncated' : 'complete'
@@ -80,12 +86,13 @@ export class SocketSummary {
     ]
   }
 
-  private note(kind: Kind, local: string, remote: string, port: number): void {
+  private note(kind: Kind, local: string, remote: string, port: number, doubtfulPort?: number): void {
     const [seen, key] = [this.seen[kind], `${port} ${local}${remote}`]
     const known = seen.get(key)
     if (known) {
       known.count += Number(known.lastSample < this.sampleCount)
       known.lastSample = this.sampleCount
+      if (known.doubtfulPort !== doubtfulPort) known.doubtfulPort = undefined
     } else if (seen.size >= MAX_TRACKED) this.truncatedAt = this.sampleCount
     else {
       const [address, peer] = [toText(local), remote ? toText(remote) : null]
@@ -96,6 +103,7 @@ export class SocketSummary {
       seen.set(key, {
         row: isWanted ? { kind, address, peer, port } : undefined,
         count: 1,
+        doubtfulPort,
         lastSample: this.sampleCount,
       })
     }
@@ -105,12 +113,12 @@ export class SocketSummary {
   private listRows(kind: Kind): Row[] {
     const [seen, rows] = [this.seen[kind], [] as Row[]]
     const isFull = seen.size >= MAX_TRACKED
-    for (const [key, { row, count, lastSample }] of seen) {
+    for (const [key, { row, count, lastSample, doubtfulPort }] of seen) {
       const idle = this.sampleCount - lastSample
       const isCurrent =
         kind === 'listen' ? idle <= MAX_CLOSED_SAMPLES : count >= MIN_SIGHTINGS && idle <= count
       if (idle > MAX_IDLE_SAMPLES || (isFull && idle > 0 && !isCurrent)) seen.delete(key)
-      else if (row && isCurrent) rows.push(row)
+      else if (row && isCurrent && doubtfulPort === undefined) rows.push(row)
     }
     if (rows.length > MAX_SOCKET_ROWS) this.truncatedAt = this.sampleCount
     return rows.slice(0, MAX_SOCKET_ROWS)

@@ -134,6 +134,7 @@ export class OutageBuilder {
       ...((hasGrown || (isBetter && isOnset)) && {
         affected: toNodeList(measureExtent(members.filter(isOpen), graph).affected),
       }),
+      ...(!isOnset && (hasGrown || flows.some((span) => span.start === now)) && { grewAt: now }),
       paths: mergePaths([...outage.paths, ...current]),
       ...(examplePath && { examplePath }),
     }

@@ -42,6 +42,8 @@ export interface Outage {
   /** Set if a timer of this length had to expire before the loss showed, at `start`. */
   readonly timeoutMs?: number
   readonly end?: Boundary
+  /** When it last took further pairs or flows, after its onset. */
+  readonly grewAt?: number
   /** Set if it ended because an operator accepted the loss. */
   readonly isAccepted?: true
   /** Set if only probes showed it. */

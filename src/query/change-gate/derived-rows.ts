@@ -14,6 +14,7 @@ import {
   parsePrefix,
   toNetworkAddress,
 } from '../../text/net/ip.ts'
+import { isWorkload } from './workloads.ts'
 
 /** The tables whose rows an operator creates, and from which others follow. */
 const OBJECT_TABLES: readonly string[] = ['link', 'address', 'vxlan', 'vlan', 'evpn']
@@ -52,7 +53,9 @@ export function findDerivedRows(
     for (const [change, origin] of reached) {
       if (change !== origin) origins.set(change, origin)
       if (!OBJECT_TABLES.includes(change.table.name)) continue
-      for (const name of [...listOwnNames(change), ...listUsedNames(change, subnets)])
+      // A guest does not account for its bridge.
+      const used = isWorkload(origin) ? [] : listUsedNames(change, subnets)
+      for (const name of [...listOwnNames(change), ...used])
         for (const { change: user } of (names.delete(name) && users.get(name)) || [])
           if (!reached.has(user)) reached.set(user, origin)
     }
@@ -80,7 +83,11 @@ function listUsedNames(change: ParsedChange, subnets: readonly Subnet[]): string
     if (!prefix || !(isDirect || (row.type === 'unicast' && isDynamicRoute(row)))) return []
     const isLocal = isDirect && (isHostPrefix(prefix) || !isRoutable(prefix) || isLinkLocal(formatIp(prefix)))
     return [
-      ...subnets.flatMap((one) => (containsSubnet(one.prefix, prefix) ? one.name : [])),
+      ...subnets.flatMap((one) =>
+        (isHostPrefix(prefix) || prefix.length === one.prefix.length) && containsSubnet(one.prefix, prefix)
+          ? one.name
+          : [],
+      ),
       ...(isLocal ? hops.map((hop) => `interface ${hostname} ${hop!.interface}`) : []),
     ]
   }

@@ -12,7 +12,7 @@ import { isWorkload } from './workloads.ts'
 
 /** The rows of the other tables change by themselves, and checks cover them. */
 export const COMPARED_TABLES = queryableTables.filter(
-  ({ name }) => !['ntp', 'sensors', 'probe', 'socket'].includes(name),
+  ({ name }) => !['ntp', 'sensors', 'probe'].includes(name),
 )
 export const COMPARED_TABLE_NAMES = COMPARED_TABLES.map(({ name }) => name)
 

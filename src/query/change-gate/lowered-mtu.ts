@@ -5,7 +5,7 @@ import { linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { type GateContext, scanHosts } from './context.ts'
 
-/** Adds the ports whose MTU was lowered toward a device without an agent, which `check mtu` cannot compare. */
+/** Adds the MTUs that were lowered toward a device without an agent, which `check mtu` cannot compare. */
 export function addLoweredMtus({ range, scope, report }: GateContext, snapshot: NetworkState): Promise<void> {
   return scanHosts(range, (hostname) =>
     forEachDifference(range.file, hostname, [linkTable.name], range, (transition) => {

@@ -23,17 +23,23 @@ export async function addOutages(context: GateContext): Promise<void> {
 }
 
 function addOutage({ range, scope, report }: GateContext, outage: Outage): void {
-  const { hostname, title, start, end, paths } = outage
+  const { hostname, title, start, end, paths, grewAt = 0 } = outage
+  const hasGrown = grewAt > range.from
   const subject = { kind: 'outage', hostname, what: title, detail: describeOutage(outage) }
   // The checks tell whether an ongoing one is new.
   const latestStart = start.time + (end ? (start.uncertaintyMs ?? 0) : 0)
-  if (latestStart < range.from) report.add('outages', 'noted', subject, PREEXISTING_NOTE)
+  if (latestStart < range.from && !hasGrown) report.add('outages', 'noted', subject, PREEXISTING_NOTE)
   else {
     const excuse = scope.findSharedExcuse(
       subject,
       (matches) => paths.length > 0 && isConfinedTo(outage, matches),
     )
-    report.addUnlessExpected('outages', start.time < range.from ? 'unknown' : 'failed', subject, excuse)
+    report.addUnlessExpected(
+      'outages',
+      start.time < range.from && !hasGrown ? 'unknown' : 'failed',
+      subject,
+      excuse,
+    )
   }
 }
 
@@ -57,12 +63,13 @@ function addGap({ range, scope, report }: GateContext, gap: RecordingGap): void 
   }
 }
 
-function describeOutage({ id, start, end, affected, cause, isAccepted }: Outage): string {
+function describeOutage({ id, start, end, affected, cause, isAccepted, grewAt }: Outage): string {
   const outcome = end
     ? `${isAccepted ? 'accepted' : 'healed'} after ${formatLength(end.time - start.time)}`
     : 'ongoing'
   return [
     `outage ${id} at ${formatIsoSeconds(start.time)}, ${outcome}`,
+    ...(grewAt ? [`grew at ${formatIsoSeconds(grewAt)}`] : []),
     ...(affected.count > 0 ? [`affected ${formatNodes(affected, MAX_NAMED_NODES)}`] : []),
     ...(cause ? [`probable cause: ${cause.hostname} ${cause.text}`] : []),
   ].join('; ')

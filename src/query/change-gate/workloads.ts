@@ -1,10 +1,12 @@
 import { isDynamicRoute } from '../../contracts/queries/routine-changes.ts'
 import type { StoreReader } from '../../contracts/queries/store-reader.ts'
 import type { ParsedChange } from '../../history/read/parsed-change.ts'
+import { toListItems } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { routeTable } from '../../tables/l3/route.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { type IpPrefix, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
+import { listChangedFields } from '../changes/causes/row-timeline.ts'
 
 const isHost = ({ version, length }: IpPrefix) => length === (version === 4 ? 32 : 128)
 const toKey = (prefix: IpPrefix) => `${prefix.version} ${toNetworkAddress(prefix)}/${prefix.length}`
@@ -38,13 +40,21 @@ const CONTAINER_TABLES: readonly string[] = [
   'containerd',
 ]
 
+const isGuest = (name: unknown) => GUEST_PREFIXES.some((prefix) => String(name).startsWith(prefix))
+
 /** True if a container, or the port of a container or a virtual machine, came or went. */
-export function isWorkload({ table, before, after }: ParsedChange): boolean {
-  if (CONTAINER_TABLES.includes(table.name)) return true
-  if (table.name !== linkTable.name || (before && after)) return false
+export function isWorkload(change: ParsedChange): boolean {
+  const { table, before, after } = change
+  if (table.name !== linkTable.name) return CONTAINER_TABLES.includes(table.name)
   const { interface: name, type } = (after ?? before)!.row
+  if (!before || !after) return isGuest(name) && (type !== 'bridge' || String(name).startsWith('fw'))
+  const [was, is] = [new Set(toListItems(before.row.members)), new Set(toListItems(after.row.members))]
+  const moved = [...was.symmetricDifference(is)]
+  // A bridge takes its carrier and its MAC address from its ports.
+  const derived: unknown[] = ['members', 'macAddress', ...([...was, ...is].every(isGuest) ? ['state'] : [])]
   return (
-    GUEST_PREFIXES.some((prefix) => String(name).startsWith(prefix)) &&
-    (type !== 'bridge' || String(name).startsWith('fw'))
+    moved.length > 0 &&
+    moved.every(isGuest) &&
+    listChangedFields(change).every((one) => derived.includes(one))
   )
 }

@@ -20,7 +20,7 @@ export const flowMetrics: MetricSet<FlowMetricItem> = {
     defineGauge('flow_info', 'Always 1; the labels describe a declared or learned flow.', () => 1),
     defineGauge(
       'flow_outage',
-      'Whether an ongoing outage has the flow; omitted while that is unknown.',
+      'Whether an ongoing outage has the flow; omitted while outages may go unrecorded.',
       ({ isLost }) => isLost,
     ),
   ],

@@ -37,6 +37,8 @@ const COOLDOWN_FACTOR = 20
 const WITHDRAWAL_DELAY_MS = 20_000
 /** Bounds the memory that one agent's rows can take. */
 const MAX_ADDRESSES_PER_NODE = 2000
+/** The probes of intent rules then move to another source. */
+const MAX_SILENCE_MS = 90_000
 const HOSTS_PER_WRITE = 100
 
 /** Keeps the agents' probe assignments in the store up to date. It acts only on the master. */
@@ -74,9 +76,10 @@ export class ProbeAssigner {
     const probers = new Set(nodes.filter((node) => node.agentAddress).map((node) => node.hostname))
     const wantedByHost = await pairEndpoints(endpoints, probers)
     const rules = (await readIntent(store)).filter(({ probe }) => probe)
+    const agents = rules.length > 0 ? await reader.agents() : []
     const flowsByHost = await selectFlowProbes(
       rules,
-      rules.length > 0 ? await reader.agents() : [],
+      agents.filter(({ seen }) => now - seen < MAX_SILENCE_MS),
       endpoints,
     )
     const stored = new Map(Object.entries(await store.redis.hgetall(store.keys.probes)))

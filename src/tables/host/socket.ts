@@ -32,6 +32,4 @@ export const socketTable: Table = {
           row.kind !== 'complete',
     },
   ],
-  // Sockets follow the workloads.
-  isMeasurementChange: () => true,
 }

@@ -1,9 +1,11 @@
 import type { ExamplePacket } from '../../contracts/alerts/condition.ts'
-import { type IntentRule, parsePortRange } from '../../contracts/settings/intent.ts'
+import { ALL_PORTS, type IntentRule, includesPort, parsePortRange } from '../../contracts/settings/intent.ts'
+import type { JudgedRule } from '../../network/expectations/intent/rule-evaluator.ts'
 import type { RuleProblem } from '../../network/expectations/intent/rule-parts.ts'
 import { labelFlow, type RulePlan } from '../../network/expectations/intent/rule-plan.ts'
 import type { PathStop } from '../../network/forwarding/path.ts'
 import { SourceSet } from '../../network/graph/source-set.ts'
+import type { PairList } from '../engine/types.ts'
 import type { FailedFlow } from '../reachability/culprits.ts'
 
 /** Returns the packet of a problem as the arguments of a trace; nothing for a ping. */
@@ -35,4 +37,23 @@ export function toFailedFlows(plan: RulePlan, problem: RuleProblem, stop: PathSt
     ...(isReply && { isReply }),
     flow,
   }))
+}
+
+/** The samples of a range depend on the filters, so its lost ports are listed apart from its sources. */
+export function listLostPairs({ rule, samples }: JudgedRule, problem: RuleProblem): PairList[] {
+  const from = problem.listSources().map(({ hostname, ip }) => `${hostname} ${ip}`)
+  const { port } = problem
+  return (rule.ports ?? [ALL_PORTS]).flatMap((range) => {
+    const [first, last] = parsePortRange(range)
+    const isSample = typeof port === 'number' && problem.entrance === undefined
+    if (isSample && !includesPort([range], port)) return []
+    const [start, end] = isSample
+      ? [port, Math.min(last + 1, ...samples.filter((one) => one > port))]
+      : [first, last + 1]
+    const ports = Array.from({ length: isSample || rule.ports ? end - start : 0 }, (_, i) => start + i)
+    return [
+      [`${rule.name} ${range}`, ports] as const,
+      ...problem.listDestinations().map(({ ip }) => [`${rule.name} ${range} ${ip}`, from] as const),
+    ]
+  })
 }

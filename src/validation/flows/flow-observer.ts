@@ -10,10 +10,14 @@ import type { Observations } from '../../network/expectations/baseline-learner.t
 import { FlowPlanner, listLearnedFlows } from '../../network/expectations/intent/learned-flows.ts'
 import type { NodeAddress, NodeAddresses } from '../../network/expectations/intent/node-addresses.ts'
 import { isHostPrefix } from '../../network/expectations/intent/prefix-samples.ts'
+import type { JudgedRule } from '../../network/expectations/intent/rule-evaluator.ts'
 import { listPortUses, type PortUse } from '../../network/expectations/socket-usage.ts'
 import { findEndpoints } from '../../network/graph/endpoints.ts'
+import { findPaths } from '../../network/graph/path-model.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { socketTable } from '../../tables/host/socket.ts'
+import { listHostOnlyBridges } from '../../tables/link/host-bridges.ts'
+import { linkTable } from '../../tables/link/link.ts'
 import { parsePrefix } from '../../text/net/ip.ts'
 import { isOutOfSight, judgeLearnedFlows, listClients } from './learned-flows.ts'
 
@@ -49,7 +53,7 @@ export function observeFlows(snapshot: NetworkState, baseline: Baseline, observa
       const { owner, host } = judged.destinations[0] ?? {}
       const server = (owner ?? host)?.hostname
       if (earlier) observations.set(key, { ...earlier, working: earlier.working.union(inUse) })
-      else if (flows === known || inUse.size > 0)
+      else if (flows === known || (inUse.size > 0 && hasLastingServer(snapshot, judged)))
         observations.set(key, {
           working: inUse,
           idle: [...carried.difference(inUse)].filter(isReporting),
@@ -59,6 +63,16 @@ export function observeFlows(snapshot: NetworkState, baseline: Baseline, observa
         })
     }
   }
+}
+
+/** The address of a container, or of a Kubernetes service, is dropped once its workload ends. */
+function hasLastingServer(snapshot: NetworkState, { destinations, exit }: JudgedRule): boolean {
+  const { ip, attached } = destinations[0]!
+  const isGuestBridge = ({ hostname, interface: name }: NodeAddress) =>
+    listHostOnlyBridges(findPaths(snapshot).network.rowsIfKnown(linkTable, hostname)).has(name)
+  return attached.length === 0
+    ? exit !== undefined
+    : attached.some((one) => one.ip === ip) || !attached.every(isGuestBridge)
 }
 
 function groupUses(

@@ -16,7 +16,7 @@ import { listDistinct } from '../reachability/stop-diagnosis.ts'
 import { toExamplePacket } from './failed-flows.ts'
 import { explainIncomplete } from './intent-rules.ts'
 import { isOutOfSight } from './learned-flows.ts'
-import { describeClosedPort, describeRefuted, type ProbedRule } from './probe-verdicts.ts'
+import { describeClosedPort, describeRefuted, NOT_PROBED, type ProbedRule } from './probe-verdicts.ts'
 
 /** Worst first. `unverified` is delivery as far as agents see. */
 export const FLOW_STATES = [
@@ -101,7 +101,7 @@ export function classifyFlow(
   const closed = findClosedPort(snapshot, judged)
   if (closed && !problem) return { state: 'not listening', reason: closed }
   const doubt =
-    problem?.reason ??
+    (judged.probes?.length === 0 ? NOT_PROBED : problem?.reason) ??
     (exit && `delivered to the exit ${formatPort(exit)}, beyond which no agent sees`) ??
     (judged.sources.some((one) => one.isOutside) ? 'no agent sees its way to the network' : undefined) ??
     (path && findUnverifiedWarning(path)?.sentence)

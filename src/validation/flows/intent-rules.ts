@@ -18,8 +18,8 @@ import type { CheckTest, FindingPart, TestFinding } from '../engine/types.ts'
 import { createTally } from '../reachability/forwarding-paths.ts'
 import { diagnoseDrop, getFact, isGap, listDistinct, listStopNodes } from '../reachability/stop-diagnosis.ts'
 import { isAwaitingData, toUnverifiedPart } from '../reachability/unverified-paths.ts'
-import { toExamplePacket, toFailedFlows } from './failed-flows.ts'
-import { applyProbes, describeRefuted, type ProbedRule } from './probe-verdicts.ts'
+import { listLostPairs, toExamplePacket, toFailedFlows } from './failed-flows.ts'
+import { applyProbes, describeRefuted, NOT_PROBED, type ProbedRule } from './probe-verdicts.ts'
 
 /** A rule that fails on more nodes has one finding for the rest, so that it cannot crowd out other rules. */
 const MAX_FINDINGS_PER_RULE = 5
@@ -157,9 +157,13 @@ function listFindings(
       ]
     })
   })
-  if (refuted[0] && anchor !== undefined) {
-    const reason = `rule ${labelFlow(judged)}: ${describeRefuted(refuted[0])}`
-    findings.push([anchor, { verdict: 'unknown', isAdvisory: true, about: { rule: rule.name }, reason }])
+  const remark = refuted[0] ? describeRefuted(refuted[0]) : judged.probes?.length === 0 && NOT_PROBED
+  if (remark && anchor !== undefined) {
+    const reason = `rule ${labelFlow(judged)}: ${remark}`
+    findings.push([
+      anchor,
+      { verdict: 'unknown', isAdvisory: true, about: { example: 'probes', rule: rule.name }, reason },
+    ])
   }
   const reason = explainIncomplete(judged)
   if (reason === undefined || anchor === undefined) return findings
@@ -196,7 +200,7 @@ function listGapParts({ rule, gaps }: RulePlan, reason: string, snapshot: Networ
 }
 
 function toRuleFinding(
-  plan: RulePlan,
+  plan: JudgedRule,
   problems: readonly RuleProblem[],
   snapshot: NetworkState,
 ): TestFinding {
@@ -221,7 +225,7 @@ function toRuleFinding(
   return {
     verdict,
     about,
-    reason: `rule ${rule.protocol ? labelFlow(plan, problems[0]) : name}: ${claim}: ${reason}${more}`,
+    reason: `rule ${rule.protocol ? labelFlow(plan) : name}: ${claim}: ${reason}${more}`,
     namedNodes: [...listStopNodes(stop), ...destination.attached.map(({ hostname }) => hostname)],
     examplePath: {
       from: getEndpointName(source),
@@ -229,12 +233,7 @@ function toRuleFinding(
       vrf: source.vrf,
       ...toExamplePacket(rule, problems[0]),
     },
-    listPairs: () =>
-      problems.flatMap((one) => {
-        const from = one.listSources().map(({ hostname, ip }) => `${hostname} ${ip}`)
-        const { port } = toExamplePacket(rule, one)
-        return one.listDestinations().map(({ ip }) => [`${name} ${ip} ${port}`, from] as const)
-      }),
+    listPairs: () => problems.flatMap((one) => listLostPairs(plan, one)),
     ...(problems.some((one) => one.stop?.reason.code === 'not-sampled') && { isPending: true }),
     ...(isPartlySeen(rule, problems[0]!) && { isAdvisory: true }),
     ...(problems.some((one) => one.isLimit) && { cutShortBy: 'limit' }),
@@ -249,7 +248,7 @@ function toRuleFinding(
   }
 }
 
-function toRulePart(plan: RulePlan, problem: RuleProblem, snapshot: NetworkState): FindingPart {
+function toRulePart(plan: JudgedRule, problem: RuleProblem, snapshot: NetworkState): FindingPart {
   const { rule } = plan
   const { stop, example, culprit: hostname = example.source.hostname } = problem
   const { target } = example.destination

@@ -63,10 +63,10 @@ export const isOutOfSight = ({ verdict, stop, example }: RuleProblem): boolean =
 
 /** Names some sources of a flow as the baseline does. */
 export function listClients(
-  { isFromOutside, rule }: RulePlan,
+  { witnesses }: RulePlan,
   sources: readonly RuleSource[],
-): BaselineSource[] {
-  return isFromOutside ? [...rule.targets] : sources.map(({ hostname, ip }) => toClientSource(hostname, ip))
+): readonly BaselineSource[] {
+  return witnesses ?? sources.map(({ hostname, ip }) => toClientSource(hostname, ip))
 }
 
 /** @param snapshot has the rows of `selectReachabilityRows` */
@@ -94,12 +94,19 @@ function selectProblems(snapshot: NetworkState, judged: JudgedRule): RuleProblem
     owner && !judged.isFromOutside && isListening(snapshot, owner, judged.learned!.port) === false
   return judged.problems.filter(({ stop, culprit }) => {
     if (!stop) return true
-    // A container takes the rules for its port with it.
-    if (isClosed && culprit === owner.hostname && isFilterDrop(stop) && hasNat(snapshot, culprit))
+    if (
+      isClosed &&
+      culprit === owner.hostname &&
+      isFilterDrop(stop) &&
+      hasUnpublished(snapshot, culprit, judged.learned!.port)
+    )
       return false
     return !(host && isIdleStop(findPaths(snapshot).network, ip, stop))
   })
 }
 
-const hasNat = (snapshot: NetworkState, hostname: string): boolean =>
-  findPaths(snapshot).network.getFilter(hostname)?.ruleset.hasNat === true
+/** A container takes the rules for its port with it, which leaves the packets to the host's own policy. */
+function hasUnpublished(snapshot: NetworkState, hostname: string, port: number): boolean {
+  const ruleset = findPaths(snapshot).network.getFilter(hostname)?.ruleset
+  return ruleset?.hasNat === true && !ruleset.listPorts().includes(port)
+}

@@ -15,9 +15,17 @@ import type { NetworkState } from '../../network/state/network-state.ts'
 import { FLOW_PROBE_STATES, type FlowProbeState, flowProbeTable } from '../../tables/l3/probe.ts'
 import { parsePrefix } from '../../text/net/ip.ts'
 
+/** An agent misses a listener after two samples, long after a probe does. */
+const LISTENER_LAG_MS = 45_000
+
+export const NOT_PROBED = 'no source probes it'
+
 export interface ProbeResult {
   readonly source: RuleSource
   readonly state: FlowProbeState
+  /** The address that it is sent from. A node may have several. */
+  readonly address: unknown
+  readonly ageMs: number
 }
 
 export interface ProbedRule extends JudgedRule {
@@ -37,7 +45,8 @@ export function applyProbes(snapshot: NetworkState, judged: JudgedRule): ProbedR
   const isRefuted = (problem: RuleProblem) => {
     const own = selectProbes(problem)
     if (problem.verdict === 'unknown') return own.length > 0
-    return !isSizeDrop(problem.stop) && own.length > 0 && own.every(({ state }) => state === 'ok')
+    const same = own.filter(({ address }) => problem.listSources().some(({ ip }) => ip === address))
+    return !isSizeDrop(problem.stop) && same.length > 0 && same.every(({ state }) => state === 'ok')
   }
   const problems = judged.problems.filter((one) => !isRefuted(one))
   const explained = new Set(problems.filter(({ verdict }) => verdict === 'failed').flatMap(selectProbes))
@@ -48,7 +57,8 @@ export function applyProbes(snapshot: NetworkState, judged: JudgedRule): ProbedR
     if (state === 'ok' || state === 'lossy' || explained.has(result)) return []
     const port = Number(judged.rule.ports?.[0])
     const isClosed =
-      state === 'refused' && !(destination.owner && isListening(snapshot, destination.owner, port))
+      state === 'refused' &&
+      !(result.ageMs > LISTENER_LAG_MS && destination.owner && isListening(snapshot, destination.owner, port))
     return {
       verdict: 'failed',
       probe: isClosed ? 'refused' : 'down',
@@ -82,11 +92,13 @@ function listResults(snapshot: NetworkState, { rule, sources, destinations }: Ju
   const port = rule.ports ? Number(rule.ports[0]) : null
   const nodes = sources.filter((one) => one.name === undefined && one.version === version)
   return [...Map.groupBy(nodes, ({ hostname }) => hostname)].flatMap(([hostname, own]) =>
-    snapshot.findRows(flowProbeTable, hostname, 'target', ip).flatMap(({ row }) => {
+    snapshot.findRows(flowProbeTable, hostname, 'target', ip).flatMap(({ row, agentTime }) => {
       const state = FLOW_PROBE_STATES.find((one) => one === row.state)
       const isByName = rule.sources.some((item) => !parsePrefix(item))
       const source = own.find((one) => one.vrf === row.vrf && (isByName || one.ip === row.source))
-      return state && source && row.port === port ? { source, state } : []
+      return state && source && row.port === port
+        ? { source, state, address: row.source, ageMs: snapshot.at - agentTime }
+        : []
     }),
   )
 }

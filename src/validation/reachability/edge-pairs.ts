@@ -8,7 +8,7 @@ import {
   type AgentlessEndpoint,
   listAgentlessEndpoints,
 } from '../../network/expectations/agentless-endpoints.ts'
-import { type Expectation, NO_SOURCES } from '../../network/expectations/baseline.ts'
+import { NO_SOURCES } from '../../network/expectations/baseline.ts'
 import { type BaselineSource, qualifySource } from '../../network/expectations/baseline-keys.ts'
 import { SetAlgebra } from '../../network/expectations/set-algebra.ts'
 import { findExitRoute, isHandedOver, isTransit, MAX_REENTRIES } from '../../network/forwarding/gaps.ts'
@@ -212,12 +212,14 @@ class EdgePairChecker {
   /** True if a default route newly leads to a router of the network's own, which may not pass it on. */
   private isDetour({ key, end }: PairTarget, exit: NetworkExit): boolean {
     const { baseline, network } = this.context
-    const isUsed = (expected?: Expectation) =>
-      expected?.attachment?.exits?.some((one) => formatPort(one) === formatPort(exit))
-    if (isUsed(baseline.expectations.get(key)) !== false) return false
+    const { exits } = baseline.expectations.get(key)?.attachment ?? {}
+    if (exits?.some((one) => formatPort(one) === formatPort(exit)) !== false) return false
     const hasSite = baseline
       .list('outside')
-      .some(([{ prefix }, expected]) => isPrivate(prefix) && isUsed(expected))
+      .some(
+        ([{ prefix }]) =>
+          isPrivate(prefix) && findExitRoute(network, exit, prefix.split('/')[0]!)?.prefix.text === prefix,
+      )
     return hasSite || isTransit(network, exit, end.ip)
   }
 

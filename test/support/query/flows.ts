@@ -1,4 +1,7 @@
+import { prepareComparison } from '../../../src/query/checks/compare-with-earlier.ts'
+import { runChecks } from '../../../src/query/checks/run.ts'
 import { parseIntentFile } from '../../../src/server/api/settings/intent-file.ts'
+import { reachabilityCheck } from '../../../src/validation/checks/reachability.ts'
 import { AlertPipeline } from '../notifier/alert-pipeline.ts'
 import { NOW, show } from './fake-reader.ts'
 
@@ -25,4 +28,11 @@ export function watchFlows(network, rules = []) {
   const pipeline = Object.assign(new AlertPipeline(network), { rules, isDated: true })
   pipeline.tables = [...pipeline.tables, 'neighbor', 'mac', 'ruleset', 'socket', 'flow-probe']
   return pipeline.run(5)
+}
+
+export async function compareNetworks(before, after, rules = []) {
+  const checks = [await reachabilityCheck.prepare({ intent: async () => rules })]
+  const run = (network) =>
+    runChecks(checks, { args: {} }, { store: network.reader(), suppressions: async () => [] }, NOW)
+  return prepareComparison(checks, await run(before))(await run(after)).map(({ change }) => change)
 }

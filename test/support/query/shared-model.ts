@@ -44,7 +44,13 @@ export class SharedModel {
   async run<T>(task: (sources: QueryDataSources) => Promise<T>): Promise<T> {
     const lease = new ModelLease(this.turns)
     const model = () => lease.take().then(() => this.live.update())
-    const sources = { store: this.network.reader(), suppressions: async () => [], model, lease }
+    const sources = {
+      store: this.network.reader(),
+      suppressions: async () => [],
+      intent: async () => [],
+      model,
+      lease,
+    }
     try {
       return await task(sources as unknown as QueryDataSources)
     } finally {

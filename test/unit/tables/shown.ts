@@ -60,9 +60,9 @@ export function parseFixtureRows(table: LinuxTableDefinition, outputs: ReadonlyM
   )
 }
 
-/** Returns a table's rows from all fixtures. Probe results come from no command, and so have no fixture. */
+/** Returns a table's rows from all fixtures. Probes and sockets come from no command, and have none. */
 export function readAllFixtureRows(table: Table): Row[] {
-  if (table.name === 'probe' || table.isInternal) return []
+  if (['probe', 'flow-probe', 'socket'].includes(table.name) || table.isInternal) return []
   return screenFixtureFiles.flatMap((file) =>
     parseFixtureRows(getLinuxTable(table.name), getFixtureOutputs(readFixtureSections(file))),
   )

@@ -42,7 +42,8 @@ export class FlowPlanner {
   plan(key: FlowKey, { sources: clients, origins, address, since }: Expectation): RulePlan {
     const { vrf, ip, port } = key
     const server = this.rules.locate(ip)
-    const isThere = key.kind === 'flow' ? origins.length === 0 || getOwnName(server) : server.owner
+    const isThere =
+      (key.kind === 'flow' && origins.length === 0) || server.repliers.some(({ isOutside }) => !isOutside)
     const sources =
       key.kind === 'service'
         ? this.listOutside(server)
@@ -59,7 +60,7 @@ export class FlowPlanner {
       ...(since !== undefined && { since }),
     }
     const destinations = isThere && sources.length > 0 ? [{ ...server, target, ip: address ?? ip }] : []
-    const outside = key.kind === 'service' && { isFromOutside: true as const }
+    const outside = key.kind === 'service' && { isFromOutside: true as const, witnesses: [...clients] }
     return { rule, sources, destinations, entrances: [], gaps: [], learned: key, ...outside }
   }
 

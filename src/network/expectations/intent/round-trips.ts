@@ -84,7 +84,7 @@ export class RoundTripChecker {
       ? this.crossGaps(ends, pairs.clients, ip, packet.request)
       : ends) {
       const found = pairs.doubtSource(end, members) ?? this.judgeRequest(end, destination)
-      if (end.translatedTo) pairs.result.isTranslated = true
+      if (end.isTranslated) pairs.result.isTranslated = true
       if (!found && isHandedOver(end.stop)) pairs.result.exit ??= end.stop!.exit!
       if (found) this.addRequests({ ...found, isAcrossGap: this.isAcrossGap(end) }, end, members, destination)
     }
@@ -225,10 +225,12 @@ export class RoundTripChecker {
   /** Only a trace knows which firewalls have seen the request, and the addresses that NAT gives a reply. */
   private traceReplies(source: RuleSource, target: RuleDestination): void {
     for (const replier of target.repliers) {
-      // Of several exits, the one that a request leaves by gets its reply.
+      // Of several exits or owners, the one that a request comes to has its reply.
       const isJudged = ({ hops }: TracePath) =>
         getOwnName(target) !== undefined ||
-        hops.some((hop) => hop.hostname === replier.hostname && hop.outRouterIf === replier.ingress)
+        (replier.isOutside
+          ? hops.some((hop) => hop.hostname === replier.hostname && hop.outRouterIf === replier.ingress)
+          : hops.at(-1)!.hostname === replier.hostname)
       const { transport } = this.packet.request
       const end = findReplyStop(
         this.context.network,

@@ -57,7 +57,6 @@ export class RuleEvaluator {
 
   evaluate(plan: RulePlan): JudgedRule {
     const { rule } = plan
-    const result: RuleResult = { pairs: 0, problems: [], skipped: [] }
     const [packets, gaps] = [this.packets.list(rule), [...plan.gaps]]
     if (packets.splice(MAX_PORT_SAMPLES).length > 0)
       gaps.push({
@@ -65,6 +64,8 @@ export class RuleEvaluator {
         reason: `filters divide its ports into over ${MAX_PORT_SAMPLES} parts`,
         isLimit: true,
       })
+    const samples = packets.map(({ request }) => Number(request.transport?.destinationPort))
+    const result: RuleResult = { pairs: 0, problems: [], skipped: [], samples }
     const search = new ViolationSearch(this.context.network, this.deadlineMs)
     for (const version of new Set(plan.destinations.map((one) => one.version))) {
       const pairs = new RulePairs(plan, this.senders.get(plan, version), result, this.deadlineMs)

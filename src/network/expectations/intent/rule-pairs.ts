@@ -15,11 +15,13 @@ export type PairResult = Pick<RuleProblem, 'verdict' | 'culprit' | 'reason' | 's
 export interface RuleResult {
   pairs: number
   readonly problems: RuleProblem[]
+  /** The ports that were followed. Each stands for those up to the next. */
+  readonly samples: readonly number[]
   /** The destinations that there was no time for. */
   readonly skipped: RuleDestination[]
   /** Where some of the packets leave for a destination outside. */
   exit?: NetworkExit
-  /** Set if NAT gives some of them another destination. */
+  /** Set if NAT changes some of them. */
   isTranslated?: true
 }
 

@@ -12,7 +12,7 @@ import { getEndpointName } from '../../graph/endpoints.ts'
 import type { NetworkState } from '../../state/network-state.ts'
 import { listAgentlessEndpoints, recallAgentless } from '../agentless-endpoints.ts'
 import { Baseline } from '../baseline.ts'
-import type { FlowKey } from '../baseline-keys.ts'
+import type { BaselineSource, FlowKey } from '../baseline-keys.ts'
 import { RouteHoldings } from '../route-holdings.ts'
 import { EntranceIndex, type RuleEntrance } from './entrances.ts'
 import { type NodeAddress, NodeAddresses } from './node-addresses.ts'
@@ -38,6 +38,8 @@ export interface RulePlan {
   readonly learned?: FlowKey
   /** Set if the sources are samples of the Internet. */
   readonly isFromOutside?: true
+  /** The nodes that have seen those clients, which stand for them in the baseline. */
+  readonly witnesses?: readonly BaselineSource[]
 }
 
 /** Bounds the work of all rules together. Each destination is solved once for all sources of its rule. */
@@ -105,7 +107,7 @@ export class RulePlanner {
     const found = { target, ip, version: address.version, attached: this.nodes.listAttached(address) }
     if (owner) {
       const isAnycast = others.some(({ hostname }) => hostname !== owner.hostname)
-      return isAnycast ? { ...found, repliers: [] } : { ...found, owner, repliers: [owner] }
+      return isAnycast ? { ...found, repliers: [owner, ...others] } : { ...found, owner, repliers: [owner] }
     }
     const [host] = this.listHosts(address)
     if (host) return { ...found, host, repliers: [host] }

@@ -109,6 +109,7 @@ describe('metrics', () => {
       labels: { role: 'leaf' },
     })
     await network.addDevice('fw1')
+    await store.admin.hset(reader.keys.intent, 'rules', JSON.stringify([{ name: 'db', kind: 'reach' }]))
     const catalog = listNetworkMetrics()
     expect(toNames(await scrape(/./, ALL_COLLECTORS))).toEqual(catalog.map(({ name }) => name).sort())
     const defaults = catalog.filter(({ collector }) => collector !== 'details' && collector !== 'hardware')

@@ -90,3 +90,12 @@ test('reads real sockets, and takes a mapped address for IPv4', async () => {
     })
   expect(found).toEqual(['127.0.0.2 0', `127.0.0.3 ${port}`, `127.0.0.2 ${client.localPort}`])
 })
+
+test('does not take the clients of a closed listener for servers', async () => {
+  const [sample, accepted] = [
+    createSampler(),
+    ['10.0.0.1:443 198.51.100.7:2000', '10.0.0.1:50051 10.7.7.7:41234'],
+  ]
+  expect(await sample(6, ...accepted)).toEqual(['complete'])
+  expect(await sample(1, '10.0.0.1:50052 10.7.7.7:41234')).toContain('connect 10.0.0.1 10.7.7.7 41234')
+})

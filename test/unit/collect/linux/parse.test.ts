@@ -71,8 +71,10 @@ describe('all tables', () => {
   })
 
   it('are each collected on Linux, in the same order', () => {
-    // The prober fills its table itself.
-    const collected = publicTables.map(({ name }) => name).filter((name) => name !== 'probe')
+    // The prober and the socket summary fill their tables themselves.
+    const collected = publicTables
+      .map(({ name }) => name)
+      .filter((name) => !['probe', 'flow-probe', 'socket'].includes(name))
     expect(linuxTables.map(({ name }) => name)).toEqual(collected)
   })
 

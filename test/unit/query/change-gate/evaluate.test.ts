@@ -353,7 +353,12 @@ describe('interfaces', () => {
   it('of a container need no declaration', async () => {
     fixture.add(DURING, 'leaf01', link('cali12ab', { type: 'veth' }))
     fixture.add(DURING, 'leaf01', route('10.244.0.7/32', { protocol: 'boot', nexthops: ['cali12ab'] }))
+    fixture.add(BEGIN - 1, 'spine01', link('docker0', { type: 'bridge', state: 'down', members: [] }))
+    fixture.add(DURING, 'spine01', link('docker0', { type: 'bridge', members: ['veth1'] }))
     expect(await listUnexpected()).toEqual([])
+    fixture.add(DURING, 'leaf01', link('tap0', { type: 'tun', master: 'br99' }))
+    fixture.add(DURING, 'leaf01', link('br99', { type: 'bridge' }))
+    expect(await listUnexpected()).toEqual(['br99'])
   })
 
   it('leave it unknown whether a neighbor without an agent fits a lower MTU', async () => {
@@ -362,4 +367,20 @@ describe('interfaces', () => {
     expect((await evaluate({ expect: ['link'] })).verdict).toBe('unknown')
     expect((await evaluate({ expect: ['link', 'check-mtu'] })).verdict).toBe('passed')
   })
+})
+
+it.each([
+  [BEGIN - 1, 'passed'],
+  [DURING, 'failed'],
+])('an older outage that grew at %d: %s', async (grewAt, verdict) => {
+  const lists = { affected: { names: [], count: 0 }, paths: [] }
+  record.outages.set('1', {
+    id: '1',
+    start: { time: BEGIN - 600_000 },
+    grewAt,
+    hostname: 'leaf01',
+    title: 'old',
+    ...lists,
+  })
+  expect((await evaluate()).verdict).toBe(verdict)
 })

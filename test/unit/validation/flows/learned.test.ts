@@ -2,15 +2,20 @@ import { describe, expect, it } from 'vitest'
 import { Baseline } from '../../../../src/network/expectations/baseline.ts'
 import { BaselineLearner } from '../../../../src/network/expectations/baseline-learner.ts'
 import { loadReachability } from '../../../../src/query/checks/baseline-handler.ts'
-import { prepareComparison } from '../../../../src/query/checks/compare-with-earlier.ts'
-import { runChecks } from '../../../../src/query/checks/run.ts'
-import { reachabilityCheck } from '../../../../src/validation/checks/reachability.ts'
 import { planAcceptance, planLearning } from '../../../../src/validation/monitor/baseline-edits.ts'
 import { listNumbers, readLimit } from '../../../support/limits.ts'
 import { createEdgeNetwork, DB } from '../../../support/query/edge-network.ts'
 import { NOW } from '../../../support/query/fake-reader.ts'
 import { putChain } from '../../../support/query/fake-rulesets.ts'
-import { ask, DATABASE, listFlows, putSocket, WEB, watchFlows } from '../../../support/query/flows.ts'
+import {
+  ask,
+  compareNetworks,
+  DATABASE,
+  listFlows,
+  putSocket,
+  WEB,
+  watchFlows,
+} from '../../../support/query/flows.ts'
 import { leafSpine } from '../../query/trace/helpers.ts'
 
 const NAME = `${DATABASE}:5432`
@@ -48,6 +53,20 @@ describe('learning', () => {
     const seconds = readLimit('MAX_IDLE_MS') / 1000
     expect(await learnAt(await createUnused(), 0, seconds - 1, seconds)).toEqual([1, 1, 0])
     expect(await learnAt(block(await createUnused()), 0, 600, 86_400)).toEqual([1, 1, 1])
+  })
+
+  it('leaves out containers, pods and Kubernetes services', async () => {
+    const [network, mac] = [leafSpine(), '02:42:00:00:00:02']
+    network.link('server01', 'docker0', { type: 'bridge' })
+    network.link('server01', 'veth1', { type: 'veth', master: 'docker0' })
+    network.link('server01', 'cali1', { type: 'veth' })
+    network
+      .address('server01', 'docker0', '172.18.0.1/16')
+      .route('server01', '10.244.0.7/32', ['cali1'], { protocol: 'boot' })
+    network.neighbor('server01', 'cali1', '10.244.0.7', mac)
+    putChain(network, 'server01', 'output', [`ip daddr 10.96.0.20 dnat ip to ${DATABASE}`], 'nat')
+    for (const ip of ['172.18.0.2', '10.244.0.7', '10.96.0.20', DATABASE]) connect(network, 5432, ip)
+    expect(await listFlows(await network.learn())).toEqual([`${NAME} delivered: null`])
   })
 
   it('ignores invalid rows', async () => {
@@ -94,8 +113,8 @@ describe('a loss', () => {
     await pipeline.report(allow('22, 443')).run(30)
     await pipeline.report(allow('22, 23')).run(10)
     expect(pipeline.alerts).toMatchObject([{ notification: { update: `now also drops ${DATABASE}:443` } }])
-    const [{ flows }] = pipeline.recorder.getState().outages.values()
-    expect(flows).toEqual([{ names: [NAME] }, { names: [`${DATABASE}:443`], start: expect.any(Number) }])
+    const [{ flows, grewAt }] = pipeline.recorder.getState().outages.values()
+    expect(flows).toEqual([{ names: [NAME] }, { names: [`${DATABASE}:443`], start: grewAt }])
   })
 
   it.each([
@@ -131,12 +150,8 @@ describe('a loss', () => {
       '22',
     ],
   ])('is new to a comparison if it grows by %s', async (_, allow, before, after) => {
-    const run = async (allowed) => {
-      const store = allow(await connect(connect(), 443).learn(), allowed).reader()
-      return runChecks([reachabilityCheck], { args: {} }, { store, suppressions: async () => [] }, NOW)
-    }
-    const compare = async (a, b) =>
-      prepareComparison([reachabilityCheck], await run(a))(await run(b)).map(({ change }) => change)
+    const create = async (allowed) => allow(await connect(connect(), 443).learn(), allowed)
+    const compare = async (a, b) => compareNetworks(await create(a), await create(b))
     expect(await compare(before, before)).toEqual(['still failing'])
     expect(await compare(before, after)).toEqual(['new'])
     expect(await compare(after, before)).toEqual(['still failing'])
@@ -147,6 +162,27 @@ describe('a loss', () => {
     expect((await ask(network, 'check-reachability')).verdict).toBe('failed')
     applyEdit(network, planAcceptance(await load(network), () => true, []).edit)
     expect((await ask(network, 'check-reachability')).verdict).toBe('passed')
+  })
+
+  it('counts behind a published port, unless that has gone with its container', async () => {
+    const publish = (network, port) =>
+      putChain(network, 'server02', 'prerouting', [`tcp dport ${port} dnat ip to ${DATABASE}:15432`], 'nat')
+    const close = (network) => putChain(network, 'server02', 'input', ['ip protocol tcp drop'])
+    const network = await publish(putSocket(connect(), 'server02', 'complete'), 5432).learn()
+    expect(await listFlows(network)).toEqual([`${NAME} delivered: null`])
+    expect((await listFlows(close(network)))[0]).toMatch(/ dropped: /)
+    expect(
+      (
+        await listFlows(
+          close(
+            publish(
+              network.drop('ruleset', () => true),
+              80,
+            ),
+          ),
+        )
+      )[0],
+    ).toMatch(/ not listening: /)
   })
 
   it('is none if the server stops', async () => {
@@ -193,6 +229,13 @@ describe('clients from outside', () => {
   ])('behind %j: %s', async (rules, verdict) =>
     expect(await judge(filter(await create(), ...rules))).toBe(verdict),
   )
+
+  it('are not forgotten while cut, although another node has seen them', async () => {
+    const network = filter(await create(), 'tcp dport 443 drop')
+    applyEdit(network, Baseline.of(network.baseline).planRename('server02', 'server01'))
+    await learnAt(network, 0, 600)
+    expect(await judge(network)).toBe('failed')
+  })
 
   it('stay allowed, however many are banned or listed', async () => {
     const count = readLimit('MAX_BOUND_SAMPLES') + 1

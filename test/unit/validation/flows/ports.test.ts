@@ -7,6 +7,7 @@ import { createEdgeNetwork, createSites, DB } from '../../../support/query/edge-
 import { putChain } from '../../../support/query/fake-rulesets.ts'
 import {
   ask,
+  compareNetworks,
   DATABASE,
   listFlows,
   parseRule,
@@ -65,6 +66,23 @@ describe('reach', () => {
 
   it('fails if only the requests are allowed', async () =>
     expect(await judge(filter('tcp dport 5432 accept', 'drop'), `${REACH}, port: 5432`)).toBe('failed'))
+
+  it('follows the replies of an address that another node has too', async () => {
+    const network = leafSpine().node('other', DATABASE)
+    expect(await judge(network, `${REACH}, port: 5432`)).toBe('passed')
+    expect(
+      await judge(putChain(network, 'leaf02', 'forward', ['tcp sport 5432 drop']), `${REACH}, port: 5432`),
+    ).toBe('failed')
+  })
+
+  it.each([
+    ['8001-8080', '8080', 'new'],
+    ['8000-8010', '8000-8050', 'still failing'],
+  ])('of a range, with %s allowed and then %s, is %s', async (before, after, change) => {
+    const rules = await parseRule(`${REACH}, port: 8000-8080`)
+    const allow = (ports) => filter(`tcp dport ${ports} accept`, 'ip protocol tcp ct state new drop')
+    expect(await compareNetworks(allow(before), allow(after), rules)).toEqual([change])
+  })
 
   it('covers the hosts of a prefix', async () => {
     const network = putChain(leafSpine(), 'server02', 'input', ['tcp dport 22 drop'])
@@ -187,6 +205,25 @@ describe('probes', () => {
     const [network, rules] = [report(create(), state), await parseProbed()]
     expect(await listFlows(network, rules)).toEqual([expect.stringMatching(line)])
     expect((await check(network, rules)).failedNodes).toHaveLength(state === 'ok' ? 0 : 1)
+  })
+
+  it('are ahead of the socket summary when a server stops', async () => {
+    const pipeline = await watchFlows(report(listening(), 'ok'), await parseProbed())
+    await pipeline.report(report(listening(), 'refused')).run(30)
+    expect(pipeline.pages).toEqual([expect.stringContaining('not the network')])
+  })
+
+  it('are missed if none runs', async () =>
+    expect(await listFlows(leafSpine(), await parseProbed())).toEqual(['db unverified: no source probes it']))
+
+  it('say nothing about a drop of another address', async () => {
+    const network = report(
+      filter('ip saddr 10.1.1.102 drop').address('server01', 'eth1', '10.1.1.102/24'),
+      'ok',
+    )
+    expect(
+      await judge(network, `from: [${WEB}, 10.1.1.102], reach: ${DATABASE}, port: 5432, probe: true`),
+    ).toBe('failed')
   })
 
   it('tell a loss beyond the exit', async () => {

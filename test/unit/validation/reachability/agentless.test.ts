@@ -298,7 +298,7 @@ describe('the census', () => {
     const network = createEdgeNetwork().address('leaf01', 'swp1', '172.17.0.1/16')
     const listCodes = async () => {
       const sources = { store: network.reader() } as unknown as QueryDataSources
-      const snapshot = await loadReachability(sources, NOW, [], true)
+      const snapshot = await loadReachability(sources, NOW, { findsHosts: true })
       return listBaselineWarnings(getBaseline(network), snapshot).map(({ code }) => code)
     }
     expect(await listCodes()).not.toContain('hosts-bounded')
