@@ -20,7 +20,8 @@ import { seedStore } from './seed-store.ts'
 const STARTUP_TIMEOUT_MS = 360_000
 const TIMING_POLL_MS = 20
 const IDLE_MS = 3000
-const MAX_IDLE_SHARE = 0.05
+/** Leaves room for the heartbeats of 5,000 agents. */
+const MAX_IDLE_SHARE = 0.2
 /** A random pause keeps the measurements from falling in step with the polls and the churn. */
 const MAX_PAUSE_MS = 5000
 /** The module of `CheckSource`, now and in 0.3.0. */

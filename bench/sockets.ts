@@ -1,6 +1,8 @@
-import { spawn } from 'node:child_process'
+import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { SOCKET_SAMPLE_INTERVAL_MS, SocketSummary } from '../src/agent/sockets/socket-summary.ts'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import { SOCKET_SAMPLE_INTERVAL_MS } from '../src/agent/sockets/socket-summary.ts'
 import { TCP_STATES, visitTcpSockets } from '../src/platform/native/tcp-sockets.ts'
 import type { Bench } from './report.ts'
 
@@ -23,27 +25,22 @@ export const sockets: Bench = {
   usage:
     "  sockets [trials]                    CPU and memory of the agent's summary of 50,000 TCP sockets on loopback",
   async run({ trials = 40 }, report) {
-    const summary = new SocketSummary()
-    await summary.sample([])
     const holders = Array.from({ length: Math.ceil(SOCKETS / SOCKETS_PER_PROCESS) }, (_, i) =>
       spawn(process.execPath, ['-e', HOLDER, `127.0.1.${i + 1}`], { stdio: ['pipe', 'pipe', 'inherit'] }),
     )
     try {
       await Promise.all(holders.map(({ stdout }) => once(stdout, 'readable')))
-      const [cpuBefore, bytesBefore] = [process.cpuUsage(), process.memoryUsage.rss()]
-      let peakBytes = bytesBefore
-      for (let trial = 0; trial < trials; trial++) {
-        await summary.sample([])
-        peakBytes = Math.max(peakBytes, process.memoryUsage.rss())
-      }
-      const { user, system } = process.cpuUsage(cpuBefore)
-      const sampleMs = (user + system) / 1000 / trials
+      const child = await promisify(execFile)(process.execPath, [
+        join(import.meta.dirname, '../bench/sockets-child.ts'),
+        String(trials),
+      ])
+      const { sampleMs, addedBytes } = JSON.parse(child.stdout) as { sampleMs: number; addedBytes: number }
       let count = 0
       await visitTcpSockets(TCP_STATES.connected, () => count++)
       if (count < SOCKETS) report.fail(`only ${count} sockets are open`)
       report.note(`${count} sockets, ${sampleMs.toFixed(0)} ms of CPU per sample`)
       report.target('CPU', (100 * sampleMs) / SOCKET_SAMPLE_INTERVAL_MS, TARGETS.cpuPercent, '% of a core')
-      report.target('growth of the resident memory', (peakBytes - bytesBefore) / 1e6, TARGETS.memoryMb, 'MB')
+      report.target('growth of the resident memory', addedBytes / 1e6, TARGETS.memoryMb, 'MB')
     } finally {
       for (const { stdin } of holders) stdin.end()
     }

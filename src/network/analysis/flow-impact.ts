@@ -1,4 +1,5 @@
 import { formatShortList } from '../../text/format/short-list.ts'
+import { isPrivate } from '../../text/net/ip.ts'
 import { MAX_PORT_SAMPLES, PacketSampler, type RulePacket } from '../expectations/intent/rule-packets.ts'
 import { getOwnName } from '../expectations/intent/rule-pairs.ts'
 import type { RuleSource } from '../expectations/intent/rule-parts.ts'
@@ -20,13 +21,12 @@ export function* assessFlows(
   const codes = Object.keys(OUTCOMES) as PairCode[]
   const losses: { readonly plan: RulePlan; readonly code: PairCode; readonly example: string }[] = []
   for (const plan of plans.filter(({ rule }) => rule.kind === 'reach')) {
-    const examples = new Map<PairCode | 'survives', string>()
+    const examples = new Map<PairCode, string>()
     for (const packet of sampler.list(plan.rule).slice(0, MAX_PORT_SAMPLES))
       for (const version of new Set(plan.destinations.map((one) => one.version)))
         yield* assessPacket(context, plan, senders.get(plan, version), packet, examples)
     const code = codes.find((one) => examples.has(one))
-    if (code && !(plan.isFromOutside && examples.has('survives')))
-      losses.push({ plan, code, example: examples.get(code)! })
+    if (code) losses.push({ plan, code, example: examples.get(code)! })
   }
   return [...Map.groupBy(losses, ({ code }) => code)].map(([code, alike]) => {
     const labels = formatShortList(alike.map(({ plan }) => labelFlow(plan)))
@@ -47,7 +47,7 @@ function* assessPacket(
   { rule, sources, destinations }: RulePlan,
   { clients, servers }: RuleSides,
   packet: RulePacket,
-  examples: Map<PairCode | 'survives', string>,
+  examples: Map<PairCode, string>,
 ): Generator<void> {
   const { graphs, failure, endpoints, ownIps, hostGroups } = context
   const { version } = clients.solver.list
@@ -87,6 +87,7 @@ function* assessPacket(
         replies: UNCHECKED,
       }),
     )
+    const lost = new Map<RuleSource, PairCode>()
     for (const source of senders) {
       const [index, group] = [clients.findIndex(source), findGroup(source) || undefined]
       // A host without an agent may move to another gateway, which its pairs have assessed.
@@ -94,8 +95,18 @@ function* assessPacket(
       const from = { endpoint: source, index, replies: isAnswered ? replies.get(source)! : UNCHECKED }
       const found = assessPair(context, from, owners)
       const code = found && (group?.isDetached || (server && isFailed(server))) ? 'no-cabling' : found
-      if (code && !examples.has(code)) examples.set(code, `${getEndpointName(source)} to ${ip}`)
+      if (code && code !== 'survives')
+        lost.set(source, source.isOutside && isPrivate(source.ip) ? 'no-next-hop' : code)
     }
+    // A source outside may come in by any entry, and the network's own routers may find another.
+    const toEntry = ({ name, hostname, ingress }: RuleSource) => `${name} ${hostname} ${ingress}`
+    const closed = new Set(lost.keys().map(toEntry))
+    const spared = new Set<unknown>(
+      senders.flatMap((one) => (one.isOutside && !closed.has(toEntry(one)) ? one.name : [])),
+    )
+    for (const [source, code] of lost)
+      if (!spared.has(source.name) && !examples.has(code))
+        examples.set(code, `${getEndpointName(source)} to ${ip}`)
     yield
   }
 }

@@ -10,7 +10,7 @@ import { type ChangeKind, prepareComparison, toChangeVerdict } from '../checks/c
 import { ALL_CHECKS } from '../checks/index.ts'
 import { runChecks } from '../checks/run.ts'
 import { type GateContext, scanHosts } from './context.ts'
-import { addLoweredMtus } from './lowered-mtu.ts'
+import { addEdgePorts } from './edge-ports.ts'
 import type { FindingSubject } from './report-builder.ts'
 import { PREEXISTING_NOTE } from './scope.ts'
 
@@ -35,7 +35,7 @@ export async function addFailures(context: GateContext): Promise<void> {
     else if (verdict) report.addUnlessExpected(toSection(check), verdict, subject, scope.findExcuse(subject))
     else report.add(toSection(check), 'noted', subject, NOTES[change] ?? 'not checked')
   }
-  await addLoweredMtus(context, run.snapshot)
+  await addEdgePorts(context, run.snapshot)
   const listed = new Set(changes.map(({ finding }) => finding))
   for (const [i, { line, tests }] of checks.entries()) {
     const check = toCheckName(line)

@@ -1,4 +1,4 @@
-import { isInSubnet } from '../../../text/net/ip.ts'
+import { isInSubnet, isPrivate } from '../../../text/net/ip.ts'
 import { SIZE_MATCH } from '../../filtering/ruleset.ts'
 import { isHandedOver } from '../../forwarding/gaps.ts'
 import type { LagJudge } from '../../forwarding/lag-judge.ts'
@@ -8,7 +8,7 @@ import type { FlowEnd, FlowStop } from '../../graph/elements.ts'
 import { getEndpointName } from '../../graph/endpoints.ts'
 import type { PacketKind } from '../../graph/filter-guards.ts'
 import type { FlowOutcome } from '../../graph/flow-solver.ts'
-import { crossGap, type EndedSources } from '../../graph/gap-crossing.ts'
+import { crossGap, type EndedSources, listDropsBeforeExit } from '../../graph/gap-crossing.ts'
 import type { NetworkPaths } from '../../graph/path-model.ts'
 import { findReplyStop, mayTrackRequest } from '../../graph/round-trip.ts'
 import type { SourceSet } from '../../graph/source-set.ts'
@@ -85,13 +85,30 @@ export class RoundTripChecker {
       : ends) {
       const found = pairs.doubtSource(end, members) ?? this.judgeRequest(end, destination)
       if (end.isTranslated) pairs.result.isTranslated = true
-      if (!found && isHandedOver(end.stop)) pairs.result.exit ??= end.stop!.exit!
+      if (!found && isHandedOver(end.stop)) this.leave([end, members], destination)
       if (found) this.addRequests({ ...found, isAcrossGap: this.isAcrossGap(end) }, end, members, destination)
     }
     if (!packet.segments) return
     for (const [end, members] of pairs.listEnds(destination, ip, packet.segments.request))
       if (isSizeDrop(end.stop))
         this.addRequests(toPairResult({ hostname: end.hostname, stop: end.stop }), end, members, destination)
+  }
+
+  private leave(ended: EndedSources, destination: RuleDestination): void {
+    const { context, pairs, packet } = this
+    pairs.result.exit ??= ended[0].stop!.exit!
+    if (!pairs.plan.rule.protocol || isPrivate(destination.ip)) return
+    const graph = context.graphs.getGraph(destination.ip)
+    for (const [end, some] of listDropsBeforeExit(
+      context,
+      pairs.clients.solver,
+      graph,
+      ended,
+      packet.request,
+    ))
+      pairs.add(
+        pairs.toProblem(toPairResult(end as FlowStop, 'if it comes back, '), some, destination, packet),
+      )
   }
 
   private addRequests(

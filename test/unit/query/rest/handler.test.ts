@@ -16,6 +16,7 @@ import { getFieldType, type Table } from '../../../../src/tables/core/table.ts'
 import { tables } from '../../../../src/tables/index.ts'
 import { linkTable } from '../../../../src/tables/link/link.ts'
 import { agent, FakeReader, HOUR, NOW, show, stored } from '../../../support/query/fake-reader.ts'
+import { DATABASE, putSocket, WEB } from '../../../support/query/flows.ts'
 import { HistoryFixture } from '../../../support/query/history-fixture.ts'
 import { createAlert, createAlertingStatus } from '../../../support/query/sample-alerts.ts'
 import { requiredArgs } from '../../../support/required-args.ts'
@@ -90,8 +91,11 @@ const reader = Object.assign(
 )
 
 /** Only paths that work become rules, and the rows above form none. */
-const fabricReader = (await leafSpine().learn()).reader()
-const selectReader = (question: string) => (question === 'learned-intent' ? fabricReader : reader)
+const fabricReader = (
+  await putSocket(leafSpine(), 'server01', 'connect', WEB, 5432, DATABASE).learn()
+).reader()
+const selectReader = (question: string) =>
+  ['learned-intent', 'flows'].includes(question) ? fabricReader : reader
 
 /** History in which interfaces appear and go down, and addresses appear. */
 const history = new HistoryFixture(NOW - 2 * HOUR)
