@@ -183,6 +183,31 @@ export class FlowSolver {
     return findAbsentSources(subnet, now, this.none)
   }
 
+  /** Like `solve`, for so few sources that it would cost more to group them, and to keep the outcome. */
+  solveFew(ip: string, only: SourceSet, kind: PacketKind): FlowOutcome & Pick<Flow, 'dependencies'> {
+    const graph = this.context.getGraph(ip)
+    const [flow, subnet] = [new Flow(this.context, graph, this.list, kind), graph.findSubnetGraph()]
+    for (const i of only.list()) {
+      const state = this.context.nodes.getState(this.sources[i]!, this.list.version)
+      const decision = this.context.nodes.listOwners(ip).includes(state.node)
+        ? undefined
+        : subnet?.decide(state)
+      const isShared =
+        decision?.kind === 'forward' && (!decision.isJunction || flow.passes(state, decision, i))
+      flow.dependencies.add(state.node).add(subnet ?? graph)
+      flow.send(isShared ? subnet!.uniteFates(decision) : state.asFate, this.createSet().add(i))
+    }
+    const [ends, { dependencies, crossings }] = [mergeEnds(flow.run().ends), flow]
+    return {
+      ends,
+      ownEnds: ends,
+      subnetEnds: undefined,
+      hostRouted: this.none,
+      hasJunctions: crossings.size > 0,
+      dependencies,
+    }
+  }
+
   /** Like `solve`, for the replies to pings that the destination has sent. */
   solveReplies(destination: string | ForwardingGraph, only?: SourceSet): FlowOutcome {
     return this.solve(destination, only, this.replyKind)

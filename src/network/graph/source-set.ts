@@ -74,6 +74,11 @@ export class SourceSet {
     return this.combine(other, -1)
   }
 
+  /** Like `intersect`, but may return this set itself. */
+  restrictTo(other: SourceSet): SourceSet {
+    return this.isSubsetOf(other) ? this : this.intersect(other)
+  }
+
   clone(): SourceSet {
     return new SourceSet(0, this.words.slice())
   }
@@ -87,7 +92,12 @@ export class SourceSet {
 
   /** Equal sets have equal keys. */
   get key(): string {
-    return this.words.join()
+    const { words } = this
+    let key = ''
+    // Most sets have nearly all sources or nearly none.
+    for (let i = 0; i < words.length; i++)
+      if (i === 0 || words[i] !== words[i - 1]) key += `${i}:${words[i]} `
+    return key
   }
 
   /** Returns the lowest member, of those that another set also has; undefined if there is none. */

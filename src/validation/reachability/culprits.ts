@@ -146,11 +146,15 @@ export class CulpritTally {
           code === 'unadvertised' ? this.describeWithdrawal(some) : describeStops(some, this.snapshot)
         return toFinding(some, reason, key)
       }
+      const finding = describe(flows)
       const listParts = () =>
         groupIntoParts(flows, (flow) => this.identifyPart(flow), `other ${culprit} ${code}`).map(
-          ([subject, some]) => ({ ...this.describePart(some), subject, finding: describe(some) }),
+          ([subject, some]) => ({
+            ...this.describePart(some),
+            subject,
+            finding: some.length === flows.length ? finding : describe(some),
+          }),
         )
-      const finding = describe(flows)
       const listDoubts = () => this.listUnverifiedParts(flows, key)
       return {
         hostname,
@@ -312,8 +316,10 @@ function getScope({ sources, members }: FailedFlow): string {
 
 /** The route to a VTEP carries other IP versions and VRFs. */
 function separateScopes(flows: readonly FailedFlow[]): TrafficLoss {
+  const loss = listPacketEnds(flows)
+  if (!areFew([loss])) return loss
   const parts = [...Map.groupBy(flows, getScope)].map(([scope, some]) => ({ ...listPacketEnds(some), scope }))
-  return { ...listPacketEnds(flows), ...(parts.length > 1 && areFew(parts) && { parts }) }
+  return { ...loss, ...(parts.length > 1 && areFew(parts) && { parts }) }
 }
 
 const areFew = (parts: readonly LostPairs[]): boolean =>

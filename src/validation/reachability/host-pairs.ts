@@ -187,8 +187,14 @@ function reportSubnet(
   ]
   const peers = others.map(({ host, key }) => ({ destination: host, key }))
   // A host is no source for its own address.
-  const hasDestination = (members: SourceSet) =>
-    [first!, ...others].some(({ host }) => members.findFirst(solver.listOwn(host.hostname)) !== undefined)
+  let own: SourceSet | undefined
+  const hasDestination = (members: SourceSet) => {
+    own ??= [first!, ...others].reduce(
+      (set, { host }) => set.addAll(solver.listOwn(host.hostname)),
+      solver.createSet(),
+    )
+    return members.findFirst(own) !== undefined
+  }
   for (const [end, members] of first!.outcome.subnetEnds ?? []) {
     const { hostname, stop } = end
     if (!stop || !isReportedOnce(context, stop) || hasDestination(members)) {

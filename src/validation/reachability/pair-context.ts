@@ -64,9 +64,9 @@ export function judgeFlow(
   const members = flow.members.intersect(
     expected && !isRevealed ? expected.clone().addAll(required) : required,
   )
-  const remembered = members.subtract(required)
+  const remembered = members.findFirst(required) === undefined ? members : members.subtract(required)
   const isLoss = memory !== undefined && remembered.findFirst() !== undefined
-  const verified = memory && members.intersect(memory.remembered)
+  const verified = memory && members.restrictTo(memory.remembered)
   // Such a path has had a way there, and now ends at a next hop that does not exist.
   const isDead =
     verified?.size &&

@@ -201,7 +201,7 @@ export class RoundTripChecker {
     const traced = new Set(
       context.hasTranslations ? targets.values().filter((one) => this.needsTrace(one, index)) : [],
     )
-    const { ends } = servers.solver.solve(source.ip, repliers, packet.reply)
+    const { ends } = pairs.follow(servers, repliers, source.ip, packet.reply)
     for (const [end, some] of source.isOutside
       ? ends
       : this.crossGaps(ends, servers, source.ip, packet.reply)) {
@@ -228,7 +228,7 @@ export class RoundTripChecker {
       if (getOwnName(target) !== getEndpointName(source) && pairs.hasTime([target]))
         this.traceReplies(source, target)
     if (!packet.segments) return
-    for (const [end, some] of servers.solver.solve(source.ip, repliers, packet.segments.reply).ends)
+    for (const [end, some] of pairs.follow(servers, repliers, source.ip, packet.segments.reply).ends)
       if (isSizeDrop(end.stop))
         this.addReplies({ hostname: end.hostname, stop: end.stop }, source, listTargets(end, some))
   }

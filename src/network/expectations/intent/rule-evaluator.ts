@@ -2,9 +2,10 @@ import { ALL_PORTS } from '../../../contracts/settings/intent.ts'
 import { packetFilterTable } from '../../../tables/l3/packet-filter.ts'
 import { rulesetTable } from '../../../tables/l3/ruleset.ts'
 import { getTransport } from '../../forwarding/packet.ts'
-import type { FlowEnd } from '../../graph/elements.ts'
+import type { Dependency, FlowEnd } from '../../graph/elements.ts'
 import { getEndpointName } from '../../graph/endpoints.ts'
 import type { PacketKind } from '../../graph/filter-guards.ts'
+import type { GraphStore } from '../../graph/graph-store.ts'
 import type { NetworkPaths } from '../../graph/path-model.ts'
 import type { NetworkState } from '../../state/network-state.ts'
 import { judgeOutsideSources } from './outside-sources.ts'
@@ -29,6 +30,21 @@ export type JudgedRule = RulePlan & Readonly<RuleResult>
 const MAX_DURATION_MS = 10_000
 const ANY_PACKET: PacketKind = { transport: { protocol: 'any' } }
 const SUSPECTED: PairResult = { verdict: 'unknown', reason: '' }
+
+interface KeptPass {
+  /** An address keeps its identity until those of its node change. */
+  readonly ends: readonly unknown[]
+  readonly pairs: number
+  readonly dependencies: readonly Dependency[]
+  readonly at: number
+}
+
+const passesByGraphs = new WeakMap<GraphStore, WeakMap<object, KeptPass>>()
+
+const isCurrent = ({ ends, dependencies, at }: KeptPass, current: readonly unknown[]): boolean =>
+  ends.length === current.length &&
+  ends.every((end, i) => end === current[i]) &&
+  dependencies.every(({ changedAt }) => changedAt <= at)
 
 /** Follows the packets of rules. */
 export class RuleEvaluator {
@@ -55,7 +71,25 @@ export class RuleEvaluator {
       snapshot.allRows(packetFilterTable).some(({ row }) => row.kind !== 'qdisc')
   }
 
+  /** Most flows are between two nodes and work, and a change leaves nearly all of them alone. */
   evaluate(plan: RulePlan): JudgedRule {
+    const [{ graphs }, key] = [this.context, plan.learned ?? plan.rule]
+    const passes = passesByGraphs.get(graphs) ?? passesByGraphs.set(graphs, new WeakMap()).get(graphs)!
+    const ends = [...plan.sources, ...plan.destinations.map(({ owner }) => owner)]
+    const known = passes.get(key)
+    if (known && isCurrent(known, ends)) {
+      // The routes back to a source are watched only while a solver has it.
+      for (const { version } of plan.destinations) this.senders.get(plan, version)
+      return { ...plan, pairs: known.pairs, problems: [], skipped: [], samples: [] }
+    }
+    const { dependencies, ...judged } = this.followPackets(plan)
+    const isPass = judged.problems.length + judged.skipped.length + judged.gaps.length === 0
+    if (dependencies && isPass && plan.rule.kind === 'reach' && !ends.includes(undefined))
+      passes.set(key, { ends, pairs: judged.pairs, dependencies: [...dependencies], at: graphs.nodes.clock })
+    return judged
+  }
+
+  private followPackets(plan: RulePlan): JudgedRule {
     const { rule } = plan
     const [packets, gaps] = [this.packets.list(rule), [...plan.gaps]]
     if (packets.splice(MAX_PORT_SAMPLES).length > 0)
@@ -65,7 +99,7 @@ export class RuleEvaluator {
         isLimit: true,
       })
     const samples = packets.map(({ request }) => Number(request.transport?.destinationPort))
-    const result: RuleResult = { pairs: 0, problems: [], skipped: [], samples }
+    const result: RuleResult = { pairs: 0, problems: [], skipped: [], samples, dependencies: new Set() }
     const search = new ViolationSearch(this.context.network, this.deadlineMs)
     for (const version of new Set(plan.destinations.map((one) => one.version))) {
       const pairs = new RulePairs(plan, this.senders.get(plan, version), result, this.deadlineMs)

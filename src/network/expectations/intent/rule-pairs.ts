@@ -1,5 +1,5 @@
 import type { NetworkExit, PathStop } from '../../forwarding/path.ts'
-import type { FlowEnd, FlowStop } from '../../graph/elements.ts'
+import type { Dependency, FlowEnd, FlowStop } from '../../graph/elements.ts'
 import type { PacketKind } from '../../graph/filter-guards.ts'
 import type { FlowOutcome } from '../../graph/flow-solver.ts'
 import type { EndedSources } from '../../graph/gap-crossing.ts'
@@ -19,11 +19,16 @@ export interface RuleResult {
   readonly samples: readonly number[]
   /** The destinations that there was no time for. */
   readonly skipped: RuleDestination[]
+  /** All that the result depends on, while every packet is delivered unchanged. */
+  dependencies?: Set<Dependency> | undefined
   /** Where some of the packets leave for a destination outside. */
   exit?: NetworkExit
   /** Set if NAT changes some of them. */
   isTranslated?: true
 }
+
+/** More are followed in groups. */
+const FEW_SENDERS = 8
 
 export const getOwnName = ({ owner, host }: RuleDestination): string | undefined =>
   owner?.hostname ?? host?.name
@@ -72,7 +77,15 @@ export class RulePairs {
   }
 
   solve(destination: RuleDestination, ip: string, kind: PacketKind): FlowOutcome {
-    return this.clients.solver.solve(ip, this.selectSenders(destination), kind)
+    return this.follow(this.clients, this.selectSenders(destination), ip, kind)
+  }
+
+  follow({ solver }: RuleSenders, senders: SourceSet, ip: string, kind: PacketKind): FlowOutcome {
+    const few = senders.size <= FEW_SENDERS ? solver.solveFew(ip, senders, kind) : undefined
+    if (few?.ends.keys().every(({ stop, needsTrace }) => !stop && !needsTrace))
+      for (const one of few.dependencies) this.result.dependencies?.add(one)
+    else this.result.dependencies = undefined
+    return few ?? solver.solve(ip, senders, kind)
   }
 
   /** Lists the ends of the packets to an address, with the sources on other nodes that end there. */
