@@ -138,7 +138,8 @@ export function toChangeVerdict({ change, finding }: FindingChange): 'failed' | 
 function classifyChanges(before: CheckResult, after: CheckResult, snapshot: NetworkState): FindingChange[] {
   // A suppressed or accepted failure has not healed, and is not new when the suppression ends.
   const failedBefore = createFindingMatcher([...before.failed, ...before.suppressed])
-  const failsNow = createFindingMatcher([...after.failed, ...after.suppressed, ...after.accepted])
+  const lostNow = [...after.failed, ...after.suppressed, ...after.accepted]
+  const [failsNow, hasRegainedPair] = [createFindingMatcher(lostNow), createGrowthTest(lostNow)]
   const wasUnknown = createFindingMatcher(before.unknownByTest)
   const isUnknown = createFindingMatcher(after.unknownByTest)
   const lostBefore = [...before.failed, ...before.suppressed, ...before.accepted]
@@ -174,6 +175,8 @@ function classifyChanges(before: CheckResult, after: CheckResult, snapshot: Netw
       if (!snapshot.getLiveness(finding.hostname))
         return toUnknown({ ...finding, reason: 'no agent with this hostname' })
       if (isLinkGone(finding, snapshot)) return toUnknown({ ...finding, reason: 'no LLDP neighbor' })
+      // Another fault has taken over its pairs, and may only hide it.
+      if (listPairs(finding).length > 0 && !hasRegainedPair(finding)) return []
       // If it is unknown now, it was already listed above.
       return appliesToFindingOrHost(isUnknown, finding) ? [] : { finding, change: 'healed' }
     }),

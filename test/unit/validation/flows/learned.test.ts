@@ -157,6 +157,13 @@ describe('a loss', () => {
     expect(await compare(after, before)).toEqual(['still failing'])
   })
 
+  it('has not healed if another fault hides it', async () => {
+    const learn = () => connect().learn()
+    const hidden = putChain(block(await learn()), 'leaf01', 'forward', ['tcp dport 5432 drop'])
+    expect(await compareNetworks(block(await learn()), hidden)).toEqual(['new'])
+    expect(await compareNetworks(block(await learn()), await learn())).toEqual(['healed'])
+  })
+
   it('can be accepted', async () => {
     const network = block(await connect().learn())
     expect((await ask(network, 'check-reachability')).verdict).toBe('failed')
