@@ -6,7 +6,7 @@ import type { FabricNetwork } from './network.ts'
 export const DATABASE = {
   client: 'server01',
   server: 'server04',
-  leaf: 'leaf04',
+  leaf: 'leaf03',
   ip: '172.16.20.104',
   port: 5432,
 }

@@ -169,7 +169,7 @@ function defineTests() {
     await stopDatabase(fabric)
     await expect
       .poll(() => JSON.stringify(listPages(receivers.notifications.slice(sent))), { timeout: DEADLINE_MS })
-      .toContain('server01 to server04 (tcp/5432) is dropped on leaf04 by rule tcp dport 5432 drop')
+      .toContain('server01 to server04 (tcp/5432) is dropped on leaf03 by rule tcp dport 5432 drop')
     const { status, out } = await run('change end db settle 2s expect tables')
     expect([status, out]).toEqual([1, expect.stringContaining('(tcp/5432)')])
     await runner.apply(rule, 'heal')
