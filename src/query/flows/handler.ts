@@ -54,8 +54,8 @@ const SCHEMA = {
     outageCount: 'Outages',
     downSeconds: 'Down',
     unknownSeconds: 'Unknown',
-    path: 'Path',
     reason: 'Reason',
+    path: 'Path',
   }),
   fields: {
     name: stringSchema,

@@ -215,6 +215,7 @@ describe('cells', () => {
 
   it.each([
     ['probes', { lossPercent: 5, rttMs: 2, loss: '5%', rtt: '<2 ms' }, { Loss: '5%', RTT: '<2 ms' }],
+    ['flows', { availabilityPercent: 99.988 }, { Availability: '99.988%' }],
     [
       'interface-utilization',
       { rxUtil: 12.345, speedMbps: 25_000, seconds: 15.02 },

@@ -22,10 +22,10 @@ const STATE_LEVELS = toLevels({
   bad: [
     ...['rotten', 'failed', 'down', 'error', 'fail', 'crit', 'bad', 'missing', 'invalid', 'dead', 'dropped'],
     ...['failing', 'fault', 'firing', 'refused', 'denied', 'high alarm', 'low alarm'],
-    ...['unreachable', 'login-refused'],
+    ...['unreachable', 'login-refused', 'lost', 'lost outside', 'not listening'],
   ],
-  unknown: ['unknown'],
-  unused: ['shut down', 'shutdown', 'skipped', 'silenced', 'stopped', 'exited'],
+  unknown: ['unknown', 'unverified'],
+  unused: ['shut down', 'shutdown', 'skipped', 'silenced', 'stopped', 'exited', 'gone'],
 })
 const SEVERITY_LEVELS = toLevels({ bad: ['critical', 'error'], warning: ['warning'] })
 

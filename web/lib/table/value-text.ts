@@ -59,6 +59,8 @@ function formatNumber(value: number, schema: FieldSchema, row: ApiRow, times: Ti
     case 'megabits-per-second':
       return formatPortSpeed(value)
     case 'percent':
+      // An availability with outages must not round to 100%.
+      if (value > 99.9 && value < 100) return `${Math.min(value, 99.999).toFixed(3)}%`
       return `${value.toFixed(schema.type?.includes('integer') ? 0 : 1)}%`
     case 'at-least':
       return value > 0 ? `${value}+` : '0'
