@@ -10,9 +10,9 @@ import { type ChangeKind, prepareComparison, toChangeVerdict } from '../checks/c
 import { ALL_CHECKS } from '../checks/index.ts'
 import { runChecks } from '../checks/run.ts'
 import { type GateContext, scanHosts } from './context.ts'
-import { addEdgePorts } from './edge-ports.ts'
 import type { FindingSubject } from './report-builder.ts'
 import { PREEXISTING_NOTE } from './scope.ts'
+import { addUnseenEffects } from './unseen-effects.ts'
 
 const NOTES: Partial<Record<ChangeKind, string>> = { 'still failing': PREEXISTING_NOTE, healed: 'healed' }
 const REASON_SUFFIXES: Partial<Record<ChangeKind, string>> = {
@@ -35,7 +35,7 @@ export async function addFailures(context: GateContext): Promise<void> {
     else if (verdict) report.addUnlessExpected(toSection(check), verdict, subject, scope.findExcuse(subject))
     else report.add(toSection(check), 'noted', subject, NOTES[change] ?? 'not checked')
   }
-  await addEdgePorts(context, run.snapshot)
+  await addUnseenEffects(context, run.snapshot)
   const listed = new Set(changes.map(({ finding }) => finding))
   for (const [i, { line, tests }] of checks.entries()) {
     const check = toCheckName(line)
