@@ -160,6 +160,6 @@ function toCells(record: ReturnType<typeof toRecord>): string[] {
     ...[record.downSeconds, record.unknownSeconds].map((seconds) =>
       seconds > 0 ? formatAge(1000 * seconds) : '-',
     ),
-    ...[path.join(' > ') || '-', reason ?? ''],
+    ...[reason ?? '-', path.join(' > ') || '-'],
   ]
 }

@@ -55,6 +55,10 @@ export function listFlowItems(
   ]
   return flows.map((flow) => ({
     ...flow,
-    isLost: isCurrent && (isComplete || lost.has(flow.name)) ? lost.has(flow.name) : undefined,
+    // A scheduled trace that is unknown leaves no gap in the record.
+    isLost:
+      isCurrent && ((isComplete && flow.origin !== 'trace') || lost.has(flow.name))
+        ? lost.has(flow.name)
+        : undefined,
   }))
 }

@@ -18,7 +18,8 @@ export async function ask(network, question, rules = [], args = {}, hostname = u
   const outages = async () => ({ outages: new Map(), gaps: new Map(), recordedUntil: NOW })
   const request = { question, hostname, args: { json: true, ...args } }
   const sources = { intent: async () => rules, outages }
-  return JSON.parse((await show(request, network.reader(), NOW, undefined, [], undefined, sources)).body)
+  const { body } = await show(request, network.reader(), NOW, undefined, [], undefined, sources)
+  return request.args.json ? JSON.parse(body) : body
 }
 
 export const listFlows = async (network, rules = []) =>

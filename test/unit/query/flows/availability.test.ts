@@ -56,3 +56,12 @@ test.each([
     expected,
   )
 })
+
+test('the metric never says that a scheduled trace is up', () => {
+  const state = { outages: new Map([['1', outage(1, undefined, OWN)]]), gaps: new Map(), recordedUntil: 1e6 }
+  const rules = ['f', 'g'].map((name) => ({ name, kind: 'reach', trace: {} }))
+  expect(listFlowItems(rules, Baseline.of(new Map()), state, 1e6).map(({ isLost }) => isLost)).toEqual([
+    true,
+    undefined,
+  ])
+})

@@ -164,6 +164,11 @@ describe('a loss', () => {
     expect(await compareNetworks(block(await learn()), await learn())).toEqual(['healed'])
   })
 
+  it('is listed with its reason and its path', async () => {
+    const text = await ask(block(await connect().learn()), 'flows', [], { json: false })
+    expect(text).toMatch(/Reason +Path\n.*\n.* dropped .*tcp dport 5432 drop.* server01 > leaf01/)
+  })
+
   it('can be accepted', async () => {
     const network = block(await connect().learn())
     expect((await ask(network, 'check-reachability')).verdict).toBe('failed')
