@@ -238,7 +238,6 @@ class NetworkScrape {
     exposition.add(validationMetrics, results)
   }
 
-  /** Without evaluation, open alerts stay as they are, but a count of 0 would claim that all is well. */
   private async collectFlows(): Promise<void> {
     const { handle, store, exposition, now } = this.context
     const [rules, rows, outages] = await Promise.all([
@@ -249,6 +248,7 @@ class NetworkScrape {
     exposition.add(flowMetrics, listFlowItems(rules, Baseline.of(rows), outages, now))
   }
 
+  /** Without evaluation, open alerts stay as they are, but a count of 0 would claim that all is well. */
   private async collectAlerts(status: AlertingStatus | undefined): Promise<void> {
     const { handle, exposition } = this.context
     const open = (await readAlerts(handle)).filter(({ state }) => state !== 'resolved')
