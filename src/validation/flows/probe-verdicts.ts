@@ -20,7 +20,7 @@ const LISTENER_LAG_MS = 45_000
 
 export const NOT_PROBED = 'no source probes it'
 
-export interface ProbeResult {
+interface ProbeResult {
   readonly source: RuleSource
   readonly state: FlowProbeState
   /** The address that it is sent from. A node may have several. */
