@@ -1,7 +1,8 @@
 import { forEachDifference } from '../../history/read/change-scan.ts'
 import { type ParsedChange, parseTransition } from '../../history/read/parsed-change.ts'
+import { Baseline } from '../../network/expectations/baseline.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
-import type { StoredRow, Table } from '../../tables/core/table.ts'
+import type { Table } from '../../tables/core/table.ts'
 import { macTable } from '../../tables/l2/mac.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { linkTable } from '../../tables/link/link.ts'
@@ -76,14 +77,16 @@ function addLoopbackSubnets({ hostname, snapshot, listChanges, addDoubt }: Chang
     const address = String(after.row.address)
     if (parsePrefix(address)?.version !== 4 || address.endsWith('/32')) continue
     const own = address.split('/')[0]
-    const isCovered = ({ row }: StoredRow) => {
-      const ip = String(row.address).split('/')[0]!
+    const isCovered = (other: unknown) => {
+      const ip = String(other).split('/')[0]!
       return ip !== own && !ip.startsWith('127.') && isInSubnet(address, ip)
     }
     const owner = snapshot.hostnames.find(
-      (other) => other !== hostname && snapshot.rows(addressTable, other)?.some(isCovered),
+      (other) =>
+        other !== hostname && snapshot.rows(addressTable, other)?.some(({ row }) => isCovered(row.address)),
     )
-    if (owner)
-      addDoubt('check-reachability', address, `this subnet on the loopback may hide an address of ${owner}`)
+    const outside = Baseline.of(snapshot.baseline).list('outside')
+    const hidden = owner ?? outside.map(([{ prefix }]) => prefix).find(isCovered)
+    if (hidden) addDoubt('check-reachability', address, `this subnet on the loopback may hide ${hidden}`)
   }
 }
