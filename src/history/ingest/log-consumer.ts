@@ -175,6 +175,8 @@ export class ChangeLogConsumer {
       if (stored.length === 0) break
       const range = [toLoggedEntry(stored.at(-1)!).id, toLoggedEntry(stored[0]!).id] as const
       const logged = (await redis.xrange(keys.log, ...range)) as RawStreamEntry[]
+      // The log of a backup that was restored during this step lacks entries too, but those did happen.
+      if (((await redis.hget(keys.cluster, 'restored')) ?? '') !== checkpoint.restored) return 0
       const byId = new Map(logged.map((raw) => [raw[0], parseLogEntry(raw)]))
       const commonIndex = stored.findIndex((entry) => isSameEntry(entry, byId.get(toLoggedEntry(entry).id)))
       if (commonIndex === -1) continue

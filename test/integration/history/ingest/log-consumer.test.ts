@@ -2,7 +2,7 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Redis } from 'ioredis'
-import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { batchLineEncoders } from '../../../../src/contracts/protocol/batch.ts'
 import { parseEntryTime } from '../../../../src/contracts/protocol/entry-id.ts'
 import { ChangeLogConsumer } from '../../../../src/history/ingest/log-consumer.ts'
@@ -198,6 +198,30 @@ test('a restore between two heartbeats does not replace the history since the fi
   expect(await readMtusAt(changedAt)).toEqual(['leaf01 swp1 9000'])
   expect(await readMtusAt(restoredAt)).toEqual(['leaf01 swp1 1234'])
   expect(db.metadata.readGaps()).toMatchObject([{ from: changedAt, until: restoredAt }])
+})
+
+test('a restore in the middle of a step keeps the history since the backup', async () => {
+  const push = await registerAgent('leaf01')
+  const consumer = new ChangeLogConsumer({ get: async () => ({ redis: store.admin, keys }) }, db, log)
+  await catchUp(consumer)
+  await waitForNextMs()
+  await push(put(1500))
+  const saved = [keys.log, keys.state('link', 'leaf01')]
+  for (const key of saved) await store.admin.copy(key, `${key} saved`)
+  await waitForNextMs()
+  const changedAt = await push(put(9000))
+  await waitForNextMs()
+  await catchUp(consumer)
+  const hmget = store.admin.hmget.bind(store.admin)
+  vi.spyOn(store.admin, 'hmget').mockImplementationOnce(async (...args) => {
+    const beforeRestore = await hmget(...args)
+    for (const key of saved) await store.admin.rename(`${key} saved`, key)
+    await store.admin.hset(keys.cluster, 'restored', `id ${Date.now()} a.gz`)
+    return beforeRestore
+  })
+  await catchUp(consumer)
+  expect(await readMtusAt(changedAt)).toEqual(['leaf01 swp1 9000'])
+  expect(await readMtusAt(db.metadata.readCheckpoint()!.until)).toEqual(['leaf01 swp1 1500'])
 })
 
 test('takes a new baseline when the newest chunk of a table is corrupt, and retains the rest', async () => {
