@@ -1,12 +1,12 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
+import { type ProcessUsage, readUsage } from '../lab/cluster/process-usage.ts'
 import { until } from '../lab/util/until.ts'
 import type { QueryRequest } from '../src/contracts/protocol/local-api.ts'
 import { callDaemon } from '../src/platform/net/rpc-client.ts'
 import { withNamespacedCluster } from './clusters.ts'
 import { addPort, HOST, withNodeAgent } from './node-agent.ts'
-import { type ProcessUsage, readUsage } from './process-usage.ts'
 import type { Bench, BenchReport } from './report.ts'
 
 const ROUTES = 10_000

@@ -4,6 +4,13 @@ import type { AddressInfo } from 'node:net'
 import { json } from 'node:stream/consumers'
 import { setTimeout as delay } from 'node:timers/promises'
 import { expectSuccess } from '../lab/cluster/form.ts'
+import {
+  formatCpuUsage,
+  readPid,
+  readUsage,
+  startCpuMeter,
+  startThreadMeter,
+} from '../lab/cluster/process-usage.ts'
 import { runNetqInProcess } from '../lab/cluster/run-cli.ts'
 import { until } from '../lab/util/until.ts'
 import type { Event } from '../src/contracts/events/notifications.ts'
@@ -12,7 +19,6 @@ import { readAlertingStatus } from '../src/store/read/alerts.ts'
 import type { Row } from '../src/tables/core/table.ts'
 import { expectHealthy, sendQuery } from './checks.ts'
 import { Clos } from './clos.ts'
-import { formatCpuUsage, readPid, readUsage, startCpuMeter, startThreadMeter } from './process-usage.ts'
 import type { Bench, BenchOptions } from './report.ts'
 import {
   applyChanges,

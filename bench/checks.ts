@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs'
+import { readPid, readUsage } from '../lab/cluster/process-usage.ts'
 import type { LabServer } from '../lab/cluster/server.ts'
 import type { QueryRequest } from '../src/contracts/protocol/local-api.ts'
 import { checkSpecs } from '../src/contracts/queries/check-specs.ts'
 import { callDaemon } from '../src/platform/net/rpc-client.ts'
 import { Clos } from './clos.ts'
 import { withCluster } from './clusters.ts'
-import { readPid, readUsage } from './process-usage.ts'
 import type { Bench, BenchReport } from './report.ts'
 import { seedStore } from './seed-store.ts'
 

@@ -1,10 +1,10 @@
 import { setTimeout as delay } from 'node:timers/promises'
+import { readUsage } from '../lab/cluster/process-usage.ts'
 import { until } from '../lab/util/until.ts'
 import type { QueryRequest } from '../src/contracts/protocol/local-api.ts'
 import { callDaemon } from '../src/platform/net/rpc-client.ts'
 import { connectToStore, withNamespacedCluster } from './clusters.ts'
 import { addPort, HOST, withNodeAgent } from './node-agent.ts'
-import { readUsage } from './process-usage.ts'
 import type { Bench } from './report.ts'
 
 const ROUTES = 1_000_000

@@ -1,12 +1,12 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { LabCluster } from '../lab/cluster/cluster.ts'
+import { readPid, readUsage } from '../lab/cluster/process-usage.ts'
 import { until } from '../lab/util/until.ts'
 import { isEntryBefore } from '../src/contracts/protocol/entry-id.ts'
 import { HistoryDb } from '../src/history/storage/history-db.ts'
 import { drainAgents, withAgents } from './agents.ts'
 import { ADDRESSES, connectToStore, startHistory, withCluster, withFormedCluster } from './clusters.ts'
 import { measureRate } from './ingest.ts'
-import { readPid, readUsage } from './process-usage.ts'
 import type { Bench, BenchReport } from './report.ts'
 import { DAYS, measurePlainTable, writeMonth } from './synthetic-history.ts'
 

@@ -1,10 +1,10 @@
+import { readPid, readUsage } from '../lab/cluster/process-usage.ts'
 import type { QueryRequest } from '../src/contracts/protocol/local-api.ts'
 import { checkSpecs } from '../src/contracts/queries/check-specs.ts'
 import { builtinQueries } from '../src/contracts/queries/specs.ts'
 import { toListItems } from '../src/tables/core/table.ts'
 import { sendQuery } from './checks.ts'
 import { Clos } from './clos.ts'
-import { readPid, readUsage } from './process-usage.ts'
 import type { Bench } from './report.ts'
 import { learnBaseline, withSeededServer } from './seeded-server.ts'
 

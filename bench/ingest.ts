@@ -2,12 +2,12 @@ import { execFile } from 'node:child_process'
 import { setTimeout as delay } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import type { Redis } from 'ioredis'
+import { formatCpuUsage, readPid, startCpuMeter } from '../lab/cluster/process-usage.ts'
 import { iterateLog } from '../lab/verify/read-log.ts'
 import { splitPayloadLines } from '../src/contracts/protocol/batch.ts'
 import { REDIS_PORT } from '../src/store/client/constants.ts'
 import { type AgentGroup, drainAgents, withAgents } from './agents.ts'
 import { ADDRESSES, connectToStore, withFormedCluster } from './clusters.ts'
-import { formatCpuUsage, readPid, startCpuMeter } from './process-usage.ts'
 import { type Bench, printProgress } from './report.ts'
 
 /** Measured duration of a trial, after a warm-up of the same length. */

@@ -1,6 +1,7 @@
 import { rmSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { LabCluster } from '../lab/cluster/cluster.ts'
+import { formatCpuUsage, readPid, readUsage, startCpuMeter } from '../lab/cluster/process-usage.ts'
 import type { LabServer } from '../lab/cluster/server.ts'
 import { until } from '../lab/util/until.ts'
 import { listBackups } from '../src/server/backup/files.ts'
@@ -8,7 +9,6 @@ import { RedisInfo } from '../src/store/client/redis-info.ts'
 import { type AgentGroup, measureRecovery, sumReports, withFabric } from './agents.ts'
 import { connectToStore, countFailovers, waitUntilHealthy, withFormedCluster } from './clusters.ts'
 import { LARGE_LEAF_OBJECTS } from './large-leaves.ts'
-import { formatCpuUsage, readPid, readUsage, startCpuMeter } from './process-usage.ts'
 import { type Bench, type BenchReport, printProgress } from './report.ts'
 
 const OBJECTS_PER_LEAF = Object.values(LARGE_LEAF_OBJECTS).reduce((sum, count) => sum + count, 0)

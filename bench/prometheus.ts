@@ -1,15 +1,13 @@
 import { readFileSync } from 'node:fs'
-import { get } from 'node:https'
-import { buffer } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { gunzipSync } from 'node:zlib'
+import { readPid, readUsage } from '../lab/cluster/process-usage.ts'
+import { scrape } from '../lab/cluster/scrape.ts'
 import type { LabServer } from '../lab/cluster/server.ts'
 import { until } from '../lab/util/until.ts'
-import { QUERY_HTTPS_PORT } from '../src/contracts/protocol/local-api.ts'
 import { sendQuery } from './checks.ts'
 import type { NodeTables } from './clos.ts'
 import { connectToStore, withCluster } from './clusters.ts'
-import { readPid, readUsage } from './process-usage.ts'
 import type { Bench, BenchReport } from './report.ts'
 import { seedStore } from './seed-store.ts'
 
@@ -113,24 +111,6 @@ async function seedCounters(server: LabServer, hosts: readonly string[]): Promis
   } finally {
     redis.disconnect()
   }
-}
-
-/** Returns the response as gzip, as Prometheus requests it. */
-function scrape({ address }: LabServer, token: string): Promise<Buffer> {
-  const headers = { authorization: `Bearer ${token}`, 'accept-encoding': 'gzip' }
-  const options = {
-    host: address,
-    port: QUERY_HTTPS_PORT,
-    path: '/metrics',
-    headers,
-    rejectUnauthorized: false,
-  }
-  return new Promise((resolve, reject) => {
-    get(options, (response) => {
-      if (response.statusCode === 200) resolve(buffer(response))
-      else reject(new Error(`the scrape returned status ${response.resume().statusCode}`))
-    }).on('error', reject)
-  })
 }
 
 /** Times one host's query again and again, until `done` settles. */

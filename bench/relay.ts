@@ -2,10 +2,10 @@ import { spawnSync } from 'node:child_process'
 import { readlinkSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import { expectSuccess } from '../lab/cluster/form.ts'
+import { readMemory } from '../lab/cluster/process-usage.ts'
 import { until } from '../lab/util/until.ts'
 import { createChildProcessSupervisor } from '../src/platform/daemon/supervisor.ts'
 import { PROGRAM, withFormedCluster } from './clusters.ts'
-import { readMemory } from './process-usage.ts'
 import type { Bench } from './report.ts'
 
 /** Lets the standby program finish its start before its memory is read. */

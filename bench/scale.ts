@@ -1,13 +1,13 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Redis } from 'ioredis'
 import type { LabCluster } from '../lab/cluster/cluster.ts'
+import { formatCpuUsage, readPid, readUsage, startCpuMeter } from '../lab/cluster/process-usage.ts'
 import type { LabServer } from '../lab/cluster/server.ts'
 import { until } from '../lab/util/until.ts'
 import type { QueryRequest } from '../src/contracts/protocol/local-api.ts'
 import { callDaemon } from '../src/platform/net/rpc-client.ts'
 import { type AgentGroup, sumReports, withFabric } from './agents.ts'
 import { connectToStore, withFormedCluster } from './clusters.ts'
-import { formatCpuUsage, readPid, readUsage, startCpuMeter } from './process-usage.ts'
 import { type Bench, type BenchReport, printProgress } from './report.ts'
 
 const OBJECTS = 200

@@ -1,9 +1,9 @@
+import { readPid, readUsage } from '../lab/cluster/process-usage.ts'
 import type { AlertCondition } from '../src/contracts/alerts/condition.ts'
 import { formatTestId } from '../src/contracts/alerts/continuous-checks.ts'
 import { checkSpecs } from '../src/contracts/queries/check-specs.ts'
 import { errorMessage } from '../src/platform/log.ts'
 import { sendQuery } from './checks.ts'
-import { readPid, readUsage } from './process-usage.ts'
 import type { Bench } from './report.ts'
 import { ROUTED_FAULTS, ROUTED_SHAPES, RoutedClos, type RoutedFault } from './routed-clos.ts'
 import {

@@ -3,10 +3,10 @@ import { availableParallelism } from 'node:os'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { LabCluster } from '../lab/cluster/cluster.ts'
 import { type Impairment, withImpairedLink } from '../lab/cluster/impaired-link.ts'
+import { readPid } from '../lab/cluster/process-usage.ts'
 import type { ServiceName } from '../src/platform/daemon/supervisor.ts'
 import { countFailovers, waitUntilHealthy, withClusterFromAgentHost, withFormedCluster } from './clusters.ts'
 import { type LoadAgents, withLoadAgents } from './load-agents.ts'
-import { readPid } from './process-usage.ts'
 import { type BenchOptions, type BenchReport, printProgress } from './report.ts'
 
 /** Twice each of the three processes on three servers. */

@@ -1,5 +1,6 @@
 import type { LabCluster } from '../lab/cluster/cluster.ts'
 import { expectSuccess } from '../lab/cluster/form.ts'
+import { readPid, startCpuMeter } from '../lab/cluster/process-usage.ts'
 import type { LabServer } from '../lab/cluster/server.ts'
 import { until } from '../lab/util/until.ts'
 import { PinnedServerCertificates } from '../src/http/pinned-certificates.ts'
@@ -10,7 +11,6 @@ import { createAgentDialer, dialPlaintext, type RedisDialer } from '../src/store
 import { drainAgents, withAgents } from './agents.ts'
 import { ADDRESSES, connectToStore, waitUntilHealthy, withFormedCluster } from './clusters.ts'
 import { measureRate } from './ingest.ts'
-import { readPid, startCpuMeter } from './process-usage.ts'
 import type { Bench } from './report.ts'
 
 const HANDSHAKES = 500

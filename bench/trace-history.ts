@@ -1,9 +1,9 @@
+import { readPid, readUsage } from '../lab/cluster/process-usage.ts'
 import type { IntervalRecord } from '../src/contracts/protocol/trace-history.ts'
 import { sendQuery } from './checks.ts'
 import { Clos } from './clos.ts'
 import { DAY_MS, EXPECTED_INTERVALS, writeDay } from './clos-day.ts'
 import { withCluster } from './clusters.ts'
-import { readPid, readUsage } from './process-usage.ts'
 import type { Bench } from './report.ts'
 
 const LABEL = 'netq trace between, over 24 hours'

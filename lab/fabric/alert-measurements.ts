@@ -27,7 +27,7 @@ import { withRouterMacRepair } from './router-mac-repair.ts'
 const BRIEF_FAULT_S = 2
 const HEALTHY_STRETCH_MS = 30_000
 
-interface AlertLab {
+export interface AlertLab {
   readonly fabric: FabricNetwork
   readonly cluster: LabCluster
   readonly network: LabNetwork

@@ -45,6 +45,7 @@ export async function churnFabric(
   random: Random,
   durationMs: number,
   print: (text: string) => void,
+  { isBesideFaults = false } = {},
 ): Promise<{ readonly runs: number; readonly failures: number }> {
   const undo: (() => Promise<unknown>)[] = []
   let [runs, failures] = [0, 0]
@@ -53,11 +54,15 @@ export async function churnFabric(
     const [role, create] = random.pick(CHANGES)
     const node = random.pick(fabric.nodes.filter(({ name }) => name.startsWith(role)))
     const [begin, end] = create(FIRST_OCTET + (runs % OCTETS))
-    await node.script(begin)
-    if (undo.push(() => node.script(end)) > MAX_ACTIVE_CHANGES) await undo.shift()!()
+    // A fault may have taken the address or the daemon away.
+    const run = (script: string) => node.script(isBesideFaults ? `{ ${script}; } || :` : script)
+    await run(begin)
+    if (undo.push(() => run(end)) > MAX_ACTIVE_CHANGES) await undo.shift()!()
     // The checks must also hold while a change is on its way to the server.
     await delay(random.between(0, CHANGE_INTERVAL_MS))
-    const failed = await listFailedChecks(netq)
+    const failed = await listFailedChecks(netq).catch((error: unknown) =>
+      isBesideFaults ? [] : Promise.reject(error),
+    )
     if (failed.length > 0) failures++
     for (const name of failed.filter((check) => !previous.includes(check)))
       print(`check ${name} failed after "${begin}":\n${(await netq('check', name)).out}`)

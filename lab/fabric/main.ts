@@ -19,6 +19,7 @@ import { type FabricOptions, parseOptions, usage } from './options.ts'
 import { runForwarder } from './port-forward.ts'
 import { injectRandomFaults, withoutKernelNexthops } from './random-faults.ts'
 import { installShellCommands, runFaultCommand } from './shell-commands.ts'
+import { runSoak } from './soak.ts'
 
 /** This file is bundled as dist/fabric.js. */
 const checkout = dirname(import.meta.dirname)
@@ -49,7 +50,7 @@ async function main(words: readonly string[]): Promise<number> {
 }
 
 async function run(
-  { scenario, sizes, bare, impact, faults, outages, churn, alerts, seed }: FabricOptions,
+  { scenario, sizes, bare, impact, faults, outages, churn, soak, alerts, seed }: FabricOptions,
   folder: string,
   interrupted: Promise<void>,
 ): Promise<number> {
@@ -57,14 +58,20 @@ async function run(
   const program = join(checkout, 'dist/netq.cjs')
   const { cluster, network } = createNamespacedCluster(`nq${process.pid}-`, folder, program)
   const management = bare ? undefined : { network, servers: cluster.addresses, checkout }
-  const configured = impact || faults || outages || alerts ? withoutKernelNexthops(scenario) : scenario
+  const configured =
+    impact || faults || outages || soak || alerts ? withoutKernelNexthops(scenario) : scenario
   const fabric = new FabricNetwork(configured, sizes, join(folder, 'nodes'), management)
   const netq = (...words: string[]) => cluster.netq('ts01', ...words)
   const receivers = new AlertReceivers()
   const startServers = async () => {
     // `explain` reads the history.
     for (const server of cluster.servers)
-      server.extras = ['netq-history', 'netq-poller', ...(alerts ? (['netq-notifier'] as const) : [])]
+      server.extras = [
+        'netq-history',
+        'netq-poller',
+        ...(alerts || soak ? (['netq-notifier'] as const) : []),
+        ...(soak ? (['netq-gui'] as const) : []),
+      ]
     await progress.step('three telemetry servers start', () => cluster.start())
     await formCluster(cluster, progress)
     // A probe takes several seconds to recover from each failure.
@@ -92,6 +99,7 @@ async function run(
     if (outages !== undefined) return measureOutages(fabric, netq, new Random(seed), outages)
     if (impact) return measureImpact(fabric, netq)
     if (churn !== undefined) return measureChurn(fabric, netq, new Random(seed), churn)
+    if (soak) return runSoak({ fabric, cluster, network, receivers }, soak, seed)
     if (alerts) return measureAlerts({ fabric, cluster, network, receivers }, alerts, seed)
     if (!bare) await progress.step('netqd starts on every node', () => fabric.startQueryRelays())
     if (!bare) await progress.step('the agents probe each other', () => waitForProbes(fabric.topology, netq))

@@ -36,13 +36,15 @@ export interface FabricOptions {
   readonly outages: number | undefined
   /** Minutes of harmless changes, during which no check may fail. */
   readonly churn: number | undefined
+  /** Minutes of mixed load, during which the servers' use of resources is recorded. */
+  readonly soak: number | undefined
   /** Set for a run that judges the notifications. */
   readonly alerts: AlertOptions | undefined
   readonly seed: number
 }
 
 export const usage = `Usage: npm run lab -- fabric [<scenario>] [--spines N] [--leaves N] [--servers N] [--exits N]
-                             [--bare | --faults N | --outages N | --churn M | --impact] [--seed S]
+                             [--bare | --faults N | --outages N | --churn M | --soak M | --impact] [--seed S]
        npm run lab -- fabric [--alerts N | --only <outage>,...] [--kill-master] [--hold S] [--quiet-minutes M] [--seed S]
        npm run lab -- fabric [--pairs N] [--week] [--seed S]
   starts a leaf-spine network with an agent on each node and three telemetry servers, until Ctrl-C
@@ -50,6 +52,7 @@ ${scenarios.map(({ name, summary }) => `  ${name.padEnd(11)} ${summary}\n`).join
   --faults N  compares netq with the state of the nodes before and after N faults, then exits
   --outages N injects up to N faults that break a ping, and times check all, trace and explain (default fabric only)
   --churn M   makes harmless changes for M minutes, and counts the failures of check all
+  --soak M    runs churn, faults, queries, a console, backups and failovers for M minutes, and records what grows
   --impact    fails each node and link in turn, and compares show impact with pings (default fabric only)
   --alerts N  injects up to N outages and a dead switch; each must notify a webhook and Alertmanager once, and resolve once
   --only      the same for the named outages of lab/fabric/outages.ts, or dead-switch
@@ -69,6 +72,7 @@ export function parseOptions(words: readonly string[]): FabricOptions | undefine
     faults: undefined,
     outages: undefined,
     churn: undefined,
+    soak: undefined,
     alerts: undefined,
     pairs: undefined,
     hold: undefined,
@@ -89,6 +93,7 @@ export function parseOptions(words: readonly string[]): FabricOptions | undefine
     faults,
     outages,
     churn,
+    soak,
     alerts: count,
     pairs: pairCount = 0,
     hold,
@@ -116,14 +121,14 @@ export function parseOptions(words: readonly string[]): FabricOptions | undefine
   const bare = words.includes('--bare')
   const impact = words.includes('--impact')
   if (
-    [bare || undefined, impact || undefined, faults, outages, churn, alerts].filter(
+    [bare || undefined, impact || undefined, faults, outages, churn, soak, alerts].filter(
       (mode) => mode !== undefined,
     ).length > 1
   )
     return undefined
   const isDefaultFabric =
     (requested ?? scenarios[0]) === scenarios[0] && isDeepStrictEqual(sizes, DEFAULT_SIZES)
-  if ((impact || (outages ?? churn ?? alerts) !== undefined) && !isDefaultFabric) return undefined
+  if ((impact || (outages ?? churn ?? soak ?? alerts) !== undefined) && !isDefaultFabric) return undefined
   return {
     scenario: requested ?? scenarios[0],
     sizes: sizes as unknown as FabricSizes,
@@ -132,6 +137,7 @@ export function parseOptions(words: readonly string[]): FabricOptions | undefine
     faults,
     outages,
     churn,
+    soak,
     alerts,
     seed: seed!,
   }
