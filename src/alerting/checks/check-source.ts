@@ -6,6 +6,7 @@ import {
   digestConditionKey,
   type FoundCause,
   MAX_POLL_SECONDS,
+  type TestReport,
 } from '../../contracts/alerts/continuous-checks.ts'
 import { NO_WIRING, type Wiring } from '../../contracts/alerts/diagnosis.ts'
 import type { Outage } from '../../contracts/outages/outage.ts'
@@ -19,13 +20,12 @@ import type { InstallPaths } from '../../platform/paths.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { applyBaselineEdit } from '../../store/settings/baseline.ts'
 import type { AlertEngineDeps } from '../engine/engine.ts'
-import { LossFeed, type LossUpdate } from '../outages/loss-feed.ts'
+import { LossFeed, type LossUpdate, NO_LOSS_UPDATE } from '../outages/loss-feed.ts'
 import { BaselineWriter } from './baseline-writer.ts'
 import { CheckConditions } from './check-conditions.ts'
 
 /** This also debounces: the changes of one interval cause one run. */
 const POLL_INTERVAL_MS = 500
-const MIN_PAUSE_MS = 1000
 /** A search for a cause may be ahead of a poll. */
 const QUERY_TIMEOUT_MS = 1000 * MAX_POLL_SECONDS + 10_000
 /** No test reports during a poll, so a longer one makes alerts miss their target. */
@@ -68,13 +68,14 @@ export function bindCheckSource(checks: CheckSource) {
     takeLosses: () => checks.takeLosses(),
     findOutageCause: (outage) => checks.findOutageCause(outage),
     getWiring: () => checks.getWiring(),
+    standBy: (recordedUntil) => checks.standBy(recordedUntil),
     areChecksBusy: () => checks.isBusy(),
   } satisfies Partial<AlertEngineDeps>
 }
 
 /**
  * Reports the failed checks as conditions. The local netqd follows the change log and runs the affected tests
- * whenever it is polled, so only the master spends time on them.
+ * whenever it is polled. A replica polls too, so that it has the model and its memories when it takes over.
  */
 export class CheckSource implements ConditionSource {
   readonly name = 'check'
@@ -84,6 +85,9 @@ export class CheckSource implements ConditionSource {
   private loop: Pick<BackgroundLoop, 'stop'> | undefined
   private conditions = new CheckConditions([])
   private losses = new LossFeed()
+  /** The latest reports of a replica. They may be behind the last master's, until a poll confirms them. */
+  private readonly heldReports = new Map<string, TestReport>()
+  private role: 'replica' | 'promoted' | 'master' = 'replica'
   private results: readonly ContinuousCheckResult[] = []
   private wiring = NO_WIRING
   private problem: string | undefined
@@ -91,6 +95,7 @@ export class CheckSource implements ConditionSource {
   private sequence = 0
   /** The time that polls have taken since every test last had a result. */
   private startupMs = 0
+  private retryAt = 0
   private pollStartedAt: number | undefined
   private causeSearch: Promise<unknown> = Promise.resolve()
 
@@ -100,18 +105,28 @@ export class CheckSource implements ConditionSource {
     this.log = log
   }
 
+  /** Keeps a replica's results current, and forgets the losses that the master has recorded. */
+  standBy(recordedUntil: number): void {
+    this.losses.discardBefore(recordedUntil)
+    this.loop ??= this.io.startLoop((signal) => this.poll(signal))
+  }
+
   start(stored: readonly AlertCondition[]): void {
     this.conditions = new CheckConditions(stored)
-    this.losses = new LossFeed()
-    this.sequence = 0
-    this.loop = this.io.startLoop((signal) => this.poll(signal))
+    this.role = 'promoted'
+    this.retryAt = 0
+    this.loop ??= this.io.startLoop((signal) => this.poll(signal))
   }
 
   async stop(): Promise<void> {
     await this.loop?.stop()
     this.loop = undefined
+    this.role = 'replica'
+    this.sequence = 0
     this.baseline.reset()
+    this.heldReports.clear()
     this.conditions = new CheckConditions([])
+    this.losses = new LossFeed()
     this.results = []
     this.problem = undefined
   }
@@ -168,7 +183,7 @@ export class CheckSource implements ConditionSource {
   }
 
   takeLosses(): LossUpdate {
-    return this.losses.take()
+    return this.role === 'master' ? this.losses.take() : NO_LOSS_UPDATE
   }
 
   /** Never rejects. */
@@ -182,6 +197,8 @@ export class CheckSource implements ConditionSource {
   /** Returns the delay until the next poll, in milliseconds. */
   private async poll(signal: AbortSignal): Promise<number> {
     const startedAt = performance.now()
+    if (startedAt < this.retryAt) return POLL_INTERVAL_MS
+    const isMaster = this.role !== 'replica'
     this.pollStartedAt = startedAt
     try {
       const progress = await untilAborted(
@@ -189,13 +206,14 @@ export class CheckSource implements ConditionSource {
         signal,
       )
       if (!progress) return 0
-      this.conditions.update(progress)
       this.losses.update(progress)
-      this.results = progress.results
       this.wiring = progress.wiring ?? this.wiring
-      await this.baseline.save(progress.baselineEdit)
+      const ids = new Set(progress.tests.map(({ id }) => id))
+      for (const report of progress.reports) this.heldReports.set(report.id, report)
+      for (const id of this.heldReports.keys()) if (!ids.has(id)) this.heldReports.delete(id)
+      if (isMaster) await this.adopt(progress)
       this.startupMs = progress.hasMore ? this.startupMs + performance.now() - startedAt : 0
-      if (progress.hasMore) return 0
+      if (progress.hasMore || this.role === 'promoted') return 0
       if (this.problem !== undefined) this.log.info('continuous checks: recovered')
       this.problem = undefined
       return POLL_INTERVAL_MS
@@ -204,14 +222,25 @@ export class CheckSource implements ConditionSource {
       if (problem !== this.problem) this.log.warning(problem)
       this.problem = problem
       this.conditions.invalidate()
+      this.heldReports.clear()
       this.results = []
       this.sequence = 0
       const wastedMs = this.startupMs + performance.now() - startedAt
       this.startupMs = 0
-      return Math.min(Math.max(MIN_PAUSE_MS, PAUSE_PER_FAILED_WORK * wastedMs), MAX_PAUSE_MS)
+      this.retryAt = performance.now() + Math.min(PAUSE_PER_FAILED_WORK * wastedMs, MAX_PAUSE_MS)
+      return POLL_INTERVAL_MS
     } finally {
       this.pollStartedAt = undefined
     }
+  }
+
+  private adopt(progress: CheckProgress): Promise<void> {
+    const reports = [...this.heldReports.values()].filter(({ id }) => !progress.behind?.includes(id))
+    for (const { id } of reports) this.heldReports.delete(id)
+    this.conditions.update({ ...progress, reports })
+    this.results = progress.results
+    this.role = 'master'
+    return this.baseline.save(progress.baselineEdit)
   }
 
   private query<T>(args: Readonly<Record<string, string>>, question = CONTINUOUS_CHECKS_QUERY): Promise<T> {

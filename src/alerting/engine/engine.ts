@@ -19,7 +19,6 @@ import { isOpen, listReported } from './tracked-condition.ts'
 import { AlertTracker } from './tracker.ts'
 
 const STEP_INTERVAL_MS = 500
-const STANDBY_INTERVAL_MS = 1000
 /** The status is rewritten at least this often, to show that alerts are being evaluated. */
 const STATUS_INTERVAL_MS = 5000
 
@@ -37,6 +36,8 @@ export interface AlertEngineDeps {
   takeLosses?(): LossUpdate
   readonly findOutageCause?: OutageCauseFinder
   getWiring?(): Wiring
+  /** Called in each step on a replica, with the time from which it would have to record outages. */
+  standBy?(recordedUntil: number): void
   /** Returns true while the checks are working through a change. */
   areChecksBusy?(): boolean
   /** Rejects if the local Redis is unreachable. */
@@ -82,8 +83,11 @@ export class AlertEngine {
     const store = await this.deps.openStore()
     const settings = this.deps.getSettings()
     if (!settings || !(await store.notifier.isMaster())) {
-      await this.stop()
-      return STANDBY_INTERVAL_MS
+      if (this.term) await this.stop()
+      const { outagesRecordedUntil = 0 } = (await store.readStatus()) ?? {}
+      // Over a longer time, the losses of one path would merge into one.
+      if (settings) this.deps.standBy?.(Math.max(outagesRecordedUntil, this.deps.getTime() - 60_000))
+      return STEP_INTERVAL_MS
     }
     const startedAt = this.deps.getTime()
     const term = await this.resumeTerm(store, startedAt)
@@ -101,8 +105,7 @@ export class AlertEngine {
   }
 
   async stop(): Promise<void> {
-    if (!this.term) return
-    this.term.causes.stop()
+    this.term?.causes.stop()
     this.term = undefined
     await Promise.all(this.deps.sources.map((source) => source.stop()))
   }
@@ -123,7 +126,7 @@ export class AlertEngine {
     if (status) this.clock.resume(status)
     const shift = this.clock.follow(now)
     if (this.term && isOwn && !shift) return this.term
-    await this.stop()
+    if (this.term) await this.stop()
     const saved = await store.load()
     const { state, record } = shiftTimes(saved, now, shift)
     const open = [...state.conditions.values()].filter(isOpen)

@@ -35,7 +35,8 @@ export class LossFeed {
   private changes = new Map<string, LossChange>()
   private readonly added = new Map<string, AlertCondition>()
   private coverage: PathCoverage | undefined
-  private readonly gaps: PathCoverage['gaps'][number][] = []
+  private gaps: PathCoverage['gaps'][number][] = []
+  private discardedUntil = 0
 
   update({ reports, coverage }: CheckProgress): void {
     for (const { id, conditions, changedAt, missed = [] } of reports)
@@ -49,7 +50,22 @@ export class LossFeed {
     const brief = [...this.added.values()].filter(({ key }) => !changes.get(key)!.isActive)
     this.changes = new Map()
     this.added.clear()
-    return { changes, brief, coverage: this.coverage && { ...this.coverage, gaps: this.gaps.splice(0) } }
+    if (!this.coverage) return { changes, brief, coverage: undefined }
+    const since = Math.max(this.coverage.since, this.discardedUntil)
+    const until = Math.max(since, this.coverage.until)
+    return { changes, brief, coverage: { ...this.coverage, since, until, gaps: this.gaps.splice(0) } }
+  }
+
+  /** On a replica, where nothing takes the losses. */
+  discardBefore(time: number): void {
+    this.discardedUntil = time
+    this.gaps = this.gaps.filter(({ end = time }) => end >= time)
+    for (const [key, change] of this.changes) {
+      if (change.first.time >= time) continue
+      if (change.last.time < time) this.changes.delete(key)
+      else this.changes.set(key, { ...change, first: change.last })
+      if (change.last.time < time || !change.isActive) this.added.delete(key)
+    }
   }
 
   private follow(testId: string, { conditions, changedAt }: DatedLosses): void {

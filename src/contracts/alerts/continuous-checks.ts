@@ -36,6 +36,8 @@ export interface CheckProgress {
   readonly tests: readonly { readonly id: string; readonly check: string; readonly test: string }[]
   /** The tests that ran in this call. */
   readonly reports: readonly TestReport[]
+  /** The tests that have changes to see. The latest report of any other still holds. */
+  readonly behind?: readonly string[]
   /** The checks that apply to the network, once all their tests have run. */
   readonly results: readonly ContinuousCheckResult[]
   /** What the monitor has learned. It is offered again until the store has it. */

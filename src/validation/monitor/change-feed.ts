@@ -14,10 +14,14 @@ export function createChangeFeed(getHandle: () => Promise<StoreHandle>): ChangeF
   return async (onEntry) => {
     const handle = await getHandle()
     const current = follower
-    // Unset while reading, because a failed read may have moved the position.
+    // Unset while reading, because an entry that cannot be applied has moved the position.
     follower = undefined
     for (let chars = 0; current && chars < MAX_BACKLOG_CHARS; ) {
-      const page = await current.read(handle)
+      const page = await current.read(handle).catch((error: unknown) => {
+        // A promotion closes the connection, and must not cost the model.
+        follower = current
+        throw error
+      })
       if (!page) break
       for (const entry of page.entries) {
         chars += entry.text.length

@@ -6,6 +6,7 @@ import {
   formatTestId,
   type TestReport,
 } from '../../contracts/alerts/continuous-checks.ts'
+import type { Wiring } from '../../contracts/alerts/diagnosis.ts'
 import { toCheckName } from '../../contracts/queries/check-specs.ts'
 import type { AgentRecord, StoreHealth, StoreReader } from '../../contracts/queries/store-reader.ts'
 import type { CheckSuppression } from '../../contracts/settings/check-suppression.ts'
@@ -112,6 +113,7 @@ export class CheckMonitor {
   private nextSequence: number | undefined
   private context: CheckContext | undefined
   private removalCount = 0
+  private unsent: { readonly reports: TestReport[]; wiring?: Wiring | undefined } = { reports: [] }
   /** A slow test gets a poll of its own, so that the results of the others do not wait for it. */
   private isSlowTurn = false
   /** The learner, too, lets the results go out first, but only once. */
@@ -125,17 +127,18 @@ export class CheckMonitor {
 
   /**
    * Runs the tests that are due.
-   * @param sequence counts the caller's polls. After a gap or a repeat, every test runs again.
+   * @param sequence counts the caller's polls. After a gap or a repeat, every test runs again. A poll that
+   * has failed, as when a promotion closes the connection, continues under its own number.
    */
   async poll(sequence: number, sources: CheckSources, at: number): Promise<CheckProgress> {
     const { clock } = this
     if (sequence !== this.nextSequence) this.reset()
-    this.nextSequence = undefined
+    this.nextSequence = sequence
     const model = await this.followChanges()
     await this.refreshContext(sources, at)
     const now = clock.now()
     const slowId = this.isSlowTurn ? this.schedule.findNext('slow', now) : undefined
-    const reports: TestReport[] = []
+    const { reports } = this.unsent
     let id = slowId ?? this.schedule.findNext('quick', now)
     let snapshot: NetworkState | undefined
     if (id !== undefined) {
@@ -153,19 +156,17 @@ export class CheckMonitor {
         id = isOver ? undefined : this.schedule.findNext('quick', now)
       }
     }
-    for (const name of new Set(reports.map((report) => this.tests.get(report.id)!.name)))
+    for (const name of new Set(reports.flatMap((report) => this.tests.get(report.id)?.name ?? [])))
       this.results.set(name, this.summarizeCheck(name))
     const hasQuick = this.schedule.findNext('quick', now) !== undefined
     const hasSlow = this.schedule.findNext('slow', now) !== undefined
     this.isSlowTurn = hasSlow && !hasQuick && slowId === undefined
     const hasMore = hasQuick || hasSlow || slowId !== undefined
-    if (reports.some((report) => this.tests.get(report.id)!.test.selectRows)) this.baseline.markChanged()
+    if (reports.some((report) => this.tests.get(report.id)?.test.selectRows)) this.baseline.markChanged()
     const getSnapshot = async () => (snapshot ??= await this.loadSnapshot(model, sources.store, at))
     const isRewired = this.wiring.isDue(now, this.context!.agents.length)
     const { readBaseline } = model.createSelector(sources.store)
-    const wiring = isRewired
-      ? this.wiring.describe(await getSnapshot(), await readBaseline(), now)
-      : undefined
+    if (isRewired) this.unsent.wiring ??= this.wiring.describe(await getSnapshot(), await readBaseline(), now)
     const selector = model.createSelector(sources.store)
     const loadReachability = async () => selectReachabilityRows(await getSnapshot(), selector)
     const hostnames = this.context!.agents.map(({ hostname }) => hostname)
@@ -177,6 +178,8 @@ export class CheckMonitor {
     this.isLearningTurn = wantsLearning && !isLearning
     const baselineEdit = isLearning ? this.baseline.learn(await loadReachability(), now) : undefined
     if (isLearning) this.wiring.noteHostPorts(await getSnapshot())
+    const { wiring } = this.unsent
+    this.unsent = { reports: [] }
     this.nextSequence = sequence + 1
     const results = [...this.results.values()].filter((result) => result !== undefined)
     const pathTestIds = [...this.tests].flatMap(([testId, entry]) => (findsLosses(entry) ? testId : []))
@@ -184,6 +187,7 @@ export class CheckMonitor {
     return {
       tests: [...this.tests].map(([id, { name, test }]) => ({ id, check: name, test: test.name })),
       reports,
+      behind: this.schedule.listBehind(),
       results,
       ...(baselineEdit && { baselineEdit }),
       ...(wiring && { wiring }),
@@ -227,6 +231,7 @@ export class CheckMonitor {
     this.wiring = new WiringWatcher()
     this.paths = new PathWatcher()
     this.live.onChange = (change, inputs) => this.paths.noteChange(change, inputs)
+    this.unsent = { reports: [] }
     this.outcomes.clear()
     this.results.clear()
     this.context = undefined

@@ -80,6 +80,8 @@ interface ScheduledTest {
   /** May be in the future. */
   dueAt: number
   changedAt: number
+  /** True if its data has changed since its last run. */
+  isBehind: boolean
 }
 
 /**
@@ -108,6 +110,7 @@ export class TestSchedule {
           isWarm: false,
           dueAt: now,
           changedAt: now,
+          isBehind: true,
         })
   }
 
@@ -116,7 +119,12 @@ export class TestSchedule {
       if (inputs !== 'all' && ![...(test.inputs ?? [])].some((input) => inputs.has(input))) continue
       test.dueAt = Math.min(test.dueAt, now + (test.kind === 'deferred' ? DEFERRAL_MS : 0))
       test.changedAt = now
+      test.isBehind = true
     }
+  }
+
+  listBehind(): string[] {
+    return [...this.tests].flatMap(([id, { isBehind }]) => (isBehind ? id : []))
   }
 
   /** Ends the wait of a deferred test that has a change to see. */
@@ -155,7 +163,15 @@ export class TestSchedule {
       startedAt + (isRetried ? 0 : refreshMs),
       settledAt > startedAt ? settledAt : Infinity,
     )
-    this.tests.set(id, { ...test, costMs, inputs, dueAt, partialRuns, isWarm: test.isWarm || !isRetried })
+    this.tests.set(id, {
+      ...test,
+      costMs,
+      inputs,
+      dueAt,
+      partialRuns,
+      isWarm: test.isWarm || !isRetried,
+      isBehind: false,
+    })
   }
 
   private findBudget(id: string): CpuBudget {
