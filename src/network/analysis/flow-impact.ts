@@ -20,25 +20,41 @@ export function* assessFlows(
   const [senders, sampler] = [new SenderIndex(context, plans), new PacketSampler(context.snapshot, context)]
   const codes = Object.keys(OUTCOMES) as PairCode[]
   const losses: { readonly plan: RulePlan; readonly code: PairCode; readonly example: string }[] = []
+  const unsampled: RulePlan[] = []
   for (const plan of plans.filter(({ rule }) => rule.kind === 'reach')) {
     const examples = new Map<PairCode, string>()
-    for (const packet of sampler.list(plan.rule).slice(0, MAX_PORT_SAMPLES))
+    const packets = sampler.list(plan.rule)
+    if (packets.length > MAX_PORT_SAMPLES) unsampled.push(plan)
+    for (const packet of packets.slice(0, MAX_PORT_SAMPLES))
       for (const version of new Set(plan.destinations.map((one) => one.version)))
         yield* assessPacket(context, plan, senders.get(plan, version), packet, examples)
     const code = codes.find((one) => examples.has(one))
     if (code) losses.push({ plan, code, example: examples.get(code)! })
   }
-  return [...Map.groupBy(losses, ({ code }) => code)].map(([code, alike]) => {
-    const labels = formatShortList(alike.map(({ plan }) => labelFlow(plan)))
-    return {
-      result: OUTCOMES[code].result,
-      code: 'flow',
-      nodes: alike.flatMap(({ plan }) => plan.destinations.flatMap((one) => getOwnName(one) ?? [])),
-      reason: `${alike.length === 1 ? 'flow' : 'flows'} ${labels}: ${OUTCOMES[code].reason}`,
+  const reason = `filters divide the ports into more than ${MAX_PORT_SAMPLES} ranges, and the rest were not assessed`
+  return [
+    ...[...Map.groupBy(losses, ({ code }) => code)].map(([code, alike]) => ({
+      ...toFinding(
+        alike.map(({ plan }) => plan),
+        OUTCOMES[code],
+      ),
       example: alike[0]!.example,
-      flows: alike.map(({ plan }) => plan.rule.name),
-    }
-  })
+    })),
+    ...(unsampled.length > 0 ? [toFinding(unsampled, { result: 'unknown', reason })] : []),
+  ]
+}
+
+function toFinding(
+  plans: readonly RulePlan[],
+  { result, reason }: Pick<ImpactFinding, 'result' | 'reason'>,
+): ImpactFinding {
+  return {
+    result,
+    code: 'flow',
+    nodes: plans.flatMap(({ destinations }) => destinations.flatMap((one) => getOwnName(one) ?? [])),
+    reason: `${plans.length === 1 ? 'flow' : 'flows'} ${formatShortList(plans.map((plan) => labelFlow(plan)))}: ${reason}`,
+    flows: plans.map(({ rule }) => rule.name),
+  }
 }
 
 /** Adds one pair for each result. What a failed node sends, and a failed router receives, does not count. */

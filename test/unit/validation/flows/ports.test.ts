@@ -94,6 +94,17 @@ describe('reach', () => {
     const network = filter(`udp dport { ${listNumbers(limit + 2).join(', ')} } drop`)
     expect(await judge(network, `${REACH}, port: 1-${limit}`)).toBe('passed')
     expect(await judge(network, `${REACH}, port: 1-${limit + 1}`)).toBe('unknown')
+    const assess = async (last) => {
+      const { impact } = await ask(
+        network,
+        'impact',
+        await parseRule(`${REACH}, port: 1-${last}`),
+        {},
+        'spine01',
+      )
+      return impact.flatMap(({ code, result }) => (code === 'flow' ? result : []))
+    }
+    expect([await assess(limit), await assess(limit + 1)]).toEqual([[], ['unknown']])
   })
 
   it.each([DB.ip, '198.51.100.7'])('follows the replies of %s, which has no agent', async (ip) => {
