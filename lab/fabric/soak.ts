@@ -51,11 +51,11 @@ export async function runSoak(lab: AlertLab, minutes: number, seed: number): Pro
   const [first, random, durationMs] = [cluster.servers[0]!, new Random(seed), minutes * 60_000]
   await createFirstBackups(cluster)
   await prepareOutageRunner(fabric, netq)
-  await receivers.start(network, AGENTS_ADDRESS, netq)
   const token = (await expectSuccess(netq(...'config ts add api-token soak scope metrics'.split(' ')))).trim()
   const leave = await enterNetworkNamespace(network.namespacePath(AGENTS_ADDRESS))
   const [samples, samplesPath] = [[] as UsageSample[], join(tmpdir(), `netq-soak-${process.pid}.jsonl`)]
   const problems = await withConsole(cluster, async (page) => {
+    await receivers.start(network, AGENTS_ADDRESS, netq)
     const startedAt = performance.now()
     const sample = async () => {
       const seconds = Math.round((performance.now() - startedAt) / 1000)
@@ -84,7 +84,7 @@ export async function runSoak(lab: AlertLab, minutes: number, seed: number): Pro
   const usage = assessUsage(samples)
   const headers = ['Process or store', 'Unit', 'Quarter 1', '2', '3', '4', 'Largest', 'Limited by']
   print(`${receivers.notifications.length} notifications\n${formatTable(headers, usage.rows)}`)
-  problems.push(...usage.problems)
+  problems.push(...usage.problems, ...(receivers.notifications.length > 0 ? [] : ['nothing has paged']))
   if (problems.length > 0) throw new Error(problems.join('; '))
 }
 

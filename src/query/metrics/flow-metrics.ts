@@ -1,5 +1,5 @@
-import { MAX_ALERTING_STATUS_AGE_MS } from '../../contracts/alerts/alert.ts'
 import { UNNAMED_FLOWS } from '../../contracts/alerts/diagnosis.ts'
+import { STALE_MS } from '../../contracts/alerts/timing.ts'
 import type { OutageState } from '../../contracts/outages/outage.ts'
 import { type FLOW_ORIGINS, formatService, type IntentRule } from '../../contracts/settings/intent.ts'
 import type { Baseline } from '../../network/expectations/baseline.ts'
@@ -35,7 +35,7 @@ export function listFlowItems(
 ): FlowMetricItem[] {
   const spans = [...outages.values()].flatMap(({ end, flows = [] }) => (end ? [] : flows))
   const lost = new Set(spans.flatMap(({ end, names }) => (end === undefined ? names : [])))
-  const isCurrent = now - recordedUntil <= MAX_ALERTING_STATUS_AGE_MS
+  const isCurrent = now - recordedUntil <= STALE_MS
   // The paths of the flows are not known here, so a gap anywhere counts for all.
   const isComplete = !lost.has(UNNAMED_FLOWS) && gaps.values().every(({ end }) => end !== undefined)
   const flows: Omit<FlowMetricItem, 'isLost'>[] = [

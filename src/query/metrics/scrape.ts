@@ -1,8 +1,5 @@
-import {
-  ALERT_STATES,
-  type AlertingStatus,
-  MAX_ALERTING_STATUS_AGE_MS,
-} from '../../contracts/alerts/alert.ts'
+import { ALERT_STATES, type AlertingStatus } from '../../contracts/alerts/alert.ts'
+import { STALE_MS } from '../../contracts/alerts/timing.ts'
 import { DEVICE_STATES } from '../../contracts/devices/device-state.ts'
 import { SEVERITIES } from '../../contracts/events/notifications.ts'
 import { listAgentLabels } from '../../contracts/labels/node-labels.ts'
@@ -223,7 +220,7 @@ class NetworkScrape {
     const { handle, health } = this.context
     const status = await readAlertingStatus(handle)
     // Both times are by the master's clock.
-    return status && health.markerTime - status.time <= MAX_ALERTING_STATUS_AGE_MS ? status : undefined
+    return status && health.markerTime - status.time <= STALE_MS ? status : undefined
   }
 
   private async collectChecks(status: AlertingStatus | undefined): Promise<void> {

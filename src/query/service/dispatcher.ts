@@ -21,19 +21,17 @@ import { decodeCursor } from '../core/page-cursor.ts'
 import { parseAroundTime } from '../core/time-range.ts'
 import type { ScrapeRequest } from '../metrics/scrape.ts'
 import { QueryExecutor, type TimestampedQuery } from './executor.ts'
+import type { IndexSelector } from './index-proxy.ts'
+import { noteNodeCount } from './memory.ts'
 import { queryHandlers } from './registry.ts'
 import { DEFAULT_LIMITS, QueryWorker } from './worker-client.ts'
+import { WorkerPool } from './worker-pool.ts'
 
 /** The rows that a streamed result typically holds, for the budget of responses in flight. */
 const STREAM_CHARS = 16 * 2 ** 20
 
-/** A replica keeps its model for this long after a check. The master's is in constant use. */
+/** Without a notifier, which polls it constantly, the model is kept for this long after a check. */
 const MODEL_IDLE_MS = 3_600_000
-
-interface QueryRunner {
-  execute(query: TimestampedQuery): Promise<SerializedQueryResult>
-  close(): void
-}
 
 const listLineCodes = (warnings: readonly QueryWarning[]) =>
   warnings.flatMap((warning) => formatWarnings([warning]).split('\n').fill(warning.code))
@@ -42,29 +40,18 @@ const listLineCodes = (warnings: readonly QueryWarning[]) =>
 export class QueryDispatcher {
   private readonly executor: QueryExecutor
   private readonly keyIndex = new KeyIndex()
-  private readonly runners: Readonly<Record<QueryQueueClass, QueryRunner>>
-  /** A large scrape takes seconds, which no query should wait for. */
-  private readonly scraper: QueryWorker
+  private readonly modelWorker: QueryWorker
+  private readonly pool: WorkerPool<QueryWorker>
 
   constructor(paths: InstallPaths, address: string | undefined, log: Logger) {
     const location = { paths, address }
     this.executor = new QueryExecutor(location, this.keyIndex)
-    const sqlWorker = new QueryWorker(location, log)
-    sqlWorker.selectIndexed = (request) =>
-      this.executor.read((handle) => this.keyIndex.select(handle, request))
-    this.runners = {
-      now: this.executor,
-      past: new QueryWorker(location, log),
-      compared: new QueryWorker(location, log),
-      queried: sqlWorker,
-      continuous: new QueryWorker(location, log, {
-        ...DEFAULT_LIMITS,
-        seconds: MAX_POLL_SECONDS,
-        idleMs: MODEL_IDLE_MS,
-      }),
-      topology: new QueryWorker(location, log),
-    }
-    this.scraper = new QueryWorker(location, log)
+    this.modelWorker = new QueryWorker(location, log, {
+      ...DEFAULT_LIMITS,
+      seconds: MAX_POLL_SECONDS,
+      idleMs: MODEL_IDLE_MS,
+    })
+    this.pool = new WorkerPool(() => new QueryWorker(location, log))
   }
 
   /** Rejects while the store is unavailable. The caller must hold an execution slot for the class. */
@@ -97,17 +84,30 @@ export class QueryDispatcher {
   private execute(query: TimestampedQuery, queryClass: QueryQueueClass): Promise<SerializedQueryResult> {
     // Each class has one slot, so the model's thread has at most one poll and one query, which take turns.
     const isLive = !query.isHistorical && usesLiveModel(query.request)
-    return this.runners[isLive ? 'continuous' : queryClass].execute(query)
+    if (isLive || queryClass === 'continuous') return this.modelWorker.execute(query)
+    if (queryClass === 'now') return this.executor.execute(query)
+    const selectIndexed: IndexSelector = (request) =>
+      this.executor.read((handle) => this.keyIndex.select(handle, request))
+    return this.pool.run(queryClass, (worker) => {
+      worker.selectIndexed = queryClass === 'queried' ? selectIndexed : undefined
+      return worker.execute(query)
+    })
   }
 
   /** Returns the network's metrics as gzip, one scrape at a time. Rejects while the store is unavailable. */
   scrape(request: ScrapeRequest): Promise<Uint8Array> {
-    return this.scraper.scrape(request)
+    return this.pool.run('scrape', (worker) => {
+      worker.selectIndexed = undefined
+      return worker.scrape(request)
+    })
   }
 
   /** Does a slice of the index's background work. Returns the pause in ms, or rejects without the store. */
   maintainIndex(): Promise<number> {
-    return this.executor.read((handle) => this.keyIndex.maintain(handle))
+    return this.executor.read(async (handle) => {
+      noteNodeCount(await handle.redis.scard(handle.keys.hosts))
+      return this.keyIndex.maintain(handle)
+    })
   }
 
   /** Looks up a REST API token in the local replica. Rejects while the store is unavailable. */
@@ -119,7 +119,6 @@ export class QueryDispatcher {
   readonly readStore: QueryExecutor['read'] = (operation) => this.executor.read(operation)
 
   close(): void {
-    for (const runner of Object.values(this.runners)) runner.close()
-    this.scraper.close()
+    for (const runner of [this.executor, this.modelWorker, this.pool]) runner.close()
   }
 }

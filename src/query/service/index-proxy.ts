@@ -21,9 +21,8 @@ export const createIndexProxy = (parent: MessagePort): IndexSource => ({
 })
 
 /** Answers the proxy of a thread. After a failure, the thread scans, and reports any error of the store. */
-export function serveIndexProxy(thread: Worker, select: IndexSelector | undefined): void {
+export function serveIndexProxy(thread: Worker, select: IndexSelector): void {
   thread.on('message', async ({ indexRequest, replyPort }: IndexMessage) => {
-    if (indexRequest)
-      replyPort.postMessage((await select?.(indexRequest).catch(() => undefined)) ?? new Map())
+    if (indexRequest) replyPort.postMessage((await select(indexRequest).catch(() => undefined)) ?? new Map())
   })
 }

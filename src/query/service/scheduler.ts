@@ -26,7 +26,7 @@ export const selectQueue = (queues: QueryQueues, { site }: QueryRequest, queryCl
 export class QueryScheduler {
   /**
    * Live queries run on the main thread. Their concurrency is low because a large response takes 30 MB, and
-   * concurrent reads delay Redis's replies to Sentinel. Every other class has one worker thread.
+   * concurrent reads delay Redis's replies to Sentinel. Every other class runs in a worker thread.
    */
   private readonly slots = {
     now: new ExecutionSlots(4),

@@ -26,8 +26,8 @@ const HEAP_POLL_INTERVAL_MS = 250
 const HEAP_HEADROOM_MIB = 2048
 /** With V8's default, any long scan grows each thread by over 100 MB of garbage. */
 const YOUNG_HEAP_MIB = 48
-/** An idle thread is replaced, to free the memory of a large query. A new thread uses 60 MB. */
-const IDLE_RESTART_MS = 60_000
+/** An idle thread ends, to return its memory. */
+const IDLE_STOP_MS = 60_000
 /** A streamed result that no client reads to its end is released after this time. */
 const MAX_STREAM_MS = 600_000
 
@@ -38,6 +38,8 @@ const MAX_STREAM_MS = 600_000
 export class QueryWorker {
   /** Without it, the thread scans. */
   selectIndexed: IndexSelector | undefined
+  /** True while the thread holds much data that its next task of the same kind needs again. */
+  isHeavy = false
   private readonly location: ServerPathsAndAddress
   private readonly log: Pick<Logger, 'error'>
   private readonly limits: typeof DEFAULT_LIMITS
@@ -49,7 +51,6 @@ export class QueryWorker {
   private readonly tasks = new Map<number, AbortController>()
   private taskCount = 0
   private idleTimer: NodeJS.Timeout | undefined
-  private closed = false
 
   constructor(
     location: ServerPathsAndAddress,
@@ -78,7 +79,6 @@ export class QueryWorker {
   }
 
   close(): void {
-    this.closed = true
     this.stopThread()
   }
 
@@ -88,11 +88,12 @@ export class QueryWorker {
     const id = this.taskCount++
     this.thread.postMessage({ ...task, id })
     const reply = await this.waitForReply(this.thread, id)
+    this.isHeavy ||= 'isHeavy' in reply && reply.isHeavy === true
     clearTimeout(this.idleTimer)
     this.idleTimer = setTimeout(() => {
       if (this.streams.size + this.tasks.size > 0) this.idleTimer?.refresh()
-      else this.restartThread()
-    }, this.limits.idleMs ?? IDLE_RESTART_MS).unref()
+      else this.stopThread()
+    }, this.limits.idleMs ?? IDLE_STOP_MS).unref()
     if ('response' in reply || 'metrics' in reply) return reply as T
     if ('apiError' in reply) throw new ApiError(reply.apiError)
     throw 'bug' in reply ? new UnexpectedError(`in the query worker: ${reply.bug}`) : new Error(reply.outage)
@@ -118,16 +119,12 @@ export class QueryWorker {
     for (const stream of this.streams) stream.destroy(new Error('the query worker stopped'))
   }
 
-  private restartThread(): void {
-    this.stopThread()
-    if (!this.closed) this.thread = this.startThread()
-  }
-
   private stopThread(): void {
     clearTimeout(this.idleTimer)
     this.failStreams()
     for (const task of this.tasks.values()) task.abort(new Error('the query worker stopped'))
     void this.thread?.terminate()
+    this.isHeavy = false
     this.thread = undefined
   }
 
@@ -139,7 +136,7 @@ export class QueryWorker {
         maxYoungGenerationSizeMb: YOUNG_HEAP_MIB,
       },
     })
-    serveIndexProxy(thread, this.selectIndexed)
+    serveIndexProxy(thread, async (request) => this.selectIndexed?.(request) ?? new Map())
     // A crash during a query fails that query. After one between queries, the next query starts a new thread.
     thread.on('error', (error) => {
       if (this.tasks.size === 0)
@@ -171,7 +168,7 @@ export class QueryWorker {
       throw new UnexpectedError('the query worker stopped replying')
     } catch (error) {
       this.tasks.delete(id)
-      if (this.thread === thread) this.restartThread()
+      if (this.thread === thread) this.stopThread()
       if (controller.signal.aborted) throw controller.signal.reason
       // Node reports a lack of memory or threads as ERR_WORKER_*. Anything else is an uncaught exception.
       if ((error as NodeJS.ErrnoException | null)?.code?.startsWith('ERR_WORKER_')) throw error

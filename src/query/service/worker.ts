@@ -1,6 +1,4 @@
 import { ReadableStream } from 'node:stream/web'
-import { getHeapStatistics, setFlagsFromString } from 'node:v8'
-import { runInNewContext } from 'node:vm'
 import type { MessagePort } from 'node:worker_threads'
 import { ApiError, type ErrorValue } from '../../contracts/messages/errors.ts'
 import { hasLiveModel } from '../../contracts/queries/specs.ts'
@@ -10,6 +8,7 @@ import type { SerializedQueryResult } from '../core/handler.ts'
 import { type ScrapeRequest, scrapeStore } from '../metrics/scrape.ts'
 import { QueryExecutor, type ServerPathsAndAddress, type TimestampedQuery } from './executor.ts'
 import { createIndexProxy } from './index-proxy.ts'
+import { HEAVY_HEAP_BYTES, measureHeap, releaseGarbage } from './memory.ts'
 
 export type WorkerTask = TimestampedQuery | { readonly scrape: ScrapeRequest }
 
@@ -47,30 +46,14 @@ export function serveWorkerQueries(port: MessagePort, location: ServerPathsAndAd
     }
   }
   port.on('message', async (task: WorkerTask & { readonly id: number }) => {
-    const reply = { ...(await handleTask(task)), id: task.id }
+    const isRecurring = 'scrape' in task || hasLiveModel(task.request)
+    const reply = {
+      ...(await handleTask(task)),
+      id: task.id,
+      isHeavy: isRecurring && measureHeap() >= HEAVY_HEAP_BYTES,
+    }
     // A transferred stream keeps its backpressure.
     port.postMessage(reply, 'stream' in reply ? [reply.stream!] : [])
-    releaseGarbage('scrape' in task || hasLiveModel(task.request))
+    releaseGarbage(isRecurring)
   })
-}
-
-/** A thread that holds more after a query returns it at once. */
-const MAX_IDLE_HEAP_BYTES = 96 * 2 ** 20
-/**
- * The threads of recurring tasks are collected only after this much growth. The continuous checks and the
- * topology keep their rows, and the next scrape needs the same memory and compiled code again.
- */
-const MAX_HEAP_GROWTH_BYTES = 128 * 2 ** 20
-let keptBytes = 0
-
-/** V8 collects only while it allocates, so the peaks of the idle threads would add up. */
-function releaseGarbage(isRecurring: boolean): void {
-  const measureHeap = () => {
-    const heap = getHeapStatistics()
-    return (isRecurring ? heap.used_heap_size : heap.total_heap_size) + heap.external_memory
-  }
-  if (measureHeap() < (isRecurring ? keptBytes + MAX_HEAP_GROWTH_BYTES : MAX_IDLE_HEAP_BYTES)) return
-  setFlagsFromString('--expose-gc')
-  runInNewContext('gc')({ type: 'major', execution: 'sync', flavor: isRecurring ? 'regular' : 'last-resort' })
-  keptBytes = measureHeap()
 }

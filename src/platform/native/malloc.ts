@@ -1,0 +1,26 @@
+import { loadLibc } from './ffi.ts'
+
+/** From malloc.h. */
+const [M_TRIM_THRESHOLD, M_MMAP_THRESHOLD] = [-1, -3]
+
+export interface MallocControl {
+  /** Blocks and free space beyond this size go back to the kernel. glibc would raise it to the largest block. */
+  setThreshold(bytes: number): void
+  /** Returns the free pages within all arenas. */
+  trim(): void
+}
+
+export async function loadMallocControl(): Promise<MallocControl> {
+  const libc = await loadLibc()
+  const [mallopt, trim] = [
+    libc.func('int mallopt(int name, int value)'),
+    libc.func('int malloc_trim(size_t pad)'),
+  ]
+  return {
+    setThreshold(bytes) {
+      mallopt(M_MMAP_THRESHOLD, bytes)
+      mallopt(M_TRIM_THRESHOLD, 2 * bytes)
+    },
+    trim: () => void trim(0),
+  }
+}
