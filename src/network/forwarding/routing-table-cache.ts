@@ -36,13 +36,16 @@ export class RoutingTableCache {
   private byRows = new WeakMap<object, RoutingTables>()
   /** The routes of a polled device also follow from its addresses and links. */
   private polled = new WeakMap<object, WeakMap<object, { links: string; tables: RoutingTables }>>()
-  private readonly parsedHosts = new Set<string>()
-  /** The entries that the first parse of each host added to the registry. */
+  /** The entries that the first parse of each host added to the registry, and their sum. */
+  private readonly parsedHosts = new Map<string, number>()
   private initialEntries = 0
 
   /** Returns the cache of the snapshot's model. Call it between evaluations only. */
   static of(snapshot: NetworkState): RoutingTableCache {
     const cache = snapshot.keep(RoutingTableCache)
+    // The entries of a host that has left are churn too.
+    for (const [hostname, entries] of cache.parsedHosts.size > snapshot.hostCount ? cache.parsedHosts : [])
+      if (!snapshot.hasAgent(hostname) && cache.parsedHosts.delete(hostname)) cache.initialEntries -= entries
     if (cache.registry.size > 2 * cache.initialEntries + MAX_CHURN_ENTRIES) {
       cache.registry = new RouteRegistry()
       cache.byRows = new WeakMap()
@@ -60,7 +63,7 @@ export class RoutingTableCache {
     const tables =
       pages && (snapshot.isPolled(hostname) ? this.parsePolled(snapshot, hostname, pages) : this.parse(pages))
     if (pages?.length && !this.parsedHosts.has(hostname)) {
-      this.parsedHosts.add(hostname)
+      this.parsedHosts.set(hostname, this.registry.size - sizeBefore)
       this.initialEntries += this.registry.size - sizeBefore
     }
     return tables

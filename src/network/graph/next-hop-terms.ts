@@ -63,6 +63,9 @@ export class NextHopLister {
     if (registry !== this.registry)
       for (const memory of [this.seen, this.listed, this.terms, this.tunneled]) memory.clear()
     this.registry = registry
+    if (this.seen.size > hostnames.length)
+      for (const hostname of new Set(this.seen.keys()).difference(new Set(hostnames)))
+        this.seen.delete(hostname)
     for (const hostname of hostnames) {
       const [before, tables] = [this.seen.get(hostname), network.getRoutes(hostname)]
       if (tables === before) continue
