@@ -1,6 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { join } from 'node:path'
 import type { LabCluster } from '../lab/cluster/cluster.ts'
+import { formatCpuUsage, readPid, startCpuMeter } from '../lab/cluster/process-usage.ts'
 import type { LabServer } from '../lab/cluster/server.ts'
 import { endChild } from '../lab/util/child.ts'
 import { until } from '../lab/util/until.ts'
@@ -97,12 +98,23 @@ export const sumReports = (agents: readonly AgentGroup[], counter: 'acknowledged
 export async function measureRecovery(
   agents: readonly AgentGroup[],
   master: LabServer,
-): Promise<{ readonly firstMs: number; readonly caughtUpMs: number }> {
+  servers: readonly LabServer[] = [],
+): Promise<{ readonly firstMs: number; readonly caughtUpMs: number; readonly cpu: string }> {
   for (const agent of agents) agent.send({ lost: master.address })
   const readTimes = (name: 'firstAt' | 'caughtUpAt') =>
     agents.flatMap(({ report }) => report?.recovery?.[name] ?? [])
   await until('the agents time the recovery', () =>
     agents.every(({ report }) => report?.recovery?.lost === master.address),
+  )
+  const daemons = servers
+    .filter((server) => server !== master)
+    .flatMap((server) =>
+      (['redis', 'sentinel', 'cts-auth', 'netqd'] as const).map(
+        (name) => [`${server.name} ${name}`, readPid(server, name)] as const,
+      ),
+    )
+  const readCpu = startCpuMeter(
+    new Map([...agents.map(({ pid }, i) => [`load generator ${i + 1}`, pid] as const), ...daemons]),
   )
   const killedAt = Date.now()
   await master.kill()
@@ -112,5 +124,6 @@ export async function measureRecovery(
   return {
     firstMs: Math.min(...readTimes('firstAt')) - killedAt,
     caughtUpMs: Math.max(...readTimes('caughtUpAt')) - killedAt,
+    cpu: `CPU during the recovery: ${formatCpuUsage(readCpu())}`,
   }
 }

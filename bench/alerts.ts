@@ -1,7 +1,3 @@
-import { once } from 'node:events'
-import { createServer } from 'node:http'
-import type { AddressInfo } from 'node:net'
-import { json } from 'node:stream/consumers'
 import { setTimeout as delay } from 'node:timers/promises'
 import { expectSuccess } from '../lab/cluster/form.ts'
 import {
@@ -13,12 +9,13 @@ import {
 } from '../lab/cluster/process-usage.ts'
 import { runNetqInProcess } from '../lab/cluster/run-cli.ts'
 import { until } from '../lab/util/until.ts'
-import type { Event } from '../src/contracts/events/notifications.ts'
 import { checkSpecs } from '../src/contracts/queries/check-specs.ts'
 import { readAlertingStatus } from '../src/store/read/alerts.ts'
 import type { Row } from '../src/tables/core/table.ts'
+import { startAlertWebhook } from './alert-webhook.ts'
 import { expectHealthy, sendQuery } from './checks.ts'
 import { Clos } from './clos.ts'
+import { FAULTS, type Fault, readFaultChanges } from './clos-faults.ts'
 import type { Bench, BenchOptions } from './report.ts'
 import {
   applyChanges,
@@ -47,72 +44,6 @@ const WARM_UP_MS = 30_000
 /** In each tick, a workload's MAC address and route come or go. Now and then, a port's MTU changes. */
 const CHURN_TICK_MS = 100
 const TICKS_PER_PORT_CHANGE = 50
-
-/** Changes one row, or deletes it. */
-type RowEdit = readonly [hostname: string, table: string, row: Row, change: Row | undefined]
-
-interface Fault {
-  readonly label: string
-  /** Recognizes its condition. */
-  readonly message: RegExp
-  /** Other conditions come before it. */
-  readonly hasEarlySymptoms?: true
-  listEdits(clos: Clos, leaf: number): readonly RowEdit[]
-}
-
-const toRouteKey = (vrf: string, prefix: string): Row => ({ vrf, prefix, type: 'unicast', metric: 20 })
-
-const FAULTS: readonly Fault[] = [
-  {
-    label: 'BGP session down',
-    message: /BGP session/,
-    listEdits: ({ leaves }, leaf) => [
-      [leaves[leaf]!.name, 'bgp', { vrf: 'default', peerName: 'swp51' }, { state: 'failed' }],
-    ],
-  },
-  {
-    label: 'MTU mismatch',
-    message: /MTU/,
-    listEdits: ({ leaves }, leaf) => [[leaves[leaf]!.name, 'link', { interface: 'swp52' }, { mtu: 1500 }]],
-  },
-  {
-    label: 'missing route',
-    message: /no route to 10.0.3.232/,
-    listEdits: ({ leaves }, leaf) => [
-      [leaves[leaf]!.name, 'route', toRouteKey('default', '10.0.3.232/32'), undefined],
-    ],
-  },
-  {
-    label: 'default route lost everywhere',
-    message: /default route/,
-    listEdits: ({ leaves }) =>
-      leaves.map(({ name }) => [name, 'route', toRouteKey('red', '0.0.0.0/0'), undefined]),
-  },
-  {
-    // Its agent is still Fresh. The condition that counts is the one for its traffic, which comes last.
-    label: 'dead switch',
-    hasEarlySymptoms: true,
-    message: /not advertised, or filtered/,
-    listEdits(clos, leaf) {
-      const { loopback, spines } = clos.describeLeaf(leaf)
-      const subnet = clos.getHostAddress(leaf).replace(/1$/, '0/24')
-      const others = (hostnames: readonly string[]) =>
-        hostnames.filter((name) => name !== clos.leaves[leaf]!.name)
-      return [
-        ...spines.flatMap(([spine, port]): RowEdit[] => [
-          [spine, 'link', { interface: port }, { state: 'down' }],
-          [spine, 'bgp', { vrf: 'default', peerName: port }, { state: 'failed' }],
-        ]),
-        ...others(clos.hostnames).map(
-          (name): RowEdit => [name, 'route', toRouteKey('default', `${loopback}/32`), undefined],
-        ),
-        ...others(clos.leaves.map(({ name }) => name)).map(
-          (name): RowEdit => [name, 'route', toRouteKey('red', subnet), undefined],
-        ),
-      ]
-    },
-  },
-]
 
 const PARTS = ['cpu', 'check-all', 'faults', 'notifications']
 
@@ -198,29 +129,16 @@ async function measureCheckAll({ server, report }: Rig): Promise<void> {
 
 /** Returns a function that breaks or repairs a leaf, and then returns the time of its last write. */
 async function prepareFault({ writer, clos }: Rig, fault: Fault, leaf: number) {
-  const changes = await Promise.all(
-    fault.listEdits(clos, leaf).map(async ([hostname, table, key, change]) => {
-      const healthy = await writer.find(hostname, table, key)
-      return { hostname, table, healthy, broken: change && { ...healthy, ...change } }
-    }),
-  )
+  const changes = await readFaultChanges(writer, fault.listEdits(clos, leaf))
   return (state: 'broken' | 'healthy') => applyChanges(writer, changes, state)
 }
 
 /** Runs the notifier, and times each fault until a webhook has its alert. */
 async function measureNotifications(rig: Rig, rounds: number): Promise<void> {
   const { server, writer, report } = rig
-  const received: Event[] = []
-  const webhook = createServer(async (request, response) => {
-    const { events } = (await json(request)) as { events: Event[] }
-    received.push(...events.filter(({ type }) => type === 'Alert'))
-    response.end()
-  })
-  await once(webhook.listen(0, '127.0.0.1').unref(), 'listening')
-  const url = `http://127.0.0.1:${(webhook.address() as AddressInfo).port}/`
+  const { received, command, close } = await startAlertWebhook()
   await server.services.start('netq-notifier')
-  const command = `config ts add notifier webhook hook url ${url} secret the-secret-of-this-benchmark`
-  await expectSuccess(runNetqInProcess(command.split(' '), { ...process.env, NETQ_ROOT: server.paths.root }))
+  await expectSuccess(runNetqInProcess(command, { ...process.env, NETQ_ROOT: server.paths.root }))
   const isEvaluating = async () => {
     const status = await readAlertingStatus(writer.store)
     return status !== undefined && status.checks.length > 0 && !status.pendingChecks
@@ -241,7 +159,7 @@ async function measureNotifications(rig: Rig, rounds: number): Promise<void> {
       report.note(`${seconds.toFixed(1)} s: ${severity} ${alert!.summary}`)
     if (pages.length !== 1) report.fail(`${fault.label} has paged ${pages.length} times`)
   }
-  webhook.close()
+  close()
   report.target(
     'notification, median',
     report.quantile('notification', 0.5),
@@ -265,7 +183,7 @@ async function measureFault(rig: Rig, fault: Fault, leaf: number): Promise<void>
   }
   await time(fault.label, 'broken', () => findCondition() !== undefined)
   // As the alert engine does.
-  await source.findCause([findCondition()!], AbortSignal.timeout(TIMEOUT_MS))
+  await source.findCause([findCondition()!])
   await time(`${fault.label}, repaired`, 'healthy', () => source.listActive().length === 0)
 }
 

@@ -32,6 +32,7 @@ import { sites } from './sites.ts'
 import { runFakeSwitch, snmp } from './snmp.ts'
 import { sockets } from './sockets.ts'
 import { stanford } from './stanford.ts'
+import { takeover } from './takeover.ts'
 import { runThresholdSource, thresholds } from './thresholds.ts'
 import { tls } from './tls.ts'
 import { topology } from './topology.ts'
@@ -65,6 +66,7 @@ const benches: Record<string, Bench> = {
   backup,
   checks,
   alerts,
+  takeover,
   shapes,
   impact,
   stanford,

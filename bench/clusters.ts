@@ -33,12 +33,15 @@ export async function withCluster(
 }
 
 /** Provides a healthy cluster of three servers. */
-export async function withFormedCluster(run: (cluster: LabCluster) => Promise<void>): Promise<void> {
+export async function withFormedCluster(
+  run: (cluster: LabCluster) => Promise<void>,
+  program = PROGRAM,
+): Promise<void> {
   await withCluster(async (cluster) => {
     await form(cluster)
     await raiseQuotas(cluster)
     await run(cluster)
-  })
+  }, program)
 }
 
 /** Raises the quotas, to measure throughput with quota accounting on but never limiting. */

@@ -38,7 +38,8 @@ export const largeFabric: Bench = {
           if (parts.includes('load')) return
           await delay(SETTLE_MS)
           const lost = await cluster.master()
-          const { firstMs, caughtUpMs } = await measureRecovery(agents, lost)
+          const { firstMs, caughtUpMs, cpu } = await measureRecovery(agents, lost, cluster.servers)
+          report.note(cpu)
           report.target('master killed, until the first acknowledgment', firstMs, 1000, 'ms')
           report.note(`master killed, until every agent has caught up: ${caughtUpMs} ms`)
           await measureResync(cluster, lost, report)

@@ -37,7 +37,8 @@ async function runTrials(
         // The pause scales with the load, so that a short run stays short.
         await delay(Math.min(PAUSE_MS, count * 40))
         const master = await cluster.master()
-        const { firstMs, caughtUpMs } = await measureRecovery(agents, master)
+        const { firstMs, caughtUpMs, cpu } = await measureRecovery(agents, master, cluster.servers)
+        report.note(cpu)
         report.add(`${label}, first acknowledgment`, 'ms', firstMs)
         report.add(`${label}, all caught up`, 'ms', caughtUpMs)
         await master.start()
@@ -49,5 +50,5 @@ async function runTrials(
     if (failovers !== trials) report.fail(`${label}: ${failovers} failovers in ${trials} trials`)
   })
   const slowest = report.quantile(`${label}, all caught up`, 1)
-  report.target(`${label}, all caught up, maximum`, slowest, count <= 300 ? 2000 : 5000, 'ms')
+  report.target(`${label}, all caught up, maximum`, slowest, count <= 300 ? 2000 : 3000, 'ms')
 }
