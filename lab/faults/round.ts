@@ -4,6 +4,8 @@ import { until } from '../util/until.ts'
 import { monotonicMs } from '../verify/agent-journal.ts'
 import type { CheckResult, RoundChecker } from './checkers/checker.ts'
 import { CONVERGENCE_TIMEOUT_MS } from './checkers/convergence.ts'
+import { findDetectionViolation } from './checkers/detection.ts'
+import { isReached } from './checkers/is-reached.ts'
 import type { LivenessChecker } from './checkers/liveness.ts'
 import type { OperatorWatch } from './checkers/operator-watch.ts'
 import { type CheckTally, PROMISE_MS } from './checkers/tally.ts'
@@ -18,6 +20,8 @@ const SLOW_CONVERGENCE_MS = 8000
 const PROPOSAL_TIMEOUT_MS = 60_000
 /** How long after an injection the status may take to say `in order`: TILT mode, and a margin. */
 const ORDER_PATIENCE_MS = 35_000
+/** A second page for one fault would follow the first within this time. */
+const SECOND_PAGE_WAIT_MS = 10_000
 
 export interface RoundResult extends CheckResult {
   readonly faultsDone: number
@@ -54,6 +58,7 @@ export class Round {
     for (const episode of episodes) await this.runEpisode(episode)
     let healedTime = await this.heal()
     if (held) {
+      testbed.canary.start()
       const isRedundancyChecked = await this.runHeldEpisode(held)
       healedTime = await this.heal()
       // What a healed fault leaves behind can be a latent fault too.
@@ -121,6 +126,8 @@ export class Round {
   private async loseServer(choice: number, witness: string | undefined): Promise<() => Promise<void>> {
     const { testbed, checker, watch, tally, print } = this.deps
     const { server, label } = await testbed.pickVictim(new Random(choice), 2 / 3)
+    const faultTime = monotonicMs()
+    if (witness !== undefined) testbed.canary.pause()
     const powerOn = await testbed.powerOff([server])
     const lostTime = monotonicMs()
     const premise =
@@ -133,8 +140,21 @@ export class Round {
         'redundancy',
         hasResumed ? undefined : `${premise}, but writes stopped when ${label} was lost`,
       )
+    if (witness !== undefined && hasResumed) await this.checkDetection(faultTime)
+    testbed.canary.resume()
     await watch.waitForPagingCheck()
     return () => powerOn(server)
+  }
+
+  private async checkDetection(faultTime: number): Promise<void> {
+    const { testbed, tally, print } = this.deps
+    const resumedTime = monotonicMs()
+    const listPages = () => [...testbed.pager!.canaryPages.values()].filter((time) => time >= faultTime)
+    if (await isReached(() => listPages().length > 0, PROMISE_MS)) {
+      print(`the port that went down with it paged after ${formatSecondsSince(faultTime)}`)
+      await delay(SECOND_PAGE_WAIT_MS)
+    }
+    tally.record('detection', findDetectionViolation(listPages().map((time) => time - resumedTime)))
   }
 
   /** Injects, holds and heals one fault. If another active fault prevents it, it is reported and skipped. */

@@ -11,6 +11,7 @@ import {
   verifyState,
 } from '../../verify/log-verifier.ts'
 import { diffDumps, dumpStore, type StoreDump } from '../../verify/store-dump.ts'
+import { CANARY_HOST } from '../testbed/canary.ts'
 import { JournalReader } from '../testbed/journal.ts'
 import type { Testbed } from '../testbed/testbed.ts'
 import { type AppliedBatches, HistoryChecker } from './history.ts'
@@ -244,7 +245,7 @@ export class RoundChecker {
       )
     const hosts = new Set(dump.log.filter(({ seq }) => seq !== 0).map(({ host }) => host))
     for (const host of hosts)
-      if (!this.journals.has(host) && !this.testbed.isDevice(host))
+      if (!this.journals.has(host) && !this.testbed.isDevice(host) && host !== CANARY_HOST)
         violations.push(`the log has changes of ${host}, which is not an agent`)
     this.verifiedEntries = dump.length
     this.verifiedId = dump.log.at(-1)?.id ?? this.verifiedId

@@ -9,6 +9,7 @@ export const OPERATOR_CHECKS = [
   'recovery',
   'true time',
   'settings',
+  'detection',
 ] as const
 export type OperatorCheck = (typeof OPERATOR_CHECKS)[number]
 

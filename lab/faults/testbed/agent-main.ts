@@ -3,12 +3,14 @@
  * its `AgentSettings` as JSON. The message `quiet` pauses the changes and journals the current rows; `resume`
  * continues. The process exits with its parent.
  */
+
 import { closeSync, existsSync, fstatSync, openSync, readSync } from 'node:fs'
 import { RowDiffer } from '../../../src/agent/diff/differ.ts'
 import { parseBatchPayload } from '../../../src/contracts/protocol/batch.ts'
 import { findTable } from '../../../src/tables/index.ts'
 import { createSyntheticAgent, FINE_GRAINED, SHORT_SEGMENTS } from '../../cluster/synthetic-agent.ts'
 import type { AgentSettings } from './agent-settings.ts'
+import { runCanary } from './canary.ts'
 import { JournalWriter } from './journal.ts'
 import { NaiveWriter } from './naive-writer.ts'
 
@@ -25,7 +27,8 @@ const watch = {
   acknowledged: (seq: number, ip: string) => journal.acknowledgedBy(seq, ip),
 }
 
-if (kind === 'agent') {
+if (kind === 'canary') runCanary(settings)
+else if (kind === 'agent') {
   const { agent, pause, resume, rows } = createSyntheticAgent({
     ...FINE_GRAINED,
     ...SHORT_SEGMENTS,

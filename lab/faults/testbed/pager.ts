@@ -7,6 +7,7 @@ import { expectSuccess } from '../../cluster/form.ts'
 import type { LabNetwork } from '../../cluster/netns.ts'
 import { publishInLab } from '../../fabric/port-forward.ts'
 import { monotonicMs } from '../../verify/agent-journal.ts'
+import { CANARY_HOST } from './canary.ts'
 
 /** Below the range of ephemeral ports, and not one of netq's. */
 const WEBHOOK_PORT = 8099
@@ -22,6 +23,7 @@ export interface Page {
 
 interface WebhookBody {
   readonly events: readonly {
+    readonly id: string
     readonly subject: string
     readonly message: string
     readonly recovers: boolean
@@ -32,6 +34,8 @@ interface WebhookBody {
 export class Pager {
   /** In order of arrival. */
   readonly pages: Page[] = []
+  /** The first arrival of each page for a port of the canary, by the ID of its event. */
+  readonly canaryPages = new Map<string, number>()
   private readonly server = createServer((request, response) => {
     this.record(request).then(
       () => response.writeHead(204).end(),
@@ -57,6 +61,14 @@ export class Pager {
 
   private async record(request: IncomingMessage): Promise<void> {
     const { events } = (await json(request)) as WebhookBody
+    for (const { id, subject, message, recovers } of events)
+      if (
+        subject.startsWith('Alert ') &&
+        message.includes(`${CANARY_HOST} swp`) &&
+        !recovers &&
+        !this.canaryPages.has(id)
+      )
+        this.canaryPages.set(id, monotonicMs())
     for (const { subject, message, recovers } of events)
       if (subject === WRITES_SUBJECT) this.pages.push({ time: monotonicMs(), recovers, text: message })
   }

@@ -31,6 +31,7 @@ import { DeviceChecker } from '../checkers/devices.ts'
 import type { Random } from '../random.ts'
 import { AgentProcess } from './agent-handle.ts'
 import type { AgentSettings } from './agent-settings.ts'
+import { CANARY_HOST } from './canary.ts'
 import { FakeClocks } from './clocks.ts'
 import { MemoryDisks } from './disks.ts'
 import { Firewall } from './firewall.ts'
@@ -72,6 +73,8 @@ export class Testbed {
   /** The agents' files, and what a server does not keep on its `ServerDisk`. */
   readonly disks = new MemoryDisks()
   readonly pager: Pager | undefined
+  /** The node whose faults must page. It starts with the first held episode. */
+  readonly canary: AgentProcess
   readonly tails: UnsyncedTails
   readonly clocks: FakeClocks | undefined
   readonly agents: readonly AgentProcess[]
@@ -118,6 +121,19 @@ export class Testbed {
       const settings = { ...kind, host, root: join(folder, host), servers: servers(this.members, i), journal }
       return new AgentProcess(settings, join(product, 'fault-agent.js'), inside)
     })
+    const root = join(folder, CANARY_HOST)
+    this.canary = new AgentProcess(
+      {
+        kind: 'canary',
+        host: CANARY_HOST,
+        root,
+        servers: this.members,
+        journal: `${root}.journal`,
+        changesPerSecond: 0,
+      },
+      join(programs, 'fault-agent.js'),
+      inside,
+    )
     const spare = join(folder, 'ts04')
     cluster.add(
       new LabServer(
@@ -339,7 +355,7 @@ export class Testbed {
     await Promise.all([
       this.deviceChecker?.stop(),
       ...this.devices.map(({ snmpd }) => snmpd.remove()),
-      ...this.agents.map((agent) => agent.kill()),
+      ...[...this.agents, this.canary].map((agent) => agent.kill()),
       ...this.servers.map((server) => server.kill()),
     ])
     this.network.remove()
