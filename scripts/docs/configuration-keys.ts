@@ -232,6 +232,10 @@ netq-notifier:
         fallback: "the system's and Node's CAs",
         meaning: 'The certificates of the only CAs to trust for this destination, as PEM text.',
       },
+      corrections: {
+        fallback: 'only for Alertmanager',
+        meaning: 'Also send a [corrected cause](../guides/alerts.md#causes) of an alert.',
+      },
     },
     example: `
 notifier-integrations:
@@ -390,6 +394,10 @@ notifier-filters:
       rule: RULE,
       from: { type: 'ISO 8601 time', fallback: 'at once', meaning: 'The start of the silence.' },
       until: { type: 'ISO 8601 time', meaning: 'The end of the silence. The default time zone is UTC.' },
+      weekly: {
+        fallback: 'none',
+        meaning: 'Repeats the window every week, by the clock of this zone: `UTC`, `Europe/Berlin`.',
+      },
       comment: { fallback: 'none', meaning: 'The reason, shown by `netq show silences`.' },
       by: { fallback: 'none', meaning: 'Who added it. `netq silence` sets this.' },
     },

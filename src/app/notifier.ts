@@ -78,7 +78,6 @@ export class Notifier {
   /** False while the cluster may still be starting. */
   private hasSeenWrites = false
   private labelsByHost: ReadonlyMap<string, AgentRecord['labels']> = new Map()
-  private polledHosts: ReadonlySet<string> = new Set()
   private loops: readonly BackgroundLoop[] = []
   /** The time of the latest master heartbeat seen here, in milliseconds since the epoch. */
   private lastHeartbeatMs = 0
@@ -103,7 +102,6 @@ export class Notifier {
     })
     const checks = createCheckSource(deps.paths, deps.log, () => this.local.connectForAlerts())
     this.alerts = new AlertEngine({
-      log: deps.log,
       sources: [checks, new ThresholdSource(deps.paths, deps.log)],
       ...bindCheckSource(checks),
       openStore: async () => {
@@ -113,7 +111,6 @@ export class Notifier {
       },
       getSettings: () => this.settings.current,
       getLabels: (hostname) => this.labelsByHost.get(hostname),
-      isPolled: (hostname) => this.polledHosts.has(hostname),
       getTime: Date.now,
     })
   }
@@ -198,7 +195,7 @@ export class Notifier {
     if (master) {
       const nodes = await readAgents()
       this.labelsByHost = new Map(nodes.map(({ hostname, labels }) => [hostname, labels]))
-      this.polledHosts = new Set(nodes.flatMap(({ hostname, info }) => (info.device ? hostname : [])))
+      this.alerts.watermarks.offer(nodes, Date.now())
     }
     this.deps.logLevel(settings.logLevel)
     // If nothing evaluates alerts, the events are better than silence.

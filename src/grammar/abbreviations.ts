@@ -24,6 +24,7 @@ const LIMITS: readonly (readonly [keyword: string, limit: AbbreviationLimit])[] 
   ['changes', { minChars: 2, after: /\bshow \S(?!.*\bcount\b)/ }],
   ['close', { minChars: 3 }],
   ['config', { minChars: 4, after: /\b(changes|retention|diff|limit)\b/ }],
+  ['corrections', { minChars: 2 }],
   ['credentials', { minChars: 2 }],
   ['del', { minChars: 3, after: /^(?!config\b)/ }],
   ['devices', { minChars: 2 }],

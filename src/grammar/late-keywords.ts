@@ -25,8 +25,9 @@ const LATE_KEYWORDS: readonly (readonly [RegExp, readonly string[]])[] = [
   [/\btrace .* from /, ['and', 'between']],
   [/\bquery /, ['raw']],
   [/^config ts add api-token /, ['expires', 'scope']],
-  [/^config ts add notifier /, ['ca']],
+  [/^config ts add notifier /, ['ca', 'corrections']],
   [/^config ts add notifier silence /, ['until']],
+  [/\bsilence /, ['weekly']],
   [/^config ts del notifier /, ['alertmanager']],
 ]
 

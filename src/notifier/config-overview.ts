@@ -1,4 +1,5 @@
 import { formatRule } from '../contracts/events/notifications.ts'
+import { findWindow } from '../contracts/events/silence.ts'
 import { formatAge } from '../text/format/duration.ts'
 import { convertTimesToSeconds } from '../text/format/json.ts'
 import { formatTable } from '../text/format/table.ts'
@@ -77,7 +78,7 @@ export function formatNotifierOverview(overview: NotifierOverview, logFile: stri
     `\n${formatTable(['Integration', 'Type', 'Severity', 'Details', 'Status'], receivers)}`,
     `\n${formatTable(['Filter', 'Rule', 'Output'], filterRows)}`,
   ]
-  const active = silences.filter(({ until }) => until > now)
+  const active = silences.map((silence) => findWindow(silence, now)).filter(({ until }) => until > now)
   if (active.length > 0) {
     const rows = active.map(({ name, rule, from = now, until }) => [
       name,

@@ -4,7 +4,11 @@ import type { ZodType } from 'zod'
 import { formatRule } from '../contracts/events/notifications.ts'
 import { selectRuleHosts } from '../contracts/events/rule-hosts.ts'
 import {
+  findWindow,
+  hasSilenceEnded,
+  isSilenceActive,
   listSilenceEntries,
+  type Silence,
   type SilenceJson,
   toSilence,
   toSilenceJson,
@@ -25,6 +29,7 @@ import {
   unsilenceSchema,
 } from '../contracts/protocol/silences.ts'
 import { toPrintable } from '../text/format/table.ts'
+import { formatIsoSeconds } from '../text/parse/time.ts'
 import { editSettings, type NotifierApiDeps } from './api.ts'
 import { appendSilence, applyNotifierEdit, type RawNotifierSections } from './config/edits.ts'
 import { describeRule, vetRuleValue } from './config/rule-report.ts'
@@ -98,8 +103,9 @@ async function addSilence(deps: SilenceApiDeps, body: object, by: string): Promi
   })
   const words = 'rule' in request ? request.rule : [request.hostnames, request.interface]
   const facts = { name: entry.name, target: toPrintable(words.join(' ').trim()), until: entry.until }
-  const result =
-    entry.from && window.from > now
+  const result = entry.weekly
+    ? commandResults.create('silence-weekly', { ...facts, from: entry.from!, zone: entry.weekly })
+    : entry.from && window.from > now
       ? commandResults.create('silence-scheduled', { ...facts, from: entry.from })
       : commandResults.create('silence-started', facts)
   return {
@@ -121,21 +127,40 @@ async function endSilences(deps: SilenceApiDeps, body: object): Promise<SilenceO
   const now = Date.now()
   const { result: ended, settings } = await editSettings(deps, (sections, previous) => {
     const selected = selectSilencesToEnd(listSilenceEntries(previous).map(toSilence), request, now)
-    for (const { name } of selected) applyNotifierEdit(sections, { do: 'del', what: 'silence', name }, now)
+    for (const silence of selected) {
+      const { name } = silence
+      // Finishing this week's work must not cancel the series.
+      if (silence.weekly && name !== request.name && isSilenceActive(silence, now))
+        skipWindow(sections, silence, now)
+      else applyNotifierEdit(sections, { do: 'del', what: 'silence', name }, now)
+    }
     return selected
   })
   const silences = ended.map((silence) => toSilenceJson(silence, selectRuleHosts(silence.rule, nodes), now))
   const hosts = new Set(silences.flatMap(({ hostnames }) => hostnames))
   const remaining = settings.silences.filter(
-    ({ rule, until }) => until > now && selectRuleHosts(rule, nodes).some((host) => hosts.has(host)),
+    (one) =>
+      !hasSilenceEnded(one, now) &&
+      !ended.some(({ name }) => name === one.name) &&
+      selectRuleHosts(one.rule, nodes).some((host) => hosts.has(host)),
   )
   const results = [
-    ...ended.map(({ name }) => commandResults.create('item-deleted', { what: 'silence', name })),
+    ...ended.map(({ name }) =>
+      settings.silences.some((kept) => kept.name === name)
+        ? commandResults.create('silence-window-ended', { name })
+        : commandResults.create('item-deleted', { what: 'silence', name }),
+    ),
     ...remaining.map(({ name, rule }) =>
       commandResults.create('silence-remains', { name, rule: toPrintable(formatRule(rule)) }),
     ),
   ]
   return { silences, results }
+}
+
+function skipWindow(sections: RawNotifierSections, silence: Silence, now: number): void {
+  const { from, until } = findWindow(silence, findWindow(silence, now).until)
+  const entry = sections['notifier-silences']!.find(({ name }) => name === silence.name)!
+  Object.assign(entry, { from: formatIsoSeconds(from!), until: formatIsoSeconds(until) })
 }
 
 function parseRequest<Request>(schema: ZodType<Request>, body: object): Request {

@@ -56,6 +56,7 @@ export class DeviceSource implements RowSource {
   private readonly tablesTimer = new PollTimer((startedAt) => this.poll('tables', startedAt))
   private readonly abortController = new AbortController()
   private systemName: string | undefined
+  private observed: PollStatus['observed']
   private followUpUntil = 0
   private wereTablesRefused = false
   /** True if the last `tables` poll got no response, and no `state` poll has failed since. */
@@ -72,6 +73,7 @@ export class DeviceSource implements RowSource {
     const status = previous?.device?.configured === identity.configured ? previous.device : undefined
     this.contact = new DeviceContact(status)
     this.systemName = previous?.device?.systemName
+    this.observed = status?.observed
     this.bootTime = previous?.systemStart ?? 0
     if (previous && status?.answered !== undefined) {
       const isStale = Date.now() - status.answered > MAX_INHERITED_AGE_MS
@@ -92,7 +94,12 @@ export class DeviceSource implements RowSource {
   }
 
   get status(): PollStatus {
-    return { ...this.options.identity, ...this.contact.status, systemName: this.systemName }
+    return {
+      ...this.options.identity,
+      ...this.contact.status,
+      systemName: this.systemName,
+      observed: this.observed,
+    }
   }
 
   start(): void {
@@ -125,6 +132,7 @@ export class DeviceSource implements RowSource {
     try {
       const result = await runBoundedPoll(session, scope, POLL_TIMEOUTS_MS[scope], signal)
       this.tables.record(scope, result.tables, startedAt)
+      this.observed = { ...this.observed, [scope]: Math.round(Date.now() - (performance.now() - startedAt)) }
       onSamples(result)
       this.recordSystem(result)
       if (scope === 'state') this.onState(result, startedAt)

@@ -33,9 +33,9 @@ export function createSilenceAction(hostname = ''): AdminAction {
   }
 }
 
-const createEndAction = ({ name, rule }: SilenceJson): AdminAction => ({
+const createEndAction = ({ name, rule, weekly }: SilenceJson): AdminAction => ({
   title: `End ${name}`,
-  description: `Removes the silence for all that it matches (${formatRule(rule)}). What is still broken is notified.`,
+  description: `Removes the silence for all that it matches (${formatRule(rule)})${weekly ? ', with its later weeks' : ''}. What is still broken is notified.`,
   toWords: () => ['unsilence', name],
 })
 
@@ -71,7 +71,7 @@ export function NodeSilences({ hostname }: { readonly hostname: string }) {
 }
 
 function SilenceText({
-  silence: { state, rule, from, until, by, comment },
+  silence: { state, rule, from, until, weekly, by, comment },
 }: {
   readonly silence: SilenceJson
 }) {
@@ -82,6 +82,7 @@ function SilenceText({
       <strong>
         {state === 'active' ? label : `Will be ${label.toLowerCase()} from ${format(from!)}`} until{' '}
         {format(until)}
+        {weekly && ', and every week'}
       </strong>{' '}
       <span class="muted">
         ({formatRule(rule)}){by !== null && ` by ${by}`}

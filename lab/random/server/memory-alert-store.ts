@@ -35,7 +35,7 @@ export class MemoryAlertStore implements AlertEngineStore {
   readonly readRevision = async () => this.saved.revision
   readonly readStatus = async () => this.store.alertOverview.live?.status
   readonly readAcknowledged = async () => new Map()
-  readonly isSeverityByImpact = async () => true
+  readonly readPolicy = async () => ({ isSeverityByImpact: true })
   readonly readRestoreTime = async () => 0
   readonly readHosts = async () => this.store.hostnames
   readonly readRowKeys = async (table: string, host: string) => [...this.store.getTable(host, table).keys()]

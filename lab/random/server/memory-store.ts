@@ -84,6 +84,12 @@ export class MemoryStore implements StoreReader {
     await this.recordAgents()
   }
 
+  decommission(host: string): void {
+    this.unreadable.delete(host)
+    for (const name of this.tables.keys()) if (name.startsWith(`${host} `)) this.tables.delete(name)
+    this.append(host, 0, ['X\tdecommissioned'])
+  }
+
   recordAgents(): Promise<void> {
     return recordAgentStatuses(this, this.history, this.now)
   }
@@ -170,6 +176,7 @@ export class MemoryStore implements StoreReader {
   /** Returns the previous row, or empty text. */
   private applyLine(host: string, text: string): string {
     const line = parseBatchLine(text)
+    if (line?.op === 'X') return ''
     if (!line || !('key' in line)) throw new Error(`the recording has an invalid line: ${text}`)
     const name = `${host} ${line.table}`
     const rows = this.tables.get(name) ?? new Map<string, StoredRowText>()

@@ -84,14 +84,17 @@ export class SimulatedServer implements ScoredServer {
         applyBaselineEdit: async (edit) => store.applyBaselineEdit(edit),
         startLoop: (step) => {
           this.pollChecks = step
-          return { stop: async () => {} }
+          return {
+            stop: async () => {
+              this.pollChecks = undefined
+            },
+          }
         },
       },
       STRICT_LOG,
     )
     this.engine = new AlertEngine({
       ...bindCheckSource(checks),
-      log: STRICT_LOG,
       sources: [checks],
       openStore: async () => this.alertStore,
       getSettings: () => DEFAULT_SETTINGS,

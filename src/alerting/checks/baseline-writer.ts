@@ -1,8 +1,6 @@
+import { STABLE_MS } from '../../contracts/alerts/timing.ts'
 import type { BaselineEdit } from '../../contracts/protocol/baseline.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
-
-/** Writes fail for a few seconds during a failover or an upgrade, which is not a problem of alerting. */
-const TOLERATED_FAILURE_MS = 10_000
 
 /** Saves the edits of the baseline that netqd offers, because netqd cannot write to the store. */
 export class BaselineWriter {
@@ -30,7 +28,8 @@ export class BaselineWriter {
       this.reset()
     } catch (error) {
       this.failingSince ??= performance.now()
-      if (performance.now() - this.failingSince < TOLERATED_FAILURE_MS) return
+      // Writes fail for a few seconds during a failover or an upgrade.
+      if (performance.now() - this.failingSince < STABLE_MS) return
       const problem = `cannot save the baseline, so new routes are not learned: ${errorMessage(error)}`
       if (problem !== this.problem) this.log.warning(problem)
       this.problem = problem

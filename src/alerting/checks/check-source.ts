@@ -1,14 +1,16 @@
-import type { ContinuousCheckResult, ProbableCause } from '../../contracts/alerts/alert.ts'
+import type { ContinuousCheckResult } from '../../contracts/alerts/alert.ts'
 import type { AlertCondition, ConditionSource } from '../../contracts/alerts/condition.ts'
 import {
   type CauseReply,
   type CheckProgress,
   digestConditionKey,
+  type EventChange,
   type FoundCause,
   MAX_POLL_SECONDS,
   type TestReport,
 } from '../../contracts/alerts/continuous-checks.ts'
 import { NO_WIRING, type Wiring } from '../../contracts/alerts/diagnosis.ts'
+import { PAGE_DEADLINE_MS, STALE_MS, STEP_MS } from '../../contracts/alerts/timing.ts'
 import type { Outage } from '../../contracts/outages/outage.ts'
 import type { BaselineEdit } from '../../contracts/protocol/baseline.ts'
 import type { QueryRequest } from '../../contracts/protocol/local-api.ts'
@@ -24,16 +26,11 @@ import { LossFeed, type LossUpdate, NO_LOSS_UPDATE } from '../outages/loss-feed.
 import { BaselineWriter } from './baseline-writer.ts'
 import { CheckConditions } from './check-conditions.ts'
 
-/** This also debounces: the changes of one interval cause one run. */
-const POLL_INTERVAL_MS = 500
 /** A search for a cause may be ahead of a poll. */
 const QUERY_TIMEOUT_MS = 1000 * MAX_POLL_SECONDS + 10_000
-/** No test reports during a poll, so a longer one makes alerts miss their target. */
-const LATE_POLL_MS = 30_000
 const MAX_RESPONSE_BYTES = 64 * 2 ** 20
 /** A failure makes every test run again. The pause keeps repeated failures within the CPU budget. */
 const PAUSE_PER_FAILED_WORK = 4
-const MAX_PAUSE_MS = 60_000
 /** A few failures of an alert lead to the same cause as all of them. */
 const MAX_EXPLAINED_CONDITIONS = 50
 
@@ -62,14 +59,14 @@ export function createCheckSource(
 /** Returns what the alert engine asks the checks for, apart from their conditions. */
 export function bindCheckSource(checks: CheckSource) {
   return {
-    findCause: (conditions, signal) => checks.findCause(conditions, signal),
+    findCause: (conditions) => checks.findCause(conditions),
     listCheckResults: () => checks.listResults(),
     listPendingChecks: () => checks.listPendingChecks(),
     takeLosses: () => checks.takeLosses(),
     findOutageCause: (outage) => checks.findOutageCause(outage),
     getWiring: () => checks.getWiring(),
     standBy: (recordedUntil) => checks.standBy(recordedUntil),
-    areChecksBusy: () => checks.isBusy(),
+    getChecksWatermark: () => checks.getWatermark(),
   } satisfies Partial<AlertEngineDeps>
 }
 
@@ -97,7 +94,7 @@ export class CheckSource implements ConditionSource {
   private startupMs = 0
   private retryAt = 0
   private pollStartedAt: number | undefined
-  private causeSearch: Promise<unknown> = Promise.resolve()
+  private watermark = 0
 
   constructor(io: CheckSourceIo, log: Logger) {
     this.io = io
@@ -114,7 +111,7 @@ export class CheckSource implements ConditionSource {
   start(stored: readonly AlertCondition[]): void {
     this.conditions = new CheckConditions(stored)
     this.role = 'promoted'
-    this.retryAt = 0
+    this.retryAt = this.watermark = 0
     this.loop ??= this.io.startLoop((signal) => this.poll(signal))
   }
 
@@ -140,8 +137,7 @@ export class CheckSource implements ConditionSource {
   }
 
   getProblem(): string | undefined {
-    const isLate = this.pollStartedAt !== undefined && performance.now() - this.pollStartedAt > LATE_POLL_MS
-    const delay = isLate ? `the checks have given no result for over ${LATE_POLL_MS / 1000} s` : undefined
+    const delay = this.isLate() ? `the checks have given no result for over ${STALE_MS / 1000} s` : undefined
     return this.problem ?? delay ?? this.baseline.problem ?? this.conditions.describePartialTests()
   }
 
@@ -154,10 +150,13 @@ export class CheckSource implements ConditionSource {
     return this.wiring
   }
 
-  /** Returns true if tests have been running for longer than a poll usually takes. */
-  isBusy(): boolean {
-    const runningMs = this.pollStartedAt === undefined ? 0 : performance.now() - this.pollStartedAt
-    return this.startupMs + runningMs > POLL_INTERVAL_MS
+  /** No page waits for checks that have failed or hang. */
+  getWatermark(): number {
+    return this.problem !== undefined || this.isLate() ? Infinity : this.watermark
+  }
+
+  private isLate(): boolean {
+    return this.pollStartedAt !== undefined && performance.now() - this.pollStartedAt > STALE_MS
   }
 
   listPendingChecks(): string[] {
@@ -165,21 +164,23 @@ export class CheckSource implements ConditionSource {
   }
 
   /** Returns the change that `explain` ranks first for these failures, if any. Never rejects. */
-  async findCause(
-    conditions: readonly AlertCondition[],
-    signal: AbortSignal,
-  ): Promise<FoundCause | undefined> {
-    const failures = conditions
-      .filter(({ source }) => source === this.name)
-      .slice(0, MAX_EXPLAINED_CONDITIONS)
-    if (failures.length === 0) return undefined
-    const causeOf = failures.map(({ key, diagnosis }) => digestConditionKey(diagnosis?.partOf ?? key)).join()
-    // One at a time, so that a poll never waits for more than one search.
-    const search = this.causeSearch
-      .then(() => (signal.aborted ? undefined : this.query<CauseReply>({ causeOf })))
-      .catch((error: unknown) => void this.log.debug(`cannot find a probable cause: ${errorMessage(error)}`))
-    this.causeSearch = search
-    return (await untilAborted(search, signal))?.cause
+  findCause(conditions: readonly AlertCondition[]): Promise<FoundCause | undefined> {
+    const select = (name: string) =>
+      conditions.filter(({ source }) => source === name).slice(0, MAX_EXPLAINED_CONDITIONS)
+    const causeOf = select(this.name).map(({ key, diagnosis }) =>
+      digestConditionKey(diagnosis?.partOf ?? key),
+    )
+    const events = select('event').map(
+      ({ hostname, evidence, since, interface: port, peer }): EventChange => ({
+        hostname,
+        table: evidence!.table,
+        key: evidence!.key,
+        since,
+        port,
+        peer,
+      }),
+    )
+    return this.queryCause({ causeOf: causeOf.join(), events: JSON.stringify(events) })
   }
 
   takeLosses(): LossUpdate {
@@ -187,9 +188,16 @@ export class CheckSource implements ConditionSource {
   }
 
   /** Never rejects. */
-  async findOutageCause({ id }: Outage): Promise<ProbableCause | undefined> {
-    const reply = await this.query<CauseReply>({ id }, OUTAGE_CAUSE_QUERY).catch(
-      (error: unknown) => void this.log.debug(`found no cause for outage ${id}: ${errorMessage(error)}`),
+  findOutageCause({ id }: Outage): Promise<FoundCause | undefined> {
+    return this.queryCause({ id }, OUTAGE_CAUSE_QUERY)
+  }
+
+  private async queryCause(
+    args: Readonly<Record<string, string>>,
+    question?: string,
+  ): Promise<FoundCause | undefined> {
+    const reply = await this.query<CauseReply>(args, question).catch(
+      (error: unknown) => void this.log.debug(`cannot find a probable cause: ${errorMessage(error)}`),
     )
     return reply?.cause
   }
@@ -197,7 +205,7 @@ export class CheckSource implements ConditionSource {
   /** Returns the delay until the next poll, in milliseconds. */
   private async poll(signal: AbortSignal): Promise<number> {
     const startedAt = performance.now()
-    if (startedAt < this.retryAt) return POLL_INTERVAL_MS
+    if (startedAt < this.retryAt) return STEP_MS
     const isMaster = this.role !== 'replica'
     this.pollStartedAt = startedAt
     try {
@@ -216,7 +224,7 @@ export class CheckSource implements ConditionSource {
       if (progress.hasMore || this.role === 'promoted') return 0
       if (this.problem !== undefined) this.log.info('continuous checks: recovered')
       this.problem = undefined
-      return POLL_INTERVAL_MS
+      return STEP_MS
     } catch (error) {
       const problem = `cannot run the checks: ${errorMessage(error)}`
       if (problem !== this.problem) this.log.warning(problem)
@@ -227,8 +235,8 @@ export class CheckSource implements ConditionSource {
       this.sequence = 0
       const wastedMs = this.startupMs + performance.now() - startedAt
       this.startupMs = 0
-      this.retryAt = performance.now() + Math.min(PAUSE_PER_FAILED_WORK * wastedMs, MAX_PAUSE_MS)
-      return POLL_INTERVAL_MS
+      this.retryAt = performance.now() + Math.min(PAUSE_PER_FAILED_WORK * wastedMs, PAGE_DEADLINE_MS)
+      return STEP_MS
     } finally {
       this.pollStartedAt = undefined
     }
@@ -239,6 +247,7 @@ export class CheckSource implements ConditionSource {
     for (const { id } of reports) this.heldReports.delete(id)
     this.conditions.update({ ...progress, reports })
     this.results = progress.results
+    this.watermark = progress.watermark ?? this.watermark
     this.role = 'master'
     return this.baseline.save(progress.baselineEdit)
   }

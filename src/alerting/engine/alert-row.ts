@@ -1,30 +1,25 @@
 import type { ProbableCause, StoredAlert } from '../../contracts/alerts/alert.ts'
 import { type FaultKind, limitFlowNames, UNNAMED_FLOWS } from '../../contracts/alerts/diagnosis.ts'
 import { isFlapping } from '../../contracts/alerts/resolution-wait.ts'
+import {
+  AFTERMATH_MS,
+  CONVERGENCE_MS,
+  ONSET_MS,
+  OUTAGE_WAIT_MS,
+  SKEW_MS,
+} from '../../contracts/alerts/timing.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import type { AlertRouter } from './alert-router.ts'
 import { splitIntoFaults } from './grouping.ts'
 import { type Impact, measureExtent } from './impact.ts'
+import { type LagContext, listConfirmed } from './lagging-views.ts'
 import { listConditions } from './listing.ts'
-import { OUTAGE_WAIT_MS } from './pending-times.ts'
-import { listConfirmed, type PolledContext } from './polled-views.ts'
 import { listObjects } from './relations.ts'
 import { compareConditions, describeSubject, formatNames, formatTitle } from './titles.ts'
-import {
-  CONVERGENCE_MS,
-  getDiagnosis,
-  getStartTime,
-  isOpen,
-  POLL_DELAY_MS,
-  TABLES_LAG_MS,
-  type TrackedCondition,
-} from './tracked-condition.ts'
+import { getDiagnosis, getStartTime, isOpen, type TrackedCondition } from './tracked-condition.ts'
+import { getMaxLagMs } from './watermarks.ts'
 
-/** The lost paths of one fault keep arriving for this long, and its loss grows without a new notification. */
-const ONSET_MS = 60_000
-/** A second fault can take the same route from more nodes, and shows in no other way. */
-const ROUTE_ONSET_MS = 5000
-/** After that, a loss is notified again when it has spread to this many times the nodes. */
+/** After its onset, a loss is notified again when it has spread to this many times the nodes. */
 const GROWTH_FACTOR = 1.5
 /** A flapping fault that loses traffic again after such a pause is notified again. */
 const NEW_OUTAGE_PAUSE_MS = 3_600_000
@@ -41,7 +36,7 @@ const AMBIGUOUS_KINDS: readonly FaultKind[] = [
   'probe',
 ]
 
-export interface RowContext extends PolledContext {
+export interface RowContext extends LagContext {
   readonly areNotificationsOn: boolean
   /** False with `alert-severity fixed`. */
   readonly isSeverityByImpact: boolean
@@ -153,10 +148,12 @@ function withNotification(
   const faults = listOwnFaults(members)
   const { kind, isFilter } = getDiagnosis(faults[0]![0]!)
   const isRoute = kind === 'loopback-gap' || kind === 'prefix-gap'
-  const isLagging = open.some((condition) => getDiagnosis(condition).loss?.from.some(context.isPolled))
+  const isLagging = open.some((condition) => getDiagnosis(condition).loss?.from.some(context.watermarks.lags))
+  // A second fault can take the same route from more nodes, and shows in no other way.
   // A later edit of a filter can leave more traffic to the same last rule.
   const onsetMs =
-    (isRoute ? ROUTE_ONSET_MS : isFilter ? POLL_DELAY_MS : ONSET_MS) + (isLagging ? TABLES_LAG_MS : 0)
+    (isRoute ? OUTAGE_WAIT_MS + SKEW_MS : isFilter ? ONSET_MS : AFTERMATH_MS) +
+    (isLagging ? getMaxLagMs('tables') : 0)
   const isOnset = now - alert.firedAt! <= onsetMs
   const hasSpread = endCount > GROWTH_FACTOR * known && (known === 0 || !isOnset)
   const { recurrence } = alert

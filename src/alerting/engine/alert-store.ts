@@ -12,7 +12,7 @@ import {
   type OutageState,
 } from '../../contracts/outages/outage.ts'
 import { type ChangeLogEntry, parseStoredRowText } from '../../contracts/protocol/batch.ts'
-import { alertSeveritySetting } from '../../contracts/settings/scalar-settings.ts'
+import { alertSeveritySetting, flapHoldSetting } from '../../contracts/settings/scalar-settings.ts'
 import type { PastFault } from '../../notifier/dispatch/flap-damping.ts'
 import { NotifierStore } from '../../notifier/store/notifier-store.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
@@ -27,6 +27,7 @@ import {
 import { readOutageState } from '../../store/read/outages.ts'
 import { parseRestoreTime } from '../../store/read/store-clock.ts'
 import { readScalarSetting } from '../../store/settings/scalar.ts'
+import { parseDuration } from '../../text/parse/time.ts'
 import type { TrackedCondition } from './tracked-condition.ts'
 import type { TrackerState } from './tracker.ts'
 
@@ -133,10 +134,12 @@ export class AlertStore {
     return new Map(rows.flatMap((text, i) => (text === null ? [] : [[ids[i]!, JSON.parse(text)] as const])))
   }
 
-  async isSeverityByImpact(): Promise<boolean> {
-    return (
-      (await readScalarSetting({ redis: this.redis, keys: this.keys }, alertSeveritySetting)) === 'impact'
-    )
+  async readPolicy(): Promise<{ readonly isSeverityByImpact: boolean; readonly flapHoldMs?: number }> {
+    const handle = { redis: this.redis, keys: this.keys }
+    return {
+      isSeverityByImpact: (await readScalarSetting(handle, alertSeveritySetting)) === 'impact',
+      flapHoldMs: parseDuration(await readScalarSetting(handle, flapHoldSetting)) ?? 0,
+    }
   }
 
   readLog(after: string, count: number): Promise<ChangeLogEntry[]> {

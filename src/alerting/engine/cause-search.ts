@@ -1,111 +1,145 @@
 import type { ProbableCause } from '../../contracts/alerts/alert.ts'
 import type { AlertCondition } from '../../contracts/alerts/condition.ts'
 import type { FoundCause } from '../../contracts/alerts/continuous-checks.ts'
-import { errorMessage, type Logger } from '../../platform/log.ts'
+import {
+  AFTERMATH_MS,
+  ONSET_MS,
+  OUTAGE_WAIT_MS,
+  RETENTION_MS,
+  SKEW_MS,
+} from '../../contracts/alerts/timing.ts'
+import { getDetectionTime, type Outage } from '../../contracts/outages/outage.ts'
 import { getKind, isOpen, type TrackedCondition } from './tracked-condition.ts'
 import type { TrackerState } from './tracker.ts'
 
-/** The first search usually ends before the alert fires. Later ones see what history or a poll delayed. */
-const SEARCH_DELAYS_MS = [2000, 6000, 20_000]
-/** The longest that an alert waits for its cause. A later answer is still stored. */
-const MAX_WAIT_MS = 2000
-/** An older alert is not explained, because the search would cover too many changes. */
-const MAX_ALERT_AGE_MS = 5 * 60_000
+/** Keeps the outages of a flapping network from using more than about 5% of a core. */
+const PAUSE_PER_WORK = 20
 
-export type CauseFinder = (
-  conditions: readonly AlertCondition[],
-  signal: AbortSignal,
-) => Promise<FoundCause | undefined>
+/** Neither rejects. */
+export interface CauseFinder {
+  findCause(conditions: readonly AlertCondition[]): Promise<FoundCause | undefined>
+  findOutageCause?(outage: Outage): Promise<FoundCause | undefined>
+}
 
-/** Looks for the probable cause of each new alert that has failed checks, one at a time. */
+interface Attempt {
+  readonly cause?: ProbableCause | undefined
+  /** True if a later search could find nothing better. */
+  readonly isFinal?: boolean | undefined
+  /** The age of the alert or outage at its last search. */
+  readonly ageMs: number
+}
+
+/** The first search ends before the page. The second sees what the history delayed, the last every poll. */
+function isDue({ cause, isFinal, ageMs: lastMs }: Attempt, ageMs: number): boolean {
+  const delays = cause ? [ONSET_MS] : [SKEW_MS, 2 * OUTAGE_WAIT_MS, ONSET_MS]
+  return !isFinal && ageMs <= RETENTION_MS && delays.some((delayMs) => lastMs < delayMs && delayMs <= ageMs)
+}
+
+/** Schedules netqd's search for causes: for one alert, and for one outage, at a time. */
 export class CauseSearch {
-  private readonly findCause: CauseFinder
-  private readonly log: Logger
-  private readonly abortController = new AbortController()
-  private readonly results = new Map<
-    string,
-    { readonly cause?: ProbableCause; readonly isTentative?: boolean; readonly ageMs: number }
-  >()
-  private running: { readonly id: string; readonly since: number } | undefined
+  private readonly finder: CauseFinder
+  private readonly attempts = { alert: new Map<string, Attempt>(), outage: new Map<string, Attempt>() }
+  private runningId: string | undefined
+  private nextOutageAt = 0
 
-  constructor(findCause: CauseFinder, log: Logger) {
-    this.findCause = findCause
-    this.log = log
+  constructor(finder: CauseFinder) {
+    this.finder = finder
   }
 
-  startNext({ alerts, conditions }: TrackerState, now: number): void {
-    for (const id of this.results.keys()) if (!alerts.has(id)) this.results.delete(id)
-    if (this.running) return
-    for (const { id, state, since } of alerts.values()) {
-      const [ageMs, searchedAtMs] = [now - since, this.results.get(id)?.ageMs ?? 0]
-      const isDue = SEARCH_DELAYS_MS.some((delayMs) => searchedAtMs < delayMs && delayMs <= ageMs)
-      if (state === 'resolved' || !isDue || ageMs > MAX_ALERT_AGE_MS) continue
-      // The effects would lead to changes on other nodes.
-      const faults = [...conditions.values()].filter((member) => member.isOriginal && isOpen(member))
-      const own = faults.filter(({ alertId }) => alertId === id)
-      const direct = listFailures(own)
-      // No test fails for a stopped daemon or a dead node itself. Only a change on that node explains it.
-      const isIndirect =
-        direct.length === 0 && own.some((one) => ['daemon', 'node-down'].includes(getKind(one)))
-      const failures = isIndirect
-        ? listFailures([...conditions.values()].filter((one) => one.alertId === id && isOpen(one)))
-        : direct
-      const { cause: known, isTentative } = this.results.get(id) ?? {}
-      // An edit on the node of a failed link or a drop is the answer, and searches have a small budget.
-      const isFinal =
-        known &&
-        !isTentative &&
-        listHosts(own).has(known.hostname) &&
-        own.some((one) => ['link-down', 'drop'].includes(getKind(one)))
-      if (failures.length === 0 || isFinal || (known && ageMs < SEARCH_DELAYS_MS.at(-1)!)) continue
-      const recent = faults.filter(({ detectedAt }) => now - detectedAt <= MAX_ALERT_AGE_MS)
-      this.running = { id, since: now }
-      const [ownHosts, otherHosts] = [listHosts(own), listHosts(recent)]
-      void this.search(
-        id,
-        failures,
-        ageMs,
-        (host) => ownHosts.has(host) || !(isIndirect || otherHosts.has(host)),
-      )
-      return
+  getCause(kind: 'alert' | 'outage', id: string): ProbableCause | undefined {
+    return this.attempts[kind].get(id)?.cause
+  }
+
+  isRunning(alertId: string): boolean {
+    return this.runningId === alertId
+  }
+
+  stepAlerts({ alerts, conditions }: TrackerState, now: number): void {
+    const attempts = this.attempts.alert
+    for (const id of attempts.keys()) if (!alerts.has(id)) attempts.delete(id)
+    for (const { id, state, since, cause } of alerts.values()) {
+      if (this.runningId !== undefined) return
+      const ageMs = now - since
+      // The last master's search has seen everything.
+      const last = attempts.get(id) ?? { cause, ageMs: cause && ageMs > 2 * ONSET_MS ? ageMs : 0 }
+      if (state !== 'resolved' && isDue(last, ageMs))
+        void this.searchAlert(
+          { id, isPending: state === 'pending' },
+          [...conditions.values()].filter(isOpen),
+          { ...last, ageMs },
+          now,
+        )
     }
   }
 
-  getCause(id: string): ProbableCause | undefined {
-    return this.results.get(id)?.cause
+  /** An outage has the cause of the alert that began with it. A later or a brief one needs its own search. */
+  stepOutages(outages: ReadonlyMap<string, Outage>, alerts: TrackerState['alerts'], now: number): void {
+    const attempts = this.attempts.outage
+    for (const id of attempts.keys()) if (!outages.has(id)) attempts.delete(id)
+    const newestFirst = [...outages.values()].sort((a, b) => b.start.time - a.start.time)
+    const firstByAlert = new Map(newestFirst.map(({ alertId, id }) => [alertId, id]))
+    for (const outage of outages.values()) {
+      const [{ id, alertId = '', start }, detectedAt] = [outage, getDetectionTime(outage)]
+      const { cause, since = 0 } = alerts.get(alertId) ?? {}
+      const isSameOnset = Math.abs(since - start.time) <= ONSET_MS + (detectedAt - start.time)
+      // The search for its alert goes first.
+      const ageMs = now - detectedAt - OUTAGE_WAIT_MS
+      if (cause && firstByAlert.get(alertId) === id && isSameOnset)
+        attempts.set(id, { cause, isFinal: true, ageMs })
+      else if (
+        now >= this.nextOutageAt &&
+        isDue(attempts.get(id) ?? { isFinal: !!outage.cause, ageMs: 0 }, ageMs)
+      )
+        void this.searchOutage(outage, ageMs, now)
+    }
   }
 
-  isImminent(id: string, now: number): boolean {
-    return this.running?.id === id && now - this.running.since < MAX_WAIT_MS
-  }
-
-  stop(): void {
-    this.abortController.abort()
-  }
-
-  /** @param mayBeCause false for the hosts of other faults, whose changes `explain` may rank first as well */
-  private async search(
-    id: string,
-    failures: readonly AlertCondition[],
-    ageMs: number,
-    mayBeCause: (hostname: string) => boolean,
+  private async searchAlert(
+    { id, isPending }: { readonly id: string; readonly isPending: boolean },
+    open: readonly TrackedCondition[],
+    attempt: Attempt,
+    now: number,
   ): Promise<void> {
-    const found = await this.findCause(failures, this.abortController.signal).catch((error: unknown) => {
-      this.log.debug(`found no cause for alert ${id}: ${errorMessage(error)}`)
-      return undefined
-    })
-    if (found && mayBeCause(found.hostname)) {
-      const { isTentative = false, ...cause } = found
-      this.results.set(id, { cause, isTentative, ageMs })
-    } else this.results.set(id, { ...this.results.get(id), ageMs })
-    this.running = undefined
+    const members = open.filter(({ alertId }) => alertId === id)
+    const own = members.filter(({ isOriginal }) => isOriginal)
+    // Effects would lead to other nodes. But no row shows a dead node itself.
+    const isDead = own.some((one) => getKind(one) === 'node-down')
+    const failures = (isDead ? members : own).filter(isExplainable)
+    // It has rarely reported a cause, so its page does not wait for the search.
+    if (failures.length === 0 || (isDead && isPending)) return
+    this.runningId = id
+    const found = await this.finder.findCause(failures.map(({ condition }) => condition))
+    this.runningId = undefined
+    this.attempts.alert.set(id, attempt)
+    if (!found) return
+    const { isTentative, isProven, ...cause } = found
+    const isOnOwnNode = listHosts(own).has(cause.hostname)
+    // A change that only may have led to this fault is more likely the cause of one on its own node.
+    const rivals = listHosts(
+      open.filter((one) => one.isOriginal && now - one.detectedAt <= attempt.ageMs + AFTERMATH_MS),
+    )
+    if (!isOnOwnNode && (isDead || (!isProven && rivals.has(cause.hostname)))) return
+    const isFinal =
+      !isTentative && isOnOwnNode && own.some((one) => ['link-down', 'drop'].includes(getKind(one)))
+    this.attempts.alert.set(id, { ...attempt, cause, isFinal })
+  }
+
+  private async searchOutage(outage: Outage, ageMs: number, now: number): Promise<void> {
+    const startedAt = performance.now()
+    this.nextOutageAt = Infinity
+    const found = await this.finder.findOutageCause?.(outage)
+    const last = this.attempts.outage.get(outage.id)
+    const cause = found ? { hostname: found.hostname, text: found.text, time: found.time } : last?.cause
+    if (!last?.isFinal)
+      this.attempts.outage.set(outage.id, { cause, isFinal: found && !found.isTentative, ageMs })
+    this.nextOutageAt = now + PAUSE_PER_WORK * (performance.now() - startedAt)
   }
 }
 
-const listFailures = (members: readonly TrackedCondition[]) =>
-  members.flatMap((one) =>
-    one.condition.source === 'check' && getKind(one) !== 'node-down' ? one.condition : [],
-  )
+const isExplainable = (member: TrackedCondition): boolean =>
+  member.condition.source === 'check'
+    ? getKind(member) !== 'node-down'
+    : ['link', 'session'].includes(member.condition.scope)
 
 const listHosts = (members: readonly TrackedCondition[]) =>
   new Set(members.flatMap(({ condition: { hostname, peer = hostname } }) => [hostname, peer]))

@@ -1,11 +1,11 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { AlertCondition, ConditionSource } from '../../contracts/alerts/condition.ts'
-import { RESOLVE_WAIT_MS } from '../../contracts/alerts/resolution-wait.ts'
+import { ONSET_MS, OUTAGE_WAIT_MS, SKEW_MS, STABLE_MS } from '../../contracts/alerts/timing.ts'
 import { CutFinder, listFailedEdges } from './cuts.ts'
 import { inferDeadNodes } from './dead-nodes.ts'
 import { splitGap } from './gap-parts.ts'
+import { type LagContext, restsOnLaggingTables } from './lagging-views.ts'
 import type { NetworkGraph } from './network-graph.ts'
-import { type PolledContext, restsOnPolledTables, STATE_LAG_MS } from './polled-views.ts'
 import { compareConditions } from './titles.ts'
 import {
   formatConditionId,
@@ -13,19 +13,17 @@ import {
   getKind,
   isOpen,
   isWorse,
-  POLL_DELAY_MS,
   type TrackedCondition,
 } from './tracked-condition.ts'
+import { getMaxLagMs } from './watermarks.ts'
 
 export const MAX_CONDITIONS = 20_000
 /** Bounds the size of one write to the store. */
 const MAX_NEW_CONDITIONS_PER_STEP = 2000
-/** Two tests report the same change at most this far apart. */
-const TAKEOVER_MS = 5000
 
 export type PolledSource = Pick<ConditionSource, 'name' | 'listActive' | 'isCleared'>
 
-export interface TableContext extends PolledContext {
+export interface TableContext extends LagContext {
   hasAgent(hostname: string): boolean
   /** Returns true for a member of a firing alert, and for an accepted one. */
   isPlaced(member: TrackedCondition): boolean
@@ -106,7 +104,9 @@ export class ConditionTable {
     }
     // A polled neighbor still reports a link as down after the node itself has reported the repair.
     const repaired = this.list().flatMap(({ condition, clearedAt = Number.NEGATIVE_INFINITY }) =>
-      now - clearedAt < STATE_LAG_MS && context.isPolled(condition.peer ?? '') ? condition : [],
+      now - clearedAt < getMaxLagMs('state') && context.watermarks.lags(condition.peer ?? '')
+        ? condition
+        : [],
     )
     const derived = [
       ...inferDeadNodes(open, repaired, context, context.hasAgent),
@@ -177,7 +177,7 @@ export class ConditionTable {
     const hasReturned = clearedAt !== undefined
     // Release 0.2.0 stored no diagnosis, so the effects of its conditions are only now being placed.
     const isNew = hasReturned || isMasked || (condition.diagnosis && !member.condition.diagnosis)
-    if (hasReturned && (member.isAccepted ? now - clearedAt >= RESOLVE_WAIT_MS : !member.isOriginal))
+    if (hasReturned && (member.isAccepted ? now - clearedAt >= STABLE_MS : !member.isOriginal))
       this.members.delete(id)
     else if (hasReturned && condition.forMs && now - condition.since < condition.forMs) return
     else if (member.isAccepted && isWorse(condition, member.condition)) this.members.delete(id)
@@ -187,7 +187,7 @@ export class ConditionTable {
       this.members.set(id, { ...returned, condition, detectedAt: now })
     } else if (!isSameCondition(condition, member.condition)) {
       const isSameLoss = isDeepStrictEqual(getDiagnosis(condition).loss, getDiagnosis(member.condition).loss)
-      const isRevised = !isSameLoss && restsOnPolledTables(condition, context)
+      const isRevised = !isSameLoss && restsOnLaggingTables(condition, context)
       const kept = isRevised ? { revisedAt: now } : isSameLoss && repeats && { repeats }
       this.members.set(id, { ...open, condition, ...kept })
     }
@@ -201,7 +201,8 @@ export class ConditionTable {
     for (const member of paths) {
       const { clearedAt, isMasked, ...open } = member
       const isCandidate =
-        isMasked || (member.isOriginal && clearedAt !== undefined && now - clearedAt <= TAKEOVER_MS)
+        isMasked ||
+        (member.isOriginal && clearedAt !== undefined && now - clearedAt <= OUTAGE_WAIT_MS + SKEW_MS)
       if (!isCandidate) continue
       const successors = paths.filter(
         (other) =>
@@ -209,7 +210,7 @@ export class ConditionTable {
           !other.isMasked &&
           !other.isAccepted &&
           other.alertId !== member.alertId &&
-          (isMasked || clearedAt! - other.detectedAt <= TAKEOVER_MS),
+          (isMasked || clearedAt! - other.detectedAt <= OUTAGE_WAIT_MS + SKEW_MS),
       )
       if (
         isMaskedBy(
@@ -228,7 +229,7 @@ export class ConditionTable {
 function hasNewDoubt(member: TrackedCondition, condition: AlertCondition, now: number): boolean {
   const [before, after] = [getDiagnosis(member.condition).doubt, getDiagnosis(condition).doubt]
   if (!member.causes || !before || !after || before === after) return false
-  return now - member.detectedAt > POLL_DELAY_MS && !new Set(after.to).isSubsetOf(new Set(before.to))
+  return now - member.detectedAt > ONSET_MS && !new Set(after.to).isSubsetOf(new Set(before.to))
 }
 
 function isMaskedBy(fault: AlertCondition, others: readonly AlertCondition[], graph: NetworkGraph): boolean {

@@ -1,13 +1,8 @@
 import type { RouteGap } from '../../contracts/alerts/diagnosis.ts'
+import { CONVERGENCE_MS } from '../../contracts/alerts/timing.ts'
 import { collectNodes, formatEdge, isSubnet, type NetworkGraph } from './network-graph.ts'
-import {
-  CONVERGENCE_MS,
-  getDiagnosis,
-  getKind,
-  isOpen,
-  TABLES_LAG_MS,
-  type TrackedCondition,
-} from './tracked-condition.ts'
+import { getDiagnosis, getKind, isOpen, type TrackedCondition } from './tracked-condition.ts'
+import { getMaxLagMs } from './watermarks.ts'
 
 /** Two neighbors between which a link or a session has failed, or has only just recovered. */
 export interface FailedEdge {
@@ -68,7 +63,9 @@ export function listFailedEdges(
       failedAt: Math.max(...own.map(({ detectedAt }) => detectedAt)),
       isOpen: own.some(isOpen),
       isFresh: own.some(isFresh),
-      isFreshForPolls: own.some(({ detectedAt }) => now - detectedAt <= CONVERGENCE_MS + TABLES_LAG_MS),
+      isFreshForPolls: own.some(
+        ({ detectedAt }) => now - detectedAt <= CONVERGENCE_MS + getMaxLagMs('tables'),
+      ),
       isSevered: downPorts.length > 0 && !hasOtherCable,
       isQuiet: own.every(isQuiet),
     }

@@ -1,6 +1,6 @@
 import type { AlertCondition } from '../../contracts/alerts/condition.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
-import type { PolledContext } from './polled-views.ts'
+import type { LagContext } from './lagging-views.ts'
 import { getDiagnosis } from './tracked-condition.ts'
 
 /** One cable that only one end reports may be a slow agent. */
@@ -14,7 +14,7 @@ const MIN_LOST_CABLES = 2
 export function inferDeadNodes(
   open: readonly AlertCondition[],
   repaired: readonly AlertCondition[],
-  { graph, isPolled }: PolledContext,
+  { graph, watermarks }: LagContext,
   hasAgent: (hostname: string) => boolean,
 ): AlertCondition[] {
   const isLink = (condition: AlertCondition) => getDiagnosis(condition).kind === 'link-down' && condition.peer
@@ -48,7 +48,7 @@ export function inferDeadNodes(
       since: Math.max(...lost.map(({ since }) => since)),
       diagnosis: {
         kind: 'node-down',
-        ...(lost.some((view) => isPolled(view.hostname)) && { hasPolledWitness: true }),
+        ...(lost.some((view) => watermarks.lags(view.hostname)) && { hasPolledWitness: true }),
       },
     }
   })

@@ -2,10 +2,9 @@ import { randomUUID } from 'node:crypto'
 import type { AlertingStatus, ContinuousCheckResult } from '../../contracts/alerts/alert.ts'
 import type { ConditionSource } from '../../contracts/alerts/condition.ts'
 import { NO_WIRING, type Wiring } from '../../contracts/alerts/diagnosis.ts'
+import { AFTERMATH_MS, REFRESH_MS, STEP_MS } from '../../contracts/alerts/timing.ts'
 import type { NotifierSettings } from '../../notifier/config/parse.ts'
-import type { Logger } from '../../platform/log.ts'
 import type { Labels } from '../../text/net/labels.ts'
-import { type OutageCauseFinder, OutageCauseSearch } from '../outages/cause-search.ts'
 import { type LossUpdate, NO_LOSS_UPDATE, toBriefSource } from '../outages/loss-feed.ts'
 import { OutageRecorder } from '../outages/recorder.ts'
 import { AlertClock, shiftTimes } from './alert-clock.ts'
@@ -17,35 +16,28 @@ import { EventSource } from './event-source.ts'
 import { NetworkGraph } from './network-graph.ts'
 import { isOpen, listReported } from './tracked-condition.ts'
 import { AlertTracker } from './tracker.ts'
-
-const STEP_INTERVAL_MS = 500
-/** The status is rewritten at least this often, to show that alerts are being evaluated. */
-const STATUS_INTERVAL_MS = 5000
+import { Watermarks } from './watermarks.ts'
 
 export type AlertEngineStore = Omit<AlertStore, 'notifier'> & {
   readonly notifier: Pick<AlertStore['notifier'], 'isMaster' | 'hasAlertNotifications'>
 }
 
-export interface AlertEngineDeps {
-  readonly log: Logger
+export interface AlertEngineDeps extends CauseFinder {
   /** The sources other than events. */
   readonly sources: readonly ConditionSource[]
-  readonly findCause: CauseFinder
   listCheckResults(): readonly ContinuousCheckResult[]
   listPendingChecks(): readonly string[]
   takeLosses?(): LossUpdate
-  readonly findOutageCause?: OutageCauseFinder
   getWiring?(): Wiring
   /** Called in each step on a replica, with the time from which it would have to record outages. */
   standBy?(recordedUntil: number): void
-  /** Returns true while the checks are working through a change. */
-  areChecksBusy?(): boolean
+  /** See `Watermarks.checks`. */
+  getChecksWatermark?(): number
   /** Rejects if the local Redis is unreachable. */
   openStore(): Promise<AlertEngineStore>
   /** Returns undefined until the settings have been read. */
   getSettings(): NotifierSettings | undefined
   getLabels?(hostname: string): Labels | undefined
-  isPolled?(hostname: string): boolean
   getTime(): number
 }
 
@@ -55,7 +47,6 @@ interface Term {
   readonly events: EventSource
   readonly causes: CauseSearch
   readonly outages: OutageRecorder
-  readonly outageCauses: OutageCauseSearch
   saved: AlertCheckpoint
   savedAt: number
   /** A write that has not been confirmed. The state does not advance until it is. */
@@ -68,6 +59,7 @@ interface Term {
  * only what a replica has.
  */
 export class AlertEngine {
+  readonly watermarks = new Watermarks()
   private readonly deps: AlertEngineDeps
   private readonly clock = new AlertClock()
   private term: Term | undefined
@@ -86,8 +78,8 @@ export class AlertEngine {
       if (this.term) await this.stop()
       const { outagesRecordedUntil = 0 } = (await store.readStatus()) ?? {}
       // Over a longer time, the losses of one path would merge into one.
-      if (settings) this.deps.standBy?.(Math.max(outagesRecordedUntil, this.deps.getTime() - 60_000))
-      return STEP_INTERVAL_MS
+      if (settings) this.deps.standBy?.(Math.max(outagesRecordedUntil, this.deps.getTime() - AFTERMATH_MS))
+      return STEP_MS
     }
     const startedAt = this.deps.getTime()
     const term = await this.resumeTerm(store, startedAt)
@@ -95,17 +87,16 @@ export class AlertEngine {
     const getTime = () => Math.max(startedAt, this.deps.getTime())
     term.unsaved ??= await this.evaluate(term, store, settings, getTime)
     const now = getTime()
-    if (!hasSameRows(term.saved, term.unsaved) || Math.abs(now - term.savedAt) >= STATUS_INTERVAL_MS) {
+    if (!hasSameRows(term.saved, term.unsaved) || Math.abs(now - term.savedAt) >= REFRESH_MS) {
       await store.save(term.saved, term.unsaved, this.buildStatus(term, now))
       term.saved = term.unsaved
       term.savedAt = now
     }
     term.unsaved = undefined
-    return STEP_INTERVAL_MS
+    return STEP_MS
   }
 
   async stop(): Promise<void> {
-    this.term?.causes.stop()
     this.term = undefined
     await Promise.all(this.deps.sources.map((source) => source.stop()))
   }
@@ -140,9 +131,8 @@ export class AlertEngine {
     this.term = {
       tracker: new AlertTracker(state, now),
       events: new EventSource(saved.cursor, listReported(open, 'event')),
-      causes: new CauseSearch(this.deps.findCause, this.deps.log),
+      causes: new CauseSearch(this.deps),
       outages: new OutageRecorder(record, now),
-      outageCauses: new OutageCauseSearch(async (outage) => this.deps.findOutageCause?.(outage)),
       saved,
       savedAt: 0,
     }
@@ -155,12 +145,12 @@ export class AlertEngine {
     settings: NotifierSettings,
     getTime: () => number,
   ): Promise<AlertCheckpoint> {
-    const { tracker, events, causes, outages, outageCauses, saved } = term
+    const { tracker, events, causes, outages, saved } = term
     await events.poll(store, getTime())
     const firing = [...saved.state.alerts.values()].filter(({ state }) => state === 'firing')
     const acknowledged = await store.readAcknowledged(firing.map(({ id }) => id))
     const areNotificationsOn = await store.notifier.hasAlertNotifications()
-    const isSeverityByImpact = await store.isSeverityByImpact()
+    const policy = await store.readPolicy()
     for (const { alertId, condition } of saved.state.conditions.values())
       if (condition.source === 'event' && acknowledged.has(alertId)) events.dismissRemoval(condition)
     const now = getTime()
@@ -169,30 +159,31 @@ export class AlertEngine {
     if (router.signature !== this.router?.signature) this.router = router
     const wiring = this.deps.getWiring?.() ?? NO_WIRING
     if (wiring !== this.graph.wiring) this.graph = new NetworkGraph(wiring)
-    causes.startNext(saved.state, now)
+    causes.stepAlerts(saved.state, now)
+    this.watermarks.advance(this.deps.getChecksWatermark?.() ?? Infinity)
     const losses = this.deps.takeLosses?.() ?? NO_LOSS_UPDATE
     const hasAgent = (hostname: string) => events.hasAgent(hostname)
     tracker.step([events, ...this.deps.sources, toBriefSource(losses)], {
       now,
       areNotificationsOn,
-      isSeverityByImpact,
+      ...policy,
       graph: this.graph,
       router: this.router,
       hasAgent,
       getLabels: (hostname) => this.deps.getLabels?.(hostname),
-      isPolled: (hostname) => this.deps.isPolled?.(hostname) === true,
+      watermarks: this.watermarks,
       isAcknowledged: (id) => acknowledged.has(id),
-      findCause: (id) => causes.getCause(id),
+      findCause: (id) => causes.getCause('alert', id),
       isAccepted: (id) => acknowledged.get(id)?.isAcceptance === true,
-      isAwaitingNews: (id) => causes.isImminent(id, now) || this.deps.areChecksBusy?.() === true,
+      isSearching: (id) => causes.isRunning(id),
     })
     const state = tracker.getState()
-    outageCauses.step(saved.record.outages, state.alerts, now)
+    causes.stepOutages(saved.record.outages, state.alerts, now)
     outages.step(state, losses, {
       now,
       graph: this.graph,
       hasAgent,
-      findCause: (id) => outageCauses.getCause(id),
+      findCause: (id) => causes.getCause('outage', id),
     })
     // A new master must read the events of the conditions that are not stored yet.
     const cursor = tracker.untrackedCount > 0 ? saved.cursor : events.cursor

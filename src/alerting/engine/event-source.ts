@@ -1,4 +1,5 @@
 import type { AlertCondition, ConditionSource } from '../../contracts/alerts/condition.ts'
+import { AFTERMATH_MS, CONVERGENCE_MS, STABLE_MS, STEP_MS } from '../../contracts/alerts/timing.ts'
 import { changeToEvent, type LoggedChange, parseLoggedRow } from '../../contracts/events/events.ts'
 import { SERVER_WRITTEN_TABLES } from '../../contracts/events/system-events.ts'
 import { getEntryTime } from '../../contracts/protocol/batch.ts'
@@ -14,12 +15,6 @@ import type { AlertStore } from './alert-store.ts'
 import { isLasting, isProblem, isStillFailing, toEventCondition } from './event-conditions.ts'
 
 const MAX_ENTRIES_PER_READ = 500
-/** The longest that one poll reads the log, so that a backlog does not delay the other sources. */
-const MAX_READ_TIME_MS = 500
-/** The interval for comparing every condition with its row. This covers a restore and a trimmed log. */
-const VERIFY_INTERVAL_MS = 10_000
-/** Restored rows are old, until the agents have sent their state again. */
-const RESTORE_WAIT_MS = 90_000
 /** One host can raise thousands of events per second, and must not crowd out the others. */
 const MAX_CONDITIONS_PER_HOST = 1000
 
@@ -73,7 +68,7 @@ export class EventSource implements Pick<ConditionSource, 'name' | 'listActive' 
 
   async poll(store: EventSourceStore, now: number): Promise<void> {
     const started = performance.now()
-    for (let isLastPage = false; !isLastPage && performance.now() - started < MAX_READ_TIME_MS; ) {
+    for (let isLastPage = false; !isLastPage && performance.now() - started < STEP_MS; ) {
       const page = await this.pageSize.read(
         (count) => store.readLog(this.cursor, count),
         ({ text, before }) => text.length + before.join('').length,
@@ -84,9 +79,14 @@ export class EventSource implements Pick<ConditionSource, 'name' | 'listActive' 
       }
       isLastPage = page.isLastPage
     }
-    const isVerifyDue = started - this.verifiedAt >= VERIFY_INTERVAL_MS
+    // Comparing every condition with its row covers a restore and a trimmed log.
+    const isVerifyDue = started - this.verifiedAt >= STABLE_MS
     if (isVerifyDue || this.unlocated.size > 0) this.hosts = new Set(await store.readHosts())
-    await this.verify(store, isVerifyDue && Math.abs(now - (await store.readRestoreTime())) > RESTORE_WAIT_MS)
+    // Restored rows are old, until the agents have sent their state again.
+    await this.verify(
+      store,
+      isVerifyDue && Math.abs(now - (await store.readRestoreTime())) > AFTERMATH_MS + CONVERGENCE_MS,
+    )
     await this.dropIdleBridges(store)
     await this.locatePeers(store)
     if (!isVerifyDue) return

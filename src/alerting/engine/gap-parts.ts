@@ -1,12 +1,13 @@
 import type { AlertCondition } from '../../contracts/alerts/condition.ts'
 import type { Diagnosis, RouteGap } from '../../contracts/alerts/diagnosis.ts'
+import { ONSET_MS } from '../../contracts/alerts/timing.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import type { Cut, CutFinder } from './cuts.ts'
 import { formatNames } from './titles.ts'
-import { POLL_DELAY_MS } from './tracked-condition.ts'
+import type { Watermarks } from './watermarks.ts'
 
 interface GapContext {
-  isPolled(hostname: string): boolean
+  readonly watermarks: Watermarks
   isNodeSilenced(hostname: string): boolean
   /** Returns when a part was detected, if it has paged. */
   findPagedSince(part: AlertCondition): number | undefined
@@ -32,7 +33,7 @@ export function splitGap(
   const isExplainedBy = (node: string, { edges, explainsNewLoss }: Cut) =>
     explainsNewLoss ||
     earlier.get(node)?.cutBy !== undefined ||
-    (context.isPolled(node) && edges.some((edge) => edge.isFreshForPolls))
+    (context.watermarks.lags(node) && edges.some((edge) => edge.isFreshForPolls))
   const findByCables = (node: string) => {
     for (const cut of [cuts.findToOrigins(node, gap), atOrigins]) {
       if (!cut) continue
@@ -64,9 +65,9 @@ export function splitGap(
     const { part, cutBy: former } = earlier.get(node) ?? {}
     if (!part || cutBy === undefined || cutBy === former) return cutBy
     const { failedAt, ends } = cuts.edges.find(({ id }) => id === cutBy)!
-    const isLater = failedAt - (context.findPagedSince(part) ?? Infinity) > POLL_DELAY_MS
+    const isLater = failedAt - (context.findPagedSince(part) ?? Infinity) > ONSET_MS
     const isStanding = former === undefined || cuts.edges.some(({ id, isOpen }) => id === former && isOpen)
-    return isLater && isStanding && !ends.some(context.isPolled) ? former : cutBy
+    return isLater && isStanding && !ends.some(context.watermarks.lags) ? former : cutBy
   }
   const byEdge = Map.groupBy(gap.nodes, (node) => keepPaged(node, byCables.get(node) ?? findByPaths(node)))
   // If the route is also missing for another reason, a repair under a silence will not bring it back.

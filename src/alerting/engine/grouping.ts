@@ -1,22 +1,26 @@
 import type { AlertCondition } from '../../contracts/alerts/condition.ts'
 import type { FaultKind, TrafficLoss } from '../../contracts/alerts/diagnosis.ts'
+import {
+  AFTERMATH_MS,
+  AGENT_CYCLE_MS,
+  CONVERGENCE_MS,
+  ONSET_MS,
+  SKEW_MS,
+} from '../../contracts/alerts/timing.ts'
 import { connect } from './connected-sets.ts'
 import type { CutFinder } from './cuts.ts'
-import { isEarlierSign, isSeenByPoll, type PolledContext, restsOnPolledTables } from './polled-views.ts'
+import { isEarlierSign, isSeenByPoll, type LagContext, restsOnLaggingTables } from './lagging-views.ts'
 import { listObjects, type Relations, relate } from './relations.ts'
 import {
-  CONVERGENCE_MS,
   getCausalRank,
   getDiagnosis,
   getDueTime,
   getKind,
   isOpen,
   isWorse,
-  POLL_DELAY_MS,
-  PROBE_RECOVERY_MS,
-  TABLES_LAG_MS,
   type TrackedCondition,
 } from './tracked-condition.ts'
+import { getMaxLagMs } from './watermarks.ts'
 
 /** These kinds show a fault later: after a hold time, a minute of lost probes, or three failed polls. */
 const DETECTION_DELAYS_MS: Partial<Record<FaultKind, number>> = {
@@ -32,12 +36,8 @@ const POLLED_KINDS: readonly FaultKind[] = [
   'overlay',
   'overlay-gap',
 ]
-/** A node that has just come back reports its own links, sessions and clock as down. */
-const BOOT_MS = 60_000
-/** The tests of one change report at different times, and a better explanation may still arrive. */
-const DOUBT_MS = 2000
 
-export interface GroupingContext extends PolledContext {
+export interface GroupingContext extends LagContext {
   readonly cuts: CutFinder
   isSilenced(condition: AlertCondition): boolean
   isNodeSilenced(hostname: string): boolean
@@ -107,7 +107,7 @@ export class CauseGrouper {
     const faults = splitIntoFaults(loose).map((members) => this.toFault(members))
     const groups = new Map<Group, Fault>()
     this.looseGaps = loose.filter(
-      ({ condition }) => getDiagnosis(condition).gap && !restsOnPolledTables(condition, this.context),
+      ({ condition }) => getDiagnosis(condition).gap && !restsOnLaggingTables(condition, this.context),
     )
     for (const fault of faults.sort((a, b) => a.rank - b.rank || a.detectedAt - b.detectedAt)) {
       const group = this.place(fault)
@@ -143,7 +143,7 @@ export class CauseGrouper {
     if (same) return this.join(fault, same.group, same.member.isOriginal ? undefined : same.causes)
     const { isUnanswered } = getDiagnosis(fault.members[0]!.condition)
     const isCurrent = ({ member: { clearedAt = Infinity } }: Placed) =>
-      !isUnanswered || fault.detectedAt - clearedAt < PROBE_RECOVERY_MS
+      !isUnanswered || fault.detectedAt - clearedAt < AGENT_CYCLE_MS
     const cause =
       choose(this.listCertainCauses(fault).filter(isCurrent)) ??
       choose(this.listLikelyCauses(fault).filter(isCurrent))
@@ -174,7 +174,7 @@ export class CauseGrouper {
     return this.find('paged', ['']).find(
       ({ member, group }) =>
         (!group.isQuiet || fault.isSilenced) &&
-        fault.detectedAt - member.detectedAt <= POLL_DELAY_MS &&
+        fault.detectedAt - member.detectedAt <= ONSET_MS &&
         isEarlierSign(member.condition, views, breaks, this.context.cuts),
     )
   }
@@ -227,16 +227,16 @@ export class CauseGrouper {
     if (!mayBeLate || (group.isQuiet && !fault.isSilenced)) return false
     // A fault that is only seen late has had its effects. One that takes further routes is a second fault.
     const isFurtherLoss = ({ detectedAt }: TrackedCondition) =>
-      Math.min(detectedAt, fault.detectedAt) - member.detectedAt > POLL_DELAY_MS
+      Math.min(detectedAt, fault.detectedAt) - member.detectedAt > ONSET_MS
     if (this.looseGaps.some(isFurtherLoss)) return false
     return isOpen(member) && getCausalRank(member.condition) > fault.rank && this.beginsWith(fault, effect)
   }
 
   /** A repair counts too, because the network converges again. */
   private beginsWith({ kind, members, detectedAt }: Fault, { member, group }: Placed): boolean {
-    if (group.alertId !== undefined && this.context.now - detectedAt < DOUBT_MS) return false
-    const isLagging = members.some(({ condition }) => restsOnPolledTables(condition, this.context))
-    const delayMs = (DETECTION_DELAYS_MS[kind] ?? POLL_DELAY_MS) + (isLagging ? TABLES_LAG_MS : 0)
+    if (group.alertId !== undefined && this.context.now - detectedAt < SKEW_MS) return false
+    const isLagging = members.some(({ condition }) => restsOnLaggingTables(condition, this.context))
+    const delayMs = (DETECTION_DELAYS_MS[kind] ?? ONSET_MS) + (isLagging ? getMaxLagMs('tables') : 0)
     return detectedAt - (member.clearedAt ?? member.detectedAt) <= delayMs
   }
 
@@ -304,7 +304,7 @@ export class CauseGrouper {
     }
     if (isOriginal || isOpen(member)) put('objects', listObjects(condition))
     if (member.isAccepted && !isOpen(member) && condition.scope !== 'node') return
-    if (this.context.now - clearedAt > (condition.scope === 'node' ? BOOT_MS : CONVERGENCE_MS)) return
+    if (this.context.now - clearedAt > (condition.scope === 'node' ? AFTERMATH_MS : CONVERGENCE_MS)) return
     const { breaks, impairs, suspects, twins } = relate(condition, this.context.cuts)
     const hasReturned = getKind(member) === 'silent' && !isOpen(member)
     put('breaks', hasReturned ? [`boot ${condition.hostname}`] : breaks)
@@ -329,22 +329,20 @@ function canBreak(cause: TrackedCondition, { kind, rank, members, detectedAt }: 
   if (getKind(cause) === 'silent') return !isShut
   // A bond or a bridge that has outlived one of its ports does not depend on it.
   const isCarrier = kind === 'link-down' && getKind(cause) === kind
-  return (
-    getCausalRank(cause.condition) <= rank && !(isCarrier && detectedAt - cause.detectedAt > POLL_DELAY_MS)
-  )
+  return getCausalRank(cause.condition) <= rank && !(isCarrier && detectedAt - cause.detectedAt > ONSET_MS)
 }
 
 /** Lost redundancy is pending for so long that an unrelated link or route may fail in the meantime. */
 const isAftermath = ({ member }: Placed, { kind, detectedAt }: Fault) =>
   kind === 'single-path' &&
   !POLLED_KINDS.includes(getKind(member)) &&
-  member.detectedAt - detectedAt > DOUBT_MS
+  member.detectedAt - detectedAt > SKEW_MS
 
 /** No MAC address or VTEP goes missing with the end of an old filter drop, unless a new fault hides that. */
 const isTakenOver = ({ member }: Placed, { kind, detectedAt }: Fault) =>
   (kind === 'host-gap' || kind === 'overlay-gap') &&
   getDiagnosis(member.condition).isFilter === true &&
-  detectedAt - member.detectedAt > POLL_DELAY_MS
+  detectedAt - member.detectedAt > ONSET_MS
 
 const precedes = ({ member }: Placed, { rank }: Fault) => getCausalRank(member.condition) < rank
 const getLoss = ({ condition }: TrackedCondition) => getDiagnosis(condition).loss

@@ -1,24 +1,21 @@
 /**
- * The rules for polled devices, whose rows lag behind those of agents. One fault shows on them later, and
+ * The rules for nodes whose watermarks trail the present. One fault shows on them later, and
  * until their next poll the checks compare old rows with new ones, and find losses that do not exist.
  */
 
 import type { AlertCondition } from '../../contracts/alerts/condition.ts'
 import type { FaultKind } from '../../contracts/alerts/diagnosis.ts'
-import { POLL_INTERVALS_MS } from '../../contracts/devices/poll-status.ts'
 import type { CutFinder } from './cuts.ts'
 import type { NetworkGraph } from './network-graph.ts'
-import { getDiagnosis, getKind, TABLES_LAG_MS, type TrackedCondition } from './tracked-condition.ts'
-
-/** By this time after a change, every polled device has reported its links and sessions. */
-export const STATE_LAG_MS = POLL_INTERVALS_MS.state + 2000
+import { getDiagnosis, type TrackedCondition } from './tracked-condition.ts'
+import { getMaxLagMs, type Watermarks } from './watermarks.ts'
 
 const TOPOLOGY_KINDS: readonly FaultKind[] = ['node-down', 'link-down', 'session-down']
 
-export interface PolledContext {
+export interface LagContext {
   readonly now: number
   readonly graph: NetworkGraph
-  isPolled(hostname: string): boolean
+  readonly watermarks: Watermarks
 }
 
 /** True for a node, link or session that is down, as opposed to the traffic that it loses. */
@@ -37,58 +34,35 @@ export function findLastTopologyChange(members: readonly TrackedCondition[]): nu
 }
 
 /** True if a finding rests on a polled device's routes, neighbors or other slow tables. */
-export function restsOnPolledTables(condition: AlertCondition, { graph, isPolled }: PolledContext): boolean {
+export function restsOnLaggingTables(condition: AlertCondition, { graph, watermarks }: LagContext): boolean {
   if (condition.source !== 'check' || condition.scope === 'local' || condition.scope === 'node') return false
   const { kind, loss, gap } = getDiagnosis(condition)
   if (kind === 'probe' || isTopologyFault(condition)) return false
-  if (!loss) return [condition.hostname, condition.peer ?? ''].some(isPolled)
-  if ((gap?.nodes ?? [condition.hostname]).every(isPolled)) return true
+  if (!loss) return [condition.hostname, condition.peer ?? ''].some(watermarks.lags)
+  if ((gap?.nodes ?? [condition.hostname]).every(watermarks.lags)) return true
   const isUser = (node: string) => !graph.transitRouters.has(node)
-  return loss.from.every((node) => isPolled(node) || !isUser(node)) && loss.from.some(isUser)
-}
-
-/**
- * Returns the time before which a condition must not page, because the next poll may refute or explain it.
- * @param changedAt the last change of a node, link or session anywhere
- */
-export function getPollWaitEnd(member: TrackedCondition, changedAt: number, context: PolledContext): number {
-  const { condition, detectedAt } = member
-  const { graph, isPolled } = context
-  if (restsOnPolledTables(condition, context) && detectedAt - changedAt < TABLES_LAG_MS)
-    return Math.min(detectedAt, changedAt) + TABLES_LAG_MS
-  const { origins = [] } = getDiagnosis(condition).gap ?? {}
-  const mayBeCutOff = origins.some((node) => graph.listNeighbors(node).some(isPolled))
-  return mayBeCutOff ? detectedAt + STATE_LAG_MS : Number.NEGATIVE_INFINITY
+  return loss.from.every((node) => watermarks.lags(node) || !isUser(node)) && loss.from.some(isUser)
 }
 
 /**
  * Leaves out the effects that polls have yet to confirm. Agents can report a repair, such as a route that
  * returns, before the polled link that it crosses is known to be up.
  */
-export function listConfirmed(
-  members: readonly TrackedCondition[],
-  context: PolledContext,
-): TrackedCondition[] {
-  const settledAt = findLastTopologyChange(members) + TABLES_LAG_MS
+export function listConfirmed(members: readonly TrackedCondition[], context: LagContext): TrackedCondition[] {
+  const settledAt = findLastTopologyChange(members) + getMaxLagMs('tables')
   return members.filter(({ condition, isOriginal, detectedAt, revisedAt = 0, clearedAt = context.now }) => {
-    if (!restsOnPolledTables(condition, context)) return true
+    if (!restsOnLaggingTables(condition, context)) return true
     if (isOriginal && settledAt === Number.NEGATIVE_INFINITY) return true
-    return clearedAt >= Math.max(settledAt, Math.max(detectedAt, revisedAt) + STATE_LAG_MS)
+    return clearedAt >= Math.max(settledAt, Math.max(detectedAt, revisedAt) + getMaxLagMs('state'))
   })
 }
 
-/** True while a device that seems dead has not had its turn to report that only its links are down. */
-export function isDeathUnconfirmed(member: TrackedCondition, { now, isPolled }: PolledContext): boolean {
-  const { condition, detectedAt } = member
-  return getKind(member) === 'node-down' && isPolled(condition.hostname) && now - detectedAt < STATE_LAG_MS
-}
-
 /** True for a failed node, link or session that only a poll has revealed. */
-export function isSeenByPoll(views: readonly AlertCondition[], { isPolled }: PolledContext): boolean {
+export function isSeenByPoll(views: readonly AlertCondition[], { watermarks }: LagContext): boolean {
   const dead = views.find((view) => getDiagnosis(view).kind === 'node-down')
   if (dead) return getDiagnosis(dead).hasPolledWitness === true
   const events = views.filter((view) => view.source === 'event' && isTopologyFault(view))
-  return events.length > 0 && events.every(({ hostname }) => isPolled(hostname))
+  return events.length > 0 && events.every(({ hostname }) => watermarks.lags(hostname))
 }
 
 /**

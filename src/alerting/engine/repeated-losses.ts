@@ -1,11 +1,12 @@
 /** Recognizes a second fault on paths that an older alert already reports as lost. */
 
 import { formatScope, type LostPairs } from '../../contracts/alerts/diagnosis.ts'
+import { ONSET_MS } from '../../contracts/alerts/timing.ts'
 import { isInSubnet } from '../../text/net/ip.ts'
 import { findUserLoss } from './impact.ts'
 import type { NetworkGraph } from './network-graph.ts'
 import { listObjects } from './relations.ts'
-import { getDiagnosis, POLL_DELAY_MS, type TrackedCondition } from './tracked-condition.ts'
+import { getDiagnosis, type TrackedCondition } from './tracked-condition.ts'
 
 /**
  * Returns the failed objects that had lost every path of a new member before it began, if there are such.
@@ -26,7 +27,7 @@ export function findEarlierFaults(
   }
   const earlier = paged
     .filter(mayCover)
-    .filter((other) => member.detectedAt - other.detectedAt > POLL_DELAY_MS)
+    .filter((other) => member.detectedAt - other.detectedAt > ONSET_MS)
     .flatMap((other) =>
       listLostRoundTrips({ ...other, isOriginal: true }, graph).map((lost) => ({ ...lost, other })),
     )

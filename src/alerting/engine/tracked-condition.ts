@@ -5,7 +5,6 @@ import {
   type FaultKind,
   type TrafficLoss,
 } from '../../contracts/alerts/diagnosis.ts'
-import { POLL_INTERVALS_MS } from '../../contracts/devices/poll-status.ts'
 import { getSeverityRank } from '../../contracts/events/notifications.ts'
 
 /** A condition as a member of an alert. Times are in epoch milliseconds. */
@@ -74,13 +73,6 @@ export function getCausalRank(condition: AlertCondition): number {
   return FAULT_KINDS.indexOf(kind) + carriers.length / (carriers.length + 1)
 }
 
-/** Conditions begin together if they are at most one poll of an agent apart. */
-export const POLL_DELAY_MS = 20_000
-/** After a repair, sessions and routes take this long to return, and their lack is still its effect. */
-export const CONVERGENCE_MS = 30_000
-/** By this time after a change, a polled device has reported all its tables, which can take a while. */
-export const TABLES_LAG_MS = POLL_INTERVALS_MS.tables + 10_000
-
 /** Lists the open conditions of one source, under the keys by which it knows them. */
 export function listReported(members: Iterable<TrackedCondition>, source: string): AlertCondition[] {
   return [...members]
@@ -97,6 +89,3 @@ export function isWorse(current: AlertCondition, accepted: AlertCondition): bool
     new Set(kind === 'drop' || doubt ? (loss ?? doubt)?.to : cutBy === undefined ? gap?.nodes : [])
   return !listVictims(now).isSubsetOf(listVictims(then))
 }
-
-/** A probe that is still unanswered this long after a repair has another cause. */
-export const PROBE_RECOVERY_MS = 15_000

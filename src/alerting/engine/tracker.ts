@@ -1,42 +1,33 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { StoredAlert } from '../../contracts/alerts/alert.ts'
-import { getResolveWaitMs, isFlapping, RESOLVE_WAIT_MS } from '../../contracts/alerts/resolution-wait.ts'
+import { getResolveWaitMs, isFlapping } from '../../contracts/alerts/resolution-wait.ts'
+import {
+  AGENT_CYCLE_MS,
+  BATCH_MS,
+  FLAP_HOLD_MS,
+  LEFTOVER_MS,
+  OUTAGE_WAIT_MS,
+  REFRESH_MS,
+  RETENTION_MS,
+  STABLE_MS,
+} from '../../contracts/alerts/timing.ts'
 import { addReturn, FaultMemory, type PastFault } from '../../notifier/dispatch/flap-damping.ts'
 import { describeAlert, identifyFault, listOwnFaults, type RowContext } from './alert-row.ts'
 import { ConditionTable, type PolledSource } from './condition-table.ts'
 import type { CutFinder } from './cuts.ts'
 import { CauseGrouper, splitIntoFaults } from './grouping.ts'
+import { findLastTopologyChange } from './lagging-views.ts'
 import { listConditions } from './listing.ts'
-import { getPageTime } from './pending-times.ts'
-import { findLastTopologyChange, getPollWaitEnd, isDeathUnconfirmed } from './polled-views.ts'
+import { findWait, recordWait } from './page-waits.ts'
 import { listObjects } from './relations.ts'
 import { findEarlierFaults } from './repeated-losses.ts'
-import {
-  getDiagnosis,
-  getDueTime,
-  getKind,
-  isOpen,
-  PROBE_RECOVERY_MS,
-  type TrackedCondition,
-} from './tracked-condition.ts'
+import { getDiagnosis, getDueTime, getKind, isOpen, type TrackedCondition } from './tracked-condition.ts'
 
-/** An effect that outlives its fault by this long has a cause of its own. BGP reconnects every 120 s. */
-const LEFTOVER_WAIT_MS = 120_000
-/** The longest that a due alert waits for the checks or the search for its cause. */
-const MAX_EXTRA_WAIT_MS = 3000
-/** A fault that spreads from node to node, such as the loss of an NTP server, pages at most this often. */
-const SPREAD_INTERVAL_MS = 30_000
-/** A new master waits this long for a source to confirm a pending condition, and then fires anyway. */
-const CONFIRMATION_WAIT_MS = 5000
-const RESOLVED_RETENTION_MS = 15 * 60_000
 const MAX_RESOLVED_ALERTS = 100
 /** Beyond this number, all new conditions form one alert, which collects them for longer. */
 const MAX_OPEN_ALERTS = 500
-const FLOOD_WAIT_MS = 6000
 const MAX_CLEARED_EFFECTS = 200
-/** Each write logs the whole row, so a flapping member updates the listing only this often. */
-const LISTING_INTERVAL_MS = 30_000
-/** An alert changes quickly at its start and at its end, so this many writes in a row are not delayed. */
+/** Each write logs the whole row, so they are batched. An alert's start and end need this many in a row. */
 const LISTING_BURST = 10
 
 export interface TrackerState {
@@ -50,8 +41,10 @@ export interface TrackerState {
 /** Everything that a step depends on, other than the conditions. */
 export interface TrackerContext extends RowContext {
   isAccepted(id: string): boolean
-  /** Returns true if the alert's probable cause, or the result of a check, is about to be known. */
-  isAwaitingNews(id: string): boolean
+  /** Returns true if the alert's probable cause is about to be known. */
+  isSearching(id: string): boolean
+  /** The setting `flap-hold`. */
+  readonly flapHoldMs?: number
 }
 
 /**
@@ -119,7 +112,7 @@ export class AlertTracker {
       else if (alert.state === 'firing') this.advanceFiring(alert, members.get(alert.id) ?? [], context)
     }
     this.expireResolvedAlerts(now)
-    this.pastFaults.expire(now)
+    this.pastFaults.expire(now, context.flapHoldMs)
   }
 
   /** After the clock was set back, every wait would be longer, and old faults would seem to begin now. */
@@ -142,9 +135,7 @@ export class AlertTracker {
     const members = this.conditions.list()
     const lasting = new Set(
       members.flatMap(({ alertId, condition, isOriginal, clearedAt = now }) =>
-        isOriginal && now - clearedAt < RESOLVE_WAIT_MS && !this.isQuiet(alertId)
-          ? listObjects(condition)
-          : [],
+        isOriginal && now - clearedAt < STABLE_MS && !this.isQuiet(alertId) ? listObjects(condition) : [],
       ),
     )
     for (const member of members.filter(isOpen)) {
@@ -160,13 +151,13 @@ export class AlertTracker {
   private expireAcceptances({ now, hasAgent }: TrackerContext): void {
     const accepted = this.conditions.list().filter(({ isAccepted }) => isAccepted)
     for (const members of Map.groupBy(accepted, ({ alertId }) => alertId).values()) {
-      const expired = members.filter(({ clearedAt = now }) => now - clearedAt >= LEFTOVER_WAIT_MS)
+      const expired = members.filter(({ clearedAt = now }) => now - clearedAt >= LEFTOVER_MS)
       const isRepaired = (member: TrackedCondition) =>
         member.isOriginal &&
         ['node-down', 'link-down'].includes(getKind(member)) &&
         hasAgent(member.condition.hostname) &&
         !member.condition.evidence?.isRemoval
-      if (expired.some(isRepaired)) this.releaseLeftovers(members, LEFTOVER_WAIT_MS, now)
+      if (expired.some(isRepaired)) this.releaseLeftovers(members, LEFTOVER_MS, now)
       for (const member of expired) this.conditions.delete(member)
     }
   }
@@ -182,7 +173,7 @@ export class AlertTracker {
     // over.
     const isUnsilenced = (id: string) => this.isFiring(id) && this.isQuiet(id) && !covered.has(id)
     const orphans = byAlert.flatMap(([id, members]) =>
-      this.releaseLeftovers(members, isUnsilenced(id) ? 0 : LEFTOVER_WAIT_MS, now),
+      this.releaseLeftovers(members, isUnsilenced(id) ? 0 : LEFTOVER_MS, now),
     )
     const byPlacement = Map.groupBy(this.conditions.list(), (member) => this.isPlaced(member))
     const [placed = [], loose = []] = [byPlacement.get(true), byPlacement.get(false)]
@@ -195,7 +186,7 @@ export class AlertTracker {
       isSilenced: (condition) => router.isSilenced(condition),
       isNodeSilenced: (hostname) => router.isNodeSilenced(hostname),
       isQuiet: (id) => !this.isFiring(id) || covered.has(id),
-      isPolled: context.isPolled,
+      watermarks: context.watermarks,
       getRoutingKey: (condition) => router.getRoutingKey(condition),
     })
     const adopted = orphans.flatMap((member) => grouper.adopt(member) ?? [])
@@ -216,7 +207,7 @@ export class AlertTracker {
       for (const name of isOriginal ? listObjects(condition) : [])
         endByObject.set(name, Math.max(clearedAt, endByObject.get(name) ?? 0))
     const isRepaired = members.every(
-      (member) => getKind(member) === 'probe' || now - (member.clearedAt ?? now) >= PROBE_RECOVERY_MS,
+      (member) => getKind(member) === 'probe' || now - (member.clearedAt ?? now) >= AGENT_CYCLE_MS,
     )
     const recent: TrackedCondition[] = []
     for (const member of members.filter((one) => isOpen(one) && !one.isOriginal)) {
@@ -257,15 +248,14 @@ export class AlertTracker {
     if (members.length === 0) return void this.alerts.delete(alert.id)
     const { now, router } = context
     const due = members.filter((member) => this.isDue(member, now))
-    const getStart = (member: TrackedCondition) =>
-      Math.max(getPageTime(member), getPollWaitEnd(member, this.changedAt, context))
-    const overdueMs = now - Math.min(...due.map(getStart))
-    const isFlooded = this.alerts.size > MAX_OPEN_ALERTS
-    const isWaiting =
-      members.some((member) => isDeathUnconfirmed(member, context)) ||
-      overdueMs < (isFlooded ? FLOOD_WAIT_MS : context.isAwaitingNews(alert.id) ? MAX_EXTRA_WAIT_MS : 0)
-    if (isWaiting || (overdueMs < SPREAD_INTERVAL_MS && this.isSpreading(due[0]!, now)))
-      return this.put(describeAlert(alert, members, context))
+    const floodMs = this.alerts.size > MAX_OPEN_ALERTS ? 2 * OUTAGE_WAIT_MS : 0
+    const wait = findWait(members, due, {
+      ...context,
+      changedAt: this.changedAt,
+      isSearching: context.isSearching(alert.id),
+      batchMs: due[0] && this.isSpreading(due[0], now) ? BATCH_MS : floodMs,
+    })
+    if (wait) return this.put(describeAlert(recordWait(alert, wait, now), members, context))
     // A condition whose duration has not passed yet stays pending, in another alert.
     const byReadiness = Map.groupBy(members, (member) => !member.condition.forMs || this.isDue(member, now))
     for (const member of byReadiness.get(false) ?? []) this.conditions.put({ ...member, alertId: '' })
@@ -288,16 +278,16 @@ export class AlertTracker {
     const { scope, name } = member.condition
     if (scope !== 'local' && getKind(member) !== 'silent') return false
     return this.alerts.values().some(({ firedAt = now, conditions }) => {
-      if (firedAt >= now || now - firedAt >= SPREAD_INTERVAL_MS) return false
+      if (firedAt >= now || now - firedAt >= BATCH_MS) return false
       return new Set(conditions.flatMap((other) => (other.name === name ? other.hostname : []))).size > 1
     })
   }
 
   private advanceFiring(stored: StoredAlert, members: readonly TrackedCondition[], context: TrackerContext) {
     const { now } = context
-    const alert = followRecurrence(stored, members, now)
+    const alert = followRecurrence(withHold(stored, context), members, now)
     const isOver =
-      members.every(({ clearedAt = now }) => now - clearedAt >= RESOLVE_WAIT_MS) &&
+      members.every(({ clearedAt = now }) => now - clearedAt >= STABLE_MS) &&
       now - alert.clearedAt! >= getResolveWaitMs(alert.recurrence)
     if (isOver || context.isAccepted(alert.id)) return this.resolve(alert, members, context)
     const clearedEffects = members.filter((member) => !isOpen(member) && !member.isOriginal)
@@ -305,7 +295,7 @@ export class AlertTracker {
     // One of several faults that has ended must page if it returns while the others go on.
     const faults = splitIntoFaults(members.filter(({ isOriginal }) => isOriginal))
     for (const views of faults.flat().some(isOpen) && !isFlapping(alert.recurrence) ? faults : [])
-      if (views.every(({ clearedAt = now }) => now - clearedAt >= LEFTOVER_WAIT_MS))
+      if (views.every(({ clearedAt = now }) => now - clearedAt >= LEFTOVER_MS))
         for (const member of views) this.conditions.delete(member)
     const updated = describeAlert(alert, members, context)
     if (isDeepStrictEqual(updated, stored)) return
@@ -313,11 +303,8 @@ export class AlertTracker {
     const isUrgent = (['notification', 'severity', 'clearedAt', 'lostNodeCount'] as const).some(
       (field) => updated[field] !== stored[field],
     )
-    if (!isUrgent && paidOffAt - now >= LISTING_BURST * LISTING_INTERVAL_MS) return
-    this.writeDebts.set(
-      alert.id,
-      Math.min(paidOffAt, now + LISTING_BURST * LISTING_INTERVAL_MS) + LISTING_INTERVAL_MS,
-    )
+    if (!isUrgent && paidOffAt - now >= LISTING_BURST * BATCH_MS) return
+    this.writeDebts.set(alert.id, Math.min(paidOffAt, now + LISTING_BURST * BATCH_MS) + BATCH_MS)
     this.alerts.set(alert.id, updated)
   }
 
@@ -347,15 +334,18 @@ export class AlertTracker {
     for (const [index, { id, resolvedAt }] of resolved
       .sort((a, b) => b.resolvedAt! - a.resolvedAt!)
       .entries())
-      if (now - resolvedAt! > RESOLVED_RETENTION_MS || (index >= MAX_RESOLVED_ALERTS && resolvedAt !== now))
+      if (now - resolvedAt! > RETENTION_MS || (index >= MAX_RESOLVED_ALERTS && resolvedAt !== now))
         this.alerts.delete(id)
   }
 
-  /** A duration must be seen to pass. Another condition that turned unknown was last seen failing. */
+  /**
+   * A duration must be seen to pass. Another condition that turned unknown was last seen failing, but a new
+   * master's sources first get their turn to refute it.
+   */
   private isDue(member: TrackedCondition, now: number): boolean {
     if (getDueTime(member) > now) return false
     if (this.conditions.isActive(member)) return true
-    return !member.condition.forMs && now - this.loadedAt >= CONFIRMATION_WAIT_MS
+    return !member.condition.forMs && now - this.loadedAt >= REFRESH_MS
   }
 
   private isFiring(id: string): boolean {
@@ -384,8 +374,16 @@ function followRecurrence(
 ): StoredAlert {
   const ends = members.flatMap(({ isOriginal, clearedAt = now }) => (isOriginal ? clearedAt : []))
   const endedAt = Math.max(0, ...ends)
-  if (now - endedAt >= RESOLVE_WAIT_MS) return { ...alert, clearedAt: endedAt }
+  if (now - endedAt >= STABLE_MS) return { ...alert, clearedAt: endedAt }
   const { clearedAt, recurrence, ...rest } = alert
   if (clearedAt === undefined) return alert
   return { ...rest, ...(recurrence && { recurrence: addReturn(recurrence, now - clearedAt) }) }
+}
+
+/** The row has the hold, so that queries can predict the resolution. */
+function withHold(alert: StoredAlert, { flapHoldMs: holdMs = FLAP_HOLD_MS }: TrackerContext): StoredAlert {
+  const { recurrence } = alert
+  return recurrence && holdMs !== (recurrence.holdMs ?? FLAP_HOLD_MS)
+    ? { ...alert, recurrence: { ...recurrence, holdMs } }
+    : alert
 }

@@ -1,10 +1,8 @@
+import { AFTERMATH_MS } from '../../contracts/alerts/timing.ts'
 import { mayIncludeNode, shortenNodes, toNodeList, uniteNodes } from '../../contracts/outages/node-list.ts'
 import type { OutageState, PathCoverage, RecordingGap } from '../../contracts/outages/outage.ts'
 import type { UnverifiedPaths } from './loss-selection.ts'
 import { createRowId, expireRows } from './recent-rows.ts'
-
-/** Nodes share a row if they fell silent within the same period of this length. */
-const SHARED_START_MS = 60_000
 
 type GapKind = Pick<RecordingGap, 'reason' | 'isUnverified'>
 
@@ -61,7 +59,7 @@ export class GapRecorder {
       this.add({ ...gap, end: now, nodes: shortenNodes(returned) }, now)
       this.rows.set(id, { ...gap, nodes: shortenNodes(toNodeList(remaining)) })
     }
-    for (const hosts of Map.groupBy(unknown, ([, since]) => Math.floor(since / SHARED_START_MS)).values()) {
+    for (const hosts of Map.groupBy(unknown, ([, since]) => Math.floor(since / AFTERMATH_MS)).values()) {
       const names = hosts.map(([name]) => name)
       const start = Math.min(now, ...hosts.map(([, since]) => since))
       this.openNodes.set(this.add({ start, ...kind, nodes: shortenNodes(toNodeList(names)) }, now), names)

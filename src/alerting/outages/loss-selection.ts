@@ -1,5 +1,6 @@
 import type { AlertCondition } from '../../contracts/alerts/condition.ts'
 import type { TrafficLoss } from '../../contracts/alerts/diagnosis.ts'
+import { AGENT_CYCLE_MS, SKEW_MS, STABLE_MS } from '../../contracts/alerts/timing.ts'
 import { type Boundary, MIN_OUTAGE_MS } from '../../contracts/outages/outage.ts'
 import { findUserLoss } from '../engine/impact.ts'
 import type { NetworkGraph } from '../engine/network-graph.ts'
@@ -7,17 +8,12 @@ import {
   getDiagnosis,
   getKind,
   isOpen,
-  PROBE_RECOVERY_MS,
   selectSmallerEnd,
   type TrackedCondition,
 } from '../engine/tracked-condition.ts'
 import type { TrackerState } from '../engine/tracker.ts'
 import type { LossChange } from './loss-feed.ts'
 
-/** The alerts follow a report within this time, unless they cannot tell whether its loss has ended. */
-const FOLLOW_MS = 10_000
-/** For a time that is only known from the engine's own step. */
-const STEP_UNCERTAINTY_MS = 2000
 /** The longest that probes take to show a change: four misses, one reply, or a minute's rate of loss. */
 const PROBE_DELAYS_MS = { down: 14_000, up: 6000, rate: 90_000 }
 
@@ -67,7 +63,7 @@ export class LossSelector {
     })
     const modeled = new Set(losses.flatMap((one) => (isProbe(one) ? [] : one.member.alertId)))
     const trailsModel = ({ member, loss }: UserLoss) => {
-      const delayMs = getDiagnosis(member.condition).isUnanswered ? PROBE_RECOVERY_MS : PROBE_DELAYS_MS.rate
+      const delayMs = getDiagnosis(member.condition).isUnanswered ? AGENT_CYCLE_MS : PROBE_DELAYS_MS.rate
       const isOwnAlert = member.isOriginal && alerts.get(member.alertId)?.state === 'firing'
       const isRecent = (node: string) => now - (this.modeledAt.get(node) ?? 0) <= delayMs
       const isAnyRecent = [...loss.from, ...loss.to].some(isRecent)
@@ -99,7 +95,7 @@ export class LossSelector {
   expire({ conditions }: TrackerState, now: number): void {
     const tracked = new Set(conditions.values().map(({ condition }) => getReportedKey(condition)))
     for (const [key, { notedAt }] of this.changes)
-      if (now - notedAt > FOLLOW_MS && !tracked.has(key)) this.changes.delete(key)
+      if (now - notedAt > STABLE_MS && !tracked.has(key)) this.changes.delete(key)
     for (const [node, time] of this.modeledAt)
       if (now - time > PROBE_DELAYS_MS.rate) this.modeledAt.delete(node)
   }
@@ -108,18 +104,18 @@ export class LossSelector {
     const { kind, isUnanswered } = getDiagnosis(condition)
     if (kind === 'probe') return toMidpoint(detectedAt, PROBE_DELAYS_MS[isUnanswered ? 'down' : 'rate'])
     const change = this.changes.get(getReportedKey(condition))
-    if (change && now - change.notedAt <= FOLLOW_MS) return change.first
-    return { time: detectedAt, uncertaintyMs: STEP_UNCERTAINTY_MS }
+    if (change && now - change.notedAt <= STABLE_MS) return change.first
+    return { time: detectedAt, uncertaintyMs: SKEW_MS }
   }
 
   findEnd({ condition }: TrackedCondition, now: number): Boundary {
     const { kind, isUnanswered } = getDiagnosis(condition)
     if (kind === 'probe') return toMidpoint(now, PROBE_DELAYS_MS[isUnanswered ? 'up' : 'rate'])
     const change = this.changes.get(getReportedKey(condition))
-    if (change && now - change.notedAt <= (change.isActive ? 0 : STEP_UNCERTAINTY_MS)) return change.last
+    if (change && now - change.notedAt <= (change.isActive ? 0 : SKEW_MS)) return change.last
     // Another fault or a silent agent has hidden it since it was last reported.
     const hiddenMs = change && !change.isActive ? now - change.last.time : 0
-    return { time: now, uncertaintyMs: hiddenMs + STEP_UNCERTAINTY_MS }
+    return { time: now, uncertaintyMs: hiddenMs + SKEW_MS }
   }
 }
 

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { ProbableCause, StoredAlert } from '../../contracts/alerts/alert.ts'
+import { OUTAGE_WAIT_MS } from '../../contracts/alerts/timing.ts'
 import { mayIncludeNode, shortenNodes, toNodeList, uniteNodes } from '../../contracts/outages/node-list.ts'
 import { type Boundary, type LostPaths, MIN_OUTAGE_MS, type Outage } from '../../contracts/outages/outage.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
@@ -18,8 +19,6 @@ import { isProbe, type LossSelector, type UserLoss } from './loss-selection.ts'
 
 const MAX_PATH_GROUPS = 6
 const MAX_TITLE_CHARS = 200
-/** The reports of a fault arrive within this time, and may improve its title and its start. */
-const ONSET_MS = 3000
 
 export interface OutageContext {
   readonly now: number
@@ -103,7 +102,7 @@ export class OutageBuilder {
       0,
     )
     if (timeoutMs > (this.outage.timeoutMs ?? 0)) this.outage = { ...this.outage, timeoutMs }
-    const isOnset = this.isDraft || now - this.createdAt <= ONSET_MS
+    const isOnset = this.isDraft || now - this.createdAt <= OUTAGE_WAIT_MS
     const lostFlows = new Set(losses.flatMap(({ member }) => member.condition.diagnosis?.flows ?? []))
     const flows = followFlows(this.outage.flows ?? [], lostFlows, isOnset ? undefined : now, now)
     if (!isDeepStrictEqual(flows, this.outage.flows ?? [])) this.outage = { ...this.outage, flows }

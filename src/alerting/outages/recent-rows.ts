@@ -1,5 +1,5 @@
-/** A row stays in the store for this long after its end, so that queries need not wait for the history. */
-const RETENTION_MS = 15 * 60_000
+import { RETENTION_MS } from '../../contracts/alerts/timing.ts'
+
 const MAX_ENDED_ROWS = 100
 
 /** The second, in base 36, or the next free one. A counter would repeat in a rebuilt cluster's history. */

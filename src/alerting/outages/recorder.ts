@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { ProbableCause } from '../../contracts/alerts/alert.ts'
+import { OUTAGE_WAIT_MS, REFRESH_MS, STEP_MS } from '../../contracts/alerts/timing.ts'
 import { MIN_OUTAGE_MS, type Outage, type OutageState } from '../../contracts/outages/outage.ts'
 import { formatConditionId, isOpen } from '../engine/tracked-condition.ts'
 import type { TrackerState } from '../engine/tracker.ts'
@@ -8,13 +9,6 @@ import type { LossUpdate } from './loss-feed.ts'
 import { LossSelector, type UserLoss } from './loss-selection.ts'
 import { OutageBuilder, type OutageContext, toOutageRow } from './outage-builder.ts'
 import { createRowId, expireRows } from './recent-rows.ts'
-
-/** An alert may stay pending for long, but its grouping has settled by then. */
-const MAX_DRAFT_MS = 8000
-/** A draft that has ended waits this long for a loss that continues it. */
-const CONTINUATION_MS = 1500
-/** Each write logs the whole row, so an outage whose victims keep changing is rewritten only this often. */
-const REWRITE_INTERVAL_MS = 5000
 
 export interface RecorderContext extends OutageContext {
   findCause(outageId: string): ProbableCause | undefined
@@ -120,11 +114,14 @@ export class OutageRecorder {
   private publish(builder: OutageBuilder, { now, findCause }: RecorderContext): void {
     if (builder.isDraft) {
       const { start, end, alertId } = builder.outage
-      if (end && now - builder.seenAt < CONTINUATION_MS) return
+      // Another loss may continue it.
+      if (end && now - builder.seenAt < MIN_OUTAGE_MS + STEP_MS) return
       if (end && end.time - start.time < MIN_OUTAGE_MS) return void this.builders.delete(builder)
       const lastedMs = Math.min(now, this.gaps.evaluatedUntil ?? now) - start.time
+      // An alert may stay pending for long after its grouping has settled.
       const isDue =
-        (alertId !== undefined && lastedMs >= MIN_OUTAGE_MS) || now - builder.createdAt >= MAX_DRAFT_MS
+        (alertId !== undefined && lastedMs >= MIN_OUTAGE_MS) ||
+        now - builder.createdAt >= OUTAGE_WAIT_MS + REFRESH_MS
       if (!end && !isDue) return
       builder.outage = { ...builder.outage, id: createRowId(this.rows, now) }
     }
@@ -135,7 +132,7 @@ export class OutageRecorder {
     const isUrgent = (['end', 'cause', 'alertId'] as const).some(
       (field) => outage[field] !== written?.outage[field],
     )
-    if (written && !isUrgent && Math.abs(now - written.time) < REWRITE_INTERVAL_MS) return
+    if (written && !isUrgent && Math.abs(now - written.time) < REFRESH_MS) return
     this.writes.set(builder, { outage, time: now })
     const row = toOutageRow(outage)
     if (!isDeepStrictEqual(row, this.rows.get(row.id))) this.rows.set(row.id, row)

@@ -1,13 +1,11 @@
 import { requireServiceSecrets } from '../../config/secrets.ts'
 import type { AlertCondition, ConditionSource } from '../../contracts/alerts/condition.ts'
+import { REFRESH_MS } from '../../contracts/alerts/timing.ts'
 import { BackgroundLoop } from '../../platform/daemon/background-loop.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import { createReaderConnection, type LocalRedisConnection } from '../../store/client/local-connection.ts'
 import { ThresholdPoller } from './poller.ts'
-
-/** A third of the shortest sample interval, so that no sample is missed. */
-const POLL_INTERVAL_MS = 5000
 
 interface Run {
   readonly poller: ThresholdPoller
@@ -43,7 +41,7 @@ export class ThresholdSource implements ConditionSource {
         connection.drop()
         throw error
       }
-      return Math.max(POLL_INTERVAL_MS / 5, POLL_INTERVAL_MS - (performance.now() - started))
+      return Math.max(REFRESH_MS / 5, REFRESH_MS - (performance.now() - started))
     })
     this.run = { poller, connection, loop }
   }

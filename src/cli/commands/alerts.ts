@@ -34,20 +34,22 @@ export const alertCommands: AdminCommandSpecs = {
   },
 }
 
-const toWindow = ({ start, end, span, remark }: QueryArguments) => ({
+const toWindow = ({ start, end, span, weekly, remark }: QueryArguments) => ({
   from: start,
   until: end,
   for: span,
+  weekly,
   comment: remark,
 })
 
 export const silenceCommands: AdminCommandSpecs = {
-  [`silence <hostnames> [interface <interface>] ([from <start>] ${SILENCE_END}|for <span> from <start>) ${COMMENT}`]:
+  [`silence <hostnames> [interface <interface>] ([from <start>] ${SILENCE_END}|for <span> from <start>) [weekly] ${COMMENT}`]:
     {
       summary: 'Hold back the notifications about nodes during maintenance, now or later',
       values: WINDOW_HELP,
       examples: [
         'netq silence leaf01 for 2h',
+        "netq silence site=ams from 'sat 22:00 Europe/Amsterdam' until 02:00 weekly",
         "netq silence role=leaf from 22:00 until 02:00 comment 'upgrade, ticket 4711'",
       ],
       path: '/v1/silences/add',
@@ -66,7 +68,7 @@ export const silenceCommands: AdminCommandSpecs = {
     body: (args) => ({ name: args.name, interface: args.interface }),
   },
   // On the route of the form without `from`, an older server would ignore the start and silence at once.
-  [`config ts add notifier silence <key> <value> from <start> ${SILENCE_END} ${COMMENT}`]: {
+  [`config ts add notifier silence <key> <value> from <start> ${SILENCE_END} [weekly] ${COMMENT}`]: {
     summary: 'Silence matching events from a later time on',
     values: { ...RULE_HELP, ...WINDOW_HELP },
     path: '/v1/silences/add',

@@ -5,6 +5,8 @@ import {
   isSnapshotName,
   parseTime,
   readTime,
+  shareQueryZone,
+  shareZone,
   toPortableTime,
 } from '../../text/parse/time.ts'
 
@@ -16,12 +18,12 @@ const OVER_A_YEAR_MS = 400 * 86_400_000
  * such as `05:12` that need a clock, are left to the server: a switch's clock may be wrong.
  */
 export function toPortableTimes(args: QueryArguments, now: number): QueryArguments {
-  const result = { ...args }
+  const [result, zoned] = [{ ...args }, shareQueryZone(args, now)]
   for (const name of TIME_VALUES) {
-    const text = args[name]
-    if (typeof text !== 'string' || isSnapshotName(text)) continue
+    const text = zoned[name]
+    if (typeof text !== 'string' || isSnapshotName(String(args[name]))) continue
     const portable = toPortableTime(text, now)
-    if (portable === toPortableTime(text, now - OVER_A_YEAR_MS)) result[name] = portable
+    result[name] = portable === toPortableTime(text, now - OVER_A_YEAR_MS) ? portable : text
   }
   return result
 }
@@ -50,8 +52,12 @@ export function resolveRejectedTimes(
 
 /** Warns if a time has no zone and this host is not on UTC, as its logs probably show local time. */
 export function formatZoneWarning(args: QueryArguments, now: number): string | undefined {
-  for (const text of [args['text-time'], args['text-endtime'], args.time, args.start, args.end]) {
-    const reading = typeof text === 'string' && /\d/.test(text) ? readTime(text, now) : undefined
+  const texts = [args['text-time'], args['text-endtime'], args.time, args.start, args.end]
+  for (const text of shareZone(
+    texts.filter((one) => typeof one === 'string'),
+    now,
+  )) {
+    const reading = /\d/.test(text) ? readTime(text, now) : undefined
     if (reading?.ms === undefined || !reading.assumesUtc) continue
     const offset = /GMT([+-]\d{4})/.exec(new Date(reading.ms).toString())?.[1]
     if (offset !== '+0000')

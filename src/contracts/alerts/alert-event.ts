@@ -30,6 +30,26 @@ export function toAlertEvent(
   return { ...toFiringEvent(after, time, 'informed'), severity: 'INFO', message, recovers: true }
 }
 
+/** Returns the event for a new cause or summary of an alert that has paged. It must not page again. */
+export function toCorrectionEvent(
+  before: StoredAlert | undefined,
+  after: StoredAlert | undefined,
+  time: number,
+): EventWithoutId | undefined {
+  const sent = before?.notification
+  if (!sent || sent.silenced || after?.state !== 'firing' || after.notification?.count !== sent.count)
+    return undefined
+  const describe = ({ summary, cause }: StoredAlert) => [summary, cause?.hostname, cause?.text].join('\n')
+  if (describe(before) === describe(after)) return undefined
+  const { escalatedFrom: _, ...notification } = sent
+  const event = toFiringEvent({ ...after, notification }, time, 'informed')
+  return {
+    ...event,
+    message: event.message.replace(': ', ': correction: '),
+    alert: { ...event.alert!, isCorrection: true },
+  }
+}
+
 export function toFiringEvent(
   alert: StoredAlert,
   time: number,

@@ -1,5 +1,6 @@
 /** The replies to `CONTINUOUS_CHECKS_QUERY`, and the keys of the checks' conditions. */
 
+import { z } from 'zod'
 import type { Boundary, PathCoverage } from '../outages/outage.ts'
 import type { BaselineEdit } from '../protocol/baseline.ts'
 import type { ContinuousCheckResult, ProbableCause } from './alert.ts'
@@ -38,6 +39,8 @@ export interface CheckProgress {
   readonly reports: readonly TestReport[]
   /** The tests that have changes to see. The latest report of any other still holds. */
   readonly behind?: readonly string[]
+  /** The time of the poll, if no test is left that a page should wait for. */
+  readonly watermark?: number
   /** The checks that apply to the network, once all their tests have run. */
   readonly results: readonly ContinuousCheckResult[]
   /** What the monitor has learned. It is offered again until the store has it. */
@@ -53,7 +56,16 @@ export interface CheckProgress {
 export interface FoundCause extends ProbableCause {
   /** Set if it may be the effect of an edit that the search has not seen, as a lost carrier may. */
   readonly isTentative?: true
+  /** Set for an edit whose undoing repairs the failure in the model. */
+  readonly isProven?: true
 }
+
+/** Locates the change that raised an event. */
+export const eventChangeSchema = z.object({
+  ...{ hostname: z.string(), table: z.string(), key: z.string(), since: z.number() },
+  ...{ port: z.string().optional(), peer: z.string().optional() },
+})
+export type EventChange = z.infer<typeof eventChangeSchema>
 
 export interface CauseReply {
   readonly cause?: FoundCause

@@ -36,6 +36,8 @@ export const pollStatusSchema = z.object({
   reason: safeTextSchema.optional(),
   /** The last time that the device answered, if it ever did. */
   answered: z.number().optional(),
+  /** The watermarks: when the last successful poll of each kind began. */
+  observed: z.object({ state: z.number(), tables: z.number() }).partial().optional(),
   /** While logins are refused: the next attempt. */
   retry: z.number().optional(),
   /** The refusal is the poller's own: it sent no credential, for example to a changed host key. */

@@ -2,7 +2,7 @@ import type { EventDraft, Row } from '../../tables/core/table.ts'
 import { findTable } from '../../tables/index.ts'
 import { parseJsonObject } from '../../text/parse/json.ts'
 import { ALERT_KEY_PREFIX, type StoredAlert } from '../alerts/alert.ts'
-import { toAlertEvent } from '../alerts/alert-event.ts'
+import { toAlertEvent, toCorrectionEvent } from '../alerts/alert-event.ts'
 import type { Event } from './notifications.ts'
 import { clusterChangeToEvent, type KeyedRowChange, toAgentEvent } from './system-events.ts'
 
@@ -35,6 +35,16 @@ export function changeToEvent(
   const change = { hostname, key, ...(before ? { before } : {}), ...(after ? { after } : {}) }
   const draft = toEventDraft(table, change)
   return draft && draftToEvent(hostname, time, draft)
+}
+
+/** A correction is sent to some receivers, but is not among the events that queries list. */
+export function changeToCorrection(
+  { table, key, before, after }: LoggedChange,
+  time: number,
+): EventWithoutId | undefined {
+  if (table !== 'cluster' || !key.startsWith(ALERT_KEY_PREFIX)) return undefined
+  const [old, current] = [before, after].map((text) => parseLoggedRow(text) as StoredAlert | undefined)
+  return toCorrectionEvent(old, current, time)
 }
 
 function toEventDraft(table: string, change: KeyedRowChange): EventDraft | undefined {

@@ -61,6 +61,8 @@ export interface AlertDetails {
   readonly conditionCount: number
   /** The same for people, with one line per failed object. */
   readonly folded?: Pick<AlertDetails, 'conditions' | 'conditionCount'>
+  /** Set if the event only corrects the cause or the summary of an earlier one. */
+  readonly isCorrection?: true
   /** The receivers of this event. */
   readonly routes?: AlertRoutes
   /** See `AlertNotification` for these. */

@@ -347,6 +347,21 @@ export const commandResults = defineCatalog({
     (f) =>
       `Scheduled a silence of ${f.target} from ${f.from} until ${f.until}. To cancel it: netq unsilence ${f.name}`,
   ),
+  'silence-weekly': defineMessage(
+    {
+      name: safeTextSchema,
+      target: safeTextSchema,
+      from: safeTextSchema,
+      until: safeTextSchema,
+      zone: safeTextSchema,
+    },
+    (f) =>
+      `Scheduled a silence of ${f.target} from ${f.from} until ${f.until}, and every week at that time in ${f.zone}. To cancel it: netq unsilence ${f.name}`,
+  ),
+  'silence-window-ended': defineMessage(
+    { name: safeTextSchema },
+    (f) => `Ended this week's window of ${f.name}. To cancel the later ones: netq unsilence ${f.name}`,
+  ),
   'silence-remains': defineMessage(
     { name: safeTextSchema, rule: safeTextSchema },
     (f) =>

@@ -178,7 +178,7 @@ export type NotifierConfigEdit =
       readonly do: 'add-integration'
       readonly type: string
       readonly name: string
-      readonly keys: Readonly<Record<string, string | number | readonly string[]>>
+      readonly keys: Readonly<Record<string, string | number | boolean | readonly string[]>>
     }
   | {
       readonly do: 'add-filter'

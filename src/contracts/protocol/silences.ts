@@ -12,6 +12,7 @@ const windowFields = {
   from: timeSchema,
   until: timeSchema,
   for: z.string().max(100).optional(),
+  weekly: z.boolean().optional(),
   comment: commentSchema.optional(),
 }
 

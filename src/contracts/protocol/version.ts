@@ -45,10 +45,12 @@ export const PROTOCOL_VERSIONS = {
   recovery: 15,
   /** Release 0.4.0. Intent rules with ports, their probes, and the agents' socket summaries. */
   flows: 16,
+  /** Release 0.4.0. Pollers report watermarks. Weekly silences, corrections of alerts, and `flap-hold`. */
+  watermarks: 17,
 } as const
 
 /** The protocol version of this build. */
-export const PROTOCOL_VERSION: number = PROTOCOL_VERSIONS.flows
+export const PROTOCOL_VERSION: number = PROTOCOL_VERSIONS.watermarks
 
 /**
  * Returns the protocol version of a server, a store or an agent.

@@ -312,7 +312,7 @@ export function usesLiveModel(request: QueryRequest): boolean {
   return classifyQuery(request) === 'compared' && !args['mac-consistency'] && !args.vrf
 }
 
-/** The topology's thread has its own instance of the model, so that open consoles cannot delay an alert. */
+/** The topology has another thread and its own model, so that open consoles cannot delay an alert. */
 export const hasLiveModel = (request: QueryRequest): boolean =>
   usesLiveModel(request) || request.question === builtinQueries.topology.name
 

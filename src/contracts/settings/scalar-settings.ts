@@ -157,6 +157,20 @@ export const alertSeveritySetting = defineScalarSetting({
   guide: 'guides/alerts.md',
 })
 
+export const flapHoldSetting = defineScalarSetting({
+  name: 'flap-hold',
+  restore: 'adopt',
+  values: ['off', '10m', '1h', '6h', '1d', '2d'],
+  default: '2d',
+  commands: {
+    set: 'Set for how long a fault that returns counts as the same one, and its alert may stay open',
+    show: 'Show the hold for recurring faults',
+    example: '1h',
+  },
+  guide: 'guides/alerts.md',
+  requiredProtocol: PROTOCOL_VERSIONS.watermarks,
+})
+
 const settings = [
   clearTextSetting,
   readAccessSetting,
@@ -166,6 +180,7 @@ const settings = [
   enrollmentSetting,
   alertNotificationsSetting,
   alertSeveritySetting,
+  flapHoldSetting,
 ]
 
 export type ScalarSettingName = (typeof settings)[number]['name']

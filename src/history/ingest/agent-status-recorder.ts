@@ -100,7 +100,7 @@ function toStoredAgent(
 }
 
 /** Leaves out the times that change with every poll. The last answer before a failure does not. */
-function toStoredDevice({ answered, retry: _, ...lasting }: PollStatus): PollStatus {
+function toStoredDevice({ answered, retry: _, observed: __, ...lasting }: PollStatus): PollStatus {
   return (lasting.state === 'ok' && !lasting.isPending) || answered === undefined
     ? lasting
     : { ...lasting, answered }

@@ -1,3 +1,4 @@
+import { STABLE_MS } from '../../contracts/alerts/timing.ts'
 import { parsePrefix } from '../../text/net/ip.ts'
 import { type Baseline, type Expectation, type Expectations, type Loss, NO_SOURCES } from './baseline.ts'
 import {
@@ -109,7 +110,7 @@ export class BaselineLearner {
     this.candidates = new Map()
     this.waiting = new Map()
     this.dueAt = Infinity
-    const hasLasted = (since: number, durationMs = this.learningTimeMs) => {
+    const hasLasted = (since: number, durationMs: number) => {
       const dueAt = since + durationMs
       if (dueAt > now) this.dueAt = Math.min(this.dueAt, dueAt)
       return dueAt <= now
@@ -118,7 +119,10 @@ export class BaselineLearner {
       this.waiting.set(change, waiting.get(change) ?? now)
       return hasLasted(this.waiting.get(change)!, durationMs)
     }
-    const next = forgetRemoved(baseline.accept(network.mislearned), network, hasWaited)
+    // What was accepted has worked before, and is expected again as soon as an accepted port would be.
+    const getWaitMs = ({ text }: DestinationKey) =>
+      baseline.accepted.has(text) ? STABLE_MS : LEARNING_TIME_MS
+    const next = forgetRemoved(baseline.accept(network.mislearned), network, hasWaited, getWaitMs)
     for (const [key, observed] of network.destinations) {
       const [{ working }, expected] = [observed, next.get(key)]
       let sources: Expectation['sources'] = expected?.sources ?? NO_SOURCES
@@ -137,7 +141,11 @@ export class BaselineLearner {
         unclaimed = sets.apply('difference', unclaimed, still)
         candidates.push({ sources: still, since })
         // A discard route must be known before the prefix around it, and a gateway before the paths past it.
-        if (key.kind === 'discard' || key.kind === 'gateway' || hasLasted(since))
+        if (
+          key.kind === 'discard' ||
+          key.kind === 'gateway' ||
+          hasLasted(since, Math.min(this.learningTimeMs, getWaitMs(key)))
+        )
           sources = sets.apply('union', sources, still)
       }
       // A candidate stays until the store has it.
@@ -187,7 +195,8 @@ export function isAbandoned(
 function forgetRemoved(
   expectations: Expectations,
   { destinations, hasAgent: hasAgentNow, isKnown, missingHosts }: NetworkObservation,
-  hasWaited: (change: string) => boolean,
+  hasWaited: (change: string, durationMs?: number) => boolean,
+  getWaitMs: (key: DestinationKey) => number,
 ): Map<DestinationKey, Expectation> {
   // After a restore, a node is missing until its agent connects.
   const hasAgent = (hostname: string) => hasAgentNow(hostname) || !hasWaited(hostname)
@@ -200,7 +209,9 @@ function forgetRemoved(
       next.set(key, { ...(observed ? locate(observed) : { origins: [] }), sources })
     } else if (kind === 'discard') {
       const isGone = (hostname: string) =>
-        isKnown(hostname) && !observed?.working.has(hostname) && hasWaited(`${key.text}\t${hostname}`)
+        isKnown(hostname) &&
+        !observed?.working.has(hostname) &&
+        hasWaited(`${key.text}\t${hostname}`, getWaitMs(key))
       next.set(key, {
         ...expected,
         sources: new Set(expected.sources.values().filter((host) => !isGone(getSourceHost(host)))),

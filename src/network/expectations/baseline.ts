@@ -59,6 +59,10 @@ export const BASELINE_LIMITS = { destinations: 50_000, chars: 8 * 2 ** 20 }
 const MAX_DESTINATIONS_PER_ROW = 1000
 /** A row without destinations, whose sources are `Baseline.oldAgents`. */
 const OLD_AGENTS_KEY = 'old-agents'
+/** A row without sources or destinations, which has `Baseline.accepted`. */
+const ACCEPTED_KEY = 'accepted'
+/** The oldest beyond this number are learned like new destinations. */
+const MAX_ACCEPTED_DESTINATIONS = 10_000
 /** Precedes `Expectation.address`, which is stored among the origins. */
 const ADDRESS_MARK = '@'
 
@@ -84,6 +88,7 @@ const rowSchema = z.object({
   tables: z.array(z.tuple([z.string(), tableSizeSchema], z.string())).default([]),
   agentless: z.array(z.tuple([z.string(), attachmentSchema], z.string())).default([]),
   flows: z.array(z.tuple([z.string(), z.number()], z.string())).default([]),
+  accepted: z.array(z.tuple([z.string(), z.number()])).default([]),
 })
 const SEPARATE_LISTS: Partial<Record<DestinationKind, string>> = {
   redundancy: 'redundancy',
@@ -112,6 +117,8 @@ export class Baseline {
   readonly prefixes: readonly string[]
   /** The nodes whose agents reported no rules during learning. Their filters are not reflected. */
   readonly oldAgents: ReadonlySet<string>
+  /** The destinations with an accepted loss, oldest first, each with its number of sources before that. */
+  readonly accepted: ReadonlyMap<string, number>
   /** True if something that works was left out for lack of capacity. */
   readonly isFull: boolean
   /** False if 0.3.0 has edited it since it was last learned. Some pairs may then never have had a reply. */
@@ -130,6 +137,7 @@ export class Baseline {
     this.expectations = new Map(groups.flatMap((group) => group ?? []))
     this.prefixes = this.list('route').map(([{ prefix }]) => prefix)
     this.oldAgents = new Set(parseJson(rowSchema, rows.get(OLD_AGENTS_KEY) ?? '{}')?.sources)
+    this.accepted = new Map(parseJson(rowSchema, rows.get(ACCEPTED_KEY) ?? '{}')?.accepted)
     this.isFull = revision?.isFull === true
     this.includesReplies = revision?.includesReplies === true || this.expectations.size === 0
     this.isUnreadable = revision?.version !== FORMAT_VERSION || groups.includes(undefined)
@@ -196,6 +204,13 @@ export class Baseline {
     return next
   }
 
+  planAcceptance(losses: readonly Loss[]): BaselineEdit | undefined {
+    const added = losses.map(
+      ([key]) => [key.text, this.accepted.get(key.text) ?? this.getSources(key).size] as const,
+    )
+    return this.planEdit(this.accept(losses), false, this.oldAgents, new Map([...this.accepted, ...added]))
+  }
+
   /** Returns the edit that gives a node another name; undefined if nothing is expected of it. */
   planRename(from: string, to: string): BaselineEdit | undefined {
     const renameAll = <T extends BaselineSource>(sources: Iterable<T>) =>
@@ -231,6 +246,7 @@ export class Baseline {
     expectations: Expectations,
     isLearning: boolean,
     oldAgents = this.oldAgents,
+    accepted = this.accepted,
   ): BaselineEdit | undefined {
     if (this.isUnreadable) return undefined
     const fitting = isLearning
@@ -239,6 +255,20 @@ export class Baseline {
     const { rows, isFull } = fitting
     if (rows.size > 0 && oldAgents.size > 0)
       rows.set(OLD_AGENTS_KEY, JSON.stringify({ sources: [...oldAgents].sort(), destinations: [] }))
+    const unrepaired = [...accepted].filter(([text, before]) => {
+      const key = parseStoredKey(text)
+      const count = (key && expectations.get(key)?.sources.size) ?? 0
+      return key?.kind === 'discard' ? count > before : count < before
+    })
+    if (unrepaired.length > 0)
+      rows.set(
+        ACCEPTED_KEY,
+        JSON.stringify({
+          sources: [],
+          destinations: [],
+          accepted: unrepaired.slice(-MAX_ACCEPTED_DESTINATIONS),
+        }),
+      )
     const stored = [...this.rows.keys()].filter((key) => key !== BASELINE_REVISION_KEY)
     const changes = [...new Set([...stored, ...rows.keys()])]
       .map((key) => [key, rows.get(key) ?? ''] as const)

@@ -53,6 +53,7 @@ export function integrationEntrySchema<Type extends string, Shape extends z.core
     severity: severitySchema(zod),
     ...fields,
     ca: caSchema(zod).optional(),
+    corrections: zod.boolean('`corrections` must be True or False').optional(),
   }
   return strictMappingSchema(
     zod,

@@ -58,7 +58,19 @@ function toWebhookEvent({ event, filter }: Notification) {
 function toWebhookAlert(alert: AlertDetails) {
   const { id, severity, escalatedFrom, summary, cause, labels, conditions, conditionCount, url } = alert
   const since = formatIsoTimeOrEpoch(alert.since)
-  return { id, severity, escalatedFrom, since, summary, cause, labels, conditions, conditionCount, url }
+  return {
+    id,
+    severity,
+    escalatedFrom,
+    since,
+    summary,
+    cause,
+    labels,
+    conditions,
+    conditionCount,
+    url,
+    correction: alert.isCorrection,
+  }
 }
 
 function signBody(secret: string, timestamp: string, body: string): string {

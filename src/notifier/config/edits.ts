@@ -153,17 +153,17 @@ export function appendSilence(
   settledNow: number,
 ): SilenceEntry {
   const { from = now, until, ...rest } = silence
-  if (until <= now) throw new ApiError(apiErrors.create('silence-past'))
+  if (until <= now && !rest.weekly) throw new ApiError(apiErrors.create('silence-past'))
   if (until - Math.max(from, now) > MAX_SILENCE_MS) throw new ApiError(apiErrors.create('silence-long'))
   const items = (sections['notifier-silences'] ?? []).filter(
-    (item) => Date.parse(String(item.until)) > settledNow,
+    (item) => item.weekly || Date.parse(String(item.until)) > settledNow,
   )
   const used = new Set(items.map(({ name }) => name))
   let n = 1
   while (used.has(`silence-${n}`)) n += 1
   // If the clock is ahead, a silence without a start would be in effect from the correction until its end.
   const mayBeAhead = now - settledNow > MAX_CREATION_LEAD_MS
-  const start = from > now ? from : mayBeAhead && now - MAX_CREATION_LEAD_MS
+  const start = from > now || rest.weekly ? from : mayBeAhead && now - MAX_CREATION_LEAD_MS
   const times = { ...(start && { from: formatIsoSeconds(start) }), until: formatIsoSeconds(until) }
   const entry = { name: `silence-${n}`, ...rest, ...times }
   sections['notifier-silences'] = [...items, entry]

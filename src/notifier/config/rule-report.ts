@@ -5,6 +5,7 @@ import {
   type Severity,
 } from '../../contracts/events/notifications.ts'
 import { selectRuleHosts } from '../../contracts/events/rule-hosts.ts'
+import { hasSilenceEnded } from '../../contracts/events/silence.ts'
 import { describeSelectors, requireValidSelector } from '../../contracts/labels/selectors.ts'
 import { type CommandResult, commandResults } from '../../contracts/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
@@ -123,7 +124,7 @@ export function listIdleRuleWarnings(
   nodes: readonly LabeledNode[],
   now: number,
 ): string[] {
-  const entries = [...filters, ...silences.filter(({ until }) => until > now)]
+  const entries = [...filters, ...silences.filter((silence) => !hasSilenceEnded(silence, now))]
   const patterns = new Set(entries.flatMap(({ rule }) => rule.hostname ?? []))
   return [
     ...[...patterns].flatMap((pattern) => listHostWarnings(pattern, nodes)),

@@ -6,9 +6,11 @@ import {
   type FilterRule,
   type FilterRuleKey,
 } from '../../contracts/events/notifications.ts'
+import { WEEK_MS } from '../../contracts/events/silence.ts'
 import { isLabelSelector, isNodePattern } from '../../text/net/node-selector.ts'
 import { validateRegex } from '../../text/parse/regex.ts'
 import { parseIsoTime } from '../../text/parse/time.ts'
+import { findZoneOffset } from '../../text/parse/timestamp.ts'
 import { integrationSchema } from '../channels/index.ts'
 import { proxySchema } from '../channels/proxy.ts'
 import { syslogServerSchema } from '../channels/syslog.ts'
@@ -40,6 +42,7 @@ export function notifierFileSchema(zod: typeof z) {
     },
     'a filter must be a mapping with keys such as `name`, `rule` and `output`',
   )
+  const zoneError = '`weekly` must be a time zone, such as UTC or Europe/Berlin'
   const silence = strictMappingSchema(
     zod,
     {
@@ -47,14 +50,29 @@ export function notifierFileSchema(zod: typeof z) {
       rule: ruleSchema(zod).nullish(),
       from: timeSchema(zod, 'from').nullish(),
       until: timeSchema(zod, 'until'),
+      weekly: string(zoneError)
+        .refine((zone) => findZoneOffset({ region: zone.toLowerCase() }, 0) !== undefined, zoneError)
+        .nullish(),
       comment: noteSchema(zod, 'comment').nullish(),
       by: noteSchema(zod, 'by').nullish(),
     },
     'a silence must be a mapping with the keys `name`, `rule` and `until`',
-  ).refine(({ from, until }) => (parseIsoTime(from ?? '') ?? -Infinity) < (parseIsoTime(until) ?? Infinity), {
-    path: ['until'],
-    message: '`until` must be later than `from`',
-  })
+  )
+    .refine(
+      ({ from, until }) => (parseIsoTime(from ?? '') ?? -Infinity) < (parseIsoTime(until) ?? Infinity),
+      {
+        path: ['until'],
+        message: '`until` must be later than `from`',
+      },
+    )
+    .refine(
+      ({ from, until, weekly }) =>
+        !weekly || parseIsoTime(until)! - (parseIsoTime(from ?? '') ?? 0) < WEEK_MS,
+      {
+        path: ['weekly'],
+        message: 'a weekly silence needs `from`, and must be shorter than a week',
+      },
+    )
   const list = <Entry extends z.ZodType>(name: string, entry: Entry) =>
     array(entry, `\`${name}\` must be a list`).nullish()
   return configFileSchema(zod, {

@@ -1,6 +1,6 @@
 import type { FilterRule } from '../../contracts/events/notifications.ts'
 import { selectRuleHosts } from '../../contracts/events/rule-hosts.ts'
-import { isSilenceActive, type Silence } from '../../contracts/events/silence.ts'
+import { hasSilenceEnded, isSilenceActive, type Silence, WEEK_MS } from '../../contracts/events/silence.ts'
 import { requireValidSelector } from '../../contracts/labels/selectors.ts'
 import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
 import type { SilenceRequest, UnsilenceRequest } from '../../contracts/protocol/silences.ts'
@@ -15,6 +15,8 @@ import {
   parseDuration,
   parseEndTime,
   parseStartTime,
+  readTime,
+  shareZone,
 } from '../../text/parse/time.ts'
 
 export const createRefusal = (problem: string) =>
@@ -53,8 +55,24 @@ export function buildNodeRule(
 }
 
 /** Returns the start and the end in epoch milliseconds. Throws ApiError if they do not form a period. */
-export function resolveWindow(request: SilenceRequest, now: number): { from: number; until: number } {
-  const from = parseStartTime(request.from ?? 'now', now)
+export function resolveWindow(
+  request: SilenceRequest,
+  now: number,
+): { from: number; until: number; weekly?: string } {
+  const ends = shareZone([request.from ?? 'now', request.until ?? ''], now)
+  const period = resolvePeriod(request, ends, now)
+  if (!request.weekly) return period
+  if (period.until - period.from >= WEEK_MS)
+    throw createRefusal('A weekly silence must be shorter than a week')
+  const zones = ends
+    .map((end) => readTime(end, now))
+    .map((one) => (one?.ms === undefined ? undefined : one.zone))
+  const timeZone = zones.find((zone) => zone?.includes('/')) ?? 'UTC'
+  return { ...period, weekly: new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions().timeZone }
+}
+
+function resolvePeriod(request: SilenceRequest, [start, end]: readonly string[], now: number) {
+  const from = parseStartTime(start!, now)
   if (from === undefined) throw createRefusal('`from` must be a time such as 2026-11-23T22:00:00Z')
   if ((request.for === undefined) === (request.until === undefined))
     throw createRefusal('A silence needs either `for` or `until`')
@@ -63,7 +81,7 @@ export function resolveWindow(request: SilenceRequest, now: number): { from: num
     if (durationMs === undefined) throw createRefusal(`\`for\` must be a duration: ${DURATION_EXAMPLES}`)
     return { from, until: from + durationMs }
   }
-  const until = parseEndTime(request.until, now, from)
+  const until = parseEndTime(end!, now, from)
   if (until === undefined) throw createRefusal('`until` must be a time such as 2026-11-24T02:00:00Z')
   if (until <= from) throw createRefusal(`The silence must end after its start, ${formatIsoSeconds(from)}`)
   return { from, until }
@@ -79,7 +97,7 @@ export function selectSilencesToEnd(
   if (named.length > 0) return named
   const { hostname, ifname } = convertToRule(request.name, request.interface)
   const ofHosts = silences.filter(
-    ({ rule, until }) => until > now && [hostname, request.name].includes(rule.hostname),
+    (silence) => !hasSilenceEnded(silence, now) && [hostname, request.name].includes(silence.rule.hostname),
   )
   const exact = ofHosts.filter(({ rule }) => rule.ifname === ifname)
   const matching = exact.length > 0 || ifname !== undefined ? exact : ofHosts

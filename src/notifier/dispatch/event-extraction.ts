@@ -1,4 +1,4 @@
-import { changeToEvent, type LoggedChange } from '../../contracts/events/events.ts'
+import { changeToCorrection, changeToEvent, type LoggedChange } from '../../contracts/events/events.ts'
 import { canWriteTable } from '../../contracts/events/system-events.ts'
 import {
   type ChangeLogEntry,
@@ -28,7 +28,8 @@ export function extractChanges(entry: ChangeLogEntry): { change: LoggedChange; l
 /** Derives the events of a log entry, in order. */
 export function extractEvents(entry: ChangeLogEntry): EventWithLineNumber[] {
   return extractChanges(entry).flatMap(({ change, line }) => {
-    const event = changeToEvent(change, getEntryTime(entry))
+    const event =
+      changeToEvent(change, getEntryTime(entry)) ?? changeToCorrection(change, getEntryTime(entry))
     return event ? [{ event: { id: `${entry.id}.${line}`, ...event }, line }] : []
   })
 }

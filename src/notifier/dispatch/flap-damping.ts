@@ -1,5 +1,5 @@
 import type { Recurrence } from '../../contracts/alerts/alert.ts'
-import { MEMORY_MS } from '../../contracts/alerts/resolution-wait.ts'
+import { FLAP_HOLD_MS } from '../../contracts/alerts/timing.ts'
 
 const MAX_REMEMBERED_FAULTS = 500
 
@@ -26,9 +26,9 @@ export class FaultMemory extends Map<string, PastFault> {
     return addReturn({ ...recurrence, objects }, since - clearedAt)
   }
 
-  expire(now: number): void {
+  expire(now: number, holdMs = FLAP_HOLD_MS): void {
     const newestFirst = [...this].sort(([, a], [, b]) => b.clearedAt - a.clearedAt)
     for (const [index, [id, { clearedAt }]] of newestFirst.entries())
-      if (index >= MAX_REMEMBERED_FAULTS || now - clearedAt > MEMORY_MS) this.delete(id)
+      if (index >= MAX_REMEMBERED_FAULTS || now - clearedAt > holdMs) this.delete(id)
   }
 }

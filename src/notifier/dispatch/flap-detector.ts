@@ -21,6 +21,7 @@ export class FlapDetector {
   annotate(events: readonly EventWithLineNumber[]): EventWithLineNumber[] {
     return events.map((entry) => {
       const { event } = entry
+      if (event.alert?.isCorrection) return entry
       const count = this.recordAndCount(event.subject, event.id, event.time)
       if (count < FLAP_THRESHOLD) return entry
       const changes =

@@ -37,7 +37,9 @@ export function routeEvent(
   const route = isSilenced ? ({ silenced: true } as const) : {}
   if (event.alert)
     return new Map(
-      Object.entries(event.alert.routes ?? {}).map(([name, filter]) => [name, { filter, ...route }]),
+      Object.entries(event.alert.routes ?? {})
+        .filter(([name]) => !event.alert!.isCorrection || takesCorrections(name, settings))
+        .map(([name, filter]) => [name, { filter, ...route }]),
     )
   const routes = new Map<string, ReceiverRoute>()
   for (const filter of settings.filters) {
@@ -52,6 +54,10 @@ export function routeEvent(
   }
   return routes
 }
+
+/** Alertmanager updates an alert in place. PagerDuty would reopen an incident that a person has resolved. */
+const takesCorrections = (name: string, { integrations }: NotifierSettings): boolean =>
+  integrations.some((entry) => entry.name === name && (entry.corrections ?? entry.type === 'alertmanager'))
 
 /** A filter that selects events by their type or message asks for the events themselves. */
 function isReplacedByAlert(event: Event, { rule }: NotifierFilter): boolean {

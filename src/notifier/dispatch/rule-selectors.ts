@@ -1,9 +1,12 @@
+import { hasSilenceEnded } from '../../contracts/events/silence.ts'
 import { createNodeMatcher, isLabelSelector, type LabeledNode } from '../../text/net/node-selector.ts'
 import type { NotifierSettings } from '../config/parse.ts'
 
 /** Lists the selectors in the `hostname` rules of the filters and of the silences that have not ended. */
 export function listRuleSelectors({ filters, silences }: NotifierSettings, now: number): string[] {
-  const rules = [...filters, ...silences.filter(({ until }) => until > now)].map(({ rule }) => rule)
+  const rules = [...filters, ...silences.filter((silence) => !hasSilenceEnded(silence, now))].map(
+    ({ rule }) => rule,
+  )
   return [...new Set(rules.map(({ hostname = '' }) => hostname).filter(isLabelSelector))]
 }
 

@@ -1,6 +1,6 @@
 import type { Redis } from 'ioredis'
 import { requireServiceSecrets } from '../../config/secrets.ts'
-import { MAX_ALERTING_STATUS_AGE_MS } from '../../contracts/alerts/alert.ts'
+import { STALE_MS } from '../../contracts/alerts/timing.ts'
 import type { DeliveryRecord } from '../../contracts/events/notifications.ts'
 import { type ChangeLogEntry, parseLogEntry, type RawStreamEntry } from '../../contracts/protocol/batch.ts'
 import { isEntryBefore, parseEntryTime } from '../../contracts/protocol/entry-id.ts'
@@ -111,7 +111,7 @@ export class NotifierStore {
   /** Returns true if the alert engine has reported recently, or could not have because writes were down. */
   async isEvaluatingAlerts(writableSince: number, now: number): Promise<boolean> {
     const status = await readAlertingStatus({ redis: this.redis, keys: this.keys })
-    return status !== undefined && now - Math.max(status.time, writableSince) <= MAX_ALERTING_STATUS_AGE_MS
+    return status !== undefined && now - Math.max(status.time, writableSince) <= STALE_MS
   }
 
   /** Returns a receiver's saved cursor, or undefined if it has none. */

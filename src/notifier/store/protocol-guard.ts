@@ -28,6 +28,11 @@ export function guardSettingsProtocol(
 async function findRequiredProtocol(text: string): Promise<number> {
   const settings = await parseStoredSettings(text)
   // An older server rejects these keys, even if they are empty or the silence has ended.
+  if (
+    listSilenceEntries(text).some((entry) => 'weekly' in entry) ||
+    settings.integrations.some((entry) => 'corrections' in entry)
+  )
+    return PROTOCOL_VERSIONS.watermarks
   if (listSilenceEntries(text).some((entry) => 'from' in entry || 'comment' in entry || 'by' in entry))
     return PROTOCOL_VERSIONS.maintenance
   if (settings.consoleUrl !== undefined) return PROTOCOL_VERSIONS.maintenance

@@ -2,11 +2,13 @@ import {
   ALERT_STATES,
   type Alert,
   type AlertingStatus,
-  MAX_ALERTING_STATUS_AGE_MS,
   toAcknowledgmentJson,
+  toWaitsJson,
+  WAIT_REASONS,
 } from '../../contracts/alerts/alert.ts'
 import { CONDITION_SOURCES } from '../../contracts/alerts/condition.ts'
 import { isFlapping, predictResolution } from '../../contracts/alerts/resolution-wait.ts'
+import { STALE_MS } from '../../contracts/alerts/timing.ts'
 import { SEVERITIES } from '../../contracts/events/notifications.ts'
 import { CHECK_VERDICTS } from '../checks/handler.ts'
 import {
@@ -48,6 +50,15 @@ export const ALERTS_SCHEMA: ResultSchema = {
     summary: stringSchema,
     since: timestampSchema,
     firedAt: orNull(timestampSchema),
+    waits: {
+      ...createArraySchema(
+        createObjectSchema({
+          reason: createEnumSchema(...Object.keys(WAIT_REASONS)),
+          seconds: orNull(numberSchema),
+        }),
+      ),
+      description: 'why it was pending, in order; `seconds` is null while a wait lasts',
+    },
     resolvedAt: orNull(timestampSchema),
     cause: orNull(createObjectSchema({ hostname: stringSchema, text: stringSchema, time: timestampSchema })),
     acknowledgment: acknowledgmentSchema,
@@ -134,6 +145,7 @@ export function toAlertJson(alert: Alert): Record<string, unknown> {
     summary,
     since: toSeconds(alert.since),
     firedAt: toSeconds(alert.firedAt),
+    waits: toWaitsJson(alert),
     resolvedAt: toSeconds(alert.resolvedAt),
     cause: cause ? { hostname: cause.hostname, text: cause.text, time: toSeconds(cause.time) } : null,
     acknowledgment: acknowledgment ? toAcknowledgmentJson(acknowledgment) : null,
@@ -168,7 +180,7 @@ export function toEvaluationJson(status: AlertingStatus, now: number): object {
   const { time, problems, checks, pendingChecks = [] } = status
   return {
     time: toSeconds(time),
-    current: now - time <= MAX_ALERTING_STATUS_AGE_MS,
+    current: now - time <= STALE_MS,
     problems,
     pendingChecks,
     checks: checks.map(({ check, verdict, judged, failed, accepted = 0, unknown, time: ranAt }) => ({

@@ -1,4 +1,10 @@
-import { type Alert, foldConditions, type StoredCondition } from '../../contracts/alerts/alert.ts'
+import {
+  type Alert,
+  foldConditions,
+  formatWaits,
+  type StoredCondition,
+  toWaitsJson,
+} from '../../contracts/alerts/alert.ts'
 import { isFlapping, predictResolution } from '../../contracts/alerts/resolution-wait.ts'
 import { checkNames } from '../../contracts/queries/check-specs.ts'
 import { formatAge } from '../../text/format/duration.ts'
@@ -70,8 +76,9 @@ export function formatSingleAlert(alert: Alert, at: number, isLive: boolean): st
     Labels: alert.labels && formatLabels(alert.labels),
     Started: formatTime(alert.since),
     Fired: formatTime(alert.firedAt),
+    Waited: alert.waits && formatWaits(toWaitsJson(alert)),
     Resolved: formatTime(alert.resolvedAt),
-    'Probable cause': cause && `${cause.hostname}: ${cause.text} (${formatAgo(cause.time, at)})`,
+    'Probable cause': cause ? `${cause.hostname}: ${cause.text} (${formatAgo(cause.time, at)})` : 'not known',
     [acknowledgment?.isAcceptance ? 'Accepted' : 'Acknowledged']:
       acknowledgment && `${formatTime(acknowledgment.time)} by ${acknowledgment.user}`,
     Comment: acknowledgment?.comment,

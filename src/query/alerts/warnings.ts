@@ -1,4 +1,4 @@
-import { MAX_ALERTING_STATUS_AGE_MS } from '../../contracts/alerts/alert.ts'
+import { STALE_MS } from '../../contracts/alerts/timing.ts'
 import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
 import type { AlertOverview } from '../../contracts/queries/store-reader.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
@@ -10,7 +10,7 @@ export function buildAlertingWarnings({ live }: AlertOverview, now: number): Que
   if (!live) return []
   const { status } = live
   if (!status) return [queryWarnings.create('alerts-not-evaluated', {})]
-  if (now - status.time > MAX_ALERTING_STATUS_AGE_MS)
+  if (now - status.time > STALE_MS)
     return [queryWarnings.create('alerts-not-evaluated', { seconds: (now - status.time) / 1000 })]
   return status.problems.map((problem) =>
     queryWarnings.create('alerts-incomplete', { problem: truncatePrintable(problem, MAX_PROBLEM_CHARS) }),

@@ -1,4 +1,4 @@
-import { MAX_ALERTING_STATUS_AGE_MS } from '../../contracts/alerts/alert.ts'
+import { STALE_MS } from '../../contracts/alerts/timing.ts'
 import { ABANDONED_AFTER_MS } from '../../contracts/change-gate/change.ts'
 import {
   type EvaluationReply,
@@ -95,7 +95,7 @@ async function openContext(
   const now = Math.max(localNow, historyEnd, change.time + 1)
   const { recordedUntil = 0 } = await sources.outages()
   // A recorder that has stopped is reported as a gap.
-  const isRecording = now - recordedUntil <= MAX_ALERTING_STATUS_AGE_MS
+  const isRecording = now - recordedUntil <= STALE_MS
   const to = Math.max(change.time + 1, isRecording ? Math.min(historyEnd, recordedUntil) : historyEnd)
   const before = history.openAt(change.time, now)
   const range = history.openRange({ from: change.time, to }, now)

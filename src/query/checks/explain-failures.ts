@@ -1,3 +1,4 @@
+import { AFTERMATH_MS } from '../../contracts/alerts/timing.ts'
 import { type QueryWarning, queryWarnings } from '../../contracts/messages/query-warnings.ts'
 import { findNewestChanges } from '../../history/read/change-scan.ts'
 import type { AvailableHistoryRange } from '../../history/read/history-access.ts'
@@ -5,7 +6,7 @@ import { type ParsedChange, parseTransition } from '../../history/read/parsed-ch
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { buildLossWarnings } from '../../store/read/replica-staleness.ts'
 import type { Table } from '../../tables/core/table.ts'
-import { queryableTables } from '../../tables/index.ts'
+import { getTableTitle, queryableTables } from '../../tables/index.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import {
   type CheckFinding,
@@ -18,7 +19,7 @@ import type { CheckDefinition, CheckTest } from '../../validation/engine/types.t
 import { type Cabling, formatPort } from '../changes/causes/failed-ports.ts'
 import { type CauseRow, foldCauses } from '../changes/causes/fold.ts'
 import { isNetworkTable } from '../changes/causes/layers.ts'
-import { CAUSE_WINDOW_MS, type FailureOnset, rankCauses } from '../changes/causes/rank.ts'
+import { type FailureOnset, rankCauses } from '../changes/causes/rank.ts'
 import { buildRetentionWarnings } from '../changes/history-range-scan.ts'
 
 const SEARCH_TIMEOUT_MS = 10_000
@@ -34,6 +35,8 @@ interface Onset {
   readonly at: number
   /** When the agent saw that change. */
   readonly changed: number
+  /** The changes whose undoing repairs it. */
+  readonly triggers: readonly ParsedChange[]
 }
 
 /** When each failure started, and what may have caused it. */
@@ -61,6 +64,7 @@ export async function explainFailures(
   snapshot: NetworkState,
   range: AvailableHistoryRange,
   timeoutMs = SEARCH_TIMEOUT_MS,
+  knownOnsets: readonly FailureOnset[] = [],
 ): Promise<FailureExplanation> {
   const searches = checks.flatMap(({ check, failed }) =>
     check.tests
@@ -69,14 +73,16 @@ export async function explainFailures(
   )
   const end = performance.now() + timeoutMs
   const onsets = new Map<CheckFinding, Onset>()
-  const leads: FailureOnset[] = []
+  const leads = [...knownOnsets]
   let limit: SearchLimit = { searchedFrom: range.from, why: HISTORY_EXHAUSTED }
   for (const [i, { check, test, failed }] of searches.entries()) {
     // A failure that is weeks old must not use up the time of the others.
     const deadline = performance.now() + (end - performance.now()) / Math.min(2, searches.length - i)
     const testLimit = await searchOnsets(check, test, failed, { snapshot, range, deadline }, onsets)
     if (testLimit.searchedFrom > limit.searchedFrom) limit = testLimit
-    const isHostLocal = test.needs.length > 0 && !test.needs.some(({ name }) => isNetworkTable(name))
+    const isHostLocal =
+      test.needs.length > 0 &&
+      !test.needs.some(({ name }) => isNetworkTable(getTableTitle(name)) || isNetworkTable(name))
     for (const failure of failed) {
       const onset = onsets.get(failure)
       const text = [...Object.values(failure.about), failure.reason].join(' ')
@@ -94,7 +100,7 @@ export async function explainFailures(
   }
   const { searchedFrom, why } = limit
   const hasUnknownOnset = searches.some(({ failed }) => failed.some((failure) => !onsets.has(failure)))
-  const first = leads.reduce((min, { at, changed }) => Math.min(min, at, changed), Infinity) - CAUSE_WINDOW_MS
+  const first = leads.reduce((min, { at, changed }) => Math.min(min, at, changed), Infinity) - AFTERMATH_MS
   const endHosts = new Set(leads.flatMap(({ hosts }) => hosts))
   const oldest = hasUnknownOnset ? Math.min(searchedFrom, first) : first
   // Report only the history gaps within the searched range.
@@ -164,15 +170,16 @@ async function searchOnsets(
     return new Set(findings.map(identify))
   }
   // Only changes to the rows that the test reads can affect its result.
-  const [tables, hosts] = [new Set<string>(), new Set<string>()]
+  const [tables, hosts, searched] = [new Set<string>(), new Set<string>(), new Set(range.hosts)]
   const onRead = (table: Table, hostname: string) => {
     tables.add(table.name)
-    hosts.add(hostname)
+    if (searched.has(hostname)) hosts.add(hostname)
   }
   findFailing(snapshot.with({ onRead }))
   // Some failures, such as a silent agent, are not row changes. They carry their own start time.
   for (const failure of tables.size === 0 || test.usesHistory ? failed : [])
-    if (failure.since !== undefined) onsets.set(failure, { at: failure.since, changed: failure.since })
+    if (failure.since !== undefined)
+      onsets.set(failure, { at: failure.since, changed: failure.since, triggers: [] })
   const from = readIntactStart(range, hosts, tables)
   let [pending, earlier, searchedFrom] = [failed.filter((f) => !onsets.has(f)), snapshot, range.to]
   let limit = FIRST_BATCH_CHANGES
@@ -206,7 +213,7 @@ async function searchOnsets(
       }
       const { at, changes } = step[0]!
       const changed = changes.reduce((max, change) => Math.max(max, change.changed), 0)
-      for (const failure of started) onsets.set(failure, { at, changed })
+      for (const failure of started) onsets.set(failure, { at, changed, triggers: changes })
       pending = pending.filter((failure) => !onsets.has(failure))
       earlier = reverted
     }

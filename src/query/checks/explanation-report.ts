@@ -1,11 +1,13 @@
-import type { ProbableCause } from '../../contracts/alerts/alert.ts'
+import type { FoundCause } from '../../contracts/alerts/continuous-checks.ts'
+import { ONSET_MS } from '../../contracts/alerts/timing.ts'
 import { getTableTitle } from '../../tables/index.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import { formatTable, toPrintable, truncatePrintable } from '../../text/format/table.ts'
+import { isRootLayer } from '../changes/causes/chain.ts'
 import type { CauseRow } from '../changes/causes/fold.ts'
 import { LAYERS } from '../changes/causes/layers.ts'
-import { CHANGE_STATUSES, POLL_DELAY_MS } from '../changes/causes/rank.ts'
+import { CHANGE_STATUSES } from '../changes/causes/rank.ts'
 import { CHANGE_SUMMARY_COLUMNS, changeSummaryFields, toChangeSummaryJson } from '../changes/show-changes.ts'
 import {
   booleanSchema,
@@ -26,9 +28,8 @@ const CAUSE_COLUMNS = [
   ...defineColumns({ layer: { title: 'Layer', parts: ['status', 'layer'] } }),
 ]
 
-/** A lead that ranks below three others is too weak, even if none of those is plausible. */
 const findProbableCause = ({ causes }: Pick<FailureExplanation, 'causes'>) =>
-  causes.slice(0, 3).find(({ members }) => members[0]!.isPlausible)
+  causes.find(({ members }) => members[0]!.isPlausible)
 
 function describeCause({ members: [first], hosts, subject, summary }: CauseRow): string {
   const table = getTableTitle(first!.change.table.name)
@@ -39,21 +40,24 @@ function describeCause({ members: [first], hosts, subject, summary }: CauseRow):
 export function toProbableCause(
   explanation: Pick<FailureExplanation, 'causes'>,
   at: number,
-): ProbableCause | undefined {
+): FoundCause | undefined {
   const cause = findProbableCause(explanation)
   if (!cause) return undefined
-  const { hostname, changed } = cause.members[0]!.change
+  const {
+    change: { hostname, changed },
+    layer,
+    isTrigger,
+  } = cause.members[0]!
   // A learned route is an effect, and a page is sent before the edit behind it may have been polled.
-  if (cause.members[0]!.layer === 'route' && at - changed < POLL_DELAY_MS) return undefined
+  if (layer === 'route' && at - changed < ONSET_MS) return undefined
   const others = cause.hosts === hostname ? '' : ` (on ${cause.hosts})`
   const text = `${describeCause({ ...cause, hosts: '' }).trimStart()}${others}`
-  return { hostname, text: truncatePrintable(text, MAX_ALERT_CAUSE_CHARS), time: changed }
-}
-
-/** True if the probable cause is an edit or a stopped service, which no other change explains. */
-export function hasRootCause(explanation: FailureExplanation): boolean {
-  const layer = findProbableCause(explanation)?.members[0]?.layer
-  return layer !== undefined && LAYERS.indexOf(layer) <= LAYERS.indexOf('service')
+  return {
+    hostname,
+    text: truncatePrintable(text, MAX_ALERT_CAUSE_CHARS),
+    time: changed,
+    ...(isRootLayer(layer) ? isTrigger && { isProven: true } : { isTentative: true }),
+  }
 }
 
 /** Formats the line that opens an explanation. */
@@ -76,7 +80,7 @@ export function formatRankedChanges(explanation: FailureExplanation, at: number)
     return [formatAge(at - change.changed), hosts, table, subject, summary + STATUS_NOTES[status], layer]
   })
   const hidden = causes.slice(MAX_TEXT_ROWS).flatMap(({ members }) => members).length
-  const isRecent = [...onsets.values()].some(({ changed }) => at - changed < POLL_DELAY_MS)
+  const isRecent = [...onsets.values()].some(({ changed }) => at - changed < ONSET_MS)
   const isEditFound = findProbableCause(explanation)?.members[0]?.layer === 'configuration'
   return [
     cells.length === 0
@@ -87,7 +91,7 @@ export function formatRankedChanges(explanation: FailureExplanation, at: number)
       'There were too many changes to read them all. For one node, run: netq <hostname> show changes',
     isRecent &&
       !isEditFound &&
-      `Configuration edits can take ${POLL_DELAY_MS / 1000} s to appear. If the cause is missing, run this again.`,
+      `Configuration edits can take ${ONSET_MS / 1000} s to appear. If the cause is missing, run this again.`,
   ]
     .flatMap((line) => (line ? `${line}\n` : []))
     .join('')

@@ -18,18 +18,18 @@ import { formatServiceCommand, isInContainer } from '../../platform/daemon/conta
 import { FORMAT_VERSIONS, NewerFormatError } from '../../platform/storage-format.ts'
 import { buildLossWarnings } from '../../store/read/replica-staleness.ts'
 import { toPrintable } from '../../text/format/table.ts'
-import { findRangeReference, formatIsoSeconds, readTime } from '../../text/parse/time.ts'
+import { findRangeReference, formatIsoSeconds, readTime, shareQueryZone } from '../../text/parse/time.ts'
 import type { QueryParams } from './handler.ts'
 
 /** Parses `around <text-time>` to ms since the epoch. Returns undefined for a live query. */
 export function parseAroundTime({ args }: QueryParams, now: number): number | undefined {
   if (args.around !== true) return undefined
-  return requireTime(args['text-time'], now)
+  return requireTime(shareQueryZone(args, now)['text-time'], now)
 }
 
 /** Parses `against <text-endtime>` to epoch ms. Throws an API error unless it is before `at`. */
 export function parseAgainstTime({ args }: QueryParams, at: number): number {
-  const earlier = requireTime(args['text-endtime'], at)
+  const earlier = requireTime(shareQueryZone(args, at)['text-endtime'], at)
   if (earlier < at) return earlier
   throw new ApiError(
     apiErrors.create('not-earlier', { time: formatIsoSeconds(earlier), at: formatIsoSeconds(at) }),
@@ -49,7 +49,8 @@ function requireTime(input: unknown, now: number): number {
  * the future.
  */
 export function parseTimeRange({ args }: QueryParams, now: number): HistoryRange | undefined {
-  const inputs = [args['text-time'], args['text-endtime']]
+  const zoned = shareQueryZone(args, now)
+  const inputs = [zoned['text-time'], zoned['text-endtime']]
   if (args.around === true || inputs.every((input) => input === undefined)) return undefined
   const reference = findRangeReference(inputs.map(String), now)
   const times = inputs.map((input) => requireTime(input, reference))

@@ -1,14 +1,20 @@
 import type { CauseReply } from '../../contracts/alerts/continuous-checks.ts'
 import { listOutageNodes } from '../../contracts/alerts/earlier-releases.ts'
+import { SKEW_MS } from '../../contracts/alerts/timing.ts'
 import { getDetectionTime, type Outage } from '../../contracts/outages/outage.ts'
 import { OUTAGE_CAUSE_QUERY } from '../../contracts/queries/specs.ts'
+import type { AvailableHistoryRange } from '../../history/read/history-access.ts'
 import { type CauseRow, foldCauses } from '../changes/causes/fold.ts'
-import { rankCauses } from '../changes/causes/rank.ts'
+import { type RankedChange, rankCauses } from '../changes/causes/rank.ts'
 import { toProbableCause } from '../checks/explanation-report.ts'
 import type { QueryDataSources, QueryHandler } from '../core/handler.ts'
+import { LOST_CABLES, toOnset } from '../trace/history/edits.ts'
+import type { PathInterval } from '../trace/history/intervals.ts'
+import { isDrop } from '../trace/history/outcome.ts'
+import { REPLAY_LIMITS, replayPath } from '../trace/history/replay.ts'
+import { createTracer } from '../trace/request.ts'
 
 const SEARCH_TIMEOUT_MS = 2000
-const NO_CABLING = { neighbors: [], findFarEnd: () => undefined }
 
 /** Ranks the changes around the start of an outage. Throws an API error if the history lacks that time. */
 export async function rankOutageCauses(
@@ -23,16 +29,40 @@ export async function rankOutageCauses(
   const range = history.openRange({ from: 0, to: Math.round(to) }, now)
   const named = new Set(listOutageNodes(outage))
   const hosts = [hostname, ...range.hosts.filter((name) => named.has(name))]
-  const onsets = [...new Set([start.time, detectedAt])].map((at) => ({
-    at,
-    changed: at,
-    hosts,
-    text: title,
-    isHostLocal: false,
-  }))
-  return foldCauses(
-    (await rankCauses(onsets, range, NO_CABLING, performance.now() + SEARCH_TIMEOUT_MS)).changes,
+  const drops = outage.isSampled ? [] : await replayDrops(outage, range)
+  const unmodeled = { triggers: [], isUnmodeled: true, hosts, text: title, isHostLocal: false }
+  const onsets =
+    drops.length > 0
+      ? drops.map(toOnset).map((onset) => ({ ...onset, hosts: [...hosts, ...onset.hosts] }))
+      : [...new Set([start.time, detectedAt])].map((at) => ({ ...unmodeled, at, changed: at }))
+  const { changes } = await rankCauses(onsets, range, LOST_CABLES, performance.now() + SEARCH_TIMEOUT_MS)
+  // If the model saw the loss and its replay does not, only a change on a node of the fault is a lead.
+  const isLead = ({ change }: RankedChange) =>
+    outage.isSampled === true || drops.length > 0 || change.hostname === hostname
+  return foldCauses(changes.map((one) => (isLead(one) ? one : { ...one, isPlausible: false })))
+}
+
+/** Finds the changes that broke one of the lost paths. The checks cannot, because the loss may be over. */
+async function replayDrops(
+  { start, examplePath }: Outage,
+  range: AvailableHistoryRange,
+): Promise<PathInterval[]> {
+  if (!examplePath) return []
+  const { from: source, to: ip, vrf, protocol, port } = examplePath
+  const packet = { vrf, ...(protocol && { 'ip-protocol': protocol }), ...(port && { 'dst-port': port }) }
+  const trace = createTracer({ args: { source, ip, ...packet } }, ({ paths }) =>
+    paths.some(({ end }) => end.verdict === 'delivered'),
   )
+  const marginMs = (start.uncertaintyMs ?? 0) + SKEW_MS
+  const wanted = {
+    from: Math.max(range.from, Math.round(start.time - marginMs)),
+    to: Math.min(range.to, Math.round(start.time + marginMs)),
+  }
+  const { intervals } = await replayPath(wanted, { ...range, ...wanted }, trace, {
+    ...REPLAY_LIMITS,
+    wallMs: SEARCH_TIMEOUT_MS,
+  })
+  return intervals.filter((interval) => isDrop(interval) && interval.changes.length > 0)
 }
 
 export const outageCauseHandler: QueryHandler = {

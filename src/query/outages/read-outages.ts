@@ -1,4 +1,4 @@
-import { MAX_ALERTING_STATUS_AGE_MS } from '../../contracts/alerts/alert.ts'
+import { STALE_MS } from '../../contracts/alerts/timing.ts'
 import { ApiError } from '../../contracts/messages/errors.ts'
 import { hasOnlyNodes, mayIncludeNode, toNodeList } from '../../contracts/outages/node-list.ts'
 import {
@@ -43,8 +43,7 @@ export async function readOutages(
   const gaps: RecordingGap[] = [...past.gaps, ...recent.gaps.values()]
   for (const [id, gap] of stored.gaps)
     if (!recent.gaps.has(id)) gaps.push({ end: getDeletion(GAP_KEY_PREFIX + id), ...gap })
-  if (now - (recordedUntil ?? 0) > MAX_ALERTING_STATUS_AGE_MS)
-    gaps.push({ start: recordedUntil ?? 0, reason: 'not-recorded' })
+  if (now - (recordedUntil ?? 0) > STALE_MS) gaps.push({ start: recordedUntil ?? 0, reason: 'not-recorded' })
   const outages = [...recent.outages.values()]
   for (const [id, outage] of stored.outages)
     if (!recent.outages.has(id))

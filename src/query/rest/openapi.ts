@@ -245,6 +245,7 @@ function buildSilencePaths(query: RestRoute): object {
     from: time,
     until: time,
     for: { ...stringSchema, description: 'a duration such as 2h, in place of until' },
+    weekly: { type: 'boolean', description: 'repeats the window every week, until the silence is deleted' },
     comment: { ...stringSchema, maxLength: MAX_COMMENT_CHARS },
   })
   const content = { 'application/json': { schema: { ...body, required: ['hostnames'] } } }

@@ -1,6 +1,6 @@
 import { formatRule } from '../../contracts/events/notifications.ts'
 import { selectRuleHosts } from '../../contracts/events/rule-hosts.ts'
-import { type SilenceJson, toSilenceJson } from '../../contracts/events/silence.ts'
+import { hasSilenceEnded, type SilenceJson, toSilenceJson } from '../../contracts/events/silence.ts'
 import { builtinQueries } from '../../contracts/queries/specs.ts'
 import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
@@ -38,6 +38,10 @@ export const SILENCE_FIELDS = {
   until: timestampSchema,
   by: nullableStringSchema,
   comment: nullableStringSchema,
+  weekly: {
+    ...nullableStringSchema,
+    description: 'the time zone in which it recurs; the times are those of its present or next window',
+  },
 }
 
 /** Handles `show silences`: those that have not ended, in the order of their start. */
@@ -48,10 +52,10 @@ export const silencesHandler = defineQuery(
     const [silences, agents, health] = await Promise.all([store.silences(), store.agents(), store.health()])
     const matchesHost = createHostFilter(params)
     const records = silences
-      .filter(({ until }) => until > at)
-      .sort((a, b) => (a.from ?? 0) - (b.from ?? 0))
+      .filter((silence) => !hasSilenceEnded(silence, at))
       .map((silence) => toSilenceJson(silence, selectRuleHosts(silence.rule, agents), at))
       .filter(({ hostnames }) => params.hostname === undefined || hostnames.some(matchesHost))
+      .sort((a, b) => (a.from ?? 0) - (b.from ?? 0))
     const resultTable = {
       name: 'silences',
       count: records.length,
@@ -63,8 +67,16 @@ export const silencesHandler = defineQuery(
   },
 )
 
-function toCells({ name, state, rule, hostnames, from, until, by, comment }: SilenceJson): string[] {
+function toCells({ name, state, rule, hostnames, from, until, by, comment, weekly }: SilenceJson): string[] {
   const nodes = hostnames.length > MAX_LISTED_NODES ? `${hostnames.length} nodes` : hostnames.join(', ')
   const times = [from, until].map((time) => (time === null ? '-' : formatIsoSeconds(1000 * time)))
-  return [name, state, formatRule(rule), nodes || 'none', ...times, by ?? '-', comment ?? '-']
+  return [
+    name,
+    weekly ? `${state} (weekly, ${weekly})` : state,
+    formatRule(rule),
+    nodes || 'none',
+    ...times,
+    by ?? '-',
+    comment ?? '-',
+  ]
 }

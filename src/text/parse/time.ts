@@ -95,12 +95,42 @@ export function parseIsoTime(text: string): number | undefined {
 export function parseEndTime(text: string, now: number, start: number = now): number | undefined {
   const reading = parseAge(text) === undefined ? readTime(text, now) : undefined
   if (reading?.ms === undefined || !reading.omits) return reading?.ms
-  return parseTime(text, start + (reading.omits === 'date' ? 1 : 363) * UNIT_MS.d!)
+  return parseTime(text, start + { date: 1, week: 7, year: 363 }[reading.omits] * UNIT_MS.d!)
 }
 
 /** Parses the start of a planned period. `22:00` is the next one, unless the last was within the hour. */
 export const parseStartTime = (text: string, now: number): number | undefined =>
   parseAge(text) === 0 ? now : parseEndTime(text, now, now - UNIT_MS.h!)
+
+/** Gives the zone that one end of a range names to the other, if that names none. */
+export function shareZone(ends: readonly string[], now: number): string[] {
+  const readings = ends
+    .map((end) => readTime(end, now))
+    .map((one) => (one?.ms === undefined ? undefined : one))
+  const zone = readings.find((reading) => reading?.zone)?.zone
+  return ends.map((end, i) => {
+    if (!zone || !readings[i]?.assumesUtc) return end
+    // The zone follows the time of day, which a year may follow and a date may lack.
+    const text = tidyTime(end)
+    const spellings = [
+      `${text} ${zone}`,
+      text.replace(/(:\d\d\S*( [ap]m)?) /, `$1 ${zone} `),
+      `${text} 0:00 ${zone}`,
+    ]
+    return spellings.find((one) => one !== text && readTimeWords(one, now)) ?? end
+  })
+}
+
+/** Applies `shareZone` to the two times of a query. */
+export function shareQueryZone<Args extends Readonly<Record<string, unknown>>>(
+  args: Args,
+  now: number,
+): Args {
+  const ends = [args['text-time'], args['text-endtime']]
+  if (!ends.every((end) => typeof end === 'string')) return args
+  const [start, end] = shareZone(ends, now)
+  return { ...args, 'text-time': start, 'text-endtime': end }
+}
 
 /** Returns true for a time without a date, such as `14:05`. */
 function isTimeOfDay(text: string, now: number): boolean {

@@ -15,8 +15,10 @@ export type TimeReading =
       readonly problem?: undefined
       /** The text names a wall-clock time but no zone. */
       readonly assumesUtc?: boolean
+      /** The zone that the text names, as a region or an offset without a colon. */
+      readonly zone?: string
       /** The largest part that the text omits. It is chosen relative to the current time. */
-      readonly omits?: 'date' | 'year'
+      readonly omits?: 'date' | 'week' | 'year'
     }
   | { readonly ms?: undefined; readonly problem: string }
 
@@ -47,6 +49,7 @@ function buildLayouts(): RegExp[] {
     `${weekday}${month} ${day}(?:,? ${year})?${clockThenYear}`,
     `${weekday}${day}[ /-]${month}(?:,?[ /-]${year})?${clockThenYear}`,
     `(?:(?<dayName>${Object.keys(DAY_OFFSETS).join('|')}) (?:at )?)?${clock}`,
+    `${weekday}${clock}`,
     `${clock} ${weekday}${month} ${day} ${year}`,
     `(?<unordered>\\d\\d?[-/.]\\d\\d?[-/.](?:\\d\\d){1,2})(?:,? ${clock})?`,
   ].map((layout) => new RegExp(`^${layout}$`))
@@ -109,7 +112,7 @@ function findLatestDate(fields: Fields, now: number): number | undefined {
 }
 
 function resolveTimeOfDay(fields: Fields, msIntoDay: number, now: number): TimeReading {
-  const { dayName, offset = '', second } = fields
+  const { dayName, weekday, offset = '', second } = fields
   if (second === undefined && /^\d?\d:\d\d$/.test(offset.replace('-', '')))
     return { problem: 'it could be a range or an offset. Use `between ... and ...`, or write -0500' }
   const offsetMs = findZoneOffset(fields, now)
@@ -117,7 +120,10 @@ function resolveTimeOfDay(fields: Fields, msIntoDay: number, now: number): TimeR
   const today = Math.floor((now + offsetMs) / DAY_MS) * DAY_MS
   if (dayName) return applyZone(today + DAY_OFFSETS[dayName]! * DAY_MS + msIntoDay, fields)
   const isLater = today + msIntoDay > now + offsetMs
-  return applyZone(today + msIntoDay - (isLater ? DAY_MS : 0), fields, 'date')
+  const day = today - (isLater ? DAY_MS : 0)
+  if (!weekday) return applyZone(day + msIntoDay, fields, 'date')
+  const daysAgo = (new Date(day).getUTCDay() + 7 - WEEKDAYS.indexOf(weekday)) % 7
+  return applyZone(day - daysAgo * DAY_MS + msIntoDay, fields, 'week')
 }
 
 const UNKNOWN_ZONE = {
@@ -125,7 +131,7 @@ const UNKNOWN_ZONE = {
 }
 
 /** @param wallMs the wall-clock time, as if it were UTC */
-function applyZone(wallMs: number, fields: Fields, omits?: 'date' | 'year'): TimeReading {
+function applyZone(wallMs: number, fields: Fields, omits?: 'date' | 'week' | 'year'): TimeReading {
   const offsets = new Set([wallMs - DAY_MS, wallMs + DAY_MS].map((at) => findZoneOffset(fields, at)))
   if (offsets.has(undefined)) return UNKNOWN_ZONE
   const [offsetMs, other] = [...offsets].filter((ms) => findZoneOffset(fields, wallMs - ms!) === ms)
@@ -133,14 +139,26 @@ function applyZone(wallMs: number, fields: Fields, omits?: 'date' | 'year'): Tim
     const effect = offsetMs === undefined ? 'skips it' : 'repeats it'
     return { problem: `a daylight saving change ${effect}. Replace the zone with an offset, such as +01:00` }
   }
-  return { ms: wallMs - offsetMs, assumesUtc: fields.zone === undefined, ...(omits && { omits }) }
+  const zone = fields.region ?? fields.offset?.replace(':', '')
+  return {
+    ms: wallMs - offsetMs,
+    assumesUtc: fields.zone === undefined,
+    ...(zone && { zone }),
+    ...(omits && { omits }),
+  }
 }
 
+/** Only valid regions get here, of which there are about 600. */
+const offsetFormats = new Map<string, Intl.DateTimeFormat>()
+
 /** Returns the zone's offset from UTC at a time, in ms, or undefined if the zone is invalid. */
-function findZoneOffset({ offset = '', region }: Fields, at: number): number | undefined {
+export function findZoneOffset({ offset = '', region }: Fields, at: number): number | undefined {
   if (region === undefined) return parseOffset(offset)
   try {
-    const format = new Intl.DateTimeFormat('en', { timeZone: region, timeZoneName: 'longOffset' })
+    const format =
+      offsetFormats.get(region) ??
+      new Intl.DateTimeFormat('en', { timeZone: region, timeZoneName: 'longOffset' })
+    offsetFormats.set(region, format)
     return parseOffset(format.format(at).split('GMT')[1] ?? '')
   } catch {
     return undefined

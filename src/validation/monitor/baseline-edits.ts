@@ -109,7 +109,7 @@ export function planAcceptance(
       ? [[toRouteKey('default', `${key.ip}/${getIpVersion(key.ip) === 6 ? 128 : 32}`), sources]]
       : [],
   )
-  const edit = baseline.planEdit(baseline.accept([...losses, ...routes]), false)
+  const edit = baseline.planAcceptance([...losses, ...routes])
   const accepted = chosen.map(({ about, hostname, reason }) => ({ id: about.lossId!, hostname, reason }))
   return toReply(snapshot, edit, edit ? accepted : [])
 }

@@ -187,6 +187,7 @@ export class CheckMonitor {
     return {
       tests: [...this.tests].map(([id, { name, test }]) => ({ id, check: name, test: test.name })),
       reports,
+      ...(!hasQuick && { watermark: at }),
       behind: this.schedule.listBehind(),
       results,
       ...(baselineEdit && { baselineEdit }),
@@ -208,7 +209,7 @@ export class CheckMonitor {
       const failed = [...new Set(parts)]
       return failed.length > 0 && this.schedule.mayExplain(id) ? { ...this.tests.get(id)!, failed } : []
     })
-    if (failing.length === 0 || !this.schedule.maySearchCause(this.clock.now())) return undefined
+    if (!this.context || !this.schedule.maySearchCause(this.clock.now())) return undefined
     const costBefore = this.clock.cost()
     try {
       const model = await this.followChanges()

@@ -75,7 +75,7 @@ test('follows a fault and its repair through netqd, and clears nothing while net
     { hostname: 'spine01', message: 'spine01 swp1 to leaf01 swp1: MTU Mismatch (9216, 1500)' },
   ])
   await expect
-    .poll(() => source.findCause(conditions, new AbortController().signal))
+    .poll(() => source.findCause(conditions))
     .toMatchObject({ hostname: 'leaf01', text: expect.stringMatching(/swp1.*9216.*1500/) })
 
   await server.services.stop('netqd')

@@ -4,6 +4,7 @@ import { EventSource } from '../../../src/alerting/engine/event-source.ts'
 import { NetworkGraph } from '../../../src/alerting/engine/network-graph.ts'
 import { listReported } from '../../../src/alerting/engine/tracked-condition.ts'
 import { AlertTracker } from '../../../src/alerting/engine/tracker.ts'
+import { Watermarks } from '../../../src/alerting/engine/watermarks.ts'
 import { LossFeed, toBriefSource } from '../../../src/alerting/outages/loss-feed.ts'
 import { OutageRecorder } from '../../../src/alerting/outages/recorder.ts'
 import { toAlertEvent } from '../../../src/contracts/alerts/alert-event.ts'
@@ -236,6 +237,9 @@ export class AlertPipeline {
     if (router.signature !== this.router?.signature) this.router = router
     const before = this.tracker.getState().alerts
     const losses = this.losses.take()
+    const watermarks = new Watermarks()
+    watermarks.offer([...this.network.agents.values()], now)
+    watermarks.advance(Infinity)
     const context = {
       now,
       graph: this.graph,
@@ -243,11 +247,11 @@ export class AlertPipeline {
       areNotificationsOn: true,
       isSeverityByImpact: true,
       hasAgent: (hostname) => this.network.agents.has(hostname),
-      isPolled: (hostname) => this.pollDelaysMs.has(hostname),
+      watermarks,
       isAcknowledged: (id) => this.accepted.has(id),
       isAccepted: (id) => this.accepted.has(id),
       findCause: () => undefined,
-      isAwaitingNews: () => false,
+      isSearching: () => false,
     }
     this.tracker.step(
       [this.eventSource, Object.assign(checks, { name: 'check' }), toBriefSource(losses)],

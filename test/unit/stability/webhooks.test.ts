@@ -5,6 +5,7 @@ import { AlertRouter } from '../../../src/alerting/engine/alert-router.ts'
 import { toEventCondition } from '../../../src/alerting/engine/event-conditions.ts'
 import { NetworkGraph } from '../../../src/alerting/engine/network-graph.ts'
 import { AlertTracker } from '../../../src/alerting/engine/tracker.ts'
+import { Watermarks } from '../../../src/alerting/engine/watermarks.ts'
 import { toAlertEvent } from '../../../src/contracts/alerts/alert-event.ts'
 import { NO_WIRING } from '../../../src/contracts/alerts/diagnosis.ts'
 import { createChannel } from '../../../src/notifier/channels/index.ts'
@@ -90,7 +91,12 @@ function dropExplanations(requests: WebhookRequest[] | undefined) {
 let today: Record<string, WebhookRequest[]>
 
 beforeAll(async () => {
-  const context = { graph: new NetworkGraph(NO_WIRING), isAccepted: () => false, isAwaitingNews: () => false }
+  const context = {
+    graph: new NetworkGraph(NO_WIRING),
+    isAccepted: () => false,
+    watermarks: new Watermarks(),
+    isSearching: () => false,
+  }
   const alerts = { AlertTracker, AlertRouter, toEventCondition, toAlertEvent, context }
   today = await runWebhooks({
     parseSections: parseNotifierSections,

@@ -1,3 +1,4 @@
+import type { toWaitsJson } from '../../../src/contracts/alerts/alert.ts'
 import type { AlertCondition, ExamplePath } from '../../../src/contracts/alerts/condition.ts'
 import type { Severity } from '../../../src/contracts/events/notifications.ts'
 import type { ApiResponse } from '../../lib/api-rows.ts'
@@ -23,6 +24,8 @@ export interface ApiAlert {
   readonly summary: string
   readonly since: number
   readonly firedAt: number | null
+  /** Absent if a site runs an earlier release. */
+  readonly waits?: ReturnType<typeof toWaitsJson>
   readonly resolvedAt: number | null
   readonly cause: { readonly hostname: string; readonly text: string; readonly time: number } | null
   readonly acknowledgment: {

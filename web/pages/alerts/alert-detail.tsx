@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import { formatWaits } from '../../../src/contracts/alerts/alert.ts'
 import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
 import { Age } from '../../components/age.tsx'
 import { LoadingIndicator, PageLink, StatusIcon, WarningBanner } from '../../components/common.tsx'
@@ -83,7 +84,7 @@ interface AlertBodyProps {
 }
 
 function AlertBody({ alert, around }: AlertBodyProps) {
-  const { acknowledgment } = alert
+  const { acknowledgment, waits = [] } = alert
   return (
     <>
       <div class={`card alert-head ${getAlertLevel(alert)}`}>
@@ -91,6 +92,7 @@ function AlertBody({ alert, around }: AlertBodyProps) {
         <div>
           <h2>{alert.summary}</h2>
           <AlertFacts alert={alert} />
+          {waits.length > 0 && <p class="muted">Waited: {formatWaits(waits)}</p>}
           {acknowledgment && (
             <p>
               <span class="muted">
@@ -135,7 +137,8 @@ function Cause({ alert }: { readonly alert: ApiAlert }) {
           {cause.hostname} {cause.text}
         </p>
         <p class="muted">
-          Changed <Age time={1000 * cause.time} />. Of the changes before the fault, this one ranks first.
+          Changed <Age time={1000 * cause.time} />. Of the changes that can explain the fault, this one ranks
+          first.
         </p>
       </>
     )

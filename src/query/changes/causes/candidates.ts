@@ -7,6 +7,8 @@ import {
 import type { AvailableHistoryRange } from '../../../history/read/history-access.ts'
 import { type ParsedChange, parseTransition } from '../../../history/read/parsed-change.ts'
 import { queryableTables } from '../../../tables/index.ts'
+import { neighborStateTable } from '../../../tables/l3/neighbor.ts'
+import { rulesetTable } from '../../../tables/l3/ruleset.ts'
 import { classifyLayer, LAYERS } from './layers.ts'
 import { RowTimeline } from './row-timeline.ts'
 
@@ -38,7 +40,7 @@ export async function readCandidateRows(
   hosts: readonly string[],
   deadline: number,
 ): Promise<CandidateRows> {
-  const tables = queryableTables.map(({ name }) => name)
+  const tables = [...queryableTables, rulesetTable, neighborStateTable].map(({ name }) => name)
   const scanned = { from: Math.max(from, window.from), to: Math.min(to, window.to) }
   const context = { from: Math.max(from, window.from - CONTEXT_MS), to: Math.min(to, window.to + CONTEXT_MS) }
   const timelines: RowTimeline[] = []

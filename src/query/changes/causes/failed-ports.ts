@@ -1,7 +1,7 @@
+import { SKEW_MS } from '../../../contracts/alerts/timing.ts'
 import type { ParsedChange } from '../../../history/read/parsed-change.ts'
 import type { StoredRow } from '../../../tables/core/table.ts'
 import { LAYERS, type Layer } from './layers.ts'
-import { BURST_MS } from './row-timeline.ts'
 
 export const formatPort = (hostname: string, name: unknown): string => `${hostname} ${name}`
 
@@ -36,7 +36,7 @@ export function indexCables(
   const shut = listDown('adminState')
   for (const { hostname, after, changed } of listDown('state')) {
     const far = shut.find(
-      (other) => other.hostname !== hostname && Math.abs(other.changed - changed) < BURST_MS,
+      (other) => other.hostname !== hostname && Math.abs(other.changed - changed) < SKEW_MS,
     )
     if (far)
       cables.set(

@@ -31,6 +31,7 @@ const classifyLinkField = byField('configuration', {
 const CLASSIFIERS: Readonly<Record<string, LayerClassifier>> = {
   config: byField('configuration'),
   rule: byField('configuration'),
+  ruleset: byField('configuration'),
   vlan: byField('configuration'),
   filter: byField('configuration', { link: ['drops', 'dropped'] }),
   forwarding: (field) =>
@@ -71,7 +72,13 @@ const CLASSIFIERS: Readonly<Record<string, LayerClassifier>> = {
     route: ['remoteVteps'],
     neighbor: ['duplicates'],
   }),
-  route: (_, rows) => (rows.every(isDynamicRoute) ? 'route' : 'configuration'),
+  // A floating static route takes the place of a learned one without any edit.
+  route: (_, rows) =>
+    rows.some(isDynamicRoute) && rows.every((row) => isDynamicRoute(row) || row.protocol === 'static')
+      ? 'route'
+      : 'configuration',
+  'neighbor-state': (_, rows) =>
+    rows.some(({ state }) => state === 'permanent') ? 'configuration' : 'neighbor',
   neighbor: byField('neighbor'),
   mac: byField('neighbor'),
   probe: byField('probe'),

@@ -1,16 +1,13 @@
+import { AFTERMATH_MS, ONSET_MS, SKEW_MS } from '../../../contracts/alerts/timing.ts'
 import type { HistoryRange } from '../../../history/read/change-scan.ts'
 import type { AvailableHistoryRange } from '../../../history/read/history-access.ts'
 import type { ParsedChange } from '../../../history/read/parsed-change.ts'
 import { formatCell } from '../../../tables/core/columns.ts'
 import { readCandidateRows } from './candidates.ts'
+import { CausalChain, type ChainStart, isRootLayer } from './chain.ts'
 import { type Cabling, formatPort, indexCables, isChangeToPort } from './failed-ports.ts'
 import { classifyLayer, isAging, isNetworkTable, isRecovery, type Layer } from './layers.ts'
-import { BURST_MS, listChangedFields, type RowTimeline } from './row-timeline.ts'
-
-/** Changes this long before a failure are possible causes. */
-export const CAUSE_WINDOW_MS = 60_000
-/** A polled table shows a change up to this late, so a cause can be recorded after its effect. */
-export const POLL_DELAY_MS = 20_000
+import { listChangedFields, type RowTimeline } from './row-timeline.ts'
 
 /** A change's score is the weight of its layer plus its penalties. The lowest score ranks first. */
 const LAYER_WEIGHTS: Readonly<Record<Layer, number>> = {
@@ -44,20 +41,20 @@ const PENALTIES = {
   olderFailure: 2.4,
   /** It was in effect when the failure began, but the failure has outlasted it. */
   undoneLater: 4.2,
+  /** Nothing links it to the failure. */
+  unrelated: 6,
   /** A repair, or a change that was taken back before the failure began. */
   harmless: 8,
 }
 
 /** The start of a failure, and what the failure says about its cause. */
-export interface FailureOnset {
+export interface FailureOnset extends ChainStart {
   /** When the master applied the change that started it, in ms since the epoch. */
   readonly at: number
   /** When the agent saw that change. */
   readonly changed: number
   /** The failing host, and the others that the failure involves. */
   readonly hosts: readonly string[]
-  /** The interface or session that failed; see `formatPort`. */
-  readonly port?: string
   /** The failure's subject and reason. */
   readonly text: string
   /** True if the network cannot cause the failure, as with a fan. */
@@ -71,8 +68,9 @@ export interface RankedChange {
   readonly change: ParsedChange
   readonly layer: Layer
   readonly status: (typeof CHANGE_STATUSES)[number]
-  /** False if the change is too weak a lead to be called the probable cause. */
+  /** True if it may be called the probable cause. See `CausalChain`. */
   readonly isPlausible: boolean
+  readonly isTrigger: boolean
   readonly score: number
   readonly isToFailedPort: boolean
   /** The time between the change and the start of the failure. */
@@ -104,16 +102,26 @@ export async function rankCauses(
   const ranked: RankedChange[] = []
   let isComplete = true
   for (const group of groupOverlapping(newestFirst)) {
-    const hosts = [...new Set([...group.flatMap((onset) => onset.hosts), ...range.hosts])]
-    const rows = await readCandidateRows(range, toWindow(group), hosts, deadline)
+    const nearby = group.flatMap((onset) => [
+      ...onset.triggers.slice(0, 1).map((one) => one.hostname),
+      ...onset.hosts,
+    ])
+    const hosts = [...new Set([...nearby, ...range.hosts])]
+    const window = toWindow(group)
+    const rows = await readCandidateRows(range, window, hosts, deadline)
     isComplete &&= rows.isComplete
-    const cables = indexCables(
-      cabling,
-      rows.timelines.flatMap(({ changes }) => changes),
+    const changes = rows.timelines.flatMap((timeline) => timeline.changes)
+    const cables = indexCables(cabling, changes)
+    const failures = changes.filter(
+      (one) =>
+        one.changed >= window.from &&
+        one.changed <= window.to &&
+        !listChangedFields(one).some((field) => isRecovery(one, field)),
     )
+    const chain = new CausalChain(group, failures, cables)
     const incidents = toIncidents(group, newestFirst[0]!.changed, cables)
     const scored = rows.timelines.flatMap((timeline) =>
-      timeline.changes.flatMap((_, index) => scoreChange(timeline, index, incidents) ?? []),
+      timeline.changes.flatMap((_, index) => scoreChange(timeline, index, incidents, chain) ?? []),
     )
     for (const onHost of Map.groupBy(
       promoteShutPorts(scored, cables),
@@ -132,7 +140,7 @@ function groupOverlapping(newestFirst: readonly FailureOnset[]): FailureOnset[][
   const groups: FailureOnset[][] = []
   for (const onset of newestFirst) {
     const group = groups.at(-1)
-    if (group && group.at(-1)!.changed - onset.changed <= CAUSE_WINDOW_MS + POLL_DELAY_MS) group.push(onset)
+    if (group && group.at(-1)!.changed - onset.changed <= AFTERMATH_MS + ONSET_MS) group.push(onset)
     else groups.push([onset])
   }
   return groups
@@ -141,7 +149,7 @@ function groupOverlapping(newestFirst: readonly FailureOnset[]): FailureOnset[][
 /** The history is indexed by the master's time, which is later than the agent's if the agent spooled. */
 function toWindow(onsets: readonly FailureOnset[]): HistoryRange {
   const times = onsets.flatMap(({ at, changed }) => [at, changed]).sort((a, b) => a - b)
-  return { from: times[0]! - CAUSE_WINDOW_MS, to: times.at(-1)! + POLL_DELAY_MS }
+  return { from: times[0]! - AFTERMATH_MS, to: times.at(-1)! + ONSET_MS }
 }
 
 function toIncidents(
@@ -159,7 +167,7 @@ function toIncidents(
     names: new Set(group.flatMap(({ text }) => listNames(text))),
     ports: new Set(group.flatMap(({ port }) => (port ? [port, cables.get(port) ?? port] : []))),
     isHostLocal: group[0]!.isHostLocal,
-    isOlder: latest - group[0]!.changed > CAUSE_WINDOW_MS,
+    isOlder: latest - group[0]!.changed > AFTERMATH_MS,
   }))
 }
 
@@ -174,19 +182,23 @@ function scoreChange(
   timeline: RowTimeline,
   index: number,
   incidents: readonly Incident[],
+  chain: CausalChain,
 ): RankedChange | undefined {
   const change = timeline.changes[index]!
   const { table, hostname, before, after } = change
   const isLocal = !isNetworkTable(table.name) || table.name === 'services'
   const inReach = incidents.filter(
     ({ changed, hosts, isHostLocal }) =>
-      changed - change.changed <= CAUSE_WINDOW_MS &&
-      change.changed - changed <= POLL_DELAY_MS &&
+      changed - change.changed <= AFTERMATH_MS &&
+      change.changed - changed <= ONSET_MS &&
       (isHostLocal ? isLocal && hosts.has(hostname) : isNetworkTable(table.name) || hosts.has(hostname)),
   )
-  if (inReach.length === 0) return undefined
+  const isTrigger = chain.isTrigger(change)
+  // A chain of rules is too long to list, and its lines of configuration usually stand for it.
+  if (inReach.length === 0 || (table.name === 'ruleset' && !isTrigger)) return undefined
+  const isInChain = chain.includes(change)
   const names = listNames(table.keys.map((key) => formatCell((after ?? before)!.row[key])).join(' '))
-  const isSecondary = table.name === 'lldp' || table.name === 'port' || (table.name === 'route' && !after)
+  const isSecondary = ['lldp', 'port', 'ruleset'].includes(table.name) || (table.name === 'route' && !after)
   const fields = listChangedFields(change)
   const isRewritten = table.name === 'neighbor' && fields.includes('macAddress')
   // The other fields of a recovery, such as a reason or a PID, merely follow the state.
@@ -200,13 +212,13 @@ function scoreChange(
     const weight = layer === 'neighbor' && before && after ? LAYER_WEIGHTS.route : LAYER_WEIGHTS[layer]
     return inReach.map((incident): RankedChange => {
       const leadMs = incident.changed - change.changed
-      const isHarmless = isRepair || (undoneAt !== undefined && undoneAt < incident.changed - BURST_MS)
+      const isHarmless = isRepair || (undoneAt !== undefined && undoneAt < incident.changed - SKEW_MS)
       const isToFailedPort =
-        status === 'active' && !incident.isOlder && isChangeToPort(change, layer, names, incident.ports)
-      const [isEarly, isOnOtherHost] = [
-        leadMs > POLL_DELAY_MS,
-        !isToFailedPort && !incident.hosts.has(hostname),
-      ]
+        status === 'active' &&
+        !incident.isOlder &&
+        (isInChain || layer === 'service') &&
+        isChangeToPort(change, layer, names, incident.ports)
+      const [isEarly, isOnOtherHost] = [leadMs > ONSET_MS, !isToFailedPort && !incident.hosts.has(hostname)]
       const applies: Record<keyof typeof PENALTIES, boolean> = {
         failedPort: isToFailedPort,
         failedEntry: isRewritten && !isOnOtherHost && names.every((name) => incident.names.has(name)),
@@ -217,14 +229,26 @@ function scoreChange(
         earlyOnOtherHost: isOnOtherHost && isEarly,
         olderFailure: incident.isOlder,
         undoneLater: status === 'undone' && !isHarmless,
+        unrelated: !isInChain && !isToFailedPort && !incident.isHostLocal && isRootLayer(layer),
         harmless: isHarmless,
       }
       const penalties = Object.entries(PENALTIES).filter(([name]) => applies[name as keyof typeof PENALTIES])
       const score = penalties.reduce((sum, [, penalty]) => sum + penalty, weight)
-      const isLead = incident.isHostLocal || weight < LAYER_WEIGHTS[isOnOtherHost ? 'route' : 'host']
+      const isLead =
+        incident.isHostLocal ||
+        ((isInChain || isToFailedPort) && weight < LAYER_WEIGHTS[isOnOtherHost ? 'route' : 'host'])
       const isStale = applies.undoneLater && isEarly
       const isPlausible = isLead && !isHarmless && !isStale && !isAging(change)
-      return { change, layer, status, isPlausible, isToFailedPort, score, distanceMs: Math.abs(leadMs) }
+      return {
+        change,
+        layer,
+        status,
+        isPlausible,
+        isTrigger,
+        isToFailedPort,
+        score,
+        distanceMs: Math.abs(leadMs),
+      }
     })
   })
   return scores.sort(compareChanges)[0]
@@ -263,7 +287,7 @@ function promoteShutPorts(
 function demoteSideEffects(onHost: readonly RankedChange[]): RankedChange[] {
   const triggers = onHost.filter(({ change }) => isInterfaceLost(change) || isServiceLost(change))
   const explains = ({ change: trigger, status }: RankedChange, change: ParsedChange) => {
-    const maxDelayMs = status === 'active' ? POLL_DELAY_MS : BURST_MS
+    const maxDelayMs = status === 'active' ? ONSET_MS : SKEW_MS
     if (Math.abs(change.changed - trigger.changed) > maxDelayMs) return false
     if (trigger.table.name === 'services')
       return (

@@ -1,10 +1,7 @@
+import { SKEW_MS, STABLE_MS } from '../../../contracts/alerts/timing.ts'
 import type { ParsedChange } from '../../../history/read/parsed-change.ts'
 import type { Row } from '../../../tables/core/table.ts'
 
-/** One command, such as recreating an interface, changes a row several times within this period. */
-export const BURST_MS = 2000
-/** A value that lasts this long is not a step on the way to another. */
-const SETTLED_MS = 10_000
 /** The first settled value counts as this much older, since it was usually there before the timeline. */
 const HEAD_START_MS = 60_000
 
@@ -40,7 +37,7 @@ export class RowTimeline {
     for (const { before, changed } of this.changes.slice(0, index + 1)) {
       const value = toValue(before?.row, field)
       const heldMs = Math.max(0, changed - since)
-      const isSettled = heldMs >= SETTLED_MS
+      const isSettled = heldMs >= STABLE_MS
       durations.set(value, (durations.get(value) ?? 0) + heldMs + (isSettled ? headStartMs : 0))
       if (isSettled) headStartMs = 0
       since = changed
@@ -63,7 +60,7 @@ function mergeBursts(changes: readonly ParsedChange[]): ParsedChange[] {
   const bursts: ParsedChange[][] = []
   for (const change of changes) {
     const burst = bursts.at(-1)
-    if (burst && change.changed - burst[0]!.changed < BURST_MS) burst.push(change)
+    if (burst && change.changed - burst[0]!.changed < SKEW_MS) burst.push(change)
     else bursts.push([change])
   }
   return bursts.flatMap((burst) => {

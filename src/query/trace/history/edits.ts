@@ -1,16 +1,11 @@
+import { AFTERMATH_MS, ONSET_MS } from '../../../contracts/alerts/timing.ts'
 import { getUncertaintyMs, ORDERING_MS } from '../../../contracts/outages/uncertainty.ts'
 import { forEachTransition } from '../../../history/read/change-scan.ts'
 import type { AvailableHistoryRange } from '../../../history/read/history-access.ts'
 import { type Cabling, formatPort } from '../../changes/causes/failed-ports.ts'
 import { type CauseRow, foldCauses } from '../../changes/causes/fold.ts'
 import { LAYERS } from '../../changes/causes/layers.ts'
-import {
-  CAUSE_WINDOW_MS,
-  type FailureOnset,
-  POLL_DELAY_MS,
-  type RankedChange,
-  rankCauses,
-} from '../../changes/causes/rank.ts'
+import { type FailureOnset, type RankedChange, rankCauses } from '../../changes/causes/rank.ts'
 import { formatRowName } from '../../changes/change-summary.ts'
 import type { PathInterval } from './intervals.ts'
 import { isDrop } from './outcome.ts'
@@ -21,7 +16,7 @@ const MAX_SEARCH_MS = 4000
 const MAX_CHANGED_HOSTS = 4
 
 /** The ranking finds the cable of a failed port among the changes. */
-const LOST_CABLES: Cabling = {
+export const LOST_CABLES: Cabling = {
   neighbors: [],
   findFarEnd: ({ row }) => formatPort(String(row.peerHostname), row.peerInterface),
 }
@@ -100,18 +95,17 @@ export class EditFinder {
       forEachTransition(this.range.file, host, ['config'], this.range, ({ changed }) => times.push(changed))
       this.editTimes.set(host, times)
     }
-    return this.editTimes
-      .get(host)!
-      .some((time) => time >= at - CAUSE_WINDOW_MS && time <= at + POLL_DELAY_MS)
+    return this.editTimes.get(host)!.some((time) => time >= at - AFTERMATH_MS && time <= at + ONSET_MS)
   }
 }
 
-function toOnset({ changes, stops, reasons }: PathInterval): FailureOnset {
+export function toOnset({ changes, stops, reasons }: PathInterval): FailureOnset {
   const first = changes[0]!
   const { at, changed, hostname, table, before, after } = first
   return {
     at,
     changed,
+    triggers: changes,
     hosts: [...new Set([hostname, ...stops, ...changes.map((change) => change.hostname)])].slice(
       0,
       MAX_CHANGED_HOSTS,

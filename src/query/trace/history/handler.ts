@@ -1,3 +1,4 @@
+import { ONSET_MS } from '../../../contracts/alerts/timing.ts'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import { queryWarnings } from '../../../contracts/messages/query-warnings.ts'
 import {
@@ -14,7 +15,6 @@ import { getTableTitle } from '../../../tables/index.ts'
 import { naturalCompare } from '../../../text/format/natural-sort.ts'
 import { formatTable, toPrintable, truncatePrintable } from '../../../text/format/table.ts'
 import type { CauseRow } from '../../changes/causes/fold.ts'
-import { POLL_DELAY_MS } from '../../changes/causes/rank.ts'
 import { formatRowName, summarizeChange } from '../../changes/change-summary.ts'
 import { buildResultJson, createHostFilter, type QueryHandler } from '../../core/handler.ts'
 import {
@@ -161,7 +161,7 @@ export const traceHistoryHandler: QueryHandler = {
     const context = {
       ...range,
       from: Math.max(range.from - CONTEXT_MS, range.file.metadata.readStartTime() ?? 0),
-      to: range.to + POLL_DELAY_MS,
+      to: range.to + ONSET_MS,
     }
     const { edits, skipped } = await new EditFinder(context, intervals).findAll()
     const warnings = [...range.warnings]

@@ -1,7 +1,6 @@
 import { setImmediate } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { CauseSearch } from '../../../../src/alerting/engine/cause-search.ts'
-import { createLog } from '../../../../src/platform/log.ts'
 
 const fault = (alertId, hostname) => [
   alertId,
@@ -14,26 +13,26 @@ const state = {
 
 test('searches again for a cause that shows late, and does not take that of another fault', async () => {
   const answers = [undefined, { hostname: 'leaf01' }, { hostname: 'spine01' }]
-  const search = new CauseSearch(async () => answers.shift(), createLog('test', 'error'))
+  const search = new CauseSearch({ findCause: async () => answers.shift() })
   for (let second = 0; second < 60; second++) {
-    search.startNext(state, 1000 * second)
+    search.stepAlerts(state, 1000 * second)
     await setImmediate()
   }
-  expect([answers, search.getCause('1')]).toEqual([[], { hostname: 'leaf01' }])
+  expect([answers, search.getCause('alert', '1')]).toEqual([[], { hostname: 'leaf01' }])
 })
 
-test('explains a stopped daemon by its effects, but only with a change on its own node', async () => {
-  const [, daemon] = fault('1', 'leaf01')
-  daemon.condition = { ...daemon.condition, source: 'event', diagnosis: { kind: 'daemon' } }
+test('explains a dead node by its effects, but only with a change on its own node', async () => {
+  const [, node] = fault('1', 'leaf01')
+  node.condition = { ...node.condition, diagnosis: { kind: 'node-down' } }
   const effect = { ...fault('1', 'spine01')[1], isOriginal: undefined }
-  const conditions = new Map(Object.entries({ daemon, effect }))
+  const conditions = new Map(Object.entries({ node, effect }))
   const answers = [{ hostname: 'spine01' }, { hostname: 'leaf01' }, { hostname: 'spine01' }]
-  const search = new CauseSearch(async () => answers.shift(), createLog('test', 'error'))
+  const search = new CauseSearch({ findCause: async () => answers.shift() })
   for (let second = 0; second < 60; second++) {
-    search.startNext({ ...state, conditions }, 1000 * second)
+    search.stepAlerts({ ...state, conditions }, 1000 * second)
     await setImmediate()
   }
-  expect(search.getCause('1')).toEqual({ hostname: 'leaf01' })
+  expect(search.getCause('alert', '1')).toEqual({ hostname: 'leaf01' })
 })
 
 test.each([
@@ -45,12 +44,12 @@ test.each([
     const [, link] = fault('1', 'server03')
     link.condition = { ...link.condition, scope: 'link' }
     const answers = [{ hostname: 'server03', ...fields }, { hostname: 'leaf03' }]
-    const search = new CauseSearch(async () => answers.shift(), createLog('test', 'error'))
+    const search = new CauseSearch({ findCause: async () => answers.shift() })
     for (let second = 0; second < 60; second++) {
-      search.startNext({ ...state, conditions: new Map([['link', link]]) }, 1000 * second)
+      search.stepAlerts({ ...state, conditions: new Map([['link', link]]) }, 1000 * second)
       await setImmediate()
-      if (second === 2) expect(search.getCause('1')).toEqual({ hostname: 'server03' })
+      if (second === 2) expect(search.getCause('alert', '1')).toEqual({ hostname: 'server03' })
     }
-    expect(search.getCause('1')).toEqual({ hostname })
+    expect(search.getCause('alert', '1')).toEqual({ hostname })
   },
 )

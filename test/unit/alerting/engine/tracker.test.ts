@@ -3,6 +3,8 @@ import { AlertRouter } from '../../../../src/alerting/engine/alert-router.ts'
 import { MAX_CONDITIONS } from '../../../../src/alerting/engine/condition-table.ts'
 import { NetworkGraph } from '../../../../src/alerting/engine/network-graph.ts'
 import { AlertTracker } from '../../../../src/alerting/engine/tracker.ts'
+import { Watermarks } from '../../../../src/alerting/engine/watermarks.ts'
+import { formatWaits, toWaitsJson } from '../../../../src/contracts/alerts/alert.ts'
 import { toAlertEvent } from '../../../../src/contracts/alerts/alert-event.ts'
 import { NO_WIRING } from '../../../../src/contracts/alerts/diagnosis.ts'
 import { parseNotifierSections } from '../../../../src/notifier/config/parse.ts'
@@ -105,10 +107,10 @@ class Simulation {
         areNotificationsOn: true,
         router: new AlertRouter(this.settings, this.now),
         hasAgent: (hostname) => hostname !== 'isp',
-        isPolled: () => false,
+        watermarks: new Watermarks(),
         isAcknowledged: () => false,
         findCause: () => undefined,
-        isAwaitingNews: () => false,
+        isSearching: () => false,
         isAccepted: () => false,
         isSeverityByImpact: true,
         graph: new NetworkGraph(NO_WIRING),
@@ -782,5 +784,43 @@ describe('grouping', () => {
     const simulation = new Simulation().raise(...links).run(11)
     expect(simulation.alerts.length).toBeLessThanOrEqual(501)
     expect(simulation.tracker.untrackedCount).toBe(7)
+  })
+})
+
+describe('a page', () => {
+  const start = (context) =>
+    Object.assign(new Simulation(), { context }).raise(link('leaf01', 'swp51', 'spine01'))
+  const behind = () => Object.assign(new Watermarks(), { checks: START })
+
+  test('waits for the checks to pass its onset, and says so', () => {
+    const watermarks = behind()
+    const simulation = start({ watermarks }).run(10)
+    expect(formatWaits(toWaitsJson(simulation.alerts[0]))).toBe(
+      '3.0 s for the fault to last, still for the checks to evaluate it',
+    )
+    watermarks.advance(simulation.now)
+    expect(simulation.run(1).events).toHaveLength(1)
+    expect(toWaitsJson(simulation.alerts[0]).at(-1)).toEqual({ reason: 'checks', seconds: 7 })
+  })
+
+  test('goes out at the deadline', () => {
+    const simulation = start({ watermarks: behind() })
+    expect([simulation.run(75).events.length, simulation.run(1).events.length]).toEqual([0, 1])
+  })
+
+  test.each([
+    [0, 6, 'resolved'],
+    [600_000, 3, 'resolved'],
+    [undefined, 3, 'firing'],
+  ])('of a recurring fault follows a flap-hold of %s ms', (flapHoldMs, count, state) => {
+    const simulation = start({ flapHoldMs })
+    for (let n = 0; n < 6; n++)
+      simulation
+        .raise(link('leaf01', 'swp51', 'spine01'))
+        .run(10)
+        .clear()
+        .run(500)
+    expect(simulation.events.filter(({ recovers }) => !recovers)).toHaveLength(count)
+    expect(simulation.run(110).alerts.at(-1).state).toBe(state)
   })
 })

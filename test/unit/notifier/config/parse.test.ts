@@ -154,7 +154,7 @@ describe('parseNotifierSections', () => {
       'netq.yml, line 3: `syslog_server` must be udp:// or tcp:// with a unicast IP address and a port, such as udp://10.0.0.9:514',
       'netq.yml, line 7: `webhook` must be an https:// or http:// URL without a username or password',
       'netq.yml, line 8: `severity` must be one of INFO, WARNING, ERROR, CRITICAL',
-      'netq.yml, line 9: unknown key `colour` (valid keys: name, type, severity, webhook, tag, url, proxy, ca)',
+      'netq.yml, line 9: unknown key `colour` (valid keys: name, type, severity, webhook, tag, url, proxy, ca, corrections)',
       'netq.yml, line 10: an integration requires a `type`, one of slack, pagerduty, webhook, email, alertmanager',
       'netq.yml, line 10: duplicate integration name slack-1',
       'netq.yml, line 11: these integration names are reserved: ALL, None, syslog, syslog-server',

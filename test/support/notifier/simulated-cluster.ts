@@ -1,0 +1,66 @@
+import { onTestFinished } from 'vitest'
+import { SimulatedServer } from '../../../lab/random/server/simulated-server.ts'
+import { toAlertEvent, toCorrectionEvent } from '../../../src/contracts/alerts/alert-event.ts'
+import { batchLineEncoders } from '../../../src/contracts/protocol/batch.ts'
+import { executeBaselineEdit } from '../../../src/query/checks/baseline-handler.ts'
+import { formatRowKey } from '../../../src/tables/core/table.ts'
+import { tables } from '../../../src/tables/index.ts'
+import { NOW } from '../query/fake-reader.ts'
+
+/** Returns what the agents would send to get from the rows of a store to those of a fake network. */
+function toReports(network, store) {
+  const listLines = (host, table) => {
+    const old = store?.getTable(host, table.name) ?? new Map()
+    const own = network.rows(table.name).filter(({ hostname }) => hostname === host)
+    const rows = new Map(own.map(({ row }) => [formatRowKey(table, row), JSON.stringify(row)]))
+    return [...new Set([...old.keys(), ...rows.keys()])].flatMap((key) => {
+      if (!rows.has(key)) return batchLineEncoders.delete(table.name, key)
+      return rows.get(key) === old.get(key)?.row ? [] : batchLineEncoders.put(table.name, key, rows.get(key))
+    })
+  }
+  const reports = [...network.agents.keys()].map((host) => [
+    host,
+    { lines: tables.flatMap((table) => listLines(host, table)) },
+  ])
+  return Object.fromEntries(reports.filter(([, { lines }]) => lines.length > 0))
+}
+
+/** The lab's simulated server over a fake network whose baseline it has learned, with its notifications. */
+export async function simulateCluster(network) {
+  const server = await SimulatedServer.start({ recordedAt: NOW, healthy: { reports: toReports(network) } })
+  onTestFinished(() => server.stop())
+  const { store, alertStore } = server
+  const [pages, corrections] = [[], []]
+  const save = alertStore.save.bind(alertStore)
+  alertStore.save = (previous, next, status) => {
+    for (const [id, alert] of next.state.alerts) {
+      const change = [previous.state.alerts.get(id), alert, store.now]
+      const event = toAlertEvent(...change)
+      if (event && !event.recovers && !event.alert.silenced) pages.push(event)
+      corrections.push(...[toCorrectionEvent(...change) ?? []].flat())
+    }
+    return save(previous, next, status)
+  }
+  await server.wait(140_000)
+  return {
+    server,
+    pages,
+    corrections,
+    async change(next, seconds) {
+      await server.receive(toReports(next, store))
+      await server.wait(1000 * seconds)
+    },
+    /** As `netq accept alert`. */
+    async accept(id) {
+      const { body } = await executeBaselineEdit(
+        { args: { alert: id } },
+        server.createSources({ question: '' }),
+        store.now,
+      )
+      const { edit } = JSON.parse(body)
+      if (edit) store.applyBaselineEdit(edit)
+      alertStore.readAcknowledged = async () => new Map([[id, { isAcceptance: true }]])
+      await server.wait(15_000)
+    },
+  }
+}
