@@ -192,11 +192,9 @@ export class Notifier {
     if (!master && health.markerTime === 0) return
     const settings = await this.settings.load(store, readAgents)
     this.savedSettings.write(stored)
-    if (master) {
-      const nodes = await readAgents()
-      this.labelsByHost = new Map(nodes.map(({ hostname, labels }) => [hostname, labels]))
-      this.alerts.watermarks.offer(nodes, Date.now())
-    }
+    const nodes = await readAgents()
+    this.labelsByHost = new Map(nodes.map(({ hostname, labels }) => [hostname, labels]))
+    this.alerts.watermarks.offer(nodes, Date.now())
     this.deps.logLevel(settings.logLevel)
     // If nothing evaluates alerts, the events are better than silence.
     const prefersAlerts =

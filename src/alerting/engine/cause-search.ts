@@ -106,11 +106,12 @@ export class CauseSearch {
     const isDead = own.some((one) => getKind(one) === 'node-down')
     const failures = (isDead ? members : own).filter(isExplainable)
     // It has rarely reported a cause, so its page does not wait for the search.
-    if (failures.length === 0 || (isDead && isPending)) return
+    if (isDead && isPending) return
+    this.attempts.alert.set(id, attempt)
+    if (failures.length === 0) return
     this.runningId = id
     const found = await this.finder.findCause(failures.map(({ condition }) => condition))
     this.runningId = undefined
-    this.attempts.alert.set(id, attempt)
     if (!found) return
     const { isTentative, isProven, ...cause } = found
     const isOnOwnNode = listHosts(own).has(cause.hostname)

@@ -64,7 +64,8 @@ export function findWait(
   const isObserved = (member: TrackedCondition) => hasPassedOnset(member, context)
   if (!lasting.some(isObserved) || !members.filter((one) => getKind(one) === 'node-down').every(isObserved))
     return 'polls'
-  if (watermarks.checks < onset + STEP_MS) return 'checks'
+  const mayLoseTraffic = lasting.some(({ condition }) => condition.scope !== 'local')
+  if (mayLoseTraffic && watermarks.checks < onset + STEP_MS) return 'checks'
   const overdueMs = now - Math.min(...lasting.map(getPageTime))
   if (isSearching && overdueMs < SKEW_MS) return 'cause'
   return overdueMs < batchMs ? 'batch' : undefined

@@ -38,7 +38,8 @@ export class Watermarks {
   advance(checks: number): void {
     this.checks = checks
     if (!this.unevaluated || checks < this.unevaluated.readAt) return
-    this.marks = this.unevaluated.marks
+    const { marks } = this.unevaluated
+    this.marks = new Map(this.marks.keys().map((hostname) => [hostname, marks.get(hostname) ?? {}]))
     this.unevaluated = undefined
   }
 

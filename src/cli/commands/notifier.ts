@@ -76,13 +76,13 @@ function formatSyslogUrl({ ip, tcp, '1-65535': port = '514' }: QueryArguments): 
 }
 
 export const notifierCommands: AdminCommandSpecs = {
-  [`${ADD} slack <name> webhook <url> ${SEVERITY} [tag <tag>] ${CA} [corrections]`]: {
+  [`${ADD} slack <name> webhook <url> ${SEVERITY} [tag <tag>] [corrections] ${CA}`]: {
     summary: 'Send notifications to a Slack channel through its incoming webhook',
     values: { ...INTEGRATION_HELP, tag: 'text appended to every message: @netops' },
     examples: [`netq ${ADD} slack ops webhook https://hooks.slack.com/services/... severity ERROR`],
     ...addIntegration('slack', ({ url, tag }) => ({ webhook: url, tag })),
   },
-  [`${ADD} pagerduty <name> api-access-key <access-key> api-integration-key <integration-key> ${SEVERITY} ${CA} [corrections]`]:
+  [`${ADD} pagerduty <name> api-access-key <access-key> api-integration-key <integration-key> ${SEVERITY} [corrections] ${CA}`]:
     {
       summary: 'Send notifications to PagerDuty (Events API v2)',
       values: {
@@ -95,7 +95,7 @@ export const notifierCommands: AdminCommandSpecs = {
         api_integration_key: args['integration-key'],
       })),
     },
-  [`${ADD} webhook <name> url <url> secret <secret> ${SEVERITY} ${CA} [corrections]`]: {
+  [`${ADD} webhook <name> url <url> secret <secret> ${SEVERITY} [corrections] ${CA}`]: {
     summary: 'Send notifications to a webhook as signed HTTP requests',
     values: { ...INTEGRATION_HELP, secret: 'signing secret, 16 to 1000 characters' },
     examples: [`netq ${ADD} webhook w1 url https://noc.example.net/netq secret "$(openssl rand -hex 16)"`],

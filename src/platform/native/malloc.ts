@@ -4,7 +4,7 @@ import { loadLibc } from './ffi.ts'
 const [M_TRIM_THRESHOLD, M_MMAP_THRESHOLD] = [-1, -3]
 
 export interface MallocControl {
-  /** Blocks and free space beyond this size go back to the kernel. glibc would raise it to the largest block. */
+  /** Free blocks beyond this size go back to the kernel. glibc would raise it to the largest block. */
   setThreshold(bytes: number): void
   /** Returns the free pages within all arenas. */
   trim(): void

@@ -41,4 +41,15 @@ test('only a token with the scope adds and ends a silence, and every change is a
   expect(await netq('silence spine01 for 1h')).toMatch(/^Silenced spine01 until /)
   await waitForOutput('show silences json', /"by": "(?!token)/)
   await waitForOutput('show audit', /succeeded +netq silence .*hostnames=spine01/)
+
+  expect(await netq('silence leaf09 from sat 22:00 Europe/Amsterdam until 02:00 weekly')).toContain(
+    'in Europe/Amsterdam',
+  )
+  await waitForOutput('show silences', /silence-2 +\w+ \(weekly, Europe\/Amsterdam\)/)
+  await netq('silence leaf02 for 1h weekly')
+  await waitForOutput('show silences', /silence-3 +active \(weekly, UTC\)/)
+  expect(await netq('unsilence leaf02')).toMatch(/^Ended this week's window of silence-3/)
+  await waitForOutput('show silences', /silence-3 +scheduled \(weekly, UTC\)/)
+  await netq('unsilence silence-3')
+  await until('the series has ended', async () => !(await netq('show silences')).includes('silence-3'))
 })

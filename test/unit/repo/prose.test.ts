@@ -17,6 +17,7 @@ const EXEMPT = /^src\/(contracts|tables|collect\/(linux|vendors|eos|nxos|junos)|
 /** Foreign text that a file may match; `*` allows any. */
 const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals: readonly string[] }>> = {
   'src/validation/engine/legacy-reasons.ts': { why: 'suppressions of an earlier release', literals: ['*'] },
+  'src/query/changes/causes/chain.ts': { why: "FRR's configuration", literals: ['*'] },
   'src/query/sql/handler.ts': { why: 'SQLite', literals: ['/^no such /'] },
   'src/agent/sources/bird-control.ts': { why: "BIRD's socket names", literals: ['bird'] },
   'src/grammar/abbreviations.ts': { why: 'command syntax', literals: ['*'] },

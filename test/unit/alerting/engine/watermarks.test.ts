@@ -29,3 +29,11 @@ test('the guide has a row for each of at most 15 times', () => {
   expect(listed).toEqual(Object.values(timing).sort((a, b) => a - b))
   expect(listed.length).toBeLessThanOrEqual(15)
 })
+
+test('a replica that takes over knows the devices that were added since its first reading', () => {
+  const watermarks = new Watermarks()
+  watermarks.offer([], NOW)
+  watermarks.offer([polledDevice('fw1')], NOW + 2000)
+  watermarks.advance(NOW + 3000)
+  expect(watermarks.lags('fw1')).toBe(true)
+})

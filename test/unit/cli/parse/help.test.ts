@@ -56,7 +56,7 @@ describe('-h and --help after a partial command', () => {
     const { status, out } = await netq('config ts add notifier webhook --help')
     expect(status).toBe(0)
     expect(out).toContain(
-      'netq config ts add notifier webhook <name> url <url> secret <secret> [severity <severity>] [ca <file>] [corrections] [json]\n',
+      'netq config ts add notifier webhook <name> url <url> secret <secret> [severity <severity>] [corrections] [ca <file>] [json]\n',
     )
     expect(out).toContain('<secret>    signing secret, 16 to 1000 characters\n')
     expect(out).toContain('<severity>  INFO, WARNING, ERROR, CRITICAL: minimum severity')
