@@ -11,14 +11,14 @@ import {
   toDeclaredRules,
 } from '../../network/expectations/intent/learned-rules.ts'
 import { NodeAddresses } from '../../network/expectations/intent/node-addresses.ts'
-import type { JudgedRule } from '../../network/expectations/intent/rule-evaluator.ts'
+import type { EvaluatedRule } from '../../network/expectations/intent/rule-evaluator.ts'
 import { viewLoadedNetwork } from '../../network/graph/loaded-network.ts'
 import { NetworkModel } from '../../network/state/network-model.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 import { listBaselineWarnings, reachabilityCheck } from '../../validation/checks/reachability.ts'
-import { judgeRules, selectIntentRows } from '../../validation/flows/intent-rules.ts'
-import { judgeLearnedFlows } from '../../validation/flows/learned-flows.ts'
+import { evaluateRules, selectIntentRows } from '../../validation/flows/intent-rules.ts'
+import { evaluateLearnedFlows } from '../../validation/flows/learned-flows.ts'
 import { buildResultJson, defineQuery, readSelectedHosts } from '../core/handler.ts'
 import { stringSchema } from '../core/json-schema.ts'
 import { defineColumns } from '../core/result-columns.ts'
@@ -64,9 +64,9 @@ export const learnedIntentHandler = defineQuery(
       .filter((rule) => rule.sources.length > 0)
     // A rule asks for more than the baseline knows: the whole path to a prefix, and the reply of a node.
     const snapshot = await selectIntentRows(small, model.createSelector(store), candidates)
-    const verified = judgeRules(snapshot, candidates).flatMap(keepVerified)
+    const verified = evaluateRules(snapshot, candidates).flatMap(keepVerified)
     const shorten = createListShortener(small, nodes)
-    const flows = judgeLearnedFlows(snapshot).filter(
+    const flows = evaluateLearnedFlows(snapshot).filter(
       ({ isFromOutside, pairs }) => !isFromOutside && pairs > 0,
     )
     const failing = flows.flatMap(({ problems, rule }) => (problems.length > 0 ? rule.name : []))
@@ -110,7 +110,7 @@ function keepVerified({
   gaps,
   skipped,
   problems,
-}: JudgedRule): (LearnedTarget & { isPartial: boolean })[] {
+}: EvaluatedRule): (LearnedTarget & { isPartial: boolean })[] {
   const unknown = new Set([...gaps.map(({ item }) => item), ...skipped.map(({ target }) => target)])
   const known = new Set(rule.sources.filter((item) => !unknown.has(item)))
   const failing = new Map<string, Set<string>>()

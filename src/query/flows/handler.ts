@@ -16,8 +16,8 @@ import {
   FLOW_STATES,
   type FlowStatus,
 } from '../../validation/flows/flow-status.ts'
-import { judgeRules } from '../../validation/flows/intent-rules.ts'
-import { judgeLearnedFlows } from '../../validation/flows/learned-flows.ts'
+import { evaluateRules } from '../../validation/flows/intent-rules.ts'
+import { evaluateLearnedFlows } from '../../validation/flows/learned-flows.ts'
 import type { ProbedRule } from '../../validation/flows/probe-verdicts.ts'
 import { loadReachability } from '../checks/baseline-handler.ts'
 import { defineQuery, readSelectedHosts, renderResultTable } from '../core/handler.ts'
@@ -101,7 +101,7 @@ export const flowsHandler = defineQuery(builtinQueries.flows, SCHEMA, async (par
     [...flow.sources, ...flow.destinations.flatMap(({ owner, host }) => owner ?? host ?? [])].some(
       ({ hostname }) => selected.has(hostname),
     )
-  const all: ProbedRule[] = [...judgeRules(snapshot, rules), ...judgeLearnedFlows(snapshot)]
+  const all: ProbedRule[] = [...evaluateRules(snapshot, rules), ...evaluateLearnedFlows(snapshot)]
   const flows = all.filter((one) => one.rule.kind === 'reach' && isNamed(one.rule.name) && isOnSelected(one))
   const rank = ({ state }: Pick<FlowStatus, 'state'>) => FLOW_STATES.indexOf(state)
   const records = flows

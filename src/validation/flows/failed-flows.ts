@@ -1,6 +1,6 @@
 import type { ExamplePacket } from '../../contracts/alerts/condition.ts'
 import { ALL_PORTS, type IntentRule, includesPort, parsePortRange } from '../../contracts/settings/intent.ts'
-import type { JudgedRule } from '../../network/expectations/intent/rule-evaluator.ts'
+import type { EvaluatedRule } from '../../network/expectations/intent/rule-evaluator.ts'
 import type { RuleProblem } from '../../network/expectations/intent/rule-parts.ts'
 import { labelFlow, type RulePlan } from '../../network/expectations/intent/rule-plan.ts'
 import type { PathStop } from '../../network/forwarding/path.ts'
@@ -40,7 +40,7 @@ export function toFailedFlows(plan: RulePlan, problem: RuleProblem, stop: PathSt
 }
 
 /** The samples of a range depend on the filters, so its lost ports are listed apart from its sources. */
-export function listLostPairs({ rule, samples }: JudgedRule, problem: RuleProblem): PairList[] {
+export function listLostPairs({ rule, samples }: EvaluatedRule, problem: RuleProblem): PairList[] {
   const from = problem.listSources().map(({ hostname, ip }) => `${hostname} ${ip}`)
   const { port } = problem
   return (rule.ports ?? [ALL_PORTS]).flatMap((range) => {

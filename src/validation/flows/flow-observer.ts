@@ -10,7 +10,7 @@ import type { Observations } from '../../network/expectations/baseline-learner.t
 import { FlowPlanner, listLearnedFlows } from '../../network/expectations/intent/learned-flows.ts'
 import type { NodeAddress, NodeAddresses } from '../../network/expectations/intent/node-addresses.ts'
 import { isHostPrefix } from '../../network/expectations/intent/prefix-samples.ts'
-import type { JudgedRule } from '../../network/expectations/intent/rule-evaluator.ts'
+import type { EvaluatedRule } from '../../network/expectations/intent/rule-evaluator.ts'
 import { listPortUses, type PortUse } from '../../network/expectations/socket-usage.ts'
 import { findEndpoints } from '../../network/graph/endpoints.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
@@ -19,7 +19,7 @@ import { socketTable } from '../../tables/host/socket.ts'
 import { listHostOnlyBridges } from '../../tables/link/host-bridges.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { parsePrefix } from '../../text/net/ip.ts'
-import { isOutOfSight, judgeLearnedFlows, listClients } from './learned-flows.ts'
+import { evaluateLearnedFlows, isOutOfSight, listClients } from './learned-flows.ts'
 
 type LearnedFlow = readonly [FlowKey, Expectation]
 
@@ -37,23 +37,23 @@ export function observeFlows(snapshot: NetworkState, baseline: Baseline, observa
   })
   // Apart from each other, so that a new flow does not replace the solvers of the known ones.
   for (const flows of [known, added]) {
-    const results = judgeLearnedFlows(
+    const results = evaluateLearnedFlows(
       snapshot,
       flows.map(([key, expected]) => planner.plan(key, expected)),
     )
     for (const [i, [key, { sources, origins, address, since }]] of flows.entries()) {
-      const judged = results[i]!
-      const lost = judged.problems.flatMap((one) =>
-        isOutOfSight(one) ? [] : listClients(judged, one.listSources()),
+      const evaluated = results[i]!
+      const lost = evaluated.problems.flatMap((one) =>
+        isOutOfSight(one) ? [] : listClients(evaluated, one.listSources()),
       )
-      const carried = judged.skipped.length > 0 ? NO_SOURCES : sources.difference(new Set(lost))
-      const inUse = carried.intersection((judged.pairs > 0 && used.get(key)) || NO_SOURCES)
+      const carried = evaluated.skipped.length > 0 ? NO_SOURCES : sources.difference(new Set(lost))
+      const inUse = carried.intersection((evaluated.pairs > 0 && used.get(key)) || NO_SOURCES)
       const isReporting = (one: BaselineSource) => snapshot.identifyRows(socketTable, getSourceHost(one))
       const earlier = observations.get(key)
-      const { owner, host } = judged.destinations[0] ?? {}
+      const { owner, host } = evaluated.destinations[0] ?? {}
       const server = (owner ?? host)?.hostname
       if (earlier) observations.set(key, { ...earlier, working: earlier.working.union(inUse) })
-      else if (flows === known || (inUse.size > 0 && hasLastingServer(snapshot, judged)))
+      else if (flows === known || (inUse.size > 0 && hasLastingServer(snapshot, evaluated)))
         observations.set(key, {
           working: inUse,
           idle: [...carried.difference(inUse)].filter(isReporting),
@@ -66,7 +66,7 @@ export function observeFlows(snapshot: NetworkState, baseline: Baseline, observa
 }
 
 /** The address of a container, or of a Kubernetes service, is dropped once its workload ends. */
-function hasLastingServer(snapshot: NetworkState, { destinations, exit }: JudgedRule): boolean {
+function hasLastingServer(snapshot: NetworkState, { destinations, exit }: EvaluatedRule): boolean {
   const { ip, attached } = destinations[0]!
   const isGuestBridge = ({ hostname, interface: name }: NodeAddress) =>
     listHostOnlyBridges(findPaths(snapshot).network.rowsIfKnown(linkTable, hostname)).has(name)

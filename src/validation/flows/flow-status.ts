@@ -1,6 +1,6 @@
 import type { ExamplePath } from '../../contracts/alerts/condition.ts'
 import { formatPort } from '../../network/cabling/ports.ts'
-import type { JudgedRule } from '../../network/expectations/intent/rule-evaluator.ts'
+import type { EvaluatedRule } from '../../network/expectations/intent/rule-evaluator.ts'
 import { selectSourcePort } from '../../network/expectations/intent/rule-packets.ts'
 import { getOwnName } from '../../network/expectations/intent/rule-pairs.ts'
 import type { RuleProblem, RuleSource } from '../../network/expectations/intent/rule-parts.ts'
@@ -38,20 +38,20 @@ export interface FlowStatus {
   readonly examplePath: ExamplePath | null
 }
 
-const findWorst = ({ problems }: JudgedRule): RuleProblem | undefined =>
+const findWorst = ({ problems }: EvaluatedRule): RuleProblem | undefined =>
   problems.find(({ verdict }) => verdict === 'failed') ??
   problems.find((one) => !isOutOfSight(one)) ??
   problems[0]
 
 /** Sums up a `reach` rule or a learned flow. Only a trace knows the rules that the graph has to pass. */
-export function describeFlow(snapshot: NetworkState, judged: ProbedRule): FlowStatus {
-  const { rule, sources, destinations } = judged
-  const problem = findWorst(judged)
+export function describeFlow(snapshot: NetworkState, evaluated: ProbedRule): FlowStatus {
+  const { rule, sources, destinations } = evaluated
+  const problem = findWorst(evaluated)
   const destination = problem?.example.destination ?? destinations[0]
   const isSender = (one: RuleSource) =>
     one.version === destination?.version && getEndpointName(one) !== getOwnName(destination)
   const source = problem?.example.source ?? sources.find(isSender)
-  if (!source || !destination) return { ...classifyFlow(snapshot, judged), path: [], examplePath: null }
+  if (!source || !destination) return { ...classifyFlow(snapshot, evaluated), path: [], examplePath: null }
   const packet = toExamplePacket(rule, problem)
   const transport: Transport | undefined = packet.protocol && {
     protocol: packet.protocol,
@@ -66,7 +66,7 @@ export function describeFlow(snapshot: NetworkState, judged: ProbedRule): FlowSt
   const path =
     (!problem?.isReply && problem?.stop?.verdict === 'dropped' && findPath('dropped')) || findPath()
   return {
-    ...classifyFlow(snapshot, judged, path),
+    ...classifyFlow(snapshot, evaluated, path),
     path: listDistinct([getEndpointName(source), ...(path?.hops ?? []).map(({ hostname }) => hostname)]),
     examplePath: {
       from: source.interface ? source.ip : source.hostname,
@@ -79,31 +79,33 @@ export function describeFlow(snapshot: NetworkState, judged: ProbedRule): FlowSt
 
 export function classifyFlow(
   snapshot: NetworkState,
-  judged: ProbedRule,
+  evaluated: ProbedRule,
   path?: TracePath,
 ): Pick<FlowStatus, 'state' | 'reason'> {
-  const { exit, probes = [], refuted = [] } = judged
-  const problem = findWorst(judged)
+  const { exit, probes = [], refuted = [] } = evaluated
+  const problem = findWorst(evaluated)
   if (problem?.verdict === 'failed') {
     const state = { refused: 'not listening', down: exit ? 'lost outside' : 'lost', none: 'dropped' } as const
     return { state: state[problem.probe ?? 'none'], reason: problem.reason }
   }
-  if (judged.learned && judged.pairs === 0)
+  if (evaluated.learned && evaluated.pairs === 0)
     return { state: 'gone', reason: 'its server or its clients have left' }
   const unknown =
-    explainIncomplete(judged) ??
-    (problem && !(judged.learned ? isOutOfSight(problem) : problem.isAcrossGap) ? problem.reason : undefined)
+    explainIncomplete(evaluated) ??
+    (problem && !(evaluated.learned ? isOutOfSight(problem) : problem.isAcrossGap)
+      ? problem.reason
+      : undefined)
   if (unknown) return { state: 'unknown', reason: unknown }
   if (probes.some(({ state }) => state === 'lossy'))
     return { state: 'unverified', reason: 'a recent probe has failed' }
   if (!problem && probes.length > 0)
     return { state: 'delivered', reason: refuted[0] ? describeRefuted(refuted[0]) : null }
-  const closed = findClosedPort(snapshot, judged)
+  const closed = findClosedPort(snapshot, evaluated)
   if (closed && !problem) return { state: 'not listening', reason: closed }
   const doubt =
-    (judged.probes?.length === 0 ? NOT_PROBED : problem?.reason) ??
+    (evaluated.probes?.length === 0 ? NOT_PROBED : problem?.reason) ??
     (exit && `delivered to the exit ${formatPort(exit)}, beyond which no agent sees`) ??
-    (judged.sources.some((one) => one.isOutside) ? 'no agent sees its way to the network' : undefined) ??
+    (evaluated.sources.some((one) => one.isOutside) ? 'no agent sees its way to the network' : undefined) ??
     (path && findUnverifiedWarning(path)?.sentence)
   return { state: doubt ? 'unverified' : 'delivered', reason: doubt ?? null }
 }
@@ -111,7 +113,7 @@ export function classifyFlow(
 /** A range says what must pass, and not that something listens on all of it. */
 function findClosedPort(
   snapshot: NetworkState,
-  { rule, destinations, isTranslated }: JudgedRule,
+  { rule, destinations, isTranslated }: EvaluatedRule,
 ): string | undefined {
   const ports = rule.protocol === 'tcp' ? (rule.ports ?? []).map(Number).filter(Number.isInteger) : []
   for (const destination of destinations) {

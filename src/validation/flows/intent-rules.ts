@@ -1,6 +1,6 @@
 import type { Diagnosis } from '../../contracts/alerts/diagnosis.ts'
 import type { IntentRule } from '../../contracts/settings/intent.ts'
-import { type JudgedRule, RuleEvaluator } from '../../network/expectations/intent/rule-evaluator.ts'
+import { type EvaluatedRule, RuleEvaluator } from '../../network/expectations/intent/rule-evaluator.ts'
 import type { RuleProblem } from '../../network/expectations/intent/rule-parts.ts'
 import { labelFlow, type RulePlan, RulePlanner } from '../../network/expectations/intent/rule-plan.ts'
 import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
@@ -51,16 +51,16 @@ export function createIntentTest(declared: readonly IntentRule[]): CheckTest {
     createEvaluator(snapshot, hostnames = snapshot.hostnames) {
       const selected = new Set(hostnames.filter((hostname) => snapshot.hasAgent(hostname)))
       const checked = new Map<string | undefined, number>()
-      const findings = judgeRules(snapshot, rules).flatMap((judged) => {
-        const [anchor] = listRuleHosts(judged).filter((hostname) => selected.has(hostname))
-        checked.set(anchor, (checked.get(anchor) ?? 0) + judged.pairs)
+      const findings = evaluateRules(snapshot, rules).flatMap((evaluated) => {
+        const [anchor] = listRuleHosts(evaluated).filter((hostname) => selected.has(hostname))
+        checked.set(anchor, (checked.get(anchor) ?? 0) + evaluated.pairs)
         const isAll = selected.size === snapshot.hostCount
         return listFindings(
-          judged,
+          evaluated,
           selected,
           anchor ?? (isAll ? [...selected].sort(naturalCompare)[0] : undefined),
           snapshot,
-        ).map((one) => softenTrace(judged, one))
+        ).map((one) => softenTrace(evaluated, one))
       })
       const byHost = Map.groupBy(findings, ([hostname]) => hostname)
       return (hostname) => ({
@@ -100,7 +100,7 @@ export function planRules(snapshot: NetworkState, rules: readonly IntentRule[]):
   return planner ? rules.map((rule) => planner.plan(rule)) : []
 }
 
-export function judgeRules(snapshot: NetworkState, rules: readonly IntentRule[]): ProbedRule[] {
+export function evaluateRules(snapshot: NetworkState, rules: readonly IntentRule[]): ProbedRule[] {
   const plans = planRules(snapshot, rules)
   const evaluator = new RuleEvaluator(snapshot, findPaths(snapshot), plans)
   return plans.map((plan) => applyProbes(snapshot, evaluator.evaluate(plan)))
@@ -129,12 +129,12 @@ type HostFinding = readonly [hostname: string, finding: TestFinding]
  * @param anchor takes what concerns the rule as a whole
  */
 function listFindings(
-  judged: ProbedRule,
+  evaluated: ProbedRule,
   selected: ReadonlySet<string>,
   anchor: string | undefined,
   snapshot: NetworkState,
 ): HostFinding[] {
-  const { rule, gaps, skipped, problems, refuted = [] } = judged
+  const { rule, gaps, skipped, problems, refuted = [] } = evaluated
   const findHost = ({ culprit = '', example, listSources, listDestinations }: RuleProblem) =>
     [culprit, example.source.hostname].find((name) => selected.has(name)) ??
     [...listSources(), ...listDestinations().flatMap(({ owner }) => owner ?? [])].find(({ hostname }) =>
@@ -150,22 +150,22 @@ function listFindings(
       return [
         hostname,
         toRuleFinding(
-          judged,
+          evaluated,
           covered.flatMap((name) => byHost.get(name)!),
           snapshot,
         ),
       ]
     })
   })
-  const remark = refuted[0] ? describeRefuted(refuted[0]) : judged.probes?.length === 0 && NOT_PROBED
+  const remark = refuted[0] ? describeRefuted(refuted[0]) : evaluated.probes?.length === 0 && NOT_PROBED
   if (remark && anchor !== undefined) {
-    const reason = `rule ${labelFlow(judged)}: ${remark}`
+    const reason = `rule ${labelFlow(evaluated)}: ${remark}`
     findings.push([
       anchor,
       { verdict: 'unknown', isAdvisory: true, about: { example: 'probes', rule: rule.name }, reason },
     ])
   }
-  const reason = explainIncomplete(judged)
+  const reason = explainIncomplete(evaluated)
   if (reason === undefined || anchor === undefined) return findings
   const cutShortBy = skipped.length > 0 ? 'deadline' : gaps.some(({ isLimit }) => isLimit) && 'limit'
   const unknown = {
@@ -173,12 +173,12 @@ function listFindings(
     about: { rule: rule.name },
     reason: `rule ${rule.name}: ${reason}`,
   } as const
-  const listParts = () => listGapParts(judged, reason, snapshot)
+  const listParts = () => listGapParts(evaluated, reason, snapshot)
   return [...findings, [anchor, { ...unknown, listParts, ...(cutShortBy && { cutShortBy }) }]]
 }
 
 /** Returns why some pairs of a rule were not followed, if any. */
-export function explainIncomplete({ gaps, skipped, pairs, problems }: JudgedRule): string | undefined {
+export function explainIncomplete({ gaps, skipped, pairs, problems }: EvaluatedRule): string | undefined {
   const isEmpty = pairs === 0 && problems.length === 0
   const limits = gaps.filter(({ isLimit }) => isLimit)
   const [first, ...others] = new Set([...limits, ...gaps].map(({ reason }) => reason))
@@ -200,7 +200,7 @@ function listGapParts({ rule, gaps }: RulePlan, reason: string, snapshot: Networ
 }
 
 function toRuleFinding(
-  plan: JudgedRule,
+  plan: EvaluatedRule,
   problems: readonly RuleProblem[],
   snapshot: NetworkState,
 ): TestFinding {
@@ -248,7 +248,7 @@ function toRuleFinding(
   }
 }
 
-function toRulePart(plan: JudgedRule, problem: RuleProblem, snapshot: NetworkState): FindingPart {
+function toRulePart(plan: EvaluatedRule, problem: RuleProblem, snapshot: NetworkState): FindingPart {
   const { rule } = plan
   const { stop, example, culprit: hostname = example.source.hostname } = problem
   const { target } = example.destination

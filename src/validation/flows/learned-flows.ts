@@ -1,7 +1,7 @@
 import { Baseline, type Loss } from '../../network/expectations/baseline.ts'
 import { type BaselineSource, toClientSource } from '../../network/expectations/baseline-keys.ts'
 import { FlowPlanner, listLearnedFlows } from '../../network/expectations/intent/learned-flows.ts'
-import { type JudgedRule, RuleEvaluator } from '../../network/expectations/intent/rule-evaluator.ts'
+import { type EvaluatedRule, RuleEvaluator } from '../../network/expectations/intent/rule-evaluator.ts'
 import type {
   RuleDestination,
   RuleProblem,
@@ -31,15 +31,15 @@ export const learnedFlowsTest: CheckTest = {
   createEvaluator(snapshot, hostnames = snapshot.hostnames) {
     // Each run also lets the learner look at the sockets.
     snapshot.noteRead(socketTable, '')
-    const flows = judgeLearnedFlows(snapshot)
+    const flows = evaluateLearnedFlows(snapshot)
     if (flows.length === 0) return () => ({ checked: 0, findings: [] })
     const tally = createTally(snapshot)
-    for (const judged of flows) {
-      if (judged.pairs > 0)
-        tally.countPairs(judged.sources[0]!.hostname, judged.isFromOutside ? 1 : judged.pairs)
-      for (const problem of judged.problems.filter((one) => !isOutOfSight(one))) {
-        const loss: Loss = [judged.learned!, listClients(judged, problem.listSources())]
-        for (const flow of toFailedFlows(judged, problem, problem.stop ?? toMisdelivery(problem)))
+    for (const evaluated of flows) {
+      if (evaluated.pairs > 0)
+        tally.countPairs(evaluated.sources[0]!.hostname, evaluated.isFromOutside ? 1 : evaluated.pairs)
+      for (const problem of evaluated.problems.filter((one) => !isOutOfSight(one))) {
+        const loss: Loss = [evaluated.learned!, listClients(evaluated, problem.listSources())]
+        for (const flow of toFailedFlows(evaluated, problem, problem.stop ?? toMisdelivery(problem)))
           tally.add({ ...flow, verified: flow.members, loss })
       }
     }
@@ -78,27 +78,32 @@ export function planLearnedFlows(
   return planner ? flows.map(([key, expected]) => planner.plan(key, expected)) : []
 }
 
-export function judgeLearnedFlows(snapshot: NetworkState, plans = planLearnedFlows(snapshot)): JudgedRule[] {
+export function evaluateLearnedFlows(
+  snapshot: NetworkState,
+  plans = planLearnedFlows(snapshot),
+): EvaluatedRule[] {
   if (plans.length === 0) return []
   const evaluator = new RuleEvaluator(snapshot, findPaths(snapshot), plans)
   return plans.map((plan) => {
-    const judged = evaluator.evaluate(plan)
-    return judged.problems.length > 0 ? { ...judged, problems: selectProblems(snapshot, judged) } : judged
+    const evaluated = evaluator.evaluate(plan)
+    return evaluated.problems.length > 0
+      ? { ...evaluated, problems: selectProblems(snapshot, evaluated) }
+      : evaluated
   })
 }
 
 /** Leaves out what follows from an idle or stopped server. */
-function selectProblems(snapshot: NetworkState, judged: JudgedRule): RuleProblem[] {
-  const [{ ip, owner, host }] = judged.destinations as [RuleDestination]
+function selectProblems(snapshot: NetworkState, evaluated: EvaluatedRule): RuleProblem[] {
+  const [{ ip, owner, host }] = evaluated.destinations as [RuleDestination]
   const isClosed =
-    owner && !judged.isFromOutside && isListening(snapshot, owner, judged.learned!.port) === false
-  return judged.problems.filter(({ stop, culprit }) => {
+    owner && !evaluated.isFromOutside && isListening(snapshot, owner, evaluated.learned!.port) === false
+  return evaluated.problems.filter(({ stop, culprit }) => {
     if (!stop) return true
     if (
       isClosed &&
       culprit === owner.hostname &&
       isFilterDrop(stop) &&
-      hasUnpublished(snapshot, culprit, judged.learned!.port)
+      hasUnpublished(snapshot, culprit, evaluated.learned!.port)
     )
       return false
     return !(host && isIdleStop(findPaths(snapshot).network, ip, stop))

@@ -2,7 +2,7 @@
 
 import { formatPort } from '../../network/cabling/ports.ts'
 import { isSizeDrop } from '../../network/expectations/intent/round-trips.ts'
-import type { JudgedRule } from '../../network/expectations/intent/rule-evaluator.ts'
+import type { EvaluatedRule } from '../../network/expectations/intent/rule-evaluator.ts'
 import { getOwnName } from '../../network/expectations/intent/rule-pairs.ts'
 import type {
   RuleDestination,
@@ -28,15 +28,15 @@ interface ProbeResult {
   readonly ageMs: number
 }
 
-export interface ProbedRule extends JudgedRule {
+export interface ProbedRule extends EvaluatedRule {
   readonly probes?: readonly ProbeResult[]
   /** What the model has found, and packets have disproved. */
   readonly refuted?: readonly RuleProblem[]
 }
 
-export function applyProbes(snapshot: NetworkState, judged: JudgedRule): ProbedRule {
-  if (!judged.rule.probe) return judged
-  const probes = listResults(snapshot, judged)
+export function applyProbes(snapshot: NetworkState, evaluated: EvaluatedRule): ProbedRule {
+  if (!evaluated.rule.probe) return evaluated
+  const probes = listResults(snapshot, evaluated)
   const selectProbes = (problem: RuleProblem) => {
     const senders = new Set(problem.listSources().map(getEndpointName))
     return probes.filter(({ source }) => senders.has(source.hostname))
@@ -48,14 +48,14 @@ export function applyProbes(snapshot: NetworkState, judged: JudgedRule): ProbedR
     const same = own.filter(({ address }) => problem.listSources().some(({ ip }) => ip === address))
     return !isSizeDrop(problem.stop) && same.length > 0 && same.every(({ state }) => state === 'ok')
   }
-  const problems = judged.problems.filter((one) => !isRefuted(one))
+  const problems = evaluated.problems.filter((one) => !isRefuted(one))
   const explained = new Set(problems.filter(({ verdict }) => verdict === 'failed').flatMap(selectProbes))
-  const doubted = new Set(judged.problems.flatMap(selectProbes))
-  const [destination] = judged.destinations as [RuleDestination]
+  const doubted = new Set(evaluated.problems.flatMap(selectProbes))
+  const [destination] = evaluated.destinations as [RuleDestination]
   const found = probes.flatMap((result): RuleProblem | [] => {
     const { source, state } = result
     if (state === 'ok' || state === 'lossy' || explained.has(result)) return []
-    const port = Number(judged.rule.ports?.[0])
+    const port = Number(evaluated.rule.ports?.[0])
     const isClosed =
       state === 'refused' &&
       !(result.ageMs > LISTENER_LAG_MS && destination.owner && isListening(snapshot, destination.owner, port))
@@ -64,15 +64,15 @@ export function applyProbes(snapshot: NetworkState, judged: JudgedRule): ProbedR
       probe: isClosed ? 'refused' : 'down',
       reason: isClosed
         ? describeClosedPort(destination, port)
-        : describeLoss(judged, state, doubted.has(result)),
+        : describeLoss(evaluated, state, doubted.has(result)),
       pairs: 1,
       example: { source, destination },
       listSources: () => [source],
       listDestinations: () => [destination],
     }
   })
-  const refuted = judged.problems.filter((one) => one.verdict === 'failed' && isRefuted(one))
-  return { ...judged, problems: [...problems, ...found], probes, refuted }
+  const refuted = evaluated.problems.filter((one) => one.verdict === 'failed' && isRefuted(one))
+  return { ...evaluated, problems: [...problems, ...found], probes, refuted }
 }
 
 export const describeClosedPort = (destination: RuleDestination, port: number): string =>
@@ -81,13 +81,13 @@ export const describeClosedPort = (destination: RuleDestination, port: number): 
 export const describeRefuted = ({ reason }: RuleProblem): string =>
   `probes arrive, and are believed, although by the model ${reason}`
 
-function describeLoss({ exit }: JudgedRule, state: FlowProbeState, isUnknown: boolean): string {
+function describeLoss({ exit }: EvaluatedRule, state: FlowProbeState, isUnknown: boolean): string {
   if (exit) return `probes are lost beyond the exit ${formatPort(exit)}`
   const lead = `probes ${state === 'refused' ? 'are rejected' : 'get no reply'}`
   return `${lead}, ${isUnknown ? 'and the model cannot follow them' : 'although the model delivers them'}`
 }
 
-function listResults(snapshot: NetworkState, { rule, sources, destinations }: JudgedRule): ProbeResult[] {
+function listResults(snapshot: NetworkState, { rule, sources, destinations }: EvaluatedRule): ProbeResult[] {
   const { ip, version } = destinations[0] ?? {}
   const port = rule.ports ? Number(rule.ports[0]) : null
   const nodes = sources.filter((one) => one.name === undefined && one.version === version)

@@ -10,7 +10,7 @@ const identify = ({ hostname, ingress, ip }: RuleSource) => `${hostname} ${ingre
  * No agent sees by which entry a source outside comes in, or which addresses of the Internet are clients. So
  * it fails only if it does at every entry that leads to the destination, and with every address.
  */
-export function judgeOutsideSources(
+export function evaluateOutsideSources(
   network: ForwardingView,
   { sources }: RulePlan,
   problems: RuleProblem[],

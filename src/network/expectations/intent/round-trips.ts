@@ -83,7 +83,7 @@ export class RoundTripChecker {
     for (const [end, members] of attached.length > 0
       ? this.crossGaps(ends, pairs.clients, ip, packet.request)
       : ends) {
-      const found = pairs.doubtSource(end, members) ?? this.judgeRequest(end, destination)
+      const found = pairs.doubtSource(end, members) ?? this.evaluateRequest(end, destination)
       if (end.isTranslated) pairs.result.isTranslated = true
       if (!found && isHandedOver(end.stop)) this.leave([end, members], destination)
       if (found) this.addRequests({ ...found, isAcrossGap: this.isAcrossGap(end) }, end, members, destination)
@@ -155,7 +155,7 @@ export class RoundTripChecker {
     return this.crossed.has(end) || end.stop?.isLinkGap === true
   }
 
-  private judgeRequest(
+  private evaluateRequest(
     { hostname, stop, translatedTo }: FlowEnd,
     destination: RuleDestination,
   ): PairResult | undefined {

@@ -8,7 +8,7 @@ import type { PacketKind } from '../../graph/filter-guards.ts'
 import type { GraphStore } from '../../graph/graph-store.ts'
 import type { NetworkPaths } from '../../graph/path-model.ts'
 import type { NetworkState } from '../../state/network-state.ts'
-import { judgeOutsideSources } from './outside-sources.ts'
+import { evaluateOutsideSources } from './outside-sources.ts'
 import { RoundTripChecker, type RoundTripContext } from './round-trips.ts'
 import { MAX_PORT_SAMPLES, PacketSampler, type RulePacket } from './rule-packets.ts'
 import {
@@ -24,7 +24,7 @@ import type { RulePlan } from './rule-plan.ts'
 import { SenderIndex } from './rule-senders.ts'
 import { getFact, isOnSubnet, mayEnter, ViolationSearch } from './violation-search.ts'
 
-export type JudgedRule = RulePlan & Readonly<RuleResult>
+export type EvaluatedRule = RulePlan & Readonly<RuleResult>
 
 /** Leaves time for the other tests before the whole query is canceled. */
 const MAX_DURATION_MS = 10_000
@@ -72,7 +72,7 @@ export class RuleEvaluator {
   }
 
   /** Most flows are between two nodes and work, and a change leaves nearly all of them alone. */
-  evaluate(plan: RulePlan): JudgedRule {
+  evaluate(plan: RulePlan): EvaluatedRule {
     const [{ graphs }, key] = [this.context, plan.learned ?? plan.rule]
     const passes = passesByGraphs.get(graphs) ?? passesByGraphs.set(graphs, new WeakMap()).get(graphs)!
     const ends = [...plan.sources, ...plan.destinations.map(({ owner }) => owner)]
@@ -82,14 +82,19 @@ export class RuleEvaluator {
       for (const { version } of plan.destinations) this.senders.get(plan, version)
       return { ...plan, pairs: known.pairs, problems: [], skipped: [], samples: [] }
     }
-    const { dependencies, ...judged } = this.followPackets(plan)
-    const isPass = judged.problems.length + judged.skipped.length + judged.gaps.length === 0
+    const { dependencies, ...evaluated } = this.followPackets(plan)
+    const isPass = evaluated.problems.length + evaluated.skipped.length + evaluated.gaps.length === 0
     if (dependencies && isPass && plan.rule.kind === 'reach' && !ends.includes(undefined))
-      passes.set(key, { ends, pairs: judged.pairs, dependencies: [...dependencies], at: graphs.nodes.clock })
-    return judged
+      passes.set(key, {
+        ends,
+        pairs: evaluated.pairs,
+        dependencies: [...dependencies],
+        at: graphs.nodes.clock,
+      })
+    return evaluated
   }
 
-  private followPackets(plan: RulePlan): JudgedRule {
+  private followPackets(plan: RulePlan): EvaluatedRule {
     const { rule } = plan
     const [packets, gaps] = [this.packets.list(rule), [...plan.gaps]]
     if (packets.splice(MAX_PORT_SAMPLES).length > 0)
@@ -114,7 +119,7 @@ export class RuleEvaluator {
       ...plan,
       ...result,
       gaps,
-      problems: judgeOutsideSources(this.context.network, plan, result.problems),
+      problems: evaluateOutsideSources(this.context.network, plan, result.problems),
     }
   }
 
@@ -124,7 +129,7 @@ export class RuleEvaluator {
       if (!pairs.hasTime([destination])) continue
       const [reported, suspects] = [pairs.clients.toSet([]), pairs.clients.toSet([])]
       for (const [end, members] of pairs.listEnds(destination, destination.ip, packet.request)) {
-        const found = pairs.doubtSource(end, members) ?? judgeNever(end, destination)
+        const found = pairs.doubtSource(end, members) ?? evaluateNever(end, destination)
         if (!found) continue
         const problem = pairs.toProblem(found, members, destination, packet)
         const isCertain = found.verdict !== 'failed' || !this.hasFilters
@@ -132,7 +137,7 @@ export class RuleEvaluator {
         reported.addAll(members)
       }
       for (const [end, members] of coversAll ? pairs.listEnds(destination, destination.ip, ANY_PACKET) : [])
-        if (judgeNever(end, destination)) suspects.addAll(members.subtract(reported))
+        if (evaluateNever(end, destination)) suspects.addAll(members.subtract(reported))
       if (!suspects.isEmpty)
         pairs.add(search.confirmOthers(pairs.toProblem(SUSPECTED, suspects, destination)))
     }
@@ -157,7 +162,7 @@ export class RuleEvaluator {
   }
 }
 
-function judgeNever({ hostname, stop }: FlowEnd, destination: RuleDestination): PairResult | undefined {
+function evaluateNever({ hostname, stop }: FlowEnd, destination: RuleDestination): PairResult | undefined {
   const { ip, owner, prefix } = destination
   // Another tenant may use the target's address.
   if (!stop)

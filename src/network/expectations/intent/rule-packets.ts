@@ -24,7 +24,7 @@ const UNFILTERED: RulePacket = { request: PING, reply: PING }
 /** Ephemeral on every system. With any port, each rule for a high one would leave the replies undecided. */
 const CLIENT_PORT = 50_123
 
-/** Whoever must never get through may choose any source port. */
+/** A source that must never get through may choose any source port. */
 export function selectSourcePort({ kind, trace }: IntentRule): Transport['sourcePort'] {
   if (trace) return trace.sourcePort ?? 'ephemeral'
   return kind === 'never' ? undefined : CLIENT_PORT

@@ -100,7 +100,7 @@ export class RulePlanner {
     return { rule, sources, destinations, entrances, gaps }
   }
 
-  /** Describes one address, with whoever answers for it. */
+  /** Describes one address, with the node that answers for it. */
   locate(ip: string, target = ip): RuleDestination {
     const address = parsePrefix(ip)!
     const [owner, ...others] = this.nodes.listWithin(address)
