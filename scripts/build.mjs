@@ -329,6 +329,7 @@ const LAB_PROGRAMS = {
   'lab/attack/main.ts': 'attack',
   'lab/attack/attacker-main.ts': 'attacker',
   'lab/fabric/main.ts': 'fabric',
+  'lab/util/browser.ts': 'lab-browser',
   'lab/designs/main.ts': 'designs',
   'lab/random/main.ts': 'random',
   'lab/random/live/node-main.ts': 'random-node',

@@ -89,8 +89,10 @@ export async function runSoak(lab: AlertLab, minutes: number, seed: number): Pro
 }
 
 async function withConsole<T>(cluster: LabCluster, run: (page: Page) => Promise<T>): Promise<T> {
-  // The other modes run without a browser's library.
-  const { logIn, openBrowser, openPage } = await import('../util/browser.ts')
+  // It is a bundle of its own, because the npm package ships this one without a browser's library.
+  const { logIn, openBrowser, openPage }: typeof import('../util/browser.ts') = await import(
+    join(import.meta.dirname, 'lab-browser.js')
+  )
   const { address, paths } = cluster.servers[0]!
   installFakePam(PASSWORD, paths)
   const browser = await openBrowser(join(cluster.folder, 'browser'))
