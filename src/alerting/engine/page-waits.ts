@@ -1,4 +1,4 @@
-import type { PageWait, StoredAlert } from '../../contracts/alerts/alert.ts'
+import type { StoredAlert } from '../../contracts/alerts/alert.ts'
 import type { FaultKind } from '../../contracts/alerts/diagnosis.ts'
 import {
   AGENT_CYCLE_MS,
@@ -9,6 +9,7 @@ import {
   STABLE_MS,
   STEP_MS,
 } from '../../contracts/alerts/timing.ts'
+import type { PageWait } from '../../contracts/alerts/waits.ts'
 import { getSeverityRank } from '../../contracts/events/notifications.ts'
 import { type LagContext, restsOnLaggingTables } from './lagging-views.ts'
 import { getDiagnosis, getDueTime, getKind, type TrackedCondition } from './tracked-condition.ts'

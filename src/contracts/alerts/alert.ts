@@ -2,6 +2,7 @@ import type { Labels } from '../../text/net/labels.ts'
 import type { AlertRoutes, Severity } from '../events/notifications.ts'
 import type { ValidationResult } from '../settings/scheduled-validation.ts'
 import type { AlertCondition } from './condition.ts'
+import type { StoredWait } from './waits.ts'
 
 /*
  * Alerts and acknowledgments are rows of the `cluster` table, so they reach the replicas, the change log, the
@@ -41,16 +42,6 @@ export interface Recurrence {
   /** The setting `flap-hold`, unless it has always had its default. */
   readonly holdMs?: number
 }
-
-/** What a pending alert can wait for. */
-export const WAIT_REASONS = {
-  duration: 'the fault to last',
-  polls: 'the next poll of a device',
-  checks: 'the checks to evaluate it',
-  cause: 'the search for its cause',
-  batch: 'further faults of its kind',
-} as const
-export type PageWait = keyof typeof WAIT_REASONS
 
 /** The change that most likely caused an alert, as `check all explain` ranks it. */
 export interface ProbableCause {
@@ -92,7 +83,7 @@ export interface StoredAlert {
   readonly since: number
   readonly firedAt?: number
   /** Why it was pending. Each wait lasts until the next one, or until it fires. */
-  readonly waits?: readonly { readonly reason: PageWait; readonly since: number }[]
+  readonly waits?: readonly StoredWait[]
   /** When its own fault ended. It stays open while effects remain, or the fault is flapping. */
   readonly clearedAt?: number
   readonly resolvedAt?: number
@@ -140,21 +131,6 @@ export function foldConditions({ conditions, omitted = 0 }: Pick<StoredAlert, 'c
   // The details come last, so no row was omitted if one of them is listed.
   return { rows, omitted: rows.length < conditions.length ? 0 : omitted }
 }
-
-/** A wait that goes on has no `seconds`. */
-export const toWaitsJson = ({ waits = [], firedAt }: Alert) =>
-  waits.map(({ reason, since }, i) => {
-    const end = waits[i + 1]?.since ?? firedAt
-    return { reason, seconds: end === undefined ? null : Math.max(0, end - since) / 1000 }
-  })
-
-export const formatWaits = (waits: ReturnType<typeof toWaitsJson>): string =>
-  waits
-    .map(
-      ({ reason, seconds }) =>
-        `${seconds === null ? 'still' : `${seconds.toFixed(1)} s`} for ${WAIT_REASONS[reason] ?? reason}`,
-    )
-    .join(', ')
 
 export const MAX_COMMENT_CHARS = 500
 

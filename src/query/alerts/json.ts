@@ -3,12 +3,11 @@ import {
   type Alert,
   type AlertingStatus,
   toAcknowledgmentJson,
-  toWaitsJson,
-  WAIT_REASONS,
 } from '../../contracts/alerts/alert.ts'
 import { CONDITION_SOURCES } from '../../contracts/alerts/condition.ts'
 import { isFlapping, predictResolution } from '../../contracts/alerts/resolution-wait.ts'
 import { STALE_MS } from '../../contracts/alerts/timing.ts'
+import { toWaitsJson, WAIT_REASONS } from '../../contracts/alerts/waits.ts'
 import { SEVERITIES } from '../../contracts/events/notifications.ts'
 import { CHECK_VERDICTS } from '../checks/handler.ts'
 import {

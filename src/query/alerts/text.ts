@@ -1,11 +1,6 @@
-import {
-  type Alert,
-  foldConditions,
-  formatWaits,
-  type StoredCondition,
-  toWaitsJson,
-} from '../../contracts/alerts/alert.ts'
+import { type Alert, foldConditions, type StoredCondition } from '../../contracts/alerts/alert.ts'
 import { isFlapping, predictResolution } from '../../contracts/alerts/resolution-wait.ts'
+import { formatWaits, toWaitsJson } from '../../contracts/alerts/waits.ts'
 import { checkNames } from '../../contracts/queries/check-specs.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'

@@ -1,5 +1,5 @@
-import type { toWaitsJson } from '../../../src/contracts/alerts/alert.ts'
 import type { AlertCondition, ExamplePath } from '../../../src/contracts/alerts/condition.ts'
+import type { toWaitsJson } from '../../../src/contracts/alerts/waits.ts'
 import type { Severity } from '../../../src/contracts/events/notifications.ts'
 import type { ApiResponse } from '../../lib/api-rows.ts'
 

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import { formatWaits } from '../../../src/contracts/alerts/alert.ts'
+import { formatWaits } from '../../../src/contracts/alerts/waits.ts'
 import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
 import { Age } from '../../components/age.tsx'
 import { LoadingIndicator, PageLink, StatusIcon, WarningBanner } from '../../components/common.tsx'

@@ -4,9 +4,9 @@ import { MAX_CONDITIONS } from '../../../../src/alerting/engine/condition-table.
 import { NetworkGraph } from '../../../../src/alerting/engine/network-graph.ts'
 import { AlertTracker } from '../../../../src/alerting/engine/tracker.ts'
 import { Watermarks } from '../../../../src/alerting/engine/watermarks.ts'
-import { formatWaits, toWaitsJson } from '../../../../src/contracts/alerts/alert.ts'
 import { toAlertEvent } from '../../../../src/contracts/alerts/alert-event.ts'
 import { NO_WIRING } from '../../../../src/contracts/alerts/diagnosis.ts'
+import { formatWaits, toWaitsJson } from '../../../../src/contracts/alerts/waits.ts'
 import { parseNotifierSections } from '../../../../src/notifier/config/parse.ts'
 import { testAtScale } from '../../../support/thorough.ts'
 
