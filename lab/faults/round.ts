@@ -151,7 +151,9 @@ export class Round {
     const resumedTime = monotonicMs()
     const listPages = () => [...testbed.pager!.canaryPages.values()].filter((time) => time >= faultTime)
     if (await isReached(() => listPages().length > 0, PROMISE_MS)) {
-      print(`the port that went down with it paged after ${formatSecondsSince(faultTime)}`)
+      print(
+        `the port that went down with it paged after ${((listPages()[0]! - faultTime) / 1000).toFixed(1)} s`,
+      )
       await delay(SECOND_PAGE_WAIT_MS)
     }
     tally.record('detection', findDetectionViolation(listPages().map((time) => time - resumedTime)))
