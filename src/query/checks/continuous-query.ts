@@ -9,6 +9,7 @@ import { forEachTransition } from '../../history/read/change-scan.ts'
 import type { AvailableHistoryRange } from '../../history/read/history-access.ts'
 import { type ParsedChange, parseTransition } from '../../history/read/parsed-change.ts'
 import { getStringArgument } from '../../tables/core/filters.ts'
+import { findTable } from '../../tables/index.ts'
 import type { CheckMonitor } from '../../validation/monitor/monitor.ts'
 import { formatPort } from '../changes/causes/failed-ports.ts'
 import type { FailureOnset } from '../changes/causes/rank.ts'
@@ -57,6 +58,8 @@ function readEventOnset(
   { hostname, table, key, since, port, peer = hostname }: EventChange,
   { file }: AvailableHistoryRange,
 ): FailureOnset | undefined {
+  // The servers' own rows, such as the one for an unreadable table, are no changes of the network.
+  if (!findTable(table)) return undefined
   const triggers: ParsedChange[] = []
   const scan = { from: since - STEP_MS, to: since + STEP_MS, isKeyWanted: (other: string) => other === key }
   forEachTransition(file, hostname, [table], scan, (transition) => {

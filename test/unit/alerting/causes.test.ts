@@ -1,4 +1,5 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { CONTINUOUS_CHECKS_QUERY } from '../../../src/contracts/queries/specs.ts'
 import { HistoryDb } from '../../../src/history/storage/history-db.ts'
 import { parseNotifierSections } from '../../../src/notifier/config/parse.ts'
 import { routeEvent } from '../../../src/notifier/dispatch/routing.ts'
@@ -95,4 +96,12 @@ test('in a large network, the search reads the other nodes only if the failing o
   await change(create(), 100)
   await change(addLine(withdraw(create()), 'spine02', 'route-map OUT deny 5'), 6)
   expect([pages[1].alert.cause, hasReadOthers()]).toEqual([expect.stringMatching(/^spine02 config/), true])
+})
+
+test('an event from a row that the servers wrote has no cause', async () => {
+  const { server } = await simulateCluster(leafSpine())
+  const event = { hostname: 'leaf01', table: 'agent', key: 'table bgp', since: server.store.now }
+  server.store.append('leaf01', 0, [`P\tagent\t${event.key}\t{"why":"timed out"}`])
+  const args = { causeOf: '', events: JSON.stringify([event]) }
+  expect(await server.query({ question: CONTINUOUS_CHECKS_QUERY, args })).toEqual({})
 })
