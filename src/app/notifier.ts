@@ -1,4 +1,4 @@
-import { bindCheckSource, createCheckSource } from '../alerting/checks/check-source.ts'
+import { type CheckSource, createCheckSource } from '../alerting/checks/check-source.ts'
 import { AlertStore } from '../alerting/engine/alert-store.ts'
 import { AlertEngine } from '../alerting/engine/engine.ts'
 import { ThresholdSource } from '../alerting/thresholds/threshold-source.ts'
@@ -68,6 +68,7 @@ export class Notifier {
   private alarm = new WriteOutageAlarm()
   private readonly dispatcher: NotificationDispatcher
   private readonly pendingRecords: DeliveryRecordBuffer
+  private readonly checks: CheckSource
   private readonly alerts: AlertEngine
   private readonly settings = new SettingsCache()
   private readonly fallbackSettings = new SettingsCache()
@@ -100,10 +101,10 @@ export class Notifier {
       refreshSettings,
       getSettings: () => this.settings.current ?? this.fallbackSettings.current!,
     })
-    const checks = createCheckSource(deps.paths, deps.log, () => this.local.connectForAlerts())
+    this.checks = createCheckSource(deps.paths, deps.log, () => this.local.connectForAlerts())
     this.alerts = new AlertEngine({
-      sources: [checks, new ThresholdSource(deps.paths, deps.log)],
-      ...bindCheckSource(checks),
+      sources: [this.checks, new ThresholdSource(deps.paths, deps.log)],
+      checks: this.checks,
       openStore: async () => {
         const store = new AlertStore(await this.local.connectForAlerts())
         await refreshSettings(store.notifier)
@@ -258,7 +259,8 @@ export class Notifier {
 
   private writeStatus(sends: boolean): void {
     const lanes = this.dispatcher.status()
-    const status: NotifierStatus = { pid: process.pid, updated: Date.now(), sends, lanes }
+    const coldSeconds = sends ? undefined : this.checks.getColdSeconds()
+    const status: NotifierStatus = { pid: process.pid, updated: Date.now(), sends, lanes, coldSeconds }
     replaceStatusFile(this.deps.paths.notifierStatus, JSON.stringify(status))
   }
 }

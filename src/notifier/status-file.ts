@@ -8,6 +8,8 @@ export interface NotifierStatus {
   readonly updated: number
   /** True on the master, which does the sending. */
   readonly sends: boolean
+  /** On a replica: for how long its checks have had no complete result, if that is long. */
+  readonly coldSeconds?: number | undefined
   /** Keyed by receiver name. */
   readonly lanes: Readonly<Record<string, ReceiverStatus>>
 }

@@ -1,5 +1,5 @@
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
-import { bindCheckSource, CheckSource } from '../../../src/alerting/checks/check-source.ts'
+import { CheckSource } from '../../../src/alerting/checks/check-source.ts'
 import { AlertEngine } from '../../../src/alerting/engine/engine.ts'
 import { buildCommands } from '../../../src/cli/commands/index.ts'
 import type { CliCommand } from '../../../src/cli/core/command.ts'
@@ -94,7 +94,7 @@ export class SimulatedServer implements ScoredServer {
       STRICT_LOG,
     )
     this.engine = new AlertEngine({
-      ...bindCheckSource(checks),
+      checks,
       sources: [checks],
       openStore: async () => this.alertStore,
       getSettings: () => DEFAULT_SETTINGS,

@@ -21,7 +21,6 @@ import { callDaemon } from '../../platform/net/rpc-client.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { applyBaselineEdit } from '../../store/settings/baseline.ts'
-import type { AlertEngineDeps } from '../engine/engine.ts'
 import { LossFeed, type LossUpdate, NO_LOSS_UPDATE } from '../outages/loss-feed.ts'
 import { BaselineWriter } from './baseline-writer.ts'
 import { CheckConditions } from './check-conditions.ts'
@@ -56,20 +55,6 @@ export function createCheckSource(
   return new CheckSource(io, log)
 }
 
-/** Returns what the alert engine asks the checks for, apart from their conditions. */
-export function bindCheckSource(checks: CheckSource) {
-  return {
-    findCause: (conditions) => checks.findCause(conditions),
-    listCheckResults: () => checks.listResults(),
-    listPendingChecks: () => checks.listPendingChecks(),
-    takeLosses: () => checks.takeLosses(),
-    findOutageCause: (outage) => checks.findOutageCause(outage),
-    getWiring: () => checks.getWiring(),
-    standBy: (recordedUntil) => checks.standBy(recordedUntil),
-    getChecksWatermark: () => checks.getWatermark(),
-  } satisfies Partial<AlertEngineDeps>
-}
-
 /**
  * Reports the failed checks as conditions. The local netqd follows the change log and runs the affected tests
  * whenever it is polled. A replica polls too, so that it has the model and its memories when it takes over.
@@ -95,6 +80,8 @@ export class CheckSource implements ConditionSource {
   private retryAt = 0
   private pollStartedAt: number | undefined
   private watermark = 0
+  /** When every test last had a result. */
+  private completedAt = performance.now()
 
   constructor(io: CheckSourceIo, log: Logger) {
     this.io = io
@@ -153,6 +140,12 @@ export class CheckSource implements ConditionSource {
   /** No page waits for checks that have failed or hang. */
   getWatermark(): number {
     return this.problem !== undefined || this.isLate() ? Infinity : this.watermark
+  }
+
+  /** Returns for how long a takeover would have had to wait for the checks, if that is long. */
+  getColdSeconds(): number | undefined {
+    const coldMs = performance.now() - this.completedAt
+    return coldMs > STALE_MS ? Math.round(coldMs / 1000) : undefined
   }
 
   private isLate(): boolean {
@@ -221,6 +214,7 @@ export class CheckSource implements ConditionSource {
       for (const id of this.heldReports.keys()) if (!ids.has(id)) this.heldReports.delete(id)
       if (isMaster) await this.adopt(progress)
       this.startupMs = progress.hasMore ? this.startupMs + performance.now() - startedAt : 0
+      if (isMaster || this.heldReports.size === ids.size) this.completedAt = performance.now()
       if (progress.hasMore || this.role === 'promoted') return 0
       if (this.problem !== undefined) this.log.info('continuous checks: recovered')
       this.problem = undefined

@@ -16,7 +16,7 @@ import type { TrackerState } from './tracker.ts'
 const PAUSE_PER_WORK = 20
 
 /** Neither rejects. */
-export interface CauseFinder {
+interface CauseFinder {
   findCause(conditions: readonly AlertCondition[]): Promise<FoundCause | undefined>
   findOutageCause?(outage: Outage): Promise<FoundCause | undefined>
 }
@@ -37,12 +37,12 @@ function isDue({ cause, isFinal, ageMs: lastMs }: Attempt, ageMs: number): boole
 
 /** Schedules netqd's search for causes: for one alert, and for one outage, at a time. */
 export class CauseSearch {
-  private readonly finder: CauseFinder
+  private readonly finder: CauseFinder | undefined
   private readonly attempts = { alert: new Map<string, Attempt>(), outage: new Map<string, Attempt>() }
   private runningId: string | undefined
   private nextOutageAt = 0
 
-  constructor(finder: CauseFinder) {
+  constructor(finder?: CauseFinder) {
     this.finder = finder
   }
 
@@ -110,7 +110,7 @@ export class CauseSearch {
     this.attempts.alert.set(id, attempt)
     if (failures.length === 0) return
     this.runningId = id
-    const found = await this.finder.findCause(failures.map(({ condition }) => condition))
+    const found = await this.finder?.findCause(failures.map(({ condition }) => condition))
     this.runningId = undefined
     if (!found) return
     const { isTentative, isProven, ...cause } = found
@@ -128,7 +128,7 @@ export class CauseSearch {
   private async searchOutage(outage: Outage, ageMs: number, now: number): Promise<void> {
     const startedAt = performance.now()
     this.nextOutageAt = Infinity
-    const found = await this.finder.findOutageCause?.(outage)
+    const found = await this.finder?.findOutageCause?.(outage)
     const last = this.attempts.outage.get(outage.id)
     const cause = found ? { hostname: found.hostname, text: found.text, time: found.time } : last?.cause
     if (!last?.isFinal)

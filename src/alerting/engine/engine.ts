@@ -1,16 +1,17 @@
 import { randomUUID } from 'node:crypto'
-import type { AlertingStatus, ContinuousCheckResult } from '../../contracts/alerts/alert.ts'
+import type { AlertingStatus } from '../../contracts/alerts/alert.ts'
 import type { ConditionSource } from '../../contracts/alerts/condition.ts'
-import { NO_WIRING, type Wiring } from '../../contracts/alerts/diagnosis.ts'
+import { NO_WIRING } from '../../contracts/alerts/diagnosis.ts'
 import { AFTERMATH_MS, REFRESH_MS, STEP_MS } from '../../contracts/alerts/timing.ts'
 import type { NotifierSettings } from '../../notifier/config/parse.ts'
 import type { Labels } from '../../text/net/labels.ts'
-import { type LossUpdate, NO_LOSS_UPDATE, toBriefSource } from '../outages/loss-feed.ts'
+import type { CheckSource } from '../checks/check-source.ts'
+import { NO_LOSS_UPDATE, toBriefSource } from '../outages/loss-feed.ts'
 import { OutageRecorder } from '../outages/recorder.ts'
 import { AlertClock, shiftTimes } from './alert-clock.ts'
 import { AlertRouter } from './alert-router.ts'
 import { type AlertCheckpoint, type AlertStore, hasSameRows } from './alert-store.ts'
-import { type CauseFinder, CauseSearch } from './cause-search.ts'
+import { CauseSearch } from './cause-search.ts'
 import { MAX_CONDITIONS } from './condition-table.ts'
 import { EventSource } from './event-source.ts'
 import { NetworkGraph } from './network-graph.ts'
@@ -22,17 +23,11 @@ export type AlertEngineStore = Omit<AlertStore, 'notifier'> & {
   readonly notifier: Pick<AlertStore['notifier'], 'isMaster' | 'hasAlertNotifications'>
 }
 
-export interface AlertEngineDeps extends CauseFinder {
+export interface AlertEngineDeps {
   /** The sources other than events. */
   readonly sources: readonly ConditionSource[]
-  listCheckResults(): readonly ContinuousCheckResult[]
-  listPendingChecks(): readonly string[]
-  takeLosses?(): LossUpdate
-  getWiring?(): Wiring
-  /** Called in each step on a replica, with the time from which it would have to record outages. */
-  standBy?(recordedUntil: number): void
-  /** See `Watermarks.checks`. */
-  getChecksWatermark?(): number
+  /** The one among them that also knows the wiring, the losses and their causes. */
+  readonly checks?: CheckSource
   /** Rejects if the local Redis is unreachable. */
   openStore(): Promise<AlertEngineStore>
   /** Returns undefined until the settings have been read. */
@@ -78,7 +73,8 @@ export class AlertEngine {
       if (this.term) await this.stop()
       const { outagesRecordedUntil = 0 } = (await store.readStatus()) ?? {}
       // Over a longer time, the losses of one path would merge into one.
-      if (settings) this.deps.standBy?.(Math.max(outagesRecordedUntil, this.deps.getTime() - AFTERMATH_MS))
+      if (settings)
+        this.deps.checks?.standBy(Math.max(outagesRecordedUntil, this.deps.getTime() - AFTERMATH_MS))
       return STEP_MS
     }
     const startedAt = this.deps.getTime()
@@ -131,7 +127,7 @@ export class AlertEngine {
     this.term = {
       tracker: new AlertTracker(state, now),
       events: new EventSource(saved.cursor, listReported(open, 'event')),
-      causes: new CauseSearch(this.deps),
+      causes: new CauseSearch(this.deps.checks),
       outages: new OutageRecorder(record, now),
       saved,
       savedAt: 0,
@@ -157,11 +153,11 @@ export class AlertEngine {
     const router = new AlertRouter(settings, now)
     // The router in use has cached its results.
     if (router.signature !== this.router?.signature) this.router = router
-    const wiring = this.deps.getWiring?.() ?? NO_WIRING
+    const wiring = this.deps.checks?.getWiring() ?? NO_WIRING
     if (wiring !== this.graph.wiring) this.graph = new NetworkGraph(wiring)
     causes.stepAlerts(saved.state, now)
-    this.watermarks.advance(this.deps.getChecksWatermark?.() ?? Infinity)
-    const losses = this.deps.takeLosses?.() ?? NO_LOSS_UPDATE
+    this.watermarks.advance(this.deps.checks?.getWatermark() ?? Infinity)
+    const losses = this.deps.checks?.takeLosses() ?? NO_LOSS_UPDATE
     const hasAgent = (hostname: string) => events.hasAgent(hostname)
     tracker.step([events, ...this.deps.sources, toBriefSource(losses)], {
       now,
@@ -196,11 +192,11 @@ export class AlertEngine {
       problems.push(
         `${tracker.untrackedCount} conditions exceed the limit of ${MAX_CONDITIONS} and raise no alert`,
       )
-    const pendingChecks = this.deps.listPendingChecks()
+    const pendingChecks = this.deps.checks?.listPendingChecks() ?? []
     const { recordedUntil } = unsaved!.record
     return {
       time,
-      checks: this.deps.listCheckResults(),
+      checks: this.deps.checks?.listResults() ?? [],
       ...(pendingChecks.length > 0 && { pendingChecks }),
       problems,
       ...(recordedUntil !== undefined && { outagesRecordedUntil: recordedUntil }),

@@ -4,7 +4,7 @@ import { PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
 import { registerNotifierRoutes } from '../../notifier/api.ts'
 import { ChangeWindowEditor } from '../../notifier/change-windows.ts'
 import { registerSilenceRoutes, type SilenceApiDeps } from '../../notifier/silence-api.ts'
-import { readNotifierSilenceSeconds } from '../../notifier/status-file.ts'
+import { readNotifierSilenceSeconds, readNotifierStatus } from '../../notifier/status-file.ts'
 import { createLocalMasterStore, createRemoteMasterStore } from '../../notifier/store/master-proxy.ts'
 import { type MasterStoreOperations, NotifierRedisConnections } from '../../notifier/store/notifier-store.ts'
 import { guardSettingsProtocol } from '../../notifier/store/protocol-guard.ts'
@@ -39,7 +39,9 @@ export function createNotifierSettings(
   const { self, controller, local, peers, flusher, services } = control
   control.addReportFields(() => {
     const silentSeconds = readNotifierSilenceSeconds(paths)
-    return silentSeconds === undefined ? {} : { notifierSilentSeconds: silentSeconds }
+    if (silentSeconds !== undefined) return { notifierSilentSeconds: silentSeconds }
+    const checksColdSeconds = readNotifierStatus(paths)?.coldSeconds
+    return checksColdSeconds === undefined ? {} : { checksColdSeconds }
   })
   const notifierStore = new NotifierRedisConnections(paths)
   shutdownHooks.add('Redis notifier connections', () => notifierStore.close())

@@ -38,6 +38,7 @@ const server = z
     held: optionalField(z.array(shortText).max(MAX_THROTTLED_ADDRESSES)),
     /** See ServerReport. */
     notifierSilentSeconds: optionalField(z.number()),
+    checksColdSeconds: optionalField(z.number()),
     auditBacklog: optionalField(z.number()),
     searchingAgents: optionalField(searchingAgentsSchema),
     isDrill: optionalField(z.literal(true)),

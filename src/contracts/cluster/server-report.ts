@@ -279,6 +279,8 @@ export const reportFieldsSchema = z.object({
   outdated: optionalField(redisProcesses),
   /** Time since the notifier's last status update. Absent while it is responsive, or if it is disabled. */
   notifierSilentSeconds: optionalField(z.number()),
+  /** On a replica: the time without a complete result of its checks. Absent while that is recent. */
+  checksColdSeconds: optionalField(z.number()),
   /** The number of its audit entries that the cluster has not stored yet. Absent before protocol 6. */
   auditBacklog: optionalField(z.number()),
   /** Agents that keep asking this replica for the master, if any (server/health/searching-agents.ts). */

@@ -102,6 +102,16 @@ export const healthReasons = defineCatalog({
   'holds-drill': fixedMessage(
     'this server holds a restore drill, and contacts nothing. To end it: netq config ts del drill',
   ),
+  'replica-cannot-page': defineMessage(
+    { server: safeNameSchema, seconds: numberFactSchema },
+    (f) =>
+      `${f.server} would not page as the master: its netq-notifier has been unresponsive for ${formatSeconds(f.seconds)}`,
+  ),
+  'replica-checks-cold': defineMessage(
+    { server: safeNameSchema, seconds: numberFactSchema },
+    (f) =>
+      `${f.server} may page late as the master: its netqd has not completed the checks for ${formatSeconds(f.seconds)}`,
+  ),
   'nobody-told': defineMessage(
     { server: safeNameSchema, seconds: numberFactSchema },
     (f) =>

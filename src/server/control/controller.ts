@@ -40,6 +40,7 @@ type ExtraReportFields = Pick<
   | 'policed'
   | 'backups'
   | 'notifierSilentSeconds'
+  | 'checksColdSeconds'
   | 'loggedOut'
   | 'sessionMonitor'
 >

@@ -25,13 +25,14 @@ export function checkClusterHealth(snapshot: HealthSnapshot): ClusterHealth {
     return createUnknownHealth(healthReasons.toMessage(evaluateProbe('health', snapshot).reason))
   const writes = checkWrites(observation, snapshot.now)
   const { servers, reports, formed, activity, ageMs } = observation
-  const notifierSilentSeconds = reports.get(writes.master ?? '')?.notifierSilentSeconds
+  const listDelays = (field: 'notifierSilentSeconds' | 'checksColdSeconds') =>
+    [...reports].flatMap(([server, report]) => (report[field] ? { server, seconds: report[field] } : []))
   const allReasons = [
     writes.reason,
     ...(observation.mine.redis?.isDrill ? [healthReasons.create('holds-drill')] : []),
-    ...(writes.master !== undefined && notifierSilentSeconds !== undefined
-      ? [healthReasons.create('nobody-told', { server: writes.master, seconds: notifierSilentSeconds })]
-      : []),
+    ...listDelays('notifierSilentSeconds').map((facts) =>
+      healthReasons.create(facts.server === writes.master ? 'nobody-told' : 'replica-cannot-page', facts),
+    ),
     ...(servers.length > 1 && !formed ? [healthReasons.create('not-formed', { doing: activity })] : []),
     ...(formed ? listEngineProblems(servers, reports) : []),
     ...servers.flatMap(({ server, status }) =>
@@ -39,15 +40,18 @@ export function checkClusterHealth(snapshot: HealthSnapshot): ClusterHealth {
     ),
     ...listHiddenBlockedPaths(servers),
   ]
+  // A large network takes minutes to load after each restart, which is no fault.
+  const notes = [
+    ...listDelays('checksColdSeconds').map((facts) => healthReasons.create('replica-checks-cold', facts)),
+    ...listUntestedPaths(servers, reports),
+  ]
   const exit = !writes.ok ? 2 : allReasons.length > 1 ? 1 : 0
   return {
     state: writes.known ? CLUSTER_HEALTH_STATES[exit] : 'not known',
     exit,
     writesTaken: writes.known ? writes.ok : null,
     master: writes.master ?? null,
-    reasons: [...allReasons, ...(formed ? listUntestedPaths(servers, reports) : [])].map(
-      healthReasons.toMessage,
-    ),
+    reasons: [...allReasons, ...(formed ? notes : [])].map(healthReasons.toMessage),
     ageSeconds: Math.round(ageMs / 100) / 10,
   }
 }

@@ -36,6 +36,7 @@ export interface ServerObservation {
   readonly protocol?: number
   readonly installedCertificate?: CertificateValidity
   readonly notifierSilentSeconds?: number
+  readonly checksColdSeconds?: number
   readonly redis?: RedisObservation
   readonly redisProblem?: string
   readonly sentinel?: Pick<SentinelReport, 'epoch' | 'replicas' | 'others' | 'quorum' | 'tilt'>

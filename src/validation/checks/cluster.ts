@@ -57,10 +57,13 @@ export const clusterCheck: CheckDefinition = {
       if (Math.abs(skewMs) <= MAX_CLOCK_SKEW_MS) return []
       return [`clock is ${formatAge(Math.abs(skewMs))} ${skewMs > 0 ? 'ahead of' : 'behind'} the master`]
     }),
-    createServerTest('Notifier', ({ role, notifierSilentSeconds: seconds, isDrill }) => {
+    createServerTest('Notifier', ({ role, notifierSilentSeconds: seconds, checksColdSeconds, isDrill }) => {
       if (isDrill) return ['holds a restore drill: no notifications are being sent']
-      if (role !== 'master' || seconds === undefined) return []
-      return [`notifier unresponsive for ${formatAge(seconds * 1000)}: no notifications are being sent`]
+      const effect = role === 'master' ? 'no notifications are being sent' : 'it would not page as the master'
+      if (seconds !== undefined) return [`notifier unresponsive for ${formatAge(seconds * 1000)}: ${effect}`]
+      if (checksColdSeconds === undefined) return []
+      const age = formatAge(checksColdSeconds * 1000)
+      return [{ unknown: `netqd has not completed the checks for ${age}: it may page late as the master` }]
     }),
     createServerTest('Agent Access', (server, _view, _at, snapshot) => checkAgentAccess(server, snapshot)),
   ],

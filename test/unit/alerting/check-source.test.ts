@@ -4,7 +4,7 @@ import { createServer, type ServerResponse } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { createCheckSource } from '../../../src/alerting/checks/check-source.ts'
+import { CheckSource, createCheckSource } from '../../../src/alerting/checks/check-source.ts'
 import type { CheckProgress } from '../../../src/contracts/alerts/continuous-checks.ts'
 import { createLog } from '../../../src/platform/log.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
@@ -46,4 +46,26 @@ test('reports a late poll, an incomplete test and an unsaved baseline as problem
   clock.mockReturnValue(42_000)
   await answer(third, false)
   expect(source.getProblem()).toMatch(/^cannot save the baseline.*: Redis is down$/)
+})
+
+test('a replica is cold until every test has a result, and again when netqd stops', async () => {
+  const clock = vi.spyOn(performance, 'now').mockReturnValue(0)
+  onTestFinished(() => clock.mockRestore())
+  const [query, startLoop] = [vi.fn(), vi.fn()]
+  const source = new CheckSource(
+    { query, startLoop, applyBaselineEdit: vi.fn() },
+    createLog('notifier', 'error'),
+  )
+  source.standBy(0)
+  const poll = async (seconds, id?) => {
+    clock.mockReturnValue(1000 * seconds)
+    if (id) query.mockResolvedValue({ tests: [{ id: 'a' }, { id: 'b' }], reports: [{ id }], results: [] })
+    else query.mockRejectedValue(new Error('not running'))
+    await startLoop.mock.calls[0][0](new AbortController().signal)
+    return source.getColdSeconds()
+  }
+  expect(await poll(40, 'a')).toBe(40)
+  expect(await poll(50, 'b')).toBeUndefined()
+  expect(await poll(60)).toBeUndefined()
+  expect(await poll(90)).toBe(40)
 })

@@ -37,6 +37,7 @@ export async function fetchClusterView(
         ...(backups ? { backups } : {}),
         ...(policed ? { held: policed.held } : {}),
         ...(notifierSilentSeconds === undefined ? {} : { notifierSilentSeconds }),
+        ...(report?.checksColdSeconds && { checksColdSeconds: report.checksColdSeconds }),
         ...(report?.searchingAgents ? { searchingAgents: report.searchingAgents } : {}),
         ...(report?.auditBacklog === undefined ? {} : { auditBacklog: report.auditBacklog }),
       }

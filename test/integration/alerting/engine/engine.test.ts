@@ -51,9 +51,6 @@ function createEngine(connect = async () => handle, sources: ConditionSource[] =
     log,
     openStore: async () => new AlertStore(await connect()),
     sources,
-    findCause: async () => undefined,
-    listCheckResults: () => [],
-    listPendingChecks: () => [],
     getSettings: () => settings,
     getTime: () => now,
   })

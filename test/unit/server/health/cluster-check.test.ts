@@ -73,6 +73,18 @@ const cases: [string, HealthSnapshot, number, string][] = [
     `degraded: ${A} is the master and accepts writes; notifications are not being sent: netq-notifier on the master ${A} has been unresponsive for 40s`,
   ],
   [
+    'the notifier of a replica is silent',
+    withReport(B, { notifierSilentSeconds: 40 }),
+    1,
+    `degraded: ${A} is the master and accepts writes; ${B} would not page as the master: its netq-notifier has been unresponsive for 40s`,
+  ],
+  [
+    'the checks of a replica are cold',
+    withReport(B, { checksColdSeconds: 40 }),
+    0,
+    `in order: ${A} is the master and accepts writes; ${B} may page late as the master: its netqd has not completed the checks for 40s`,
+  ],
+  [
     'a master without replicas',
     healthSnapshot({ ...master, replicas: [] }),
     2,
@@ -152,3 +164,10 @@ test('an unreachable cts-auth is not healthy', () => {
     ageSeconds: null,
   })
 })
+
+function withReport(server, fields) {
+  const snapshot = healthSnapshot(master)
+  const { reports } = snapshot.observation
+  reports.set(server, { ...reports.get(server), ...fields })
+  return snapshot
+}

@@ -112,8 +112,14 @@ it('counts the backups of the previous master after a failover', async () => {
   expect((await check({}, 'cluster', {}, { backups: { ...backups, onMaster: true } })).exit).toBe(0)
 })
 
-it('fails for an unresponsive notifier only on the master', async () => {
-  expect((await check({ notifierSilentSeconds: 40 })).exit).toBe(0)
+it('fails for an unresponsive notifier, and does not pass a replica with cold checks', async () => {
+  expect(await check({ notifierSilentSeconds: 40 })).toMatchObject({
+    exit: 1,
+    body: expect.stringContaining('it would not page as the master'),
+  })
+  expect((await check({ checksColdSeconds: 40 })).body).toContain(
+    'netqd has not completed the checks for 40s',
+  )
   const { body, exit } = await check({}, 'cluster', {}, { notifierSilentSeconds: 40 })
   expect(exit).toBe(1)
   expect(body).toMatch(/^10\.0\.0\.5 +notifier unresponsive for 40s: no notifications are being sent /m)
