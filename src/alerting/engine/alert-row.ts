@@ -43,6 +43,7 @@ export interface RowContext extends LagContext {
   readonly router: AlertRouter
   hasAgent(hostname: string): boolean
   getLabels?(hostname: string): StoredAlert['labels']
+  isSeen?(hostname: string): boolean
   isAcknowledged(id: string): boolean
   findCause(id: string): ProbableCause | undefined
 }
@@ -111,12 +112,15 @@ export function describeAlert(
         member.detectedAt > alert.firedAt! &&
         getDiagnosis(member.condition).hasPolledWitness,
     )
+  const isSilent = faults.length === 1 && getDiagnosis(faults[0]![0]!).kind === 'silent'
+  const getTitle = () =>
+    subject.title + (isSilent && context.isSeen?.(hostname) ? ', but its links are up' : '')
   const described = {
     ...rest,
     hostname,
     severity: context.isSeverityByImpact ? impact.severity : impact.fixedSeverity,
     ...((isNew || isUnsent || isCorrected) && {
-      summary: formatTitle(subject.title, impact, isFlapping(alert.recurrence)),
+      summary: formatTitle(getTitle(), impact, isFlapping(alert.recurrence)),
     }),
     ...(isPlausible && { cause }),
     ...(labels && { labels }),

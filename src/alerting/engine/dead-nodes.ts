@@ -1,7 +1,7 @@
 import type { AlertCondition } from '../../contracts/alerts/condition.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import type { LagContext } from './lagging-views.ts'
-import { getDiagnosis } from './tracked-condition.ts'
+import { getDiagnosis, isOpen, type TrackedCondition } from './tracked-condition.ts'
 
 /** One cable that only one end reports may be a slow agent. */
 const MIN_LOST_CABLES = 2
@@ -52,4 +52,16 @@ export function inferDeadNodes(
       },
     }
   })
+}
+
+/** True if a node has a neighbor that reports, and no link or session to it is down. */
+export function isSeenByNeighbors(
+  hostname: string,
+  members: readonly TrackedCondition[],
+  { graph, hasAgent }: LagContext & { hasAgent(hostname: string): boolean },
+): boolean {
+  const open = members.filter(isOpen).map(({ condition }) => condition)
+  const isReporting = (node: string) =>
+    hasAgent(node) && !open.some((one) => one.hostname === node && one.scope === 'node')
+  return !open.some(({ peer }) => peer === hostname) && graph.listNeighbors(hostname).some(isReporting)
 }

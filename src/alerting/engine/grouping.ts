@@ -1,4 +1,3 @@
-import type { AlertCondition } from '../../contracts/alerts/condition.ts'
 import type { FaultKind, TrafficLoss } from '../../contracts/alerts/diagnosis.ts'
 import {
   AFTERMATH_MS,
@@ -7,6 +6,7 @@ import {
   ONSET_MS,
   SKEW_MS,
 } from '../../contracts/alerts/timing.ts'
+import type { AlertRouter } from './alert-router.ts'
 import { connect } from './connected-sets.ts'
 import type { CutFinder } from './cuts.ts'
 import { isEarlierSign, isSeenByPoll, type LagContext, restsOnLaggingTables } from './lagging-views.ts'
@@ -39,12 +39,9 @@ const POLLED_KINDS: readonly FaultKind[] = [
 
 export interface GroupingContext extends LagContext {
   readonly cuts: CutFinder
-  isSilenced(condition: AlertCondition): boolean
-  isNodeSilenced(hostname: string): boolean
+  readonly router: AlertRouter
   /** Returns true if a firing alert is silenced, or was accepted. */
   isQuiet(alertId: string): boolean
-  /** Returns equal text for conditions that the filters and silences would treat alike. */
-  getRoutingKey(condition: AlertCondition): string
 }
 
 /** A firing alert, or a new one. */
@@ -198,7 +195,8 @@ export class CauseGrouper {
       ...(relate(condition, this.context.cuts).suspects ?? []),
     ])
     return [...new Map(suspects)].flatMap(([key, node]) => {
-      const isCovered = () => fault.isSilenced || (node !== undefined && this.context.isNodeSilenced(node))
+      const isCovered = () =>
+        fault.isSilenced || (node !== undefined && this.context.router.isNodeSilenced(node))
       return this.find('impairs', [key]).filter(
         (other) =>
           precedes(other, fault) &&
@@ -254,7 +252,7 @@ export class CauseGrouper {
     const mistakes = connect(created, ([group]) => [group, ...group.twins]).map((parts) => {
       const { condition } = parts[0]![1].members[0]!
       const audience =
-        condition.scope === 'local' ? this.context.getRoutingKey(condition) : parts[0]![0].isQuiet
+        condition.scope === 'local' ? this.context.router.getRoutingKey(condition) : parts[0]![0].isQuiet
       const keys = new Set(parts.flatMap(([, fault]) => fault.listKeys('bursts')))
       const views = parts[0]![1].members.map(
         (member) => relate(member.condition, this.context.cuts).minBurst ?? 2,
@@ -282,7 +280,7 @@ export class CauseGrouper {
       kind: getKind(lead),
       rank: Math.max(...alike.map(({ condition }) => getCausalRank(condition))),
       detectedAt: Math.min(...members.map(getDueTime)),
-      isSilenced: members.some(({ condition }) => this.context.isSilenced(condition)),
+      isSilenced: members.some(({ condition }) => this.context.router.isSilenced(condition)),
       listKeys: (role) => [
         ...new Set(
           members.flatMap(({ condition }) =>

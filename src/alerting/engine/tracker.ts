@@ -15,6 +15,7 @@ import { addReturn, FaultMemory, type PastFault } from '../../notifier/dispatch/
 import { describeAlert, identifyFault, listOwnFaults, type RowContext } from './alert-row.ts'
 import { ConditionTable, type PolledSource } from './condition-table.ts'
 import type { CutFinder } from './cuts.ts'
+import { isSeenByNeighbors } from './dead-nodes.ts'
 import { CauseGrouper, splitIntoFaults } from './grouping.ts'
 import { findLastTopologyChange } from './lagging-views.ts'
 import { listConditions } from './listing.ts'
@@ -91,7 +92,11 @@ export class AlertTracker {
     }
   }
 
-  step(sources: readonly PolledSource[], context: TrackerContext): void {
+  step(sources: readonly PolledSource[], given: TrackerContext): void {
+    const context = {
+      ...given,
+      isSeen: (node: string) => isSeenByNeighbors(node, this.conditions.list(), given),
+    }
     const { now, router } = context
     this.followClockStep(now)
     const paged = this.conditions.list().filter((member) => isOpen(member) && !this.isQuiet(member.alertId))
@@ -179,16 +184,8 @@ export class AlertTracker {
     const [placed = [], loose = []] = [byPlacement.get(true), byPlacement.get(false)]
     if (loose.length + orphans.length === 0) return
     const explaining = placed.filter((member) => isOpen(member) || !isUnsilenced(member.alertId))
-    const grouper = new CauseGrouper(explaining, {
-      now,
-      cuts,
-      graph: context.graph,
-      isSilenced: (condition) => router.isSilenced(condition),
-      isNodeSilenced: (hostname) => router.isNodeSilenced(hostname),
-      isQuiet: (id) => !this.isFiring(id) || covered.has(id),
-      watermarks: context.watermarks,
-      getRoutingKey: (condition) => router.getRoutingKey(condition),
-    })
+    const isQuiet = (id: string) => !this.isFiring(id) || covered.has(id)
+    const grouper = new CauseGrouper(explaining, { ...context, cuts, isQuiet })
     const adopted = orphans.flatMap((member) => grouper.adopt(member) ?? [])
     const { joined, groups } = grouper.group(loose)
     for (const member of [...adopted, ...joined])

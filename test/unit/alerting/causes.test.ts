@@ -47,7 +47,7 @@ describe.each([
       (await agents()).map((one) => (one.hostname === 'leaf02' ? { ...one, seen } : one))
     await server.wait(140_000)
     expect([pages.map(({ alert }) => alert.summary), listCauses()]).toEqual([
-      ['leaf02 is not responding'],
+      ['leaf02 is not responding, but its links are up'],
       [],
     ])
     expect((await server.ask('check', 'agents', 'explain')).probableCause).toBeNull()

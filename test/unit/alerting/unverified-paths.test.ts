@@ -64,7 +64,7 @@ const toRule = (kind, target) => ({ name: 'db', kind, sources: ['leaf01'], targe
 test('a silent agent is one page, although its paths and rules are unknown', async () => {
   const scenario = await start([toRule('reach', 'leaf03')])
   await scenario.report(new FakeFabric([]).toNetwork(), ['leaf03']).run(130)
-  expect(scenario.pages).toEqual(['ERROR leaf03 is not responding'])
+  expect(scenario.pages).toEqual(['ERROR leaf03 is not responding, but its links are up'])
   expect(listPeriods(scenario)).toEqual([])
 })
 
