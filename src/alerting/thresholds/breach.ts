@@ -1,11 +1,10 @@
 import type { AlertCondition } from '../../contracts/alerts/condition.ts'
+import { SKEW_MS } from '../../contracts/alerts/timing.ts'
 import type { HostMeasurements, Measurement } from '../../contracts/thresholds/measurements.ts'
 import { buildCondition, type CompiledRule, describeBreach } from './conditions.ts'
 
 /** A module's limit has no recovery value, so this share of it keeps a value at the limit from flapping. */
 const VENDOR_HYSTERESIS = 0.02
-/** The engine reads its clock a moment after it lists the conditions. */
-const DUE_MARGIN_MS = 2000
 
 /** One value of one object, and the threshold that applies to it. */
 export interface Reading {
@@ -92,7 +91,8 @@ export class Breach {
   /** From its due time, a pending condition needs a sample to confirm it, so a silent host cannot fire. */
   isActive(now: number): boolean {
     if (!this.latest || this.latest.isStale(now) || this.isOverridden) return false
-    return this.isConfirmed || now < this.dueAt - DUE_MARGIN_MS
+    // The engine reads its clock a moment after it lists the conditions.
+    return this.isConfirmed || now < this.dueAt - SKEW_MS
   }
 }
 

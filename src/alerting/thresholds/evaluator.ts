@@ -1,4 +1,5 @@
 import type { AlertCondition } from '../../contracts/alerts/condition.ts'
+import { REFRESH_MS } from '../../contracts/alerts/timing.ts'
 import type { MeasurementFeed } from '../../contracts/thresholds/events.ts'
 import {
   findVendorLimit,
@@ -9,9 +10,6 @@ import { isSuppressed } from '../../contracts/thresholds/rule.ts'
 import { Breach, isBeyond, type Reading } from './breach.ts'
 import type { CompiledRule } from './conditions.ts'
 import { CountWindow } from './count-window.ts'
-
-/** Less than any sample interval, and more than the time between the parts of one sample. */
-const MIN_MISSING_MS = 5000
 
 interface HostState {
   /** By rule ID, then by the object's label. */
@@ -106,7 +104,7 @@ function evaluateRule(rule: CompiledRule, host: HostMeasurements, state: HostSta
   // One sample without the object may be a failed read. Two mean that it is gone.
   for (const [label, breach] of missing) {
     breach.missingSince ??= host.time
-    if (Math.abs(host.time - breach.missingSince) < MIN_MISSING_MS) after.set(label, breach)
+    if (Math.abs(host.time - breach.missingSince) < REFRESH_MS) after.set(label, breach)
   }
   if (after.size > 0) state.breaches.set(rule.id, after)
   else state.breaches.delete(rule.id)

@@ -30,10 +30,10 @@ export async function executeContinuousQuery(
   at: number,
 ): Promise<SerializedQueryResult> {
   const digests = typeof args.causeOf === 'string' ? args.causeOf.split(',') : undefined
-  const events = eventChangeSchema.array().parse(JSON.parse(getStringArgument(args, 'events') ?? '[]'))
   const cause =
     digests &&
     (await monitor.findCause(new Set(digests), sources, at, async (failing, snapshot) => {
+      const events = eventChangeSchema.array().parse(JSON.parse(getStringArgument(args, 'events') ?? '[]'))
       const range = sources.history.openRange({ from: 0, to: at }, at)
       const leads = events.flatMap((event) => readEventOnset(event, range) ?? [])
       const search = async (within: AvailableHistoryRange) =>

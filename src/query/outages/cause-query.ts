@@ -50,9 +50,7 @@ async function replayDrops(
   if (!examplePath) return []
   const { from: source, to: ip, vrf, protocol, port } = examplePath
   const packet = { vrf, ...(protocol && { 'ip-protocol': protocol }), ...(port && { 'dst-port': port }) }
-  const trace = createTracer({ args: { source, ip, ...packet } }, ({ paths }) =>
-    paths.some(({ end }) => end.verdict === 'delivered'),
-  )
+  const trace = createTracer({ args: { source, ip, ...packet } })
   const marginMs = (start.uncertaintyMs ?? 0) + SKEW_MS
   const wanted = {
     from: Math.max(range.from, Math.round(start.time - marginMs)),

@@ -26,7 +26,7 @@ const PROTOCOLS = ['icmp', 'tcp', 'udp'] as const
  * Returns the function that traces a query's packet, and then its reply if that is wanted. Throws an API
  * error if the arguments are invalid.
  */
-export function createTracer(params: QueryParams, wantsReply: (forward: TraceResult) => boolean) {
+export function createTracer(params: QueryParams, wantsReply = isAnyDelivered) {
   const matches = createHostFilter(params)
   const filterByHost = (result: TraceResult): TraceResult => ({
     ...result,
@@ -115,3 +115,6 @@ function parseTransport(args: QueryArguments, isMacTrace: boolean): Transport | 
     size,
   }
 }
+
+const isAnyDelivered = ({ paths }: TraceResult): boolean =>
+  paths.some(({ end }) => end.verdict === 'delivered')

@@ -1,3 +1,4 @@
+import { REFRESH_MS } from '../../contracts/alerts/timing.ts'
 import type { BaselineEdit } from '../../contracts/protocol/baseline.ts'
 import { BaselineLearner } from '../../network/expectations/baseline-learner.ts'
 import { HostCensus } from '../../network/expectations/host-census.ts'
@@ -11,8 +12,6 @@ import { planLearning } from './baseline-edits.ts'
 const INTERVAL_PER_AGENT_MS = 20
 /** The time between two steps of a search for new hosts, and per agent between two searches. */
 const CENSUS_INTERVAL_MS = { min: 5000, perAgent: 60 }
-/** An edit that the store does not have yet is offered again after this long. */
-const RETRY_MS = 5000
 
 /** Decides when the learner looks at the network. Times are in milliseconds on a monotonic clock. */
 export class BaselineWatcher {
@@ -53,7 +52,7 @@ export class BaselineWatcher {
     const edit = planLearning(snapshot, this.learner, now)
     this.isChanged = false
     this.learnedAt = now
-    this.retryAt = edit ? now + RETRY_MS : Infinity
+    this.retryAt = edit ? now + REFRESH_MS : Infinity
     return edit
   }
 }

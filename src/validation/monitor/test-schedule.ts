@@ -1,3 +1,5 @@
+import { OUTAGE_WAIT_MS } from '../../contracts/alerts/timing.ts'
+
 /**
  * - `local` and `paths` tests compute only what a change touches.
  * - `global` and `sql` tests start over.
@@ -18,8 +20,6 @@ const INCREMENTAL_SHARES = { local: 0.1, paths: 0.2, deferred: 0.03 }
 const SHARES = { cause: 0.005, quick: 0.01, slow: 0.01 }
 /** The work that a budget may save up for an outage. */
 const MAX_SAVED_MS = { incremental: 10_000, cause: 15_000, other: 4000 }
-/** An outage pages 3 s after it is detected. */
-const DEFERRAL_MS = 6000
 /** A run that missed its deadline has filled caches, so the next one gets further. */
 const MAX_IMMEDIATE_RETRIES = 3
 /** Added to each cost when ranking, since the cost of a very cheap test is mostly noise. */
@@ -117,7 +117,7 @@ export class TestSchedule {
   markChanged(inputs: ReadonlySet<string> | 'all', now: number): void {
     for (const test of this.tests.values()) {
       if (inputs !== 'all' && ![...(test.inputs ?? [])].some((input) => inputs.has(input))) continue
-      test.dueAt = Math.min(test.dueAt, now + (test.kind === 'deferred' ? DEFERRAL_MS : 0))
+      test.dueAt = Math.min(test.dueAt, now + (test.kind === 'deferred' ? 2 * OUTAGE_WAIT_MS : 0))
       test.changedAt = now
       test.isBehind = true
     }
@@ -130,7 +130,8 @@ export class TestSchedule {
   /** Ends the wait of a deferred test that has a change to see. */
   expedite(id: string, now: number): void {
     const test = this.tests.get(id)
-    if (test?.kind === 'deferred' && test.dueAt <= now + DEFERRAL_MS) test.dueAt = Math.min(test.dueAt, now)
+    if (test?.kind === 'deferred' && test.dueAt <= now + 2 * OUTAGE_WAIT_MS)
+      test.dueAt = Math.min(test.dueAt, now)
   }
 
   /** Returns the best-ranked due test that its budget allows. A cold test needs no budget. */

@@ -151,7 +151,7 @@ export const traceHistoryHandler: QueryHandler = {
   hasVerdict: true,
   async execute(params, { history }, now) {
     const { args, hostname } = params
-    const trace = createTracer(params, ({ paths }) => paths.some(({ end }) => end.verdict === 'delivered'))
+    const trace = createTracer(params)
     const typed = parseTimeRange(params, now)
     if (!typed) throw new ApiError(apiErrors.create('no-time', { word: '' }))
     const wanted = { from: typed.from, to: Math.min(typed.to, now) }
