@@ -47,8 +47,10 @@ export class PinnedServerCertificates {
 
   /** Applies the pins that the cluster published over a connection to an already pinned server. */
   applyClusterPins(certificates: ReadonlyMap<string, string>): void {
+    if (certificates.size === 0) return
+    const pins = new Map([...this.readFile(), ...this.unsavedPins])
     const changed = new Map(
-      [...certificates].filter(([address, fingerprint]) => this.readPin(address) !== fingerprint),
+      [...certificates].filter(([address, fingerprint]) => pins.get(address) !== fingerprint),
     )
     if (changed.size === 0) return
     this.savePins(changed)

@@ -171,7 +171,8 @@ export class MasterFinder {
     if (servers.length < 2) return undefined
     const pick = () =>
       servers.find((ip) => this.roles.get(ip)?.role === 'master' && this.isFollowed(ip, servers))
-    await this.roles.poll(servers, () => pick() !== undefined)
+    // Replies that came too late for the last attempt still count, which spares busy servers a second query.
+    if (pick() === undefined) await this.roles.poll(servers, () => pick() !== undefined)
     return pick()
   }
 

@@ -67,7 +67,8 @@ export class RolePoller {
     if (awaited.length === 0) return
     const { promise: finished, resolve } = Promise.withResolvers<void>()
     const deadline = Math.max(...awaited.map(({ startedAt }) => startedAt)) + waitMs
-    const timer = setTimeout(resolve, deadline - now)
+    // On a busy node, the timer runs before the replies that have arrived meanwhile are read.
+    const timer = setTimeout(() => setImmediate(resolve), deadline - now)
     void Promise.all(awaited.map(({ done }) => done.then(() => isEnough() && resolve()))).then(() =>
       resolve(),
     )
