@@ -1,3 +1,4 @@
+import type { AuditArguments } from '../../../contracts/events/audit.ts'
 import { SSO_USER_PREFIX, USER_ROLES, type UserRole } from '../../../contracts/protocol/roles.ts'
 import type { SsoOptions } from '../../../contracts/settings/sso.ts'
 import { SsoRefusal } from './refusal.ts'
@@ -29,7 +30,7 @@ export function identifyUser([idToken, userInfo = idToken]: ClaimSets, options: 
   const role = USER_ROLES.findLast((one) => options[`${one}s`].some((group) => groups?.includes(group)))
   if (role) return { user, subject, role }
   // Providers spell groups in their own ways, such as paths or IDs, so the audit log shows what has arrived.
-  const received = groups && { groups: groups.filter((group) => typeof group === 'string').join(',') }
+  const received = groups && toGroupArguments(groups.filter((group) => typeof group === 'string'))
   const person = { user, arguments: { issuer: options.issuer, subject, ...received } }
   if (groups === undefined && hasGroupOverage(idToken, options)) {
     const why = `${user} is in too many groups for the identity provider to list them. Ask its administrator to send only the groups that are assigned to netq, or application roles`
@@ -41,6 +42,13 @@ export function identifyUser([idToken, userInfo = idToken]: ClaimSets, options: 
       ? `the identity provider has not verified the email address of ${user}, who therefore has no role in netq`
       : `the identity provider sent no claim "${options.groupsClaim}" for ${user}, who therefore has no role in netq`
   throw new SsoRefusal('sso-no-role', `${why}. Ask an administrator for access`, person)
+}
+
+/** An audit entry cuts a value at 256 characters, so a longer list goes on in `groups2` and so on. */
+function toGroupArguments(groups: readonly string[]): AuditArguments {
+  const [first = '', ...more] = groups.join(',').match(/.{1,255}(,|$)|.{255}/gs) ?? []
+  const rest = Object.fromEntries(more.map((part, i) => [`groups${i + 2}`, part]))
+  return { ...(more.length > 0 && { groupCount: groups.length }), groups: first, ...rest }
 }
 
 /** Returns undefined if the claim is absent or unusable. Some providers send a single group as a string. */

@@ -25,6 +25,7 @@ import { SsoRefusal } from './refusal.ts'
 const MAX_CONCURRENT_STEPS = 16
 /** Beyond this many, and on the other servers, a replay fails because the provider redeems a code once. */
 const MAX_USED_STATES = 10_000
+const MAX_LOGINS_PER_BROWSER = 10
 
 const startSchema = z.object({
   origin: z.string().catch(''),
@@ -85,8 +86,11 @@ class SsoLoginHandler {
   finish(body: unknown, address: string | undefined): Promise<SsoFinishResponse> {
     return this.runStep('finish', address, async (setting, key) => {
       const { pending, query } = finishSchema.parse(Object(body))
-      const login = unsealLogin(pending, key, Date.now())
-      if (!login || new URLSearchParams(query).get('state') !== login.state || !this.useState(login.state)) {
+      const login = pending
+        .split('.', MAX_LOGINS_PER_BROWSER)
+        .map((sealed) => unsealLogin(sealed, key, Date.now()))
+        .find((one) => one?.state === new URLSearchParams(query).get('state'))
+      if (!login || !this.useState(login.state)) {
         const why = 'this login has expired, was already used, or did not start in this browser. Start again'
         throw new SsoRefusal('sso-invalid', why)
       }
@@ -120,7 +124,8 @@ class SsoLoginHandler {
     } catch (error) {
       if (!(error instanceof SsoRefusal)) throw error
       const { person = { user: '(unknown)' }, code, message } = error
-      this.deps.audit.record({ ...LOGIN_EVENT, ...person, address, result: 'denied', code })
+      const reason = code === 'sso-provider' && { arguments: { reason: message } }
+      this.deps.audit.record({ ...LOGIN_EVENT, ...reason, ...person, address, result: 'denied', code })
       return { ok: false, why: message }
     } finally {
       this.activeSteps[kind] -= 1

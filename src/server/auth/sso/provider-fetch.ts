@@ -40,6 +40,8 @@ export function createProviderFetch(ca: string | undefined): CustomFetch {
       if (error instanceof SsoRefusal) throw error
       if (signal.aborted) throw refuse(`did not respond within ${PROVIDER_TIMEOUT_MS / 1000} s`)
       const { code = 'invalid response' } = error as NodeJS.ErrnoException
+      if (code === 'ERR_TLS_CERT_ALTNAME_INVALID')
+        throw refuse(`has a certificate for another name; use that name in the issuer (${code})`)
       throw /SELF_SIGNED|UNABLE_TO_(GET_ISSUER|VERIFY_LEAF)/.test(code)
         ? refuse(`has a certificate that no trusted CA has signed (${code})`)
         : refuse(`cannot be reached${proxy ? ' through the proxy' : ''} (${code})`)

@@ -14,9 +14,16 @@ const loadOidc = () => import('openid-client')
 
 const MAX_PROBLEM_CHARS = 300
 
-/** Checks that logins can work with this provider, as far as its discovery document tells. */
+/** Checks that logins can work with this provider, as far as that shows without a user. */
 export const checkProvider = (options: SsoOptions): Promise<void> =>
-  withRefusal(options, async () => void (await discover(options)))
+  withRefusal(options, async () => {
+    const [oidc, config] = [await loadOidc(), await discover(options)]
+    // Most providers authenticate the client before they look at the code.
+    const grant = { code: 'netq-client-test', redirect_uri: 'https://netq.invalid/' }
+    await oidc.genericGrantRequest(config, 'authorization_code', grant).catch((error: OidcError) => {
+      if (error.error === 'invalid_client' && options.secret !== undefined) throw error
+    })
+  })
 
 /** Returns the URL of the provider's login page. */
 export const buildLoginUrl = (options: SsoOptions, login: PendingSsoLogin): Promise<string> =>
@@ -68,13 +75,19 @@ async function discover(options: SsoOptions): Promise<Configuration> {
     const send = method === 'post' ? oidc.ClientSecretPost(options.secret) : oidc.None()
     return send(server, client, body, headers)
   }
-  const config = await oidc.discovery(issuer, options.clientId, undefined, authenticate, {
-    [oidc.customFetch]: createProviderFetch(options.ca),
-    execute: [
-      oidc.enableNonRepudiationChecks,
-      ...(issuer.protocol === 'http:' ? [oidc.allowInsecureRequests] : []),
-    ],
-  })
+  const config = await oidc
+    .discovery(issuer, options.clientId, undefined, authenticate, {
+      [oidc.customFetch]: createProviderFetch(options.ca),
+      execute: [
+        oidc.enableNonRepudiationChecks,
+        ...(issuer.protocol === 'http:' ? [oidc.allowInsecureRequests] : []),
+      ],
+    })
+    .catch((error: Error) => {
+      if (!(error.cause instanceof Response)) throw error
+      const url = `${issuer.href.replace(/\/$/, '')}/.well-known/openid-configuration`
+      throw new Error(`${describeFailure(error)} for ${url}; check the path of the issuer`)
+    })
   const server = config.serverMetadata()
   // The library accepts Entra ID's issuer for all tenants, whose users anyone can create.
   if (URL.parse(server.issuer)?.href !== issuer.href) throw new Error(describeOtherIssuer(server.issuer))
@@ -127,7 +140,10 @@ interface OidcError extends Error {
 function describeFailure({ code, error, error_description: description, cause, message }: OidcError): string {
   if (code === 'OAUTH_JWT_TIMESTAMP_CHECK_FAILED')
     return `${errorMessage(cause)}; compare its clock with this server's`
-  if (error !== undefined) return `it answered ${error}${description ? ` (${description})` : ''}`
+  const cure = error === 'invalid_client' ? '; check the client ID, its secret and `auth`' : ''
+  if (error !== undefined) return `it answered ${error}${description ? ` (${description})` : ''}${cure}`
+  if (/JWS algorithm|JW[ST] "alg"/.test(errorMessage(cause)))
+    return `${errorMessage(cause)}; set the client to sign its ID tokens with RS256 or ES256`
   if (cause instanceof Response) return `${message} (HTTP ${cause.status})`
   // A parser's message would quote the response, which may hold tokens.
   if (cause instanceof Error && !(cause instanceof SyntaxError)) return errorMessage(cause)
