@@ -64,6 +64,7 @@ const PAGES = [
   { path: '/trace', title: 'Trace', Page: defer('TracePage') },
   { path: '/compare', title: 'Compare', Page: defer('CompareTimesPage') },
   { path: '/cluster', title: 'Cluster', Page: ClusterPage, isLive: true },
+  { path: '/settings', title: 'Settings', Page: defer('SettingsPage') },
   { path: '/terminal', title: 'Terminal', Page: defer('TerminalPage') },
   { path: '/changes', title: 'Changes', Page: defer('ChangesPage'), isLive: true, isHidden: true },
   { path: '/search', title: 'Search', Page: defer('SearchPage'), isHidden: true },
@@ -94,10 +95,16 @@ function Console() {
     if (location.pathname !== SSO_CALLBACK_PATH) return void load()
     // After a failure, an earlier session may still be valid, as when the user goes back in the history.
     finishSso().then(setSession, (error: FetchError) => {
-      setEndReason(error.message)
-      load()
+      // The end of an old session must not hide why this login failed.
+      load().then(() => setEndReason(error.message))
     })
   }, [])
+  useEffect(() => {
+    // Going back restores the login page as it was before the login.
+    const reload = ({ persisted }: PageTransitionEvent) => persisted && session === null && location.reload()
+    addEventListener('pageshow', reload)
+    return () => removeEventListener('pageshow', reload)
+  }, [session])
   if (session === null) return <LoginPage notice={endReason} onLogin={setSession} />
   if (session) return <Shell session={session} />
   return <main>{errorMessage !== undefined && <OfflineBanner reason={errorMessage} />}</main>

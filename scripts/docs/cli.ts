@@ -2,10 +2,12 @@ import { demoCommand } from '../../src/cli/commands/demo.ts'
 import { buildCommands } from '../../src/cli/commands/index.ts'
 import {
   type CliCommand,
+  formatExamples,
   formatUsageLines,
   getCommandGrammar,
   getValueHelp,
 } from '../../src/cli/core/command.ts'
+import { toObjectForm } from '../../src/cli/parse/object-forms.ts'
 import { EXIT_STATUS } from '../../src/contracts/messages/exit-status.ts'
 import { nameSetCommand } from '../../src/contracts/settings/scalar-setting.ts'
 import { SCALAR_SETTINGS } from '../../src/contracts/settings/scalar-settings.ts'
@@ -55,7 +57,7 @@ export const QUERY_SECTIONS: readonly Section[] = [
   },
   {
     title: 'Alerts',
-    pattern: /^(show alerts|(accept|ack|unack) alert)/,
+    pattern: /^(status |show alerts|(accept|ack|unack) alert)/,
     intro: `\`show alerts\` lists the open alerts. \`severity\` is a minimum, a hostname matches any host or peer
       of an alert, and \`between\` lists the alerts that were open during a time range. The other commands run
       on a telemetry server, as an [operator](../operations/sso.md#roles).`,
@@ -102,6 +104,12 @@ export const QUERY_SECTIONS: readonly Section[] = [
 const SECTIONS: readonly Section[] = [
   ...QUERY_SECTIONS,
   {
+    title: 'Setup and the configuration file',
+    pattern: /^(setup|export|apply) /,
+    intro: `Run these commands on a telemetry server, as an administrator. See
+      [Your own network](../first-network.md) and [Configuration as a file](../operations/configuration-file.md).`,
+  },
+  {
     title: 'Agent configuration',
     pattern: /^config (?!ts )/,
     intro: `Run these commands on the node whose agent they configure. The settings are stored in
@@ -110,7 +118,7 @@ const SECTIONS: readonly Section[] = [
   },
   {
     title: 'Notifier',
-    pattern: /^config ts (\S+ )?notifier/,
+    pattern: /^(config ts (\S+ )?notifier|del channel)/,
     intro: `Run these commands on any telemetry server. The settings apply to all servers. See the
       [notifications guide](../guides/notifications.md).`,
   },
@@ -253,6 +261,8 @@ export function renderCliPage(): string {
     '## Syntax',
     bullets([
       '`[ ]` is optional, `(a|b)` is a choice, `<name>` is a value and `<name>...` is one or more values.',
+      'Every object takes `netq show|add|set|del <noun>`, singular or plural. `get`, `list` and `delete` work too.',
+      '`config ts` is for the servers themselves. `netq help list` also has the earlier forms, which keep working.',
       'Adjacent optional parts can come in any order.',
       'A keyword can be abbreviated to any unique prefix. Spell keywords out in scripts.',
       "A leading hostname or pattern limits a query to those hosts: `netq 'leaf*' show bgp`.",
@@ -320,14 +330,15 @@ function renderSection({
     ...(summaryTable ? [summaryTable] : []),
     ...(rows.length > 0 ? overview : []),
     ...[...Map.groupBy(others, getCommandName)].flatMap(([name, variants]) => [
-      `### netq ${name}`,
+      `### netq ${toObjectForm(name)}`,
       ...variants.flatMap(renderCommand),
     ]),
   ]
 }
 
 function renderCommand(command: CliCommand): string[] {
-  const { summary, values = {}, examples = [] } = command
+  const { summary, values = {} } = command
+  const examples = formatExamples(command)
   const ownValues = getCommandGrammar(command).values.filter((name) => name in values)
   return [
     prose(toSentence(summary)),

@@ -1,3 +1,4 @@
+import { buildJsonSchema } from '../../src/server/configuration/document.ts'
 import { renderCliPage } from './cli.ts'
 import { renderConfigurationPage } from './configuration.ts'
 import { renderErrorCodesPage } from './error-codes.ts'
@@ -9,6 +10,7 @@ import { renderTablesPage } from './tables.ts'
 export const GENERATED_PAGES: Readonly<Record<string, () => string | Promise<string>>> = {
   'docs/reference/cli.md': renderCliPage,
   'docs/reference/configuration.md': renderConfigurationPage,
+  'packaging/configuration.schema.json': () => `${JSON.stringify(buildJsonSchema(), null, 2)}\n`,
   'docs/reference/error-codes.md': renderErrorCodesPage,
   'docs/reference/metrics.md': renderMetricsPage,
   'docs/reference/rest-api.md': renderRestApiPage,

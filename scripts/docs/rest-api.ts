@@ -5,6 +5,11 @@ import {
   ACKNOWLEDGMENT_PATH_TEMPLATE,
 } from '../../src/query/rest/acknowledgment.ts'
 import { CHANGE_PATH_TEMPLATE } from '../../src/query/rest/change-gate.ts'
+import {
+  CONFIGURATION_PATH,
+  CONFIGURATION_SCHEMA_PATH,
+  OBJECT_PATH_TEMPLATE,
+} from '../../src/query/rest/configuration.ts'
 import { buildOpenApiDocument, WATCH_STREAM_ROUTE } from '../../src/query/rest/openapi.ts'
 import { REST_PATH_PREFIX } from '../../src/query/rest/routes.ts'
 import { SILENCE_PATH_TEMPLATE, SILENCES_PATH } from '../../src/query/rest/silences.ts'
@@ -79,7 +84,7 @@ export function renderRestApiPage(): string {
     return operation ? [{ operation, command }] : []
   })
   const queries = [...Map.groupBy(endpoints, ({ operation }) => operation).values()].map(([first]) => first!)
-  if (queries.length + 7 !== Object.keys(paths).length)
+  if (queries.length + 10 !== Object.keys(paths).length)
     throw new Error('An endpoint has no command. Describe it in scripts/docs/rest-api.ts.')
   const sections = assignToSections(QUERY_SECTIONS, queries, ({ command }) => getBareUsage(command))
   const stream = paths[REST_PATH_PREFIX + WATCH_STREAM_ROUTE]!.get!
@@ -101,6 +106,7 @@ export function renderRestApiPage(): string {
         ...sections.map(({ title }) => title),
         'Acknowledgments',
         'Change gate',
+        'Configuration',
         'Silences',
         'Streaming',
       ].map(linkToHeading),
@@ -155,6 +161,21 @@ export function renderRestApiPage(): string {
       Status 200 has the report, whose \`state\` is \`passed\`, \`failed\` or \`unknown\`.`),
     `### DELETE ${CHANGE_PATH_TEMPLATE}`,
     prose('Command: `netq change delete`.'),
+    '## Configuration',
+    prose(`${paths[CONFIGURATION_PATH]!.post!.description} Every write accepts \`dry-run=true\`, and lists its
+      \`changes\`. See [Configuration as a file](../operations/configuration-file.md).`),
+    `### GET ${CONFIGURATION_PATH}`,
+    prose('Command: `netq export json`.'),
+    `### GET ${CONFIGURATION_SCHEMA_PATH}`,
+    prose('Command: `netq export schema`.'),
+    `### POST ${CONFIGURATION_PATH}`,
+    prose(
+      'Command: `netq apply`. The body is the file, as YAML or JSON. `prune=true` deletes what it omits.',
+    ),
+    `### PUT ${OBJECT_PATH_TEMPLATE}`,
+    prose('Add or replace one object. The JSON body is its value in the file.'),
+    `### DELETE ${OBJECT_PATH_TEMPLATE}`,
+    prose('Delete one object.'),
     '## Silences',
     `### POST ${SILENCES_PATH}`,
     prose(`Start or schedule a silence. Command: \`netq silence\`. The JSON body has \`hostnames\`, either \`for\` or

@@ -3,6 +3,7 @@ import { dirname, join } from 'node:path'
 import { writeToStream } from '../cli/core/io.ts'
 import { writeNodeApiToken } from '../config/node-api-token.ts'
 import { AccountStore } from '../container/account-store.ts'
+import { issueOneTimePassword } from '../container/first-login.ts'
 import { isLocalStoreUp, readHeartbeat, writeHealthVerdict } from '../container/health.ts'
 import { LogForwarder } from '../container/log-forwarder.ts'
 import { runProgram, stepDown } from '../container/run-command.ts'
@@ -16,9 +17,15 @@ import {
   parseContainerSettings,
 } from '../container/settings.ts'
 import { findSilentServices } from '../container/socket-probes.ts'
-import { linkStateDirectories, prepareVolume, VOLUME_DIR } from '../container/state-volume.ts'
+import {
+  linkHostDaemons,
+  linkStateDirectories,
+  prepareVolume,
+  VOLUME_DIR,
+} from '../container/state-volume.ts'
 import { applyTmpfiles } from '../container/tmpfiles.ts'
 import { EXIT_STATUS } from '../contracts/messages/exit-status.ts'
+import { CONSOLE_PORT } from '../contracts/protocol/console-api.ts'
 import { ensureServiceLogFile } from '../platform/accounts.ts'
 import {
   buildContainerBackupCommand,
@@ -130,6 +137,7 @@ class ContainerDaemon extends Daemon<DaemonDeps & { readonly role: ContainerRole
     prepareVolume()
     mkdirSync(OWN_STATE_DIR, { recursive: true, mode: 0o700 })
     applyTmpfiles(paths)
+    if (role === 'agent') linkHostDaemons()
     if (role === 'server') {
       this.accounts.restore()
       ensureServiceLogFile(paths, paths.backupLog)
@@ -141,6 +149,12 @@ class ContainerDaemon extends Daemon<DaemonDeps & { readonly role: ContainerRole
 
   private startServerLoops(settings: ContainerSettings): void {
     const { paths, log, shutdownHooks } = this.deps
+    const password = settings.adminUser && issueOneTimePassword(settings.adminUser)
+    // Not through the logger, whose file goes into support archives.
+    if (password)
+      process.stdout.write(
+        `Log in at https://localhost:${CONSOLE_PORT} as ${settings.adminUser}, with the one-time password ${password}\n`,
+      )
     shutdownHooks.add('last change of accounts', () => this.accounts.save())
     this.repeat('saving accounts', POLL_INTERVAL_MS, () => this.accounts.save())
     this.startTimer('scheduled backup', buildContainerBackupCommand(paths), settings.timerMs)

@@ -12,6 +12,7 @@ import type {
 } from '../contracts/protocol/pam-helper.ts'
 import type { UserRole } from '../contracts/protocol/roles.ts'
 import { isAdministrator, isLocalAccount, isOperator } from '../platform/accounts.ts'
+import { isInContainer } from '../platform/daemon/container.ts'
 import { listUnixGroups, lookUpPasswordLock, lookUpUnixAccount } from '../platform/native/nss.ts'
 import {
   describePamFailure,
@@ -68,7 +69,12 @@ async function logIn(login: PamLogin, paths: InstallPaths): Promise<PamLoginStep
     },
   }
   const transaction = { service: LOGIN_SERVICE, configDir: paths.pam, user, address, conversation }
-  const status = await runPamTransaction({ ...transaction, authenticates: true })
+  // A container has no other login. Under systemd, cts-auth cannot write /etc/shadow.
+  const status = await runPamTransaction({
+    ...transaction,
+    authenticates: true,
+    renewsPassword: isInContainer(paths),
+  })
   if (status !== PAM_STATUS.success) return { why: describePamFailure(status), isKnownAccount, messages }
   // Some modules create the account at its first login.
   const account = await lookUpUnixAccount(user)

@@ -70,5 +70,5 @@ export async function runCommandLine(
 
 /** Only read-only commands are paged or accept `--watch`. */
 function isReadOnly(command: CliCommand): boolean {
-  return 'request' in command ? !command.mutates : /^(config show|help|example) /.test(command.usage)
+  return 'request' in command ? !command.mutates : /^(config show|help|example|status) /.test(command.usage)
 }

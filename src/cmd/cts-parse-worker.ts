@@ -1,11 +1,13 @@
 import { parentPort, workerData } from 'node:worker_threads'
 import { ConfigError } from '../config/yaml-validation.ts'
-import { UPLOAD_PARSERS, type UploadKind } from '../server/api/settings/upload-parsers.ts'
+import { UPLOAD_PARSERS } from '../server/api/settings/upload-parsers.ts'
+import { runConfigurationTask } from '../server/configuration/tasks.ts'
 
 /** Worker thread of cts-auth that parses one uploaded file (server/api/settings/parse-worker.ts). */
-const { kind, path, text } = workerData as { kind: UploadKind; path: string; text: string }
+const tasks = { ...UPLOAD_PARSERS, configuration: runConfigurationTask }
+const { kind, path, text } = workerData as { kind: keyof typeof tasks; path: string; text: string }
 try {
-  parentPort!.postMessage(await UPLOAD_PARSERS[kind](path, text))
+  parentPort!.postMessage(await tasks[kind](path, text))
 } catch (error) {
   if (!(error instanceof ConfigError)) throw error
   parentPort!.postMessage({ issues: error.issues })

@@ -1,5 +1,9 @@
 import { CLIENT_ADDRESS_HEADER } from '../contracts/protocol/login.ts'
+import { CONFIGURATION_TIMEOUT_MS, MAX_CONFIGURATION_BYTES } from '../contracts/settings/configuration.ts'
+import type { HttpReply } from '../http/reply.ts'
+import { readBodyText } from '../platform/net/body.ts'
 import { callDaemon } from '../platform/net/rpc-client.ts'
+import { requestUnixSocket } from '../platform/net/unix-http-client.ts'
 import type { InstallPaths } from '../platform/paths.ts'
 
 interface CtsAuthCallOptions {
@@ -24,5 +28,35 @@ export async function callCtsAuth<T>(
     throw syscall === undefined
       ? error
       : new Error('cts-auth is not running on this server; try another server')
+  }
+}
+
+/** Passes a request on with the user's session, by which cts-auth authorizes and audits it. */
+export async function relayToCtsAuth(
+  paths: InstallPaths,
+  path: string,
+  body: object,
+  { session, address }: { readonly session: string; readonly address: string },
+): Promise<HttpReply> {
+  const response = await requestUnixSocket(paths.ctsAuthSocket, {
+    path,
+    headers: {
+      'content-type': 'application/json',
+      authorization: `Bearer ${session}`,
+      [CLIENT_ADDRESS_HEADER]: address,
+    },
+    body: JSON.stringify({ ...body, json: true }),
+    idleTimeoutMs: CONFIGURATION_TIMEOUT_MS,
+  }).catch((cause: unknown) => {
+    throw new Error('cts-auth on this server did not respond; reload to see whether a change was saved', {
+      cause,
+    })
+  })
+  const text = await readBodyText(response.body, 4 * MAX_CONFIGURATION_BYTES)
+  return {
+    status: response.status,
+    type: 'application/json',
+    body: text ?? '',
+    headers: { 'cache-control': 'no-store' },
   }
 }

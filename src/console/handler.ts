@@ -15,6 +15,8 @@ import {
   SSO_LOGIN_TIMEOUT_MS,
   SSO_METHODS_PATH,
 } from '../contracts/protocol/login.ts'
+import { DOWNLOAD_PATH } from '../contracts/protocol/node-setup.ts'
+import { APPLY_PATH, EXPORT_PATH } from '../contracts/settings/configuration.ts'
 import { ClientRateLimit } from '../http/client-rate-limit.ts'
 import { getRemoteAddress } from '../http/connection-limiter.ts'
 import { sendReply, toErrorReply } from '../http/reply.ts'
@@ -28,8 +30,9 @@ import { normalizeIp } from '../text/net/ip.ts'
 import { parseJsonObject } from '../text/parse/json.ts'
 import { VERSION } from '../version.ts'
 import { proxyToNetqd } from './api-proxy.ts'
-import { callCtsAuth } from './auth-client.ts'
+import { callCtsAuth, relayToCtsAuth } from './auth-client.ts'
 import { ConsoleCommandRunner, type ConsoleRequestKind } from './command-runner.ts'
+import { DownloadHandler } from './downloads.ts'
 import { isManualPath, serveManual } from './manual.ts'
 import type { ConsoleSessionCache } from './sessions.ts'
 import type { StaticFiles } from './static-files.ts'
@@ -42,6 +45,9 @@ const MAX_LOGIN_BYTES = 4096
 const SSO_RATE = { burst: 60, perSecond: 1 }
 /** Some providers have codes of several kilobytes. */
 const MAX_SSO_BYTES = 16_384
+/** Browsers drop a cookie of more than 4 kB. */
+const MAX_SSO_COOKIE_CHARS = 3900
+const MAX_OBJECT_BYTES = 200_000
 /** The `__Host-` prefix restricts the cookie to this server, and HttpOnly hides it from scripts. */
 const SESSION_COOKIE = '__Host-netq'
 /** Binds a login at the identity provider to the browser that started it. */
@@ -107,14 +113,18 @@ class ConsoleHandler {
   private readonly ssoStartRate = new ClientRateLimit(SSO_RATE.burst, SSO_RATE.perSecond)
   private readonly ssoFinishRate = new ClientRateLimit(SSO_RATE.burst, SSO_RATE.perSecond)
   private readonly commands = new ConsoleCommandRunner()
+  private readonly downloads: DownloadHandler
 
   constructor(deps: ConsoleHandlerDeps) {
     this.deps = deps
+    this.downloads = new DownloadHandler(deps.paths)
   }
 
   async handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { paths, staticFiles, manualDirectory } = this.deps
     const [path = '', query = ''] = (request.url ?? '').split('?')
+    if (path.startsWith(DOWNLOAD_PATH))
+      return this.downloads.respond(path.slice(DOWNLOAD_PATH.length), request, response)
     if (request.method !== 'GET' && request.method !== 'HEAD') {
       const route = this.mutatingRoutes[`${request.method} ${path}`]
       if (!route) return sendError(response, 405, 'only-get', 'This resource is read-only.')
@@ -147,6 +157,14 @@ class ConsoleHandler {
         })
         return sendJson(response, { candidates } satisfies ConsoleCompletion)
       }
+      case '/console/configuration':
+      case '/console/configuration/schema': {
+        const caller = { session, address: getClientAddress(request) }
+        return sendReply(
+          response,
+          await relayToCtsAuth(paths, EXPORT_PATH, { schema: path !== '/console/configuration' }, caller),
+        )
+      }
       case '/console/cluster':
         return sendJson(response, await this.fetchStatus('/v1/console'))
       case '/console/changes':
@@ -163,6 +181,15 @@ class ConsoleHandler {
     'POST /console/sso/finish': (request, response) => this.finishSso(request, response),
     'POST /console/command': (...args) => this.runCommand('command', ...args),
     'POST /console/action': (...args) => this.runCommand('action', ...args),
+    'POST /console/configuration': (request, response) => this.configure(request, response),
+  }
+
+  private async configure(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const login = await this.requireSession(request, response)
+    if (!login) return
+    const body = parseJsonObject((await readBodyText(request, MAX_OBJECT_BYTES)) ?? '') ?? {}
+    const caller = { session: login.session, address: getClientAddress(request) }
+    return sendReply(response, await relayToCtsAuth(this.deps.paths, APPLY_PATH, body, caller))
   }
 
   private async runCommand(kind: ConsoleRequestKind, request: IncomingMessage, response: ServerResponse) {
@@ -233,7 +260,12 @@ class ConsoleHandler {
     const result = await this.deps.sessions.startSso({ origin, returnTo }, address)
     if (!result.ok) return this.refuseSso(response, address, result.why)
     const maxAge = `Max-Age=${SSO_LOGIN_TIMEOUT_MS / 1000}`
-    response.setHeader('set-cookie', `${SSO_COOKIE}=${result.pending}; ${maxAge}; ${COOKIE_ATTRIBUTES}`)
+    // Other tabs may be waiting for their own logins. One that is cut off is no longer valid.
+    const logins = [result.pending, getCookie(request, SSO_COOKIE)].filter(Boolean).join('.')
+    response.setHeader(
+      'set-cookie',
+      `${SSO_COOKIE}=${logins.slice(0, MAX_SSO_COOKIE_CHARS)}; ${maxAge}; ${COOKIE_ATTRIBUTES}`,
+    )
     sendJson(response, { url: result.url })
   }
 

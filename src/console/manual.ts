@@ -86,7 +86,7 @@ async function sendFile(
   }
 }
 
-async function openIfPresent(path: string): Promise<FileHandle | undefined> {
+export async function openIfPresent(path: string): Promise<FileHandle | undefined> {
   try {
     return await open(path)
   } catch (error) {

@@ -14,6 +14,8 @@ export interface ContainerSettings {
   readonly agentOptions: readonly string[]
   /** The API token for the queries of an agent container. */
   readonly apiToken?: string
+  /** The console account to create, with a one-time password. */
+  readonly adminUser: string | undefined
   /** How often backups and log rotation are considered. */
   readonly timerMs: number
 }
@@ -30,13 +32,24 @@ export function parseContainerSettings(role: ContainerRole, env: NodeJS.ProcessE
   if (problem) throw reject('NETQ_SERVERS', problem)
   const seconds = env.NETQ_TIMER_SECONDS || DEFAULT_TIMER_SECONDS
   if (!/^[1-9]\d{0,3}$/.test(seconds)) throw reject('NETQ_TIMER_SECONDS', 'expected a number from 1 to 9999')
-  const agentOptions = Object.entries({ vrf: env.NETQ_VRF, token: env.NETQ_ENROLLMENT_TOKEN }).flatMap(
-    ([word, value]) => (value ? [word, value] : []),
-  )
+  const agentOptions = Object.entries({
+    vrf: env.NETQ_VRF,
+    token: env.NETQ_ENROLLMENT_TOKEN?.trim(),
+  }).flatMap(([word, value]) => (value ? [word, value] : []))
   const apiToken = env.NETQ_API_TOKEN
   if (apiToken && !API_TOKEN_PATTERN.test(apiToken))
     throw reject('NETQ_API_TOKEN', 'expected a token from `netq config ts add api-token`')
-  return { role, servers, agentOptions, ...(apiToken ? { apiToken } : {}), timerMs: 1000 * Number(seconds) }
+  const adminUser = env.NETQ_ADMIN_USER || undefined
+  if (adminUser && !/^[a-z][a-z0-9_-]{0,31}$/.test(adminUser))
+    throw reject('NETQ_ADMIN_USER', 'expected a lowercase user name')
+  return {
+    role,
+    adminUser,
+    servers,
+    agentOptions,
+    ...(apiToken ? { apiToken } : {}),
+    timerMs: 1000 * Number(seconds),
+  }
 }
 
 /**

@@ -1,4 +1,4 @@
-import { chmodSync, cpSync, existsSync, mkdirSync, rmSync, symlinkSync } from 'node:fs'
+import { chmodSync, cpSync, existsSync, lstatSync, mkdirSync, rmSync, symlinkSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 
 /** The mount point of the one volume that holds everything that must outlive the container. */
@@ -33,4 +33,14 @@ export function prepareVolume(): void {
   chmodSync(VOLUME_DIR, 0o755)
   for (const path of STATE_DIRECTORIES) mkdirSync(join(VOLUME_DIR, path), { recursive: true })
   cpSync(DEFAULT_CONFIG_DIR, join(VOLUME_DIR, CONFIG_DIR), { recursive: true, force: false })
+}
+
+/** Where an agent container may have the host's /run. A mount of one socket would not survive its daemon. */
+const HOST_RUN_DIR = '/host/run'
+
+/** Makes the sockets of the host's FRR, BIRD and lldpd appear at their usual paths. */
+export function linkHostDaemons(): void {
+  for (const name of existsSync(HOST_RUN_DIR) ? ['frr', 'bird', 'calico', 'lldpd.socket'] : [])
+    if (!lstatSync(join('/run', name), { throwIfNoEntry: false }))
+      symlinkSync(join(HOST_RUN_DIR, name), join('/run', name))
 }

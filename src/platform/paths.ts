@@ -111,6 +111,8 @@ export function resolvePaths(root: string) {
     agentCommands: under('var/lib/netq/agent/commands.json'),
     /** The probe assignment and the latest results. */
     agentProbes: under('var/lib/netq/agent/probes.json'),
+    /** The agent packages that the install line fetches, from the package netq-downloads. */
+    downloads: under('usr/share/netq/downloads'),
     /** Status of the running agent, for `netq config show server`. */
     agentStatus: under('run/netq/netq-agent.json'),
     /** Which filesystems were writable when the agent first saw them. */

@@ -117,8 +117,8 @@ export function AdminActionForm({ action, onClose, onDone }: ActionFormProps) {
         <code>netq {joinShellWords(words)}</code>
         {run && (
           <ol class="steps" aria-live="polite" aria-busy={isBusy}>
-            {run.steps.map(({ sentence }, i) => (
-              <li key={i}>{sentence}</li>
+            {run.steps.map(({ code, sentence }, i) => (
+              <li key={i}>{code === 'install-line' ? <code>{sentence}</code> : sentence}</li>
             ))}
           </ol>
         )}

@@ -1,7 +1,7 @@
 import { useEffect } from 'preact/hooks'
+import { countAlerts } from '../../src/contracts/alerts/api-alerts.ts'
 import { fetchConsoleJson, useSession } from '../lib/api.ts'
 import { useLocation } from '../lib/router.ts'
-import { countAlerts } from '../pages/alerts/alert-data.ts'
 import { useLiveAlerts } from '../pages/alerts/use-alerts.tsx'
 import { useClusterStatus } from '../pages/cluster/cluster-status.ts'
 import { SearchButton } from '../pages/search/search-button.tsx'

@@ -13,6 +13,7 @@ export const GUIDES_BY_PAGE: Readonly<Record<string, string>> = {
   trace: 'guides/trace',
   compare: 'guides/history#compare-two-points-in-time',
   cluster: 'concepts/high-availability',
+  settings: 'operations/configuration-file',
   terminal: 'reference/cli',
   changes: 'guides/change-gate',
   search: 'guides/console#pages',

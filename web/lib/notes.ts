@@ -1,14 +1,11 @@
 /** Decides which notes of a REST response the console shows, and how. Unknown codes are warnings. */
 
+import type { ApiNote } from '../../src/contracts/alerts/api-alerts.ts'
 import { formatAbsoluteTime, type TimeZoneChoice } from './time-text.ts'
 
 type Facts = Readonly<Record<string, unknown>>
 
-export interface ApiNote {
-  readonly code: string
-  readonly facts?: Facts
-  readonly sentence: string
-}
+export type { ApiNote }
 
 /** These only restate the time or range that was asked for, which the page already shows. */
 const OMITTED_CODES = ['as-of', 'changes', 'differences']

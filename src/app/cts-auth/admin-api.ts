@@ -27,6 +27,7 @@ import { registerIntentRoutes } from '../../server/api/settings/intent.ts'
 import { registerLabelRoutes } from '../../server/api/settings/labels.ts'
 import { registerLimitRoutes } from '../../server/api/settings/limits.ts'
 import { registerNamedSettingRoutes } from '../../server/api/settings/named-settings.ts'
+import { registerNodeSetupRoutes } from '../../server/api/settings/node-setup.ts'
 import { registerScalarSettingRoutes } from '../../server/api/settings/scalar-settings.ts'
 import { registerSiteRoutes } from '../../server/api/settings/sites.ts'
 import { registerSsoSettingRoutes } from '../../server/api/settings/sso.ts'
@@ -40,6 +41,7 @@ import { CallerResolver } from '../../server/auth/caller-resolver.ts'
 import { registerLoginRoutes } from '../../server/auth/login.ts'
 import { registerSsoLoginRoutes } from '../../server/auth/sso/login.ts'
 import type { BackupMonitor } from '../../server/backup/trigger-and-monitor.ts'
+import { registerConfigurationRoutes } from '../../server/configuration/routes.ts'
 import { checkClusterHealth } from '../../server/health/cluster-check.ts'
 import { listLocalAddresses } from '../../server/peers/local-address.ts'
 import type { HttpsCertificateManager } from '../../server/pki/https-certificate-manager.ts'
@@ -162,7 +164,9 @@ function registerSettingsRoutes(
   const customChecks = new CustomCheckPublisher(settingsDeps, checkLoader, readCheckCoverage, log)
   registerCheckInputRoutes(api, settingsDeps, customChecks)
   registerIntentRoutes(api, settingsDeps)
+  registerConfigurationRoutes(api, { ...settingsDeps, audit, log })
   registerEnrollmentRoutes(api, settingsDeps)
+  registerNodeSetupRoutes(api, { ...settingsDeps, paths, address: control.addresses.address })
   registerAgentLoginRoutes(api, settingsDeps)
   registerLimitRoutes(api, settingsDeps)
   registerScalarSettingRoutes(api, settingsDeps)

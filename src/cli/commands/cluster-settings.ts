@@ -29,7 +29,7 @@ export const settingCommands: AdminCommandSpecs = {
       name: NAME_HELP,
       scopes: {
         description:
-          'comma-separated kinds of request that it may make (default: all but audit, acknowledge, accept, silence and change)',
+          'comma-separated kinds of request that it may make (default: all but audit, acknowledge, accept, silence, change and configure)',
         choices: TOKEN_SCOPES,
         isList: true,
       },
@@ -179,7 +179,7 @@ export const settingCommands: AdminCommandSpecs = {
 /** Leaves room for the request's flags. */
 const REQUEST_FLAGS_BYTES = 100
 
-function readUpload(file: string, maxBytes: number, advice: string): UploadFileRequest {
+export function readUpload(file: string, maxBytes: number, advice: string): UploadFileRequest {
   const upload = { file, text: readUserFile(file) }
   if (Buffer.byteLength(JSON.stringify(upload)) + REQUEST_FLAGS_BYTES <= maxBytes) return upload
   throw new UserError(

@@ -21,6 +21,7 @@ import {
   settingCommands,
   toScalarSettingCommands,
 } from './cluster-settings.ts'
+import { configurationCommands } from './configuration.ts'
 import { deviceCommands } from './devices.ts'
 import { labelCommands } from './labels.ts'
 import { notifierCommands } from './notifier.ts'
@@ -62,6 +63,7 @@ const buildDaemonCommands = (tables: readonly Table[]) => [
   ...[
     clusterCommands,
     settingCommands,
+    configurationCommands,
     siteCommands,
     labelCommands,
     thresholdCommands,
@@ -77,6 +79,7 @@ const buildDaemonCommands = (tables: readonly Table[]) => [
     ssoCommands,
   ].flatMap(toAdminCommands),
   ...changeGateCommands,
+  statusCommand,
 ]
 
 /** Names that NetQ 2.4 and later use for these checks. */
@@ -221,6 +224,24 @@ const nodeCommands: readonly CliCommand[] = [
 
 const shellCommands: readonly CliCommand[] = [
   {
+    usage:
+      'setup [address <ip>] [slack <slack-url>|pagerduty <integration-key>|alertmanager <alertmanager-url>|webhook <url> secret <secret>] [probes] [flows] [harden] [servers <addresses>] [yes]',
+    summary:
+      'Set up a new server: a tested channel, probes, flows, hardening, a cluster and nodes. With `yes`, it asks nothing',
+    values: {
+      ip: 'address at which the nodes reach this server',
+      'slack-url': 'URL of an incoming webhook',
+      'integration-key': 'integration key of a PagerDuty service',
+      'alertmanager-url': 'URL of Alertmanager',
+      url: 'URL that receives signed requests',
+      secret: 'signing secret, 16 to 1000 characters',
+      addresses: 'three addresses with commas, this server first',
+    },
+    examples: ['netq setup', 'netq setup probes flows harden yes'],
+    handledBy: 'here',
+    run: async (args, context) => (await import('./setup.ts')).runSetup(args, context),
+  },
+  {
     usage: `[<hostname>] ${builtinQueries.query.usage.replace('[json|csv [raw]]', 'parquet <file>')}`,
     summary: 'Export the result of a SQL query as a Parquet file, for tools such as pandas and DuckDB',
     values: { file: 'output path; an existing Parquet file is overwritten' },
@@ -246,6 +267,13 @@ const shellCommands: readonly CliCommand[] = [
     run: (args, { io }) => printResult(io, args.zsh ? COMPLETION_SCRIPTS.zsh : COMPLETION_SCRIPTS.bash),
   },
 ]
+
+const statusCommand: CliCommand = {
+  usage: 'status [json]',
+  summary: 'Show the network and the telemetry servers on one screen. Exits with 0 only if both are healthy',
+  handledBy: 'here',
+  run: async (args, context) => (await import('./status.ts')).printStatus(args, context),
+}
 
 const helpCommands: readonly CliCommand[] = [
   {

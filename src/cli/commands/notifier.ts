@@ -95,6 +95,11 @@ export const notifierCommands: AdminCommandSpecs = {
         api_integration_key: args['integration-key'],
       })),
     },
+  [`${ADD} pagerduty <name> api-integration-key <integration-key> ${SEVERITY} [corrections] ${CA}`]: {
+    summary: 'Send notifications to PagerDuty, without the access key that NetQ asks for',
+    values: { ...INTEGRATION_HELP, 'integration-key': 'integration key of the PagerDuty service' },
+    ...addIntegration('pagerduty', (args) => ({ api_integration_key: args['integration-key'] })),
+  },
   [`${ADD} webhook <name> url <url> secret <secret> ${SEVERITY} [corrections] ${CA}`]: {
     summary: 'Send notifications to a webhook as signed HTTP requests',
     values: { ...INTEGRATION_HELP, secret: 'signing secret, 16 to 1000 characters' },

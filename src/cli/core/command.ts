@@ -1,6 +1,7 @@
 import { compileUsage, type UsageGrammar } from '../../grammar/grammar.ts'
 import { findPlaceholderHelp, type PlaceholderHelp } from '../../grammar/placeholder-types.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
+import { toObjectForm } from '../parse/object-forms.ts'
 import type { CommandIo } from './io.ts'
 import type { CliTargets } from './target-servers.ts'
 
@@ -102,8 +103,17 @@ export function getCommandGrammar(command: CliCommand): UsageGrammar {
 
 /** Returns the usage lines shown in help, including `netq`. */
 export function formatUsageLines(command: CliCommand): string[] {
-  return (command.displayUsage ?? [command.usage]).map((line) => `netq ${line}`)
+  return (command.displayUsage ?? [command.usage]).map((line) => `netq ${toObjectForm(line)}`)
 }
+
+/** Also has the earlier forms that start with `config ts`. */
+export function listUsageForms(command: CliCommand): string[] {
+  const earlier = (command.displayUsage ?? [command.usage]).map((line) => `netq ${line}`)
+  return [...new Set([...formatUsageLines(command), ...earlier])]
+}
+
+export const formatExamples = ({ examples = [] }: CliCommand): string[] =>
+  examples.map((example) => example.replace(/(?<=^netq ).*/, toObjectForm))
 
 export function getValueHelp(command: CliCommand, name: string): PlaceholderHelp | undefined {
   const help = command.values?.[name] ?? findPlaceholderHelp(name)

@@ -83,15 +83,19 @@ export function createProcessIo(): CommandIo {
     readSecrets: async (prompts) => (await import('./secret-input.ts')).readSecretLines(prompts),
     confirm: async (prompt) => {
       if (!process.stdin.isTTY) return undefined
-      await writeToStream(process.stdout, `${prompt} [y/N] `)
-      const answer = await new Promise<string>((resolve) => {
-        process.stdin.once('data', (data) => resolve(String(data)))
-        process.stdin.once('end', () => resolve(''))
-      })
-      process.stdin.pause()
-      return /^y(es)?\s*$/i.test(answer)
+      return /^y(es)?\s*$/i.test((await readAnswer(`${prompt} [y/N] `)) ?? '')
     },
   }
+}
+
+/** Reads a line from the terminal. Resolves to undefined at the end of the input. */
+export async function readAnswer(prompt: string): Promise<string | undefined> {
+  await writeToStream(process.stdout, prompt)
+  const { promise, resolve } = Promise.withResolvers<Buffer | undefined>()
+  process.stdin.once('data', resolve).once('end', resolve).resume()
+  const answer = await promise
+  process.stdin.off('end', resolve).pause()
+  return answer?.toString()
 }
 
 /**

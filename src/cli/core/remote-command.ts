@@ -278,6 +278,9 @@ function formatDemoHint(target: CliTarget | undefined): string {
 
 /** The command that shows whether a change was applied, where findVerifyCommand cannot derive it. */
 const VERIFY_COMMANDS: Readonly<Record<string, string>> = {
+  apply: 'export',
+  'setup node': 'show enrollment',
+  'del channel': 'show channels',
   decommission: 'show agents',
   'accept alert': 'show alerts',
   'ack alert': 'show alerts',

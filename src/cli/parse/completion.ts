@@ -7,7 +7,8 @@ import { resolvePaths } from '../../platform/paths.ts'
 import { toPrintable } from '../../text/format/table.ts'
 import { type CliCommand, getCommandGrammar, getValueHelp } from '../core/command.ts'
 import { type CliTarget, type CliTargets, getTargetByName, listTargetNames } from '../core/target-servers.ts'
-import { findPartialMatches } from './match.ts'
+import { findPartialMatches, selectReading } from './match.ts'
+import { toObjectForm } from './object-forms.ts'
 
 /** Hidden subcommand through which the shell scripts request completions. */
 export const COMPLETE_SUBCOMMAND = '__complete'
@@ -90,10 +91,13 @@ export async function completeCommandLine(
   }
   const matches = findPartialMatches(
     commands,
-    before,
+    selectReading(commands, before),
     ({ match }) => match.expectedKeywords.length + match.expectedValues.length > 0,
   )
-  const keywords = matches.flatMap(({ match }) => match.expectedKeywords).sort()
+  const keywords = [
+    ...matches.flatMap(({ match }) => match.expectedKeywords),
+    ...listObjectWords(commands, before),
+  ].sort()
   const lookups = new Map<string, Promise<readonly string[]>>()
   for (const { command, match } of matches) {
     for (const value of match.expectedValues) {
@@ -113,6 +117,16 @@ export async function completeCommandLine(
   // bash inserts completions verbatim inside quotes, so a name reported by any host could close the quote.
   const isSafe = (name: string) => !quote || !/['"\\$`!]/.test(name.slice(typed.length))
   return filterByPrefix([...keywords, ...names.filter(isSafe)], typed)
+}
+
+/** Lists the verbs or nouns of the commands that help shows without `config ts`. */
+function listObjectWords(commands: readonly CliCommand[], before: readonly string[]): string[] {
+  // The rarer verbs would get in the way of hostnames: `learn` in that of `leaf01`.
+  if (before.length !== 1) return before.length === 0 ? ['set'] : []
+  return commands.flatMap(({ usage }) => {
+    const form = toObjectForm(usage).split(' ')
+    return form.join(' ') !== usage && form[0] === before[0] ? form[1]! : []
+  })
 }
 
 type NameLookup =

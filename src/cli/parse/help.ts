@@ -4,9 +4,11 @@ import {
   type CliCommand,
   type CommandContext,
   type CommandHandler,
+  formatExamples,
   formatUsageLines,
   getCommandGrammar,
   getValueHelp,
+  listUsageForms,
 } from '../core/command.ts'
 import { type CommandIo, printResult } from '../core/io.ts'
 import { listAllSpellings } from './aliases.ts'
@@ -25,10 +27,21 @@ const formatIntro = (
   withDemo: boolean,
 ) => `netq shows the state of the network, as reported by the agents on its nodes.
 
+  netq status                         the network and the servers on one screen
+  netq show alerts                    what is wrong now, and why
+  netq check all                      run every check
+  netq trace 10.0.0.5 from leaf01     follow a packet
+  netq show outages                   who lost traffic, and for how long
+  netq show impact spine01            what taking a node down would break
+
   netq show agents                    list agents and their heartbeat status
   netq 'leaf*' show interfaces        only hosts whose names start with leaf
   netq show interfaces --watch 2      refresh the output every 2 seconds
   netq check bgp --site all           ask every site: all, or names with commas
+
+  netq setup                          add nodes, a channel and more servers
+  netq show|add|set|del <noun>        label, channel, threshold, device, ...
+  netq export                         print the configuration, for: netq apply
   netq config ts show server          list telemetry servers and their roles
 ${withDemo ? DEMO_LINE : ''}
   netq help list                      list all commands
@@ -61,7 +74,7 @@ export const printHelp: CommandHandler = async (args, { io, commands }) => {
       return keywords.every((keyword) => text.includes(keyword))
     })
   const byUsage = search((command) =>
-    [...formatUsageLines(command), ...Object.keys(command.aliases ?? {})].join(' '),
+    [...listUsageForms(command), ...Object.keys(command.aliases ?? {})].join(' '),
   )
   // Fall back to the summaries, for users who know the task but not the command name.
   const found = byUsage.length > 0 ? byUsage : search(({ summary }) => summary)
@@ -71,7 +84,7 @@ export const printHelp: CommandHandler = async (args, { io, commands }) => {
 }
 
 export const printHelpList: CommandHandler = (_args, { io, commands }) =>
-  printResult(io, `${listAllSpellings(listDocumented(commands)).flatMap(formatUsageLines).join('\n')}\n`)
+  printResult(io, `${listAllSpellings(listDocumented(commands)).flatMap(listUsageForms).join('\n')}\n`)
 
 export const printVerboseHelp: CommandHandler = (_args, { io, commands }) =>
   printCommands(listDocumented(commands), io)
@@ -107,7 +120,7 @@ function formatCommandHelp(command: CliCommand): string {
     `    ${command.summary}`,
     ...values.map(([name, description]) => `    ${name.padEnd(width)}  ${description}`),
     ...Object.entries(command.aliases ?? {}).map(([alias, word]) => `    ${alias} is an alias for ${word}`),
-    ...(command.examples ?? []).map((example) => `    e.g. ${example}`),
+    ...formatExamples(command).map((example) => `    e.g. ${example}`),
   ]
   return lines.map((line) => `${line}\n`).join('')
 }

@@ -14,7 +14,15 @@ import {
   getCommandGrammar,
   mayMatchCommand,
 } from '../core/command.ts'
-import { containsAlias, spellWithAliases, toCanonicalArgs, toCanonicalCommand } from './aliases.ts'
+import {
+  containsAlias,
+  listAllSpellings,
+  spellWithAliases,
+  toCanonicalArgs,
+  toCanonicalCommand,
+} from './aliases.ts'
+import { listObjectReadings, toObjectForm } from './object-forms.ts'
+import { adviseOnOtherTool } from './other-tools.ts'
 import { hasSiteToken, mayContainSecret } from './secret-words.ts'
 import { measureCommandEditDistance, suggestOmittedWords, suggestWord } from './suggest.ts'
 import { listVendorReadings } from './vendor-spellings.ts'
@@ -51,9 +59,33 @@ export function findCommand(commands: Commands, words: Words): CommandMatch {
   const fallback =
     matchVendorReading(commands, words) ??
     matchLateKeywordAsName(commands, words) ??
+    matchObjectForm(commands, words) ??
     found ??
-    diagnoseUnknown(selectSpelling(commands, words), words)
+    adviseOnOtherTool(words) ??
+    diagnoseReading(commands, words)
   return 'problem' in fallback && mayContainSecret(words) ? diagnoseWithoutQuoting(commands, words) : fallback
+}
+
+function matchObjectForm(commands: Commands, words: Words): CommandMatch | undefined {
+  const readings = listObjectReadings(words, createCommandPrefixTest(listAllSpellings(commands)))
+  return readings
+    .values()
+    .map((reading) => matchCommand(commands, reading) ?? matchLateKeywordAsName(commands, reading))
+    .find((found) => found && 'command' in found)
+}
+
+/** Returns the command that the words stand for, for its help, completions and errors. */
+export function selectReading(commands: Commands, words: Words): Words {
+  const isCommandPrefix = createCommandPrefixTest(commands)
+  if (isCommandPrefix(words.slice(0, 2)) || isCommandPrefix(words.slice(1, 3))) return words
+  return listObjectReadings(words, isCommandPrefix)[0] ?? words
+}
+
+function diagnoseReading(commands: Commands, words: Words): UsageProblem {
+  const reading = selectReading(commands, words)
+  const found = diagnoseUnknown(selectSpelling(commands, reading), reading)
+  if (words[0] === 'config') return found
+  return { ...found, problem: found.problem.replace(/(?<=`)config ts [^`]*/g, toObjectForm) }
 }
 
 /** Locates the mistake by the number of its word. */
@@ -165,8 +197,9 @@ export function listNextKeywords(commands: Commands, words: Words): string[] {
 /** Finds the commands that the words start or complete, and the keywords and `<values>` that may follow. */
 export function findCommandContinuations(
   commands: Commands,
-  words: Words,
+  typed: Words,
 ): { matching: Commands; next: Words } {
+  const words = selectReading(commands, typed)
   const matches = isMistypedKeyword(commands, words) ? [] : findPartialMatches(commands, words, () => true)
   const next = (pick: (match: UsageMatch) => Words) => sortUnique(matches.flatMap(({ match }) => pick(match)))
   return {

@@ -12,7 +12,7 @@ export const hasSiteToken = (words: readonly string[]): boolean =>
  * not be valid: in a mistyped one, any word can be the secret.
  */
 export function mayContainSecret(words: readonly string[]): boolean {
-  const lowercased = words.map((word) => word.toLowerCase())
+  const lowercased = words.map((word) => word.toLowerCase().replace(/^(set|create)$/, 'add'))
   if (hasSiteToken(words)) return true
   const isLike = (word: string, keyword: string) =>
     (word !== '' && keyword.startsWith(word)) ||

@@ -1,7 +1,16 @@
-import type { AlertCondition, ExamplePath } from '../../../src/contracts/alerts/condition.ts'
-import type { toWaitsJson } from '../../../src/contracts/alerts/waits.ts'
-import type { Severity } from '../../../src/contracts/events/notifications.ts'
-import type { ApiResponse } from '../../lib/api-rows.ts'
+import type { Severity } from '../events/notifications.ts'
+import type { AlertCondition, ExamplePath } from './condition.ts'
+import type { toWaitsJson } from './waits.ts'
+
+export interface ApiNote {
+  readonly code: string
+  readonly facts?: Readonly<Record<string, unknown>>
+  readonly sentence: string
+}
+
+export interface NotedResponse extends Readonly<Record<string, unknown>> {
+  readonly notes?: readonly ApiNote[]
+}
 
 /* The response of /api/v1/alerts. Times are in epoch seconds. */
 
@@ -57,7 +66,7 @@ export interface ApiCheckResult {
   readonly unknown: number
 }
 
-export interface AlertsResponse extends ApiResponse {
+export interface AlertsResponse extends NotedResponse {
   /** Open alerts first, worst first. */
   readonly alerts: readonly ApiAlert[]
   /** Null if alerts were never evaluated, and for an earlier time. */
@@ -110,7 +119,7 @@ const HARMLESS_WARNING_CODES: ReadonlySet<string> = new Set([
 ])
 
 /** Returns the warnings that a response may be stale or incomplete. */
-export const listDoubts = (response: ApiResponse | undefined) =>
+export const listDoubts = (response: NotedResponse | undefined) =>
   (response?.notes ?? []).filter(({ code }) => !HARMLESS_WARNING_CODES.has(code))
 
 /** Returns true if a live response would list any fault that the checks can find. */
@@ -140,3 +149,7 @@ export function countAlerts(poll: Polled<AlertsResponse>): AlertCount {
     label: isCertain ? label : `${label}, unconfirmed`,
   }
 }
+
+/** A telemetry server is named by its address, and has no node page. */
+export const isAboutNode = ({ source, name }: ApiCondition): boolean =>
+  source !== 'event' || name !== 'Cluster'

@@ -1,27 +1,23 @@
-import {
-  DEVICE_STATE_LABELS,
-  DEVICE_STATES,
-  type DeviceState,
-} from '../../../src/contracts/devices/device-state.ts'
-import type { ConsoleClusterStatus } from '../../../src/contracts/protocol/console-api.ts'
-import { formatAge } from '../../../src/text/format/duration.ts'
-import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
-import type { ApiResponse } from '../../lib/api-rows.ts'
-import type { ApiNote } from '../../lib/notes.ts'
+import { formatAge } from '../../text/format/duration.ts'
+import { pluralize } from '../../text/format/plurals-and-periods.ts'
+import { DEVICE_STATE_LABELS, DEVICE_STATES, type DeviceState } from '../devices/device-state.ts'
+import type { ConsoleClusterStatus } from '../protocol/console-api.ts'
 import {
   type AlertsResponse,
   type ApiAlert,
   type ApiCheckResult,
+  type ApiNote,
+  isAboutNode,
   isFiring,
   isOpen,
   isOutdated,
   isSevere,
   listDoubts,
+  type NotedResponse,
   type Polled,
-} from '../alerts/alert-data.ts'
-import { isAboutNode } from '../alerts/alert-links.ts'
+} from './api-alerts.ts'
 
-export interface AgentsResponse extends ApiResponse {
+export interface AgentsResponse extends NotedResponse {
   readonly agents: readonly {
     readonly hostname: string
     readonly status: 'Fresh' | 'Waiting' | 'Rotten'
@@ -31,7 +27,7 @@ export interface AgentsResponse extends ApiResponse {
   }[]
 }
 
-export interface CheckAllResponse extends ApiResponse {
+export interface CheckAllResponse extends NotedResponse {
   readonly checks: readonly (ApiCheckResult & { readonly applicable: boolean })[]
 }
 
@@ -188,7 +184,7 @@ const HOST_WARNING_CODES = [
 ]
 
 /** Keeps one warning of each code, because the responses repeat a warning with different ages. */
-function listWarnings(responses: readonly (ApiResponse | undefined)[]): ApiNote[] {
+function listWarnings(responses: readonly (NotedResponse | undefined)[]): ApiNote[] {
   const all = responses.flatMap(listDoubts).filter(({ code }) => !AGENT_STATUS_CODES.includes(code))
   return [...Map.groupBy(all, ({ code }) => code).values()].map(([first]) => first!)
 }

@@ -38,8 +38,12 @@ function refuse(problem: string): never {
 export function describeLogin(login: Login): string[] {
   const choices = Object.values(findLoginType(login.type)?.values ?? {}).filter(({ choices }) => choices)
   return choices.flatMap(({ path }) => {
-    const keys = path.split('.')
-    const value = keys.reduce<unknown>((parent, key) => (parent as Record<string, unknown>)?.[key], login)
-    return value === undefined ? [] : [`${keys[0]} ${value}`]
+    const value = readLoginValue(login, path)
+    return value === undefined ? [] : [`${path.split('.')[0]} ${value}`]
   })
 }
+
+export const readLoginValue = (login: Login, path: string): string | undefined =>
+  path.split('.').reduce<unknown>((parent, key) => (parent as Record<string, unknown>)?.[key], login) as
+    | string
+    | undefined

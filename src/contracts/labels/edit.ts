@@ -5,7 +5,9 @@ import { isValidHostname, normalizeHostname } from '../../text/net/hostname.ts'
 import {
   formatLabels,
   LABEL_KEY_PATTERN,
+  LABEL_KEY_RULE,
   LABEL_VALUE_PATTERN,
+  LABEL_VALUE_RULE,
   type Labels,
   MAX_LABELS,
   parseLabel,
@@ -22,14 +24,23 @@ import { assignLabels, createNameResolver, type LabelsByName, type StoredLabels 
 const MAX_LISTED_NAMES = 8
 const MAX_PATTERN_LIST_CHARS = 100_000
 
-const keySchema = z.string().regex(LABEL_KEY_PATTERN)
-const labelsSchema = z
-  .record(keySchema, z.string().regex(LABEL_VALUE_PATTERN))
+const keySchema = z.string().regex(LABEL_KEY_PATTERN, `a key must be ${LABEL_KEY_RULE}`)
+export const labelsSchema = z
+  .record(
+    keySchema,
+    z.string().regex(LABEL_VALUE_PATTERN, `a value must be ${LABEL_VALUE_RULE}`),
+    'expected labels such as {role: leaf}',
+  )
   .refine((labels) => Object.keys(labels).length > 0 && Object.keys(labels).length <= MAX_LABELS, {
     error: `a node takes 1 to ${MAX_LABELS} labels`,
   })
 const hostnames = z.string().min(1).max(MAX_PATTERN_LIST_CHARS)
-const nameSchema = z.string().refine((name) => isValidHostname(name) && name === normalizeHostname(name))
+export const labeledNameSchema = z
+  .string()
+  .refine(
+    (name) => isValidHostname(name) && name === normalizeHostname(name),
+    'the name must be a lowercase hostname',
+  )
 
 /** The bodies of the admin requests. */
 export const labelRequestSchemas = {
@@ -44,7 +55,7 @@ export const labelRequestSchemas = {
   delete: z.object({ hostnames, keys: z.array(keySchema).min(1).max(MAX_LABELS) }),
   import: z.object({
     hosts: z
-      .array(z.tuple([nameSchema, labelsSchema]))
+      .array(z.tuple([labeledNameSchema, labelsSchema]))
       .min(1)
       .transform((entries): LabelsByName => Object.fromEntries(entries)),
     warnings: z.array(z.string().max(1000)).max(100).default([]),

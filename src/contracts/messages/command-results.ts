@@ -52,6 +52,12 @@ export const commandResults = defineCatalog({
     (f) =>
       `Created enrollment token ${f.name}. It will not be shown again. To use it on a new node: netq config add server <servers> token <token>`,
   ),
+  'install-line-made': defineMessage(
+    { name: safeTextSchema, address: safeTextSchema, until: safeTextSchema },
+    (f) =>
+      `Paste this line on each node. It installs or upgrades the agent from ${f.address}. Its token, ${f.name}, enrolls nodes until ${f.until}.`,
+  ),
+  'install-line': defineMessage({ line: safeTextSchema }, (f) => f.line),
   'agent-revoked': defineMessage(
     { hostnames: textListSchema },
     (f) =>

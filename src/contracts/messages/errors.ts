@@ -344,6 +344,9 @@ const forbidden = {
   'token-cannot-change': fixedMessage(
     'This needs a valid API token with the scope change. Nothing was changed.',
   ),
+  'token-cannot-configure': fixedMessage(
+    'This needs a valid API token with the scope configure. Nothing was changed.',
+  ),
   'token-cannot-silence': fixedMessage(
     'This needs a valid API token with the scope silence. Nothing was changed.',
   ),
@@ -608,6 +611,15 @@ const conflicts = {
   'device-not-recorded': defineMessage(
     { name: safeTextSchema, problem: safeTextSchema },
     (f) => `Cannot record ${f.name}: ${f.problem}.`,
+  ),
+  'configuration-outdated': fixedMessage(
+    'The configuration is being changed on another server, or this server lags behind the master. Nothing was changed. Try again, on the master.',
+  ),
+  'no-downloads': fixedMessage(
+    'This server has no agent packages of its version. Nothing was changed. Install netq-downloads, which this builds: npm run deb -- --downloads',
+  ),
+  'own-address-unknown': fixedMessage(
+    'This server cannot tell at which address the nodes reach it. Nothing was changed. Run: netq setup node address <ip>',
   ),
   'labels-changed': fixedMessage(
     'The labels are being changed on another server, or this server lags behind the master. Nothing was changed. Try again, on the master.',

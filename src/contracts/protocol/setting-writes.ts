@@ -2,6 +2,7 @@ import { z } from 'zod'
 import { MAX_STORED_LABEL_CHARS } from '../labels/stored-labels.ts'
 import { ipSchema } from '../schemas.ts'
 import { apiTokenSetting } from '../settings/api-token.ts'
+import { MAX_CONFIGURATION_BYTES } from '../settings/configuration.ts'
 import { ENROLLMENT_MODES } from '../settings/enrollment.ts'
 import { type LimitEdit, type LimitName, limitNames, MAX_LIMIT_VALUE } from '../settings/limits.ts'
 import { namedRecordSchema } from '../settings/named-setting.ts'
@@ -11,6 +12,7 @@ import { SCALAR_SETTINGS, type ScalarSettingName } from '../settings/scalar-sett
 import { loginEditResultSchema, loginEditSchema } from './agent-login.ts'
 import { acknowledgmentEditSchema, acknowledgmentOutcomeSchema } from './alert-acknowledgment.ts'
 import { auditEditSchema, MAX_AUDIT_BODY_BYTES } from './audit.ts'
+import { configurationEditSchema } from './configuration-edit.ts'
 import { deviceEditResultSchema, deviceEditSchema } from './device-edits.ts'
 import { MAX_HOSTS_PER_REQUEST } from './peer.ts'
 import { tokenReferenceSchema } from './token-use.ts'
@@ -62,7 +64,7 @@ const writes = {
       z.object({
         do: z.literal('add'),
         digest: z.string().regex(/^[0-9a-f]{40}$/),
-        token: namedRecordSchema,
+        token: namedRecordSchema.extend({ until: z.int().optional() }),
       }),
       z.object({ do: z.literal('del'), name: z.string().max(100) }),
     ]),
@@ -82,6 +84,12 @@ const writes = {
     bodyLimit: 4 * MAX_STORED_LABEL_CHARS,
   },
   devices: { path: '/v1/devices', request: deviceEditSchema, response: deviceEditResultSchema },
+  configuration: {
+    path: '/v1/configuration',
+    request: configurationEditSchema,
+    response: z.object({ outcome }),
+    bodyLimit: 4 * MAX_CONFIGURATION_BYTES,
+  },
   limit: {
     path: '/v1/limit',
     request: z.object({

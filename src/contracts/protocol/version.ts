@@ -47,10 +47,12 @@ export const PROTOCOL_VERSIONS = {
   flows: 16,
   /** Release 0.4.0. Pollers report watermarks. Weekly silences, corrections of alerts, and `flap-hold`. */
   watermarks: 17,
+  /** Release 0.4.0. `netq apply`, the token scope `configure`, and enrollment tokens that expire. */
+  configuration: 18,
 } as const
 
 /** The protocol version of this build. */
-export const PROTOCOL_VERSION: number = PROTOCOL_VERSIONS.watermarks
+export const PROTOCOL_VERSION: number = PROTOCOL_VERSIONS.configuration
 
 /**
  * Returns the protocol version of a server, a store or an agent.

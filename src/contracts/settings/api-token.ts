@@ -53,6 +53,7 @@ export const apiTokenSetting: NamedSettingDefinition<ApiToken> = {
   readAccess: 'everyone',
   hasToken: true,
   requiredProtocol: (token) => {
+    if (token.scopes?.includes('configure')) return PROTOCOL_VERSIONS.configuration
     if (token.scopes?.includes('change')) return PROTOCOL_VERSIONS.changeGate
     if (token.scopes?.some((scope) => scope === 'accept' || scope === 'silence'))
       return PROTOCOL_VERSIONS.maintenance

@@ -90,3 +90,8 @@ export interface NamedSettingDefinition<T extends NamedSettingRecord = NamedSett
 
 /** A setting that expires is not in effect while it is dated further ahead: a wrong clock has created it. */
 export const MAX_CREATION_LEAD_MS = 300_000
+
+export interface EnrollmentToken extends NamedSettingRecord {
+  /** The expiry, in epoch milliseconds. */
+  readonly until?: number | undefined
+}

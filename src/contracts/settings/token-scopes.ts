@@ -1,7 +1,7 @@
 import type { QueryRequest } from '../protocol/local-api.ts'
 import { classifyQuery } from '../queries/specs.ts'
 
-/** The kinds of request that an API token can be limited to. Only the last four change anything. */
+/** The kinds of request that an API token can be limited to. Only the last five change anything. */
 export const TOKEN_SCOPES = [
   'show',
   'check',
@@ -14,12 +14,13 @@ export const TOKEN_SCOPES = [
   'accept',
   'silence',
   'change',
+  'configure',
 ] as const
 export type TokenScope = (typeof TOKEN_SCOPES)[number]
 
 /** The scopes of a token that was created without any: reading all telemetry, but not the audit log. */
 export const DEFAULT_TOKEN_SCOPES: readonly TokenScope[] = TOKEN_SCOPES.filter(
-  (scope) => !['audit', 'acknowledge', 'accept', 'silence', 'change'].includes(scope),
+  (scope) => !['audit', 'acknowledge', 'accept', 'silence', 'change', 'configure'].includes(scope),
 )
 
 /** `history` only extends these scopes to earlier times. */

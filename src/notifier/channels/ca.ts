@@ -1,4 +1,5 @@
 import type { z } from 'zod'
+import { PEM_MEDIA_TYPE } from '../../contracts/settings/configuration.ts'
 import { parseCertificates } from '../../platform/net/trusted-cas.ts'
 import { toSingleLine } from './format.ts'
 
@@ -21,6 +22,7 @@ export function caSchema({ string }: typeof z) {
       abort: true,
     })
     .refine((text) => parseCertificates(text) !== undefined, { error: message })
+    .meta({ contentMediaType: PEM_MEDIA_TYPE, description: 'the only CAs to trust' })
 }
 
 /** Returns true if `ca` is set although none of the URLs would use it. */

@@ -73,6 +73,9 @@ export function applyDefaultProxy(integration: Integration, proxy: string | unde
   return { ...integration, proxy }
 }
 
+export const listSecretKeys = (type: unknown): readonly string[] =>
+  INTEGRATION_TYPES.find((candidate) => candidate.type === type)?.secrets ?? []
+
 /** Matches the credentials in a proxy URL. */
 const URL_CREDENTIALS = /(?<=^\s*https?:[/\\]*)[^/\\].*(?=@)/i
 

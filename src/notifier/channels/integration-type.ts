@@ -76,6 +76,7 @@ function nameSchema({ string }: typeof z) {
 function severitySchema({ string }: typeof z) {
   const message = `\`severity\` must be one of ${SEVERITIES.join(', ')}`
   return string(message)
+    .meta({ examples: SEVERITIES, description: 'the lowest severity to send' })
     .transform((text) => text.toUpperCase())
     .refine((text): text is Severity => SEVERITIES.some((known) => known === text), { error: message })
     .default('INFO')

@@ -186,7 +186,11 @@ function listRuleIssues(file: ParsedYamlFile): ConfigIssue[] {
   )
 }
 
-function validateOutput(name: unknown, output: unknown[], integrations: Set<unknown>): string | undefined {
+export function validateOutput(
+  name: unknown,
+  output: unknown[],
+  integrations: Set<unknown>,
+): string | undefined {
   if (typeof name !== 'string') return undefined
   if (parseOutputKeyword(name))
     return output.length === 1 ? undefined : `\`output\` cannot combine ${name} with other outputs`

@@ -12,8 +12,10 @@ export const PAM_STATUS = {
   newPasswordRequired: 12,
   accountExpired: 13,
   conversationError: 19,
+  passwordRejected: 20,
 } as const
 const PAM_DISALLOW_NULL_AUTHTOK = 1
+const PAM_CHANGE_EXPIRED_AUTHTOK = 0x20
 const PAM_RHOST = 4
 const MESSAGE_STYLE = { promptEchoOff: 1, promptEchoOn: 2, error: 3, info: 4 }
 
@@ -26,6 +28,7 @@ const REASON_BY_STATUS: Readonly<Record<number, string>> = {
   [PAM_STATUS.userUnknown]: INVALID_CREDENTIALS_MESSAGE,
   [PAM_STATUS.maxTries]: 'too many attempts: try again later',
   [PAM_STATUS.newPasswordRequired]: 'the password has expired: log in on the server and change it',
+  [PAM_STATUS.passwordRejected]: 'the password was not changed: log in again',
   [PAM_STATUS.accountExpired]: 'the account has expired',
 }
 
@@ -49,6 +52,8 @@ export interface PamTransaction {
   readonly address: string | undefined
   /** False to run only the `account` rules. */
   readonly authenticates: boolean
+  /** True to have the user replace a password that has expired. */
+  readonly renewsPassword?: boolean
   readonly conversation: PamConversation
 }
 
@@ -77,6 +82,7 @@ export async function runPamTransaction(transaction: PamTransaction): Promise<nu
   const setItem = pam.func('int pam_set_item(void *handle, int type, const char *value)')
   const authenticate = pam.func('int pam_authenticate(void *handle, int flags)')
   const checkAccount = pam.func('int pam_acct_mgmt(void *handle, int flags)')
+  const changePassword = pam.func('int pam_chauthtok(void *handle, int flags)')
   const end = pam.func('int pam_end(void *handle, int status)')
 
   /** PAM frees the replies. */
@@ -114,6 +120,8 @@ export async function runPamTransaction(transaction: PamTransaction): Promise<nu
     if (status === PAM_STATUS.success && authenticates)
       status = authenticate(handle[0], PAM_DISALLOW_NULL_AUTHTOK)
     if (status === PAM_STATUS.success) status = checkAccount(handle[0], PAM_DISALLOW_NULL_AUTHTOK)
+    if (status === PAM_STATUS.newPasswordRequired && transaction.renewsPassword)
+      status = changePassword(handle[0], PAM_CHANGE_EXPIRED_AUTHTOK)
     return status
   } finally {
     if (handle[0] !== null) end(handle[0], status)

@@ -1,4 +1,5 @@
 import type { IncomingMessage } from 'node:http'
+import { MAX_CONFIGURATION_BYTES } from '../../contracts/settings/configuration.ts'
 import { getRemoteAddress } from '../../http/connection-limiter.ts'
 import { HttpError, type HttpReply } from '../../http/reply.ts'
 import { readBodyText } from '../../platform/net/body.ts'
@@ -7,7 +8,7 @@ import { parseJsonObject } from '../../text/parse/json.ts'
 import { readBearerToken } from '../service/token-authenticator.ts'
 
 const MAX_BODY_BYTES = 8192
-const MAX_RESPONSE_BYTES = 2 ** 20
+const MAX_RESPONSE_BYTES = 4 * MAX_CONFIGURATION_BYTES
 /** cts-auth polls its peers, forwards to the master and waits for a replica. */
 const FORWARD_TIMEOUT_MS = 15_000
 
@@ -37,11 +38,16 @@ export async function forwardChange(
 export async function readChangeBody(
   incoming: IncomingMessage,
 ): Promise<Record<string, unknown> | undefined> {
-  const text = await readBodyText(incoming, MAX_BODY_BYTES)
-  if (text === undefined) {
-    const detail = `The body may have at most ${MAX_BODY_BYTES} bytes. Nothing was changed.`
-    throw new HttpError(413, 'body-too-large', detail, { connection: 'close' })
-  }
+  const text = await readChangeText(incoming, MAX_BODY_BYTES)
   if (incoming.url!.includes('?')) return undefined
   return text === '' ? {} : parseJsonObject(text)
+}
+
+export async function readChangeText(incoming: IncomingMessage, maxBytes: number): Promise<string> {
+  const text = await readBodyText(incoming, maxBytes)
+  if (text === undefined) {
+    const detail = `The body may have at most ${maxBytes} bytes. Nothing was changed.`
+    throw new HttpError(413, 'body-too-large', detail, { connection: 'close' })
+  }
+  return text
 }

@@ -25,6 +25,7 @@ import {
 } from '../service/token-authenticator.ts'
 import { forwardAcknowledgment, parseAlertEdit } from './acknowledgment.ts'
 import { forwardChangeGateCall, parseChangeGateCall } from './change-gate.ts'
+import { forwardConfigurationCall, isConfigurationCall } from './configuration.ts'
 import { buildOpenApiDocument, WATCH_STREAM_ROUTE } from './openapi.ts'
 import { getRestRoutes, parseRestParams, REST_PATH_PREFIX } from './routes.ts'
 import { forwardSilenceChange, isSilenceChange } from './silences.ts'
@@ -98,10 +99,15 @@ class RestHandler {
     return grant
   }
 
-  /** Returns undefined unless the request is a write that this listener serves. */
-  private async forwardWrite(incoming: IncomingMessage, path: string): Promise<HttpReply | undefined> {
+  /** Returns undefined unless the request is one for cts-auth that this listener serves. */
+  private async forwardWrite(incoming: IncomingMessage, url: URL): Promise<HttpReply | undefined> {
     const { ctsAuthSocket } = this.deps
     if (!ctsAuthSocket) return undefined
+    const path = url.pathname
+    if (isConfigurationCall(incoming.method, path)) {
+      this.tokens.requireScopes(incoming, await this.admit(incoming), ['configure'])
+      return forwardConfigurationCall(ctsAuthSocket, incoming, url)
+    }
     const edit = parseAlertEdit(incoming.method, path)
     if (edit) {
       const scope = edit.do === 'accept' ? 'accept' : 'acknowledge'
@@ -123,7 +129,7 @@ class RestHandler {
 
   private async route(incoming: IncomingMessage, response: ServerResponse): Promise<void> {
     const url = URL.parse(incoming.url ?? '', 'https://netq') ?? undefined
-    const written = url && (await this.forwardWrite(incoming, url.pathname))
+    const written = url && (await this.forwardWrite(incoming, url))
     if (written) return sendReply(response, withNoStore(written))
     if (incoming.method !== 'GET')
       throw new HttpError(405, 'only-get', 'This resource is read-only and accepts only GET.', {

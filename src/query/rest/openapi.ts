@@ -26,6 +26,7 @@ import { SILENCE_FIELDS } from '../show/silences.ts'
 import { SITE_PARAMETER, SITE_RESULT_FIELDS, SITE_ROW_FIELDS, siteStatusComponent } from '../sites/schema.ts'
 import { ACCEPTANCE_PATH_TEMPLATE, ACKNOWLEDGMENT_PATH_TEMPLATE } from './acknowledgment.ts'
 import { CHANGE_PATH_TEMPLATE } from './change-gate.ts'
+import { CONFIGURATION_PATH, CONFIGURATION_SCHEMA_PATH, OBJECT_PATH_TEMPLATE } from './configuration.ts'
 import { DEFAULT_PAGE_ROWS, getRestRoutes, REST_PATH_PREFIX, type RestRoute } from './routes.ts'
 import { SILENCE_PATH_TEMPLATE, SILENCES_PATH } from './silences.ts'
 
@@ -67,6 +68,7 @@ export function buildOpenApiDocument(): object {
         routes.map((route) => [REST_PATH_PREFIX + route.line.name, { get: buildOperation(route) }]),
       ),
       ...buildAlertPaths(),
+      ...buildConfigurationPaths(),
       ...buildChangeGatePaths(getRestRoutes().get('change-report')!),
       ...buildSilencePaths(getRestRoutes().get('silences')!),
       [REST_PATH_PREFIX + WATCH_STREAM_ROUTE]: {
@@ -217,6 +219,62 @@ function buildChangeGatePaths(report: RestRoute): object {
       ),
     },
     [CHANGE_PATH_TEMPLATE]: { delete: describe('delete', 'Abandon or delete a planned change') },
+  }
+}
+
+function buildConfigurationPaths(): object {
+  const toContent = (schema: object) => ({ 'application/json': { schema } })
+  const document = {
+    type: 'object',
+    additionalProperties: true,
+    description: `See ${CONFIGURATION_SCHEMA_PATH}.`,
+  }
+  const value = { type: ['string', 'null'] }
+  const field = createObjectSchema({ key: stringSchema, before: value, after: value })
+  const change = createObjectSchema({
+    action: { type: 'string', enum: ['add', 'change', 'delete'] },
+    section: stringSchema,
+    name: stringSchema,
+    fields: { type: 'array', items: field },
+  })
+  const result = createObjectSchema({
+    dryRun: { type: 'boolean' },
+    changes: { type: 'array', items: change },
+    warnings: { type: 'array', items: stringSchema },
+  })
+  const toFlag = (name: string) => ({ name, in: 'query', schema: { type: 'boolean' } })
+  const target = [
+    ...['section', 'name'].map((name) => ({ name, in: 'path', required: true, schema: stringSchema })),
+    toFlag('dry-run'),
+  ]
+  const describe = (operationId: string, summary: string, schema: object, parameters: object[] = []) => ({
+    operationId,
+    summary,
+    description: 'Needs an API token with the scope `configure`.',
+    parameters,
+    responses: {
+      200: { description: 'The result.', content: toContent(schema) },
+      ...problemResponseRefs,
+      409: buildProblemResponse('A server runs an older release, or this one lags behind.'),
+      413: buildProblemResponse('The body is too large.'),
+    },
+  })
+  return {
+    [CONFIGURATION_PATH]: {
+      get: describe('export', 'Export the configuration, without its secrets', document),
+      post: {
+        ...describe('apply', 'Apply all of a file, or nothing', result, ['dry-run', 'prune'].map(toFlag)),
+        requestBody: { required: true, content: { ...toContent(document), 'application/yaml': {} } },
+      },
+    },
+    [CONFIGURATION_SCHEMA_PATH]: { get: describe('export-schema', "Get the file's JSON Schema", document) },
+    [OBJECT_PATH_TEMPLATE]: {
+      put: {
+        ...describe('set-object', 'Add or replace one object', result, target),
+        requestBody: { required: true, content: toContent({}) },
+      },
+      delete: describe('delete-object', 'Delete one object', result, target),
+    },
   }
 }
 

@@ -37,7 +37,8 @@ function listArguments(container: unknown, prefix: string, depth: number): Argum
     if (value === null || value === undefined) return []
     const name = prefix + (/^[\w-]{1,32}$/.test(key) && !SECRET_PATTERN.test(key) ? key : HIDDEN)
     if (isJsonObject(value) && depth < MAX_DEPTH) return listArguments(value, `${name}.`, depth + 1)
-    return [[name, maskValue(key, value)]]
+    const isSetting = key === 'value' && (container.what === 'settings' || container.what === 'limits')
+    return [[name, maskValue(isSetting ? 'mode' : key, value)]]
   })
 }
 

@@ -6,7 +6,9 @@ import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
 import { AGENT_LOGIN_PATH } from '../../contracts/protocol/agent-login.ts'
 import { TOKEN_ACKNOWLEDGMENT_PATH } from '../../contracts/protocol/alert-acknowledgment.ts'
 import { SSO_FINISH_PATH, SSO_METHODS_PATH, SSO_START_PATH } from '../../contracts/protocol/login.ts'
+import { INSTALL_LINE_PATH, TOKEN_CHECK_PATH } from '../../contracts/protocol/node-setup.ts'
 import { TOKEN_SILENCE_PATH } from '../../contracts/protocol/silences.ts'
+import { APPLY_PATH, EXPORT_PATH, TOKEN_CONFIGURATION_PATH } from '../../contracts/settings/configuration.ts'
 import { LISTED_SETTINGS } from '../../contracts/settings/registry.ts'
 import { decodeScalarValue, nameSetCommand } from '../../contracts/settings/scalar-setting.ts'
 import { SCALAR_SETTINGS } from '../../contracts/settings/scalar-settings.ts'
@@ -68,6 +70,8 @@ export const INTERNAL_SERVICE_ROUTES: readonly string[] = [
   TOKEN_ACKNOWLEDGMENT_PATH,
   TOKEN_SILENCE_PATH,
   TOKEN_CHANGE_GATE_PATH,
+  TOKEN_CHECK_PATH,
+  TOKEN_CONFIGURATION_PATH,
 ]
 
 /** Names under which privileged routes appear in the audit log. */
@@ -82,6 +86,9 @@ export const AUDIT_LOG_NAME_BY_ROUTE: Readonly<Record<string, string>> = {
   '/v1/change/end': 'netq change end',
   '/v1/change/delete': 'netq change delete',
   [TOKEN_CHANGE_GATE_PATH]: 'change by API token',
+  [APPLY_PATH]: 'netq apply',
+  [EXPORT_PATH]: 'netq export',
+  [TOKEN_CONFIGURATION_PATH]: 'configuration by API token',
   '/v1/credentials/add': 'netq add credential',
   '/v1/credentials/delete': 'netq del credential',
   '/v1/devices/accept': 'netq accept device',
@@ -93,6 +100,8 @@ export const AUDIT_LOG_NAME_BY_ROUTE: Readonly<Record<string, string>> = {
   '/v1/enrolment/accept': 'netq config ts accept agent',
   '/v1/enrolment/revoke': 'netq config ts revoke agent',
   [AGENT_LOGIN_PATH]: 'agent login request',
+  [INSTALL_LINE_PATH]: 'netq setup node',
+  [TOKEN_CHECK_PATH]: 'enrollment token check',
   '/v1/harden': 'netq config ts harden',
   '/v1/enrolment/tokens/add': 'netq config ts add enrollment-token',
   '/v1/enrolment/tokens/delete': 'netq config ts del enrollment-token',

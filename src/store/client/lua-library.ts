@@ -18,6 +18,7 @@ import batch from '../lua/batch.lua'
 import batchParse from '../lua/batch-parse.lua'
 import clock from '../lua/clock.lua'
 import cluster from '../lua/cluster.lua'
+import configuration from '../lua/configuration.lua'
 import decommission from '../lua/decommission.lua'
 import devices from '../lua/devices.lua'
 import enrollment from '../lua/enrollment.lua'
@@ -48,7 +49,7 @@ const LUA_MODULES = [
   toBlock([lostChanges, batch].join('\n')),
   ...[toBlock(cluster), migrateHostnames, audit, toBlock(`${restoreSettings}\n${restore}`), notifier],
   toBlock([baseline, labels, decommission, rename].join('\n')),
-  ...[alerts, settings, devices, enrollment, loginRequests, probes, pollers].map(toBlock),
+  ...[alerts, settings, devices, configuration, enrollment, loginRequests, probes, pollers].map(toBlock),
 ]
 
 function formatRestoreItem({ key, rule, field, scalar }: RestoreItem): string {

@@ -96,7 +96,8 @@ local function check_enrollment(host, token)
   local mode = call('HGET', CONTROL .. 'enrolment', 'choice')
   if not mode or mode == 'open' then return nil end
   if mode == 'token' then
-    if token and token ~= '' and call('HGET', CONTROL .. 'enrolment-tokens', redis.sha1hex(token)) then return nil end
+    local record = token and token ~= '' and call('HGET', CONTROL .. 'enrolment-tokens', redis.sha1hex(token))
+    if record and now_ms() < (decode(record)['until'] or math.huge) then return nil end
     return host .. ' is a new host and needs a valid enrollment token: netq config add server <servers> token <token>'
   end
   return host .. ' is a new host and needs approval by an operator'

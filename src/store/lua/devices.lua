@@ -34,11 +34,11 @@ local function put_credential(_, args)
   return { put_record(CREDENTIALS, credential.name, args[1], args[2]) }
 end
 
--- netq_del_credential name
--- Returns DELETED, UNKNOWN or USED.
+-- netq_del_credential name [unused]
+-- Returns DELETED, UNKNOWN or USED. With `unused`, the caller has searched the devices.
 local function delete_credential(_, args)
   local reply = { 'USED' }
-  for i, device in ipairs(find_devices('credential', args[1])) do reply[i + 1] = device.name end
+  for i, device in ipairs(args[2] and {} or find_devices('credential', args[1])) do reply[i + 1] = device.name end
   if #reply > 1 then return reply end
   forget_attempts(args[1])
   return { call('HDEL', CREDENTIALS, args[1]) == 1 and 'DELETED' or 'UNKNOWN' }

@@ -1,5 +1,6 @@
 import type { Credential } from '../../contracts/devices/credential.ts'
 import type { Device } from '../../contracts/devices/device.ts'
+import { POLLED_OWNER } from '../../contracts/devices/poll-status.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 
@@ -12,3 +13,9 @@ export const readDevices = async ({ redis, keys }: StoreHandle): Promise<Device[
 /** Reads secrets. Only cts-auth and the poller may call it, never the code that answers queries. */
 export const readCredentials = async ({ redis, keys }: StoreHandle): Promise<Credential[]> =>
   parseRecords(await redis.hvals(keys.credentials))
+
+/** Reads the names that no device can have. */
+export async function readAgentHosts({ redis, keys }: StoreHandle): Promise<Set<string>> {
+  const [hosts, owners] = await Promise.all([redis.smembers(keys.hosts), redis.hgetall(keys.owners)])
+  return new Set([...hosts, ...Object.keys(owners)].filter((host) => owners[host] !== POLLED_OWNER))
+}

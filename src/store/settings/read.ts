@@ -1,7 +1,11 @@
 import { VALIDATION_KEY_PREFIX } from '../../contracts/events/system-events.ts'
 import type { CustomCheck } from '../../contracts/settings/custom-check.ts'
 import type { IntentRule } from '../../contracts/settings/intent.ts'
-import type { NamedSettingRecord, SettingStorage } from '../../contracts/settings/named-setting.ts'
+import type {
+  EnrollmentToken,
+  NamedSettingRecord,
+  SettingStorage,
+} from '../../contracts/settings/named-setting.ts'
 import { TRACE_CHECK, toTraceRules } from '../../contracts/settings/saved-trace.ts'
 import { enrollmentSetting } from '../../contracts/settings/scalar-settings.ts'
 import {
@@ -71,7 +75,7 @@ export async function readEnrollmentSettings(store: StoreHandle) {
     readScalarSetting(store, enrollmentSetting),
     store.redis.hvals(store.keys.enrolmentTokens),
   ])
-  return { choice, tokens: tokens.map((text) => JSON.parse(text) as NamedSettingRecord) }
+  return { choice, tokens: tokens.map((text) => JSON.parse(text) as EnrollmentToken) }
 }
 
 /** Fields of the `checks` hash: one for the blueprint, and one for each server's custom checks. */

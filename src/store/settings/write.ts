@@ -109,6 +109,11 @@ const writers: Writers<Exclude<SettingKind, ScalarSettingName> | 'enrollment'> =
       return deviceEditResultSchema.parse({ outcome, others })
     },
   },
+  configuration: {
+    noun: () => 'export',
+    showPrefix: 'netq',
+    write: async (call, edit) => ({ outcome: await call('netq_configure', JSON.stringify(edit)) }),
+  },
   limit: {
     noun: () => 'limits',
     write: (call, edit) => call('netq_limit', toLimitHashField(edit), edit.amount ?? '').then(() => ({})),

@@ -63,6 +63,8 @@ export class TextWrapper {
       return ''
     }
     const flushed = this.flush()
+    // A line break would change a shell command that the reader is to paste.
+    if (/^\(.* && .*\)$/.test(line)) return `${flushed}${line}\n`
     if (!/^\S.* {2}/.test(line)) return flushed + wrapLine(line, this.width)
     this.headerLine = line
     return flushed

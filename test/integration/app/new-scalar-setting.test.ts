@@ -85,9 +85,7 @@ it('one declaration gives a setting its commands, routes, access rule, audit ent
     'a new store has the initial value',
     async () => (await show()) === 'The night-mode setting is dim.\n',
   )
-  expect((await netq('help night-mode')).output).toContain(
-    'netq config ts set night-mode (dim|dark|off) [json]',
-  )
+  expect((await netq('help night-mode')).output).toContain('netq set night-mode (dim|dark|off) [json]')
   expect(await netq('config ts set night-mode dark')).toEqual({
     status: 0,
     output: 'The night-mode setting is now dark.\n',

@@ -78,6 +78,7 @@ it('no console command reads a file on the server', () => {
     'config ts restore <file> drill [identity <identity-file>] [yes] [json]',
     'config ts add blueprint <file> [json]',
     'config ts add intent <file> [json]',
+    'apply <file> [dry-run] [prune] [json]',
     'config ts add certificate <file> key <key-file> [json]',
     expect.stringMatching(/^config ts add notifier slack .* \[ca <file>\] \[json\]$/),
     expect.stringMatching(/^config ts add notifier pagerduty .* \[ca <file>\] \[json\]$/),

@@ -23,6 +23,10 @@ const allowedImports: Record<string, readonly string[]> = {
     ...['server/control', 'server/peers', 'server/pki', 'server/redis', 'server/backup', 'server/ratelimit'],
     ...['server/audit', 'server/auth', 'http', 'store', 'contracts', 'config', 'platform', 'text'],
   ],
+  'src/server/configuration': [
+    ...['server/api', 'server/audit', 'notifier'],
+    ...['store', 'contracts', 'config', 'platform', 'text'],
+  ],
   'src/server/control': [
     ...['server/peers', 'server/pki', 'server/redis', 'server/backup', 'server/ratelimit'],
     ...['http', 'store', 'contracts', 'config', 'platform', 'text'],

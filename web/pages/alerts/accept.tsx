@@ -1,8 +1,8 @@
 import { useState } from 'preact/hooks'
+import { type ApiAlert, isFiring } from '../../../src/contracts/alerts/api-alerts.ts'
 import { type AdminAction, AdminActionForm } from '../../components/action-form.tsx'
 import { useMayOperate } from '../../lib/api.ts'
 import { useLocation } from '../../lib/router.ts'
-import { type ApiAlert, isFiring } from './alert-data.ts'
 import { useLiveAlerts } from './use-alerts.tsx'
 
 const buildAcceptAction = (id: string): AdminAction => ({

@@ -1,8 +1,8 @@
 import { useState } from 'preact/hooks'
+import { type ApiAlert, isFiring } from '../../../src/contracts/alerts/api-alerts.ts'
 import { useMayOperate } from '../../lib/api.ts'
 import { runAdminAction } from '../../lib/command-client.ts'
 import { useLocation } from '../../lib/router.ts'
-import { type ApiAlert, isFiring } from './alert-data.ts'
 import { useLiveAlerts } from './use-alerts.tsx'
 
 /** Resolves to the reason that the command failed, or undefined if it succeeded. */

@@ -1,4 +1,14 @@
 import { useState } from 'preact/hooks'
+import {
+  type AlertsResponse,
+  type ApiAlert,
+  type ApiCondition,
+  isAboutNode,
+  isOpen,
+  isOutdated,
+  isSevere,
+  listDoubts,
+} from '../../../src/contracts/alerts/api-alerts.ts'
 import { formatWaits } from '../../../src/contracts/alerts/waits.ts'
 import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
 import { Age } from '../../components/age.tsx'
@@ -11,22 +21,7 @@ import { listNoteTexts } from '../../lib/notes.ts'
 import { buildUrl, useLocation } from '../../lib/router.ts'
 import { AcceptButton } from './accept.tsx'
 import { AcknowledgeForm } from './acknowledge.tsx'
-import {
-  type AlertsResponse,
-  type ApiAlert,
-  type ApiCondition,
-  isOpen,
-  isOutdated,
-  isSevere,
-  listDoubts,
-} from './alert-data.ts'
-import {
-  findConditionCheck,
-  formatFiringTime,
-  getOnsetRange,
-  isAboutNode,
-  listAlertLinks,
-} from './alert-links.ts'
+import { findConditionCheck, formatFiringTime, getOnsetRange, listAlertLinks } from './alert-links.ts'
 import { AlertFacts, getAlertLevel } from './alert-list.tsx'
 import { useAlerts } from './use-alerts.tsx'
 

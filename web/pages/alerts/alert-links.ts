@@ -1,5 +1,5 @@
+import { type ApiAlert, type ApiCondition, isAboutNode } from '../../../src/contracts/alerts/api-alerts.ts'
 import { formatIsoSeconds } from '../../../src/text/parse/time.ts'
-import type { ApiAlert, ApiCondition } from './alert-data.ts'
 
 /** The change behind an alert precedes it by up to a poll of the agent and a round of checks. */
 const LEAD_MS = 60_000
@@ -34,10 +34,6 @@ export function findConditionCheck({ source, name, scope }: ApiCondition): strin
   if (source !== 'event') return undefined
   return scope === 'node' ? 'agents' : CHECK_BY_EVENT_TYPE[name]
 }
-
-/** A telemetry server is named by its address, and has no node page. */
-export const isAboutNode = ({ source, name }: ApiCondition): boolean =>
-  source !== 'event' || name !== 'Cluster'
 
 /** Returns a time at which the alert had begun. URLs have whole seconds, so it is rounded up. */
 export const formatFiringTime = ({ since, firedAt }: ApiAlert): string =>

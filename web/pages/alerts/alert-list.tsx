@@ -1,9 +1,9 @@
+import { type ApiAlert, isOpen, isSevere } from '../../../src/contracts/alerts/api-alerts.ts'
 import { formatAge } from '../../../src/text/format/duration.ts'
 import { Age } from '../../components/age.tsx'
 import { PageLink, StatusIcon, type StatusLevel } from '../../components/common.tsx'
 import { useReferenceTime } from '../../lib/time.ts'
 import { AcknowledgeForm } from './acknowledge.tsx'
-import { type ApiAlert, isOpen, isSevere } from './alert-data.ts'
 
 export const getAlertLevel = (alert: ApiAlert): StatusLevel =>
   !isOpen(alert) ? 'unused' : isSevere(alert) ? 'bad' : 'warning'

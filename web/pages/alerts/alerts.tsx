@@ -1,9 +1,14 @@
 import { useState } from 'preact/hooks'
+import {
+  type ApiAlert,
+  isFullyEvaluated,
+  isOpen,
+  isOutdated,
+} from '../../../src/contracts/alerts/api-alerts.ts'
 import { LoadingIndicator, WarningBanner } from '../../components/common.tsx'
 import { LiveIndicator, RequestFailure } from '../../components/poll-status.tsx'
 import { getResponseWarnings } from '../../lib/api-rows.ts'
 import { useLocation } from '../../lib/router.ts'
-import { type ApiAlert, isFullyEvaluated, isOpen, isOutdated } from './alert-data.ts'
 import { AlertDetail } from './alert-detail.tsx'
 import { AlertList, describeNoAlerts } from './alert-list.tsx'
 import { useAlerts } from './use-alerts.tsx'

@@ -1,9 +1,9 @@
 import { type ComponentChildren, createContext } from 'preact'
 import { useContext } from 'preact/hooks'
+import type { AlertsResponse } from '../../../src/contracts/alerts/api-alerts.ts'
 import { type PollState, usePolling } from '../../lib/api.ts'
 import { buildUrl, useLocation } from '../../lib/router.ts'
 import { useQuery } from '../../lib/use-query.ts'
-import type { AlertsResponse } from './alert-data.ts'
 
 const POLL_INTERVAL_MS = 5000
 const REQUEST_TIMEOUT_MS = 20_000

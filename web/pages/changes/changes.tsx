@@ -1,7 +1,10 @@
+import { useState } from 'preact/hooks'
 import type { ChangeSummaryJson } from '../../../src/contracts/change-gate/change.ts'
+import { type AdminAction, AdminActionForm } from '../../components/action-form.tsx'
 import { Age } from '../../components/age.tsx'
 import { LoadingIndicator, PageLink, StatusBadge, WarningBanner } from '../../components/common.tsx'
 import { RequestFailure } from '../../components/poll-status.tsx'
+import { useMayOperate } from '../../lib/api.ts'
 import { getResponseWarnings } from '../../lib/api-rows.ts'
 import { buildUrl, useLocation } from '../../lib/router.ts'
 import { useQuery } from '../../lib/use-query.ts'
@@ -18,7 +21,29 @@ export function ChangesPage() {
   )
 }
 
+const BEGIN_CHANGE: AdminAction = {
+  title: 'Begin a change',
+  description:
+    'netq records the state now. To compare it after the work, run netq change end in the Terminal.',
+  fields: {
+    name: { label: 'Name' },
+    nodes: { label: 'Nodes', hint: 'leaf01,leaf02', optional: true },
+    silence: { label: 'Silence them for', hint: '30m', optional: true },
+    comment: { label: 'Comment', optional: true },
+  },
+  toWords: ({ name = '', ...options }) => [
+    'change',
+    'begin',
+    name,
+    ...Object.entries(options)
+      .filter(([, value]) => value)
+      .flat(),
+  ],
+}
+
 function ChangeList() {
+  const [isBeginning, setBeginning] = useState(false)
+  const mayOperate = useMayOperate()
   const { data, error } = useQuery<{ changes: ChangeSummaryJson[] }>(
     '/api/v1/change-list',
     POLL_INTERVAL_MS,
@@ -26,7 +51,15 @@ function ChangeList() {
   )
   return (
     <>
-      <h1>Planned changes</h1>
+      <div class="title">
+        <h1>Planned changes</h1>
+        {mayOperate && !isBeginning && (
+          <button type="button" onClick={() => setBeginning(true)}>
+            {BEGIN_CHANGE.title}
+          </button>
+        )}
+      </div>
+      {isBeginning && <AdminActionForm action={BEGIN_CHANGE} onClose={() => setBeginning(false)} />}
       <RequestFailure error={error} />
       {!data && !error && <LoadingIndicator />}
       {data && <WarningBanner messages={getResponseWarnings(data)} />}

@@ -1,8 +1,13 @@
 import { useState } from 'preact/hooks'
+import {
+  type AlertsResponse,
+  involvesHost,
+  isOpen,
+  listDoubts,
+} from '../../../src/contracts/alerts/api-alerts.ts'
 import { formatIsoSeconds } from '../../../src/text/parse/time.ts'
 import { LoadingIndicator, WarningBanner } from '../../components/common.tsx'
 import { listNoteTexts } from '../../lib/notes.ts'
-import { type AlertsResponse, involvesHost, isOpen, listDoubts } from '../alerts/alert-data.ts'
 import { AlertList } from '../alerts/alert-list.tsx'
 import { useAlerts } from '../alerts/use-alerts.tsx'
 import { useNodeQuery, useSelectedTime } from './use-node-query.ts'

@@ -1,4 +1,11 @@
 import { useState } from 'preact/hooks'
+import {
+  involvesHost,
+  isFullyEvaluated,
+  isOpen,
+  isOutdated,
+  listDoubts,
+} from '../../../src/contracts/alerts/api-alerts.ts'
 import { formatAge } from '../../../src/text/format/duration.ts'
 import { Age } from '../../components/age.tsx'
 import { LoadingIndicator, PageLink, StatusBadge, WarningBanner } from '../../components/common.tsx'
@@ -8,7 +15,6 @@ import { toDisplayName } from '../../lib/query-catalog.ts'
 import { buildUrl, useLocation } from '../../lib/router.ts'
 import { getServerTime } from '../../lib/server-clock.ts'
 import { useReferenceTime } from '../../lib/time.ts'
-import { involvesHost, isFullyEvaluated, isOpen, isOutdated, listDoubts } from '../alerts/alert-data.ts'
 import { AlertList, describeNoAlerts } from '../alerts/alert-list.tsx'
 import { useAlerts } from '../alerts/use-alerts.tsx'
 import { describePolling, getDevice } from './device.tsx'

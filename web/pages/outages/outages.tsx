@@ -36,17 +36,30 @@ export function OutagesPage() {
 function OutageOverview() {
   const { path, search, around } = useLocation()
   const span = search.get('span') || DEFAULT_RANGE
+  const hostname = search.get('hostname') || undefined
   const range = toRangeParams(span, around)
-  const { data, error, loading } = useFetch<OutagesResponse>(range && buildUrl('/api/v1/outages', range, ''))
+  const { data, error, loading } = useFetch<OutagesResponse>(
+    range && buildUrl('/api/v1/outages', { ...range, hostname }, ''),
+  )
   return (
     <section class="outages-page" aria-busy={range !== undefined && loading}>
       <div class="title">
         <h1>Outages</h1>
+        <input
+          type="search"
+          aria-label="Host"
+          placeholder="Host or pattern"
+          key={hostname}
+          defaultValue={hostname}
+          onChange={({ currentTarget }) =>
+            navigate(buildUrl(path, { span, hostname: currentTarget.value.trim() || undefined }), false)
+          }
+        />
         <Select
           label="Time range"
           value={span}
           options={RANGE_LABELS}
-          onChoose={(chosen) => navigate(buildUrl(path, { span: chosen }), false)}
+          onChoose={(chosen) => navigate(buildUrl(path, { span: chosen, hostname }), false)}
         />
       </div>
       {!range && (
@@ -63,7 +76,7 @@ function OutageOverview() {
           <div class="card">
             <SpanTimeline
               label="Timeline of outages"
-              from={1000 * data.from}
+              from={1000 * (search.has('span') ? data.from : findTimelineStart(data))}
               until={1000 * data.until}
               rows={toTimelineRows(data)}
               legend={{ bad: 'Outage', unknown: 'Unknown' }}
@@ -75,6 +88,12 @@ function OutageOverview() {
       )}
     </section>
   )
+}
+
+/** Until a range is chosen, the outages fill the timeline, so that a recent one is no sliver. */
+function findTimelineStart({ outages, from, until }: OutagesResponse): number {
+  const first = outages.reduce((earliest, { start }) => Math.min(earliest, start), until)
+  return outages.length === 0 ? from : Math.max(from, first - Math.max(60, (until - first) / 4))
 }
 
 function toTimelineRows({ outages, unknown, until }: OutagesResponse) {

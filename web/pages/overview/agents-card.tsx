@@ -1,8 +1,8 @@
+import type { AgentsResponse } from '../../../src/contracts/alerts/network-verdict.ts'
 import { DEVICE_STATE_LABELS } from '../../../src/contracts/devices/device-state.ts'
 import { Age } from '../../components/age.tsx'
 import { HostLink, StatusBadge, type StatusLevel } from '../../components/common.tsx'
 import { OverviewCard } from './overview-card.tsx'
-import type { AgentsResponse } from './verdict.ts'
 
 const MAX_LISTED = 6
 const LEVELS = { Fresh: 'good', Waiting: 'warning', Rotten: 'bad' } as const satisfies Record<

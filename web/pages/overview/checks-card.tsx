@@ -1,8 +1,8 @@
 import type { ComponentChildren } from 'preact'
+import type { ApiCheckResult } from '../../../src/contracts/alerts/api-alerts.ts'
 import { PageLink, StatusIcon, type StatusLevel } from '../../components/common.tsx'
 import { toDisplayName } from '../../lib/query-catalog.ts'
 import { useLocation } from '../../lib/router.ts'
-import type { ApiCheckResult } from '../alerts/alert-data.ts'
 import { CheckHistoryStrip, useCheckHistory } from '../validation/history-strip.tsx'
 import { OverviewCard } from './overview-card.tsx'
 

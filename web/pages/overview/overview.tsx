@@ -1,17 +1,24 @@
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
-import { LoadingIndicator, PageLink, StatusIcon } from '../../components/common.tsx'
-import { LiveIndicator, RequestFailure } from '../../components/poll-status.tsx'
-import type { PollState } from '../../lib/api.ts'
-import { buildUrl, useLocation } from '../../lib/router.ts'
-import { useQuery } from '../../lib/use-query.ts'
 import {
   type AlertsResponse,
   isFullyEvaluated,
   isOpen,
   isOutdated,
   listDoubts,
-} from '../alerts/alert-data.ts'
+} from '../../../src/contracts/alerts/api-alerts.ts'
+import {
+  type AgentsResponse,
+  type CheckAllResponse,
+  evaluateNetwork,
+  type NetworkVerdict,
+  selectCheckResults,
+} from '../../../src/contracts/alerts/network-verdict.ts'
+import { LoadingIndicator, PageLink, StatusIcon } from '../../components/common.tsx'
+import { LiveIndicator, RequestFailure } from '../../components/poll-status.tsx'
+import { type PollState, useSession } from '../../lib/api.ts'
+import { buildUrl, useLocation } from '../../lib/router.ts'
+import { useQuery } from '../../lib/use-query.ts'
 import { AlertList, describeNoAlerts } from '../alerts/alert-list.tsx'
 import { useAlerts } from '../alerts/use-alerts.tsx'
 import { useClusterStatus } from '../cluster/cluster-status.ts'
@@ -22,13 +29,6 @@ import { Coverage } from './coverage.tsx'
 import { LinkCards } from './link-cards.tsx'
 import { OverviewCard } from './overview-card.tsx'
 import { ServersCard } from './servers-card.tsx'
-import {
-  type AgentsResponse,
-  type CheckAllResponse,
-  evaluateNetwork,
-  type NetworkVerdict,
-  selectCheckResults,
-} from './verdict.ts'
 
 const AGENTS_POLL_INTERVAL_MS = 10_000
 const CLUSTER_POLL_INTERVAL_MS = 5000
@@ -43,6 +43,7 @@ const STALE_STORE_CODES = ['stale', 'no-copy', 'no-writes', 'past-unknown']
 export function OverviewPage() {
   const { around } = useLocation()
   const isPast = around !== undefined
+  const { administers } = useSession()
   const alerts = useAlerts()
   const agents = useQuery<AgentsResponse>(buildUrl('/api/v1/agents'), AGENTS_POLL_INTERVAL_MS, isPast)
   const [requestedTime, setRequestedTime] = useState<string>()
@@ -68,6 +69,12 @@ export function OverviewPage() {
           <Coverage key={verdict.level} nodeCount={nodeCount} isPast={isPast} />
         )}
       </VerdictBanner>
+      {/* A packaged server has an agent of its own. */}
+      {administers && !isPast && agents.data && nodeCount <= 1 && (
+        <p class="card">
+          New here? <PageLink to="/settings">Set up netq</PageLink>: add nodes, and choose where pages go.
+        </p>
+      )}
       <RequestFailure error={worstPoll.error} />
       <div class="overview">
         <div>

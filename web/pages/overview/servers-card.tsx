@@ -1,6 +1,6 @@
+import { isOutdated, type Polled } from '../../../src/contracts/alerts/api-alerts.ts'
 import type { ConsoleClusterStatus } from '../../../src/contracts/protocol/console-api.ts'
 import { LoadingIndicator, StatusBadge } from '../../components/common.tsx'
-import { isOutdated, type Polled } from '../alerts/alert-data.ts'
 import { HEALTH_LABELS, HEALTH_LEVELS } from '../cluster/cluster-status.ts'
 import { OverviewCard } from './overview-card.tsx'
 

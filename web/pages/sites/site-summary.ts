@@ -1,7 +1,16 @@
+import {
+  type AlertsResponse,
+  countAlerts,
+  isOutdated,
+  type Polled,
+} from '../../../src/contracts/alerts/api-alerts.ts'
+import {
+  type AgentsResponse,
+  evaluateNetwork,
+  type NetworkVerdict,
+} from '../../../src/contracts/alerts/network-verdict.ts'
 import type { SiteStatus } from '../../../src/contracts/sites/failure.ts'
 import { describeSiteFailure, extractSiteResponse, type SitesResponse } from '../../lib/sites.ts'
-import { type AlertsResponse, countAlerts, isOutdated, type Polled } from '../alerts/alert-data.ts'
-import { type AgentsResponse, evaluateNetwork, type NetworkVerdict } from '../overview/verdict.ts'
 
 export interface SiteSummary extends NetworkVerdict {
   readonly status: SiteStatus

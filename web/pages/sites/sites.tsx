@@ -1,9 +1,9 @@
+import { isOutdated } from '../../../src/contracts/alerts/api-alerts.ts'
 import { LoadingIndicator, PageLink, StatusIcon } from '../../components/common.tsx'
 import { LiveIndicator, RequestFailure } from '../../components/poll-status.tsx'
 import { useLocation } from '../../lib/router.ts'
 import { getConsoleOrigin, type SitesResponse } from '../../lib/sites.ts'
 import { useQuery } from '../../lib/use-query.ts'
-import { isOutdated } from '../alerts/alert-data.ts'
 import { type SiteSummary, summarizeSites } from './site-summary.ts'
 
 const POLL_INTERVAL_MS = 10_000

@@ -1,11 +1,11 @@
 import { useEffect, useMemo, useState } from 'preact/hooks'
+import type { AlertsResponse } from '../../../src/contracts/alerts/api-alerts.ts'
 import { formatIsoSeconds } from '../../../src/text/parse/time.ts'
 import { type FetchError, fetchConsoleJson } from '../../lib/api.ts'
 import type { ApiResponse } from '../../lib/api-rows.ts'
 import { buildUrl, resolveSelectedTime, type UrlParams, useLocation } from '../../lib/router.ts'
 import { getServerTime } from '../../lib/server-clock.ts'
 import { formatAbsoluteTime, useReferenceTime, useTimeZone } from '../../lib/time.ts'
-import type { AlertsResponse } from '../alerts/alert-data.ts'
 import { useLiveAlertsResponse } from '../alerts/use-alerts.tsx'
 import {
   BEST_TO_WORST,

@@ -60,11 +60,12 @@ exec systemctl show --no-pager -p ${UNIT_PROPERTIES} "$@"`,
 /**
  * FRR daemons are not systemd units. The `daemons` file lists those that should run, and PID files show those
  * that do. A daemon can have several instances (`ospfd-1.pid`, `ospfd-2.pid`), and a pathspace has its own
- * subdirectory.
+ * subdirectory. The agent image sees the host's PID files, but not its processes, which would all seem dead.
  */
 const frrSource = defineScriptSource(
   'FRR daemons',
-  `began() { shift 19; echo "start $name $1"; }
+  `[ ! -L /run/frr ] || [ ! -d /host/run ] || exit 0
+began() { shift 19; echo "start $name $1"; }
 for file in /run/frr/*.pid /run/frr/*/*.pid; do
   [ -e "$file" ] || continue
   name=\${file#/run/frr/} name=\${name%.pid} comm= state=

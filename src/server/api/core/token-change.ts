@@ -1,15 +1,17 @@
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import { isExpiredToken } from '../../../contracts/settings/api-token.ts'
+import type { NamedSettingRecord } from '../../../contracts/settings/named-setting.ts'
 import { readApiToken } from '../../../store/settings/tokens.ts'
 import { maskArguments } from '../../audit/mask-arguments.ts'
 import type { AuditRecorder } from '../../audit/recorder.ts'
-import { openLocalStore } from './forward-to-master.ts'
+import { type LocalStoreDeps, openLocalStore } from './forward-to-master.ts'
 
 const REFUSAL_CODES = {
   acknowledge: 'token-cannot-acknowledge',
   accept: 'token-cannot-accept',
   silence: 'token-cannot-silence',
   change: 'token-cannot-change',
+  configure: 'token-cannot-configure',
 } as const
 
 interface TokenCall {
@@ -22,14 +24,12 @@ interface TokenCall {
 
 /** Runs and audits a change that netqd has passed on. Throws ApiError unless the token has the scope. */
 export async function runTokenChange<Result>(
-  deps: Parameters<typeof openLocalStore>[0] & { readonly audit: Pick<AuditRecorder, 'begin'> },
+  deps: LocalStoreDeps & { readonly audit: Pick<AuditRecorder, 'begin'> },
   scope: keyof typeof REFUSAL_CODES,
   { token: text, address, action, request }: TokenCall,
   change: (user: string) => Promise<Result>,
 ): Promise<Result> {
-  const token = await readApiToken(await openLocalStore(deps), text)
-  if (!token?.scopes?.includes(scope) || isExpiredToken(token, Date.now()))
-    throw new ApiError(apiErrors.create(REFUSAL_CODES[scope]))
+  const token = await requireTokenScope(deps, scope, text)
   const finishAudit = await deps.audit.begin({
     user: token.name,
     source: 'api',
@@ -47,4 +47,15 @@ export async function runTokenChange<Result>(
     )
     throw error
   }
+}
+
+export async function requireTokenScope(
+  deps: LocalStoreDeps,
+  scope: keyof typeof REFUSAL_CODES,
+  text: string,
+): Promise<NamedSettingRecord> {
+  const token = await readApiToken(await openLocalStore(deps), text)
+  if (!token?.scopes?.includes(scope) || isExpiredToken(token, Date.now()))
+    throw new ApiError(apiErrors.create(REFUSAL_CODES[scope]))
+  return token
 }

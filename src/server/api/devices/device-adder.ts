@@ -1,19 +1,12 @@
-import type { Credential, Login } from '../../../contracts/devices/credential.ts'
+import type { Credential } from '../../../contracts/devices/credential.ts'
 import {
   type Device,
   type DeviceEndpoint,
   formatDeviceAddress,
   MAX_DEVICES,
 } from '../../../contracts/devices/device.ts'
-import {
-  DRIVER_NAMES,
-  type DriverName,
-  describeLoginMismatch,
-  getTransport,
-  listDriversForLogin,
-} from '../../../contracts/devices/drivers.ts'
+import { getTransport } from '../../../contracts/devices/drivers.ts'
 import { parseDeviceFingerprint } from '../../../contracts/devices/fingerprint.ts'
-import { POLLED_OWNER } from '../../../contracts/devices/poll-status.ts'
 import {
   type DeviceTestResult,
   deviceTestResultSchema,
@@ -25,13 +18,18 @@ import { formatServiceCommand } from '../../../platform/daemon/container.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import { callDaemon } from '../../../platform/net/rpc-client.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
-import { readCredentials, readDevices } from '../../../store/settings/devices.ts'
+import { readAgentHosts, readCredentials, readDevices } from '../../../store/settings/devices.ts'
 import { formatShortList } from '../../../text/format/short-list.ts'
-import { truncatePrintable } from '../../../text/format/table.ts'
 import { openLocalStore, writeSetting } from '../core/forward-to-master.ts'
 import { requireProtocol } from '../core/require-protocol.ts'
 import type { SettingsDeps } from '../settings/named-settings.ts'
-import { type DeviceEntry, parseDeviceEntry, toDeviceName } from './device-entry.ts'
+import {
+  chooseDriver,
+  type DeviceEntry,
+  describeAgentName,
+  parseDeviceEntry,
+  toDeviceName,
+} from './device-entry.ts'
 
 export interface DeviceDeps extends SettingsDeps {
   readonly paths: Pick<InstallPaths, 'pollerSocket'>
@@ -71,8 +69,6 @@ const POLLER_MARGIN_MS = 5000
 export const CHANGED_MEANWHILE =
   'the device has just been changed, or this server lags behind the master. Try again'
 
-const describeAgentName = (name: string) =>
-  `${name} is the hostname of an agent. Give the device another name, or first stop that agent and run \`netq decommission ${name}\``
 const describeUsedAddress = (address: string, other: string) =>
   `${address} is already the device ${other}. To rename it, first run \`netq del device ${other}\``
 
@@ -92,17 +88,16 @@ export class DeviceAdder {
   static async open(deps: DeviceDeps, by: string): Promise<DeviceAdder> {
     await requireProtocol(deps, PROTOCOL_VERSIONS.devices)
     const store = await openLocalStore(deps)
-    const [credentials, devices, hosts, owners] = await Promise.all([
+    const [credentials, devices, agentHosts] = await Promise.all([
       readCredentials(store),
       readDevices(store),
-      store.redis.smembers(store.keys.hosts),
-      store.redis.hgetall(store.keys.owners),
+      readAgentHosts(store),
     ])
     return new DeviceAdder(deps, by, {
       credentials: new Map(credentials.map((credential) => [credential.name, credential])),
       byName: new Map(devices.map((device) => [device.name, device])),
       byAddress: new Map(devices.map((device) => [formatDeviceAddress(device), device])),
-      agentHosts: new Set([...hosts, ...Object.keys(owners)].filter((host) => owners[host] !== POLLED_OWNER)),
+      agentHosts,
     })
   }
 
@@ -206,38 +201,4 @@ export class DeviceAdder {
       problem: `a device named ${name} exists at another address. Give this one another name, or give the name ${name} to change that device's address`,
     }
   }
-}
-
-/** Accepts Ansible's spellings too: `arista.eos.eos` is `eos`. */
-const findDriver = (text: string) =>
-  DRIVER_NAMES.find((name) => name === text.toLowerCase().split('.').at(-1))
-const quote = (text: string) => `\`${truncatePrintable(text, 50)}\``
-
-/**
- * Returns the driver of an entry, or its mistake as a lowercase clause.
- * @param previous the driver of the record that the entry replaces
- */
-function chooseDriver(
-  { driver: typed, networkOs }: DeviceEntry,
-  { type }: Login,
-  previous: DriverName | undefined,
-): DriverName | { readonly problem: string } {
-  const fitting = listDriversForLogin(type)
-  // An SNMP credential reads any operating system.
-  if (typed === undefined && fitting.length === 1) return fitting[0]!
-  const named = typed ?? networkOs
-  if (named === undefined)
-    return previous && fitting.includes(previous)
-      ? previous
-      : {
-          problem: `a credential of type ${type} needs a driver. Give \`driver\` and one of ${fitting.join(', ')}`,
-        }
-  const driver = findDriver(named)
-  if (!driver && typed === undefined)
-    return {
-      problem: `no driver reads the ansible_network_os ${quote(named)}. Use an SNMP credential for it`,
-    }
-  if (!driver) return { problem: `the driver ${quote(named)} is not one of ${DRIVER_NAMES.join(', ')}` }
-  const problem = describeLoginMismatch(driver, type)
-  return problem ? { problem } : driver
 }

@@ -1,5 +1,12 @@
 import { z } from 'zod'
+import type { Login } from '../../../contracts/devices/credential.ts'
 import { DEVICE_NAME_PATTERN } from '../../../contracts/devices/device.ts'
+import {
+  DRIVER_NAMES,
+  type DriverName,
+  describeLoginMismatch,
+  listDriversForLogin,
+} from '../../../contracts/devices/drivers.ts'
 import { isUnicastAddress } from '../../../platform/net/unicast.ts'
 import { truncatePrintable } from '../../../text/format/table.ts'
 import { parseEndpoint } from '../../../text/net/endpoint.ts'
@@ -32,7 +39,6 @@ const IP_LIKE_PATTERN = /^[\d./]+$|:/
 /** Returns the canonical spellings of an entry, or its mistakes as lowercase clauses. */
 export function parseDeviceEntry(entry: DeviceEntry): ParsedDeviceEntry | string[] {
   const problems: string[] = []
-  const quote = (value: string) => `\`${truncatePrintable(value, 100)}\``
   const typed = entry.address ?? ''
   const endpoint = parseEndpoint(typed)
   const host = endpoint?.host ?? typed
@@ -65,3 +71,40 @@ export function toDeviceName(systemName: string): string | undefined {
   const isAddress = parseTypedHostIp(systemName) !== undefined
   return DEVICE_NAME_PATTERN.test(name) && !isDefaultHostname(name) && !isAddress ? name : undefined
 }
+
+/** Accepts Ansible's spellings too: `arista.eos.eos` is `eos`. */
+const findDriver = (text: string) =>
+  DRIVER_NAMES.find((name) => name === text.toLowerCase().split('.').at(-1))
+const quote = (text: string) => `\`${truncatePrintable(text, 100)}\``
+
+/**
+ * Returns the driver of an entry, or its mistake as a lowercase clause.
+ * @param previous the driver of the record that the entry replaces
+ */
+export function chooseDriver(
+  { driver: typed, networkOs }: DeviceEntry,
+  { type }: Pick<Login, 'type'>,
+  previous: DriverName | undefined,
+): DriverName | { readonly problem: string } {
+  const fitting = listDriversForLogin(type)
+  // An SNMP credential reads any operating system.
+  if (typed === undefined && fitting.length === 1) return fitting[0]!
+  const named = typed ?? networkOs
+  if (named === undefined)
+    return previous && fitting.includes(previous)
+      ? previous
+      : {
+          problem: `a credential of type ${type} needs a driver. Give \`driver\` and one of ${fitting.join(', ')}`,
+        }
+  const driver = findDriver(named)
+  if (!driver && typed === undefined)
+    return {
+      problem: `no driver reads the ansible_network_os ${quote(named)}. Use an SNMP credential for it`,
+    }
+  if (!driver) return { problem: `the driver ${quote(named)} is not one of ${DRIVER_NAMES.join(', ')}` }
+  const problem = describeLoginMismatch(driver, type)
+  return problem ? { problem } : driver
+}
+
+export const describeAgentName = (name: string) =>
+  `${name} is the hostname of an agent. Give the device another name, or first stop that agent and run \`netq decommission ${name}\``

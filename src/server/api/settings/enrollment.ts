@@ -13,7 +13,7 @@ import {
   PENDING_AGENT_TTL_MS,
   type PendingAgent,
 } from '../../../contracts/settings/enrollment.ts'
-import { SETTING_NAME_PATTERN } from '../../../contracts/settings/named-setting.ts'
+import { type EnrollmentToken, SETTING_NAME_PATTERN } from '../../../contracts/settings/named-setting.ts'
 import { REVOKED_OWNER } from '../../../contracts/settings/store-access.ts'
 import { readStoredLabels } from '../../../store/read/labels.ts'
 import { parsePendingAgents } from '../../../store/read/reader.ts'
@@ -25,6 +25,7 @@ import { formatTable } from '../../../text/format/table.ts'
 import { formatAgentFingerprint, parseAgentFingerprint } from '../../../text/net/fingerprint.ts'
 import { normalizeHostname } from '../../../text/net/hostname.ts'
 import { bindNodeMatcher, selectsSeveral } from '../../../text/net/node-selector.ts'
+import { formatIsoSeconds } from '../../../text/parse/time.ts'
 import { findWritableServer, pollForMaster } from '../core/cluster-poll.ts'
 import type { AdminCommandDeps } from '../core/deps.ts'
 import {
@@ -142,11 +143,7 @@ export function registerEnrollmentRoutes(server: FastifyInstance, deps: Settings
     const token = buildNamedRecord(deps, request)
     const { name } = token
     if (!SETTING_NAME_PATTERN.test(name)) throw new ApiError(apiErrors.create('bad-token-name'))
-    const text = generateEnrollmentToken()
-    const digest = hashEnrollmentToken(text)
-    const { outcome } = await writeSetting(deps, 'enrollment', { do: 'add', digest, token })
-    if (outcome === 'TAKEN') throw new ApiError(apiErrors.create('enrolment-token-taken', { name }))
-    if (outcome === 'FULL') throw new ApiError(apiErrors.create('many-enrolment-tokens'))
+    const text = await createEnrollmentToken(deps, token)
     const result = commandResults.create('enrolment-token-made', { name, token: text })
     return replyWithToken(reply, request.body, result, text)
   })
@@ -157,6 +154,16 @@ export function registerEnrollmentRoutes(server: FastifyInstance, deps: Settings
     const result = commandResults.create('enrolment-token-deleted', { name })
     return replyWithCommandResults(reply, request.body, result)
   })
+}
+
+/** Stores a token's digest, and returns the token. */
+export async function createEnrollmentToken(deps: SettingsDeps, token: EnrollmentToken): Promise<string> {
+  const text = generateEnrollmentToken()
+  const digest = hashEnrollmentToken(text)
+  const { outcome } = await writeSetting(deps, 'enrollment', { do: 'add', digest, token })
+  if (outcome === 'TAKEN') throw new ApiError(apiErrors.create('enrolment-token-taken', { name: token.name }))
+  if (outcome === 'FULL') throw new ApiError(apiErrors.create('many-enrolment-tokens'))
+  return text
 }
 
 /** Builds the output of `netq config ts show enrollment`. */
@@ -193,7 +200,12 @@ export async function readEnrollmentStatus(deps: LocalStoreDeps, now: number): P
 function toEnrollmentJson({ choice, tokens, pending, expected }: EnrollmentStatus) {
   return {
     enrolment: choice,
-    tokens: tokens.map(({ name, created, by }) => ({ name, created: created / 1000, by })),
+    tokens: tokens.map(({ name, created, by, until }) => ({
+      name,
+      created: created / 1000,
+      by,
+      ...(until && { until: until / 1000 }),
+    })),
     asking: pending.map(({ hostname, known, since, asked: lastAttempt, digest, address }) => ({
       hostname,
       known,
@@ -212,8 +224,16 @@ function toEnrollmentJson({ choice, tokens, pending, expected }: EnrollmentStatu
 function formatEnrollment({ choice, tokens, pending, expected }: EnrollmentStatus, now: number): string {
   const sections = [`${ENROLLMENT_MODE_DESCRIPTIONS[choice]} (${choice})\n`]
   if (tokens.length > 0) {
-    const rows = tokens.map(({ name, created, by }) => [name, `${formatAge(now - created)} ago`, by])
-    sections.push(`\n${formatTable(['Token', 'Made', 'By'], rows)}`)
+    const expires = tokens.some(({ until }) => until)
+    const formatExpiry = (until?: number) =>
+      until ? (until > now ? formatIsoSeconds(until) : 'expired') : 'never'
+    const rows = tokens.map(({ name, created, by, until }) => [
+      name,
+      `${formatAge(now - created)} ago`,
+      by,
+      ...(expires ? [formatExpiry(until)] : []),
+    ])
+    sections.push(`\n${formatTable(['Token', 'Made', 'By', ...(expires ? ['Expires'] : [])], rows)}`)
   }
   if (expected.length > 0) {
     const rows = expected.map(({ hostname, digest }) => [hostname, formatAgentFingerprint(digest)])

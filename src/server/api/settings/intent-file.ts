@@ -105,16 +105,23 @@ function parseItems(written: string, parseItem: (text: string) => ParsedItem): P
 
 function createListSchema(key: string, expected: string, parseItem: (text: string) => ParsedItem) {
   const rule = `\`${key}\` must be ${expected}, or a list of those`
-  return z.union([z.string(), z.array(z.string()).min(1, rule)], rule).transform((written, context) => {
-    const items = [written].flat().flatMap((text, i) =>
-      parseItems(text, parseItem).flatMap((parsed) => {
-        if ('item' in parsed) return parsed.item
-        context.addIssue({ code: 'custom', path: Array.isArray(written) ? [i] : [], message: parsed.problem })
-        return []
-      }),
-    )
-    return [...new Set(items)]
-  })
+  return z
+    .union([z.string(), z.array(z.string()).min(1, rule)], rule)
+    .describe(expected)
+    .transform((written, context) => {
+      const items = [written].flat().flatMap((text, i) =>
+        parseItems(text, parseItem).flatMap((parsed) => {
+          if ('item' in parsed) return parsed.item
+          context.addIssue({
+            code: 'custom',
+            path: Array.isArray(written) ? [i] : [],
+            message: parsed.problem,
+          })
+          return []
+        }),
+      )
+      return [...new Set(items)]
+    })
 }
 
 const createEndpointsSchema = (key: string) =>
@@ -123,7 +130,7 @@ const createEndpointsSchema = (key: string) =>
 const PROTOCOL_RULE = '`protocol` must be tcp, udp or icmp'
 const VRF_RULE = '`vrf` must be the name of one VRF'
 
-const ruleSchema = strictMappingSchema(
+export const intentRuleSchema = strictMappingSchema(
   z,
   {
     from: createEndpointsSchema('from').optional(),
@@ -182,4 +189,8 @@ function findPacketProblem({ kind, protocol, ports }: Omit<IntentRule, 'name'>):
 
 const FILE_RULE = `expected \`rules:\`, and below it named rules such as ${EXAMPLE_RULE}`
 
-const fileSchema = strictMappingSchema(z, { rules: z.record(z.string(), ruleSchema, FILE_RULE) }, FILE_RULE)
+const fileSchema = strictMappingSchema(
+  z,
+  { rules: z.record(z.string(), intentRuleSchema, FILE_RULE) },
+  FILE_RULE,
+)

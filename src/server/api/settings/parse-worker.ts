@@ -10,7 +10,10 @@ import type { ParsedUpload, UploadKind } from './upload-parsers.ts'
 /** The time is below the 60 s for which the CLI waits. */
 const PARSE_LIMITS = { timeoutMs: 30_000, heapMiB: 512 }
 
-const ADVICE_BY_KIND: Readonly<Record<UploadKind, string>> = {
+type TaskKind = UploadKind | 'configuration'
+
+const ADVICE_BY_KIND: Readonly<Record<TaskKind, string>> = {
+  configuration: 'apply one section at a time',
   blueprint: 'remove everything but the links from the file',
   intent: 'replace long lists with labels or prefixes',
 }
@@ -24,24 +27,25 @@ export async function parseUpload<K extends UploadKind>(
   { file, text }: UploadFileRequest,
 ): Promise<ParsedUpload<K>> {
   if (typeof text !== 'string') throw new ApiError(apiErrors.create('file-missing'))
-  try {
-    return await parseInWorker(kind, typeof file === 'string' ? file : `the ${kind}`, text)
-  } catch (error) {
-    if (!(error instanceof ConfigError)) throw error
-    throw new ApiError(apiErrors.create('mistakes', { mistakes: error.lines }), { cause: error })
-  }
+  const path = typeof file === 'string' ? file : `the ${kind}`
+  return parseInWorker<ParsedUpload<K>>(kind, path, text).catch(rejectMistakes)
+}
+
+export function rejectMistakes(error: unknown): never {
+  if (!(error instanceof ConfigError)) throw error
+  throw new ApiError(apiErrors.create('mistakes', { mistakes: error.lines }), { cause: error })
 }
 
 /**
  * Parses a file in a thread, because cts-auth also runs the failover logic and must not stall.
  * @throws ConfigError if the file is invalid or exceeds a limit
  */
-export function parseInWorker<K extends UploadKind>(
-  kind: K,
+export function parseInWorker<Result extends object>(
+  kind: TaskKind,
   path: string,
   text: string,
   { timeoutMs, heapMiB } = PARSE_LIMITS,
-): Promise<ParsedUpload<K>> {
+): Promise<Result> {
   const signal = AbortSignal.timeout(timeoutMs)
   const result = queue.then(async () => {
     const worker = new Worker(join(BUNDLE_DIR, 'cts-parse-worker.js'), {
@@ -52,7 +56,7 @@ export function parseInWorker<K extends UploadKind>(
     worker.on('error', () => {})
     try {
       const [reply] = (await once(worker, 'message', { signal })) as [
-        ParsedUpload<K> | { readonly issues: ConfigIssue[] },
+        Result | { readonly issues: ConfigIssue[] },
       ]
       if ('issues' in reply) throw new ConfigError(reply.issues)
       return reply

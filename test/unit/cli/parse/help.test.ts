@@ -56,11 +56,11 @@ describe('-h and --help after a partial command', () => {
     const { status, out } = await netq('config ts add notifier webhook --help')
     expect(status).toBe(0)
     expect(out).toContain(
-      'netq config ts add notifier webhook <name> url <url> secret <secret> [severity <severity>] [corrections] [ca <file>] [json]\n',
+      'netq add channel webhook <name> url <url> secret <secret> [severity <severity>] [corrections] [ca <file>] [json]\n',
     )
     expect(out).toContain('<secret>    signing secret, 16 to 1000 characters\n')
     expect(out).toContain('<severity>  INFO, WARNING, ERROR, CRITICAL: minimum severity')
-    expect(out).toContain('    e.g. netq config ts add notifier webhook ')
+    expect(out).toContain('    e.g. netq add channel webhook ')
     expect(out).toMatch(/\n`config ts add notifier webhook` can be followed by <name>\.\n$/)
   })
 

@@ -219,6 +219,7 @@ describe('the OpenAPI document', () => {
         'alerts/{id}/acknowledgment',
         'alerts/{id}/acceptance',
         'silences/{name}',
+        ...['', '/schema', '/{section}/{name}'].map((rest) => `configuration${rest}`),
         ...['', '/begin', '/end'].map((verb) => `change/{name}${verb}`),
       ]
         .map((name) => `/api/v1/${name}`)

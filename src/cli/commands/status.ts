@@ -1,0 +1,76 @@
+import { existsSync } from 'node:fs'
+import { dirname } from 'node:path'
+import { type AlertsResponse, isOpen, type Polled } from '../../contracts/alerts/api-alerts.ts'
+import { type AgentsResponse, evaluateNetwork } from '../../contracts/alerts/network-verdict.ts'
+import type { ClusterHealth } from '../../contracts/cluster/health.ts'
+import { EXIT_STATUS } from '../../contracts/messages/exit-status.ts'
+import { resolvePaths } from '../../platform/paths.ts'
+import { formatAge } from '../../text/format/duration.ts'
+import { toSafeJson } from '../../text/format/json.ts'
+import { formatTable, toPrintable } from '../../text/format/table.ts'
+import { parseJsonObject } from '../../text/parse/json.ts'
+import type { CommandContext, CommandHandler } from '../core/command.ts'
+import { captureCommand } from '../core/subcommand.ts'
+
+const MAX_LISTED_ALERTS = 8
+const EXIT_BY_LEVEL = {
+  good: EXIT_STATUS.success,
+  warning: EXIT_STATUS.negative,
+  bad: EXIT_STATUS.negative,
+  unknown: EXIT_STATUS.indeterminate,
+}
+
+/** @param key one that a valid response has */
+async function fetchJson<T>(
+  line: string,
+  key: keyof T & string,
+  context: CommandContext,
+): Promise<Polled<T>> {
+  const { out, err } = await captureCommand([...line.split(' '), 'json'], context)
+  const data = parseJsonObject(out)
+  if (data && key in data) return { data: data as T, ageMs: 0 }
+  return { error: { message: String(data?.sentence ?? err).trim() }, ageMs: 0 }
+}
+
+/** Prints the verdict of the console's overview, the worst alerts, and the health of the servers. */
+export const printStatus: CommandHandler = async (args, context) => {
+  const isServer = context.targets.servers.some(({ root }) =>
+    existsSync(dirname(resolvePaths(root).ctsAuthSocket)),
+  )
+  const [alerts, agents, cluster] = await Promise.all([
+    fetchJson<AlertsResponse>('show alerts', 'alerts', context),
+    fetchJson<AgentsResponse>('show agents', 'agents', context),
+    isServer ? fetchJson<ClusterHealth>('config ts check', 'state', context) : undefined,
+  ])
+  const verdict = evaluateNetwork({ alerts, agents, cluster })
+  const error = alerts.error ?? agents.error
+  const network = { ...verdict, doubts: error ? error.message.split('\n') : verdict.doubts }
+  const open = alerts.data?.alerts.filter(isOpen) ?? []
+  const exit = Math.max(
+    EXIT_BY_LEVEL[network.level],
+    cluster ? (cluster.data?.exit ?? EXIT_STATUS.indeterminate) : 0,
+  )
+  if (args.json) {
+    await context.io.out(
+      `${toSafeJson({ network, alerts: open, servers: cluster?.data ?? null, exit }, 4)}\n`,
+    )
+    return exit
+  }
+  const formatBlock = (headline: string, lines: readonly string[]) =>
+    `${headline}\n${lines.map((line) => `  ${toPrintable(line)}\n`).join('')}`
+  const rows = open
+    .slice(0, MAX_LISTED_ALERTS)
+    .map((one) => [one.id, one.severity, one.state, formatAge(Date.now() - 1000 * one.since), one.summary])
+  const more = open.length > rows.length ? `For all ${open.length}, run: netq show alerts\n` : ''
+  const reasons = cluster?.data?.reasons.map(({ sentence }) => sentence)
+  const blocks = [
+    formatBlock(network.headline, [...network.findings, ...network.doubts]),
+    ...(rows.length > 0 ? [formatTable(['ID', 'Severity', 'State', 'Age', 'Summary'], rows) + more] : []),
+    formatBlock(
+      `Telemetry servers: ${cluster?.data?.state ?? 'not known'}`,
+      reasons ?? [cluster?.error?.message ?? 'On a node, run: netq check cluster'],
+    ),
+  ]
+  await context.io.out(blocks.join('\n'))
+  return exit
+}

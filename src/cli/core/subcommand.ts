@@ -1,0 +1,30 @@
+/** Lets a command be built from others, with the same rights, messages and audit entries. */
+
+import { UserError } from '../../contracts/messages/exit-status.ts'
+import { findCommand } from '../parse/match.ts'
+import type { CommandContext } from './command.ts'
+import { runRemoteCommand } from './remote-command.ts'
+
+/** Runs a command line without `netq`, and resolves to its exit status. */
+export function runSubcommand(words: readonly string[], context: CommandContext): Promise<number> {
+  const found = findCommand(context.commands, words)
+  if ('problem' in found) throw new UserError(found.problem)
+  const { command, args } = found
+  return 'run' in command ? command.run(args, context) : runRemoteCommand(command, args, context)
+}
+
+export async function captureCommand(
+  words: readonly string[],
+  context: CommandContext,
+): Promise<{ readonly status: number; readonly out: string; readonly err: string }> {
+  const [out, err]: [Buffer[], string[]] = [[], []]
+  const status = await runSubcommand(words, {
+    ...context,
+    io: {
+      out: async (chunk) => void out.push(Buffer.from(chunk)),
+      err: async (text) => void err.push(text),
+      confirm: async () => undefined,
+    },
+  })
+  return { status, out: Buffer.concat(out).toString(), err: err.join('') }
+}

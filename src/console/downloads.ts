@@ -1,0 +1,54 @@
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import { join } from 'node:path'
+import { pipeline } from 'node:stream/promises'
+import { TOKEN_CHECK_PATH, type TokenCheck } from '../contracts/protocol/node-setup.ts'
+import { ClientRateLimit } from '../http/client-rate-limit.ts'
+import { getRemoteAddress } from '../http/connection-limiter.ts'
+import { sendReply } from '../http/reply.ts'
+import { readBodyText } from '../platform/net/body.ts'
+import type { InstallPaths } from '../platform/paths.ts'
+import { callCtsAuth } from './auth-client.ts'
+import { openIfPresent } from './manual.ts'
+
+const FILE_NAME_PATTERN = /^\w[\w.-]{0,99}$/
+const MAX_TOKEN_BYTES = 200
+/** A line makes three requests, and many nodes may share an address. */
+const REQUEST_RATE = { burst: 150, perSecond: 3 }
+
+/** Serves what the install line fetches. It needs no session: the packages are the same everywhere. */
+export class DownloadHandler {
+  private readonly paths: InstallPaths
+  private readonly rate = new ClientRateLimit(REQUEST_RATE.burst, REQUEST_RATE.perSecond)
+
+  constructor(paths: InstallPaths) {
+    this.paths = paths
+  }
+
+  async respond(name: string, request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const sendText = (status: number, text: string) =>
+      sendReply(response, { status, type: 'text/plain', body: `${text}\n` })
+    if (!this.rate.tryTake(getRemoteAddress(request.socket), performance.now()))
+      return sendText(429, 'Too many requests from this address.')
+    if (request.method === 'POST' && name === 'enrollment')
+      return sendText(200, await this.checkToken(request))
+    const isValid = request.method === 'GET' && FILE_NAME_PATTERN.test(name)
+    const file = isValid ? await openIfPresent(join(this.paths.downloads, name)) : undefined
+    if (!file) return sendText(404, 'No such file.')
+    try {
+      response.writeHead(200, {
+        'content-type': 'application/octet-stream',
+        'content-length': (await file.stat()).size,
+      })
+      await pipeline(file.createReadStream({ autoClose: false }), response)
+    } finally {
+      await file.close()
+    }
+  }
+
+  private async checkToken(request: IncomingMessage): Promise<string> {
+    const token = (await readBodyText(request, MAX_TOKEN_BYTES)) ?? ''
+    const { isValid, servers } = await callCtsAuth<TokenCheck>(this.paths, TOKEN_CHECK_PATH, { token })
+    const lines = servers.map(({ address = '-', fingerprint = '' }) => `${address} ${fingerprint}`.trim())
+    return [isValid ? 'valid' : 'invalid', ...lines].join('\n')
+  }
+}

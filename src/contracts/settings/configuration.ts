@@ -1,0 +1,96 @@
+/** The requests and results of `netq export` and `netq apply`. The CLI loads this file, so it has no zod. */
+
+import { pluralize } from '../../text/format/plurals-and-periods.ts'
+import { truncatePrintable } from '../../text/format/table.ts'
+
+export const EXPORT_PATH = '/v1/configuration/show'
+export const APPLY_PATH = '/v1/configuration/apply'
+export const TOKEN_CONFIGURATION_PATH = '/v1/configuration/by-token'
+export const MAX_CONFIGURATION_BYTES = 8_000_000
+/** Long enough to plan the largest file. */
+export const CONFIGURATION_TIMEOUT_MS = 45_000
+
+/** Stands for a secret in an environment variable or a file of the caller. */
+export const SECRET_REFERENCE_PATTERN = /\$\{(env|file):([^}\n]{1,1000})\}/g
+
+export const isSecretReference = (value: unknown): value is string =>
+  typeof value === 'string' && value.match(SECRET_REFERENCE_PATTERN)?.[0] === value
+
+/** Either a file, or one object of the section `what`. */
+export interface ApplyRequest {
+  readonly file?: string | undefined
+  readonly text?: string | undefined
+  /** The references that the caller has resolved. The audit log hides every item of a list of pairs. */
+  readonly secrets?: readonly (readonly [reference: string, secret: string])[] | undefined
+  readonly prune?: boolean | undefined
+  /** `add` refuses a name that exists. */
+  readonly do?: 'add' | 'set' | 'delete' | undefined
+  readonly what?: string | undefined
+  readonly name?: string | undefined
+  readonly value?: unknown
+  readonly dryRun?: boolean | undefined
+}
+
+export interface ObjectChange {
+  readonly action: 'add' | 'change' | 'delete'
+  readonly section: string
+  readonly name: string
+  /** A setting has one, without a key. Secrets are hidden, and lists and mappings are JSON. */
+  readonly fields: readonly {
+    readonly key: string
+    readonly before: string | null
+    readonly after: string | null
+  }[]
+}
+
+export interface ApplyResult {
+  readonly dryRun: boolean
+  readonly changes: readonly ObjectChange[]
+  readonly warnings: readonly string[]
+}
+
+const SIGNS = { add: '+', change: '~', delete: '-' } as const
+const MAX_VALUE_CHARS = 500
+
+const formatValue = (value: string | null): string => truncatePrintable(value ?? '(none)', MAX_VALUE_CHARS)
+
+function formatChange({ action, section, name, fields }: ObjectChange): string {
+  const lines = fields.map(({ key, before, after }) => {
+    const values = action === 'add' ? [after] : [before, after]
+    return `${key && `\n    ${key}`}: ${values.map(formatValue).join(' -> ')}`
+  })
+  return `${SIGNS[action]} ${section} ${formatValue(name)}${lines.join('')}`
+}
+
+export function formatApplyResult({ dryRun, changes, warnings }: ApplyResult): string {
+  const count = pluralize(changes.length, 'change')
+  const outcome = dryRun ? `Dry run: ${count}. Nothing was changed.` : `Applied ${count}.`
+  const lines = [
+    ...changes.map(formatChange),
+    ...warnings,
+    changes.length > 0 ? outcome : 'Nothing to change.',
+  ]
+  return `${lines.join('\n')}\n`
+}
+
+/** Marks text of several lines. */
+export const PEM_MEDIA_TYPE = 'application/x-pem-file'
+
+/** The keywords of the file's JSON Schema from which the console builds its forms. */
+export interface FormSchema {
+  readonly type?: string
+  readonly title?: string
+  readonly description?: string
+  readonly properties?: Readonly<Record<string, FormSchema>>
+  readonly additionalProperties?: FormSchema | false
+  readonly required?: readonly string[]
+  readonly items?: FormSchema
+  readonly oneOf?: readonly FormSchema[]
+  readonly anyOf?: readonly FormSchema[]
+  readonly const?: string
+  readonly enum?: readonly string[]
+  readonly examples?: readonly string[]
+  readonly default?: unknown
+  readonly contentMediaType?: string
+  readonly writeOnly?: true
+}

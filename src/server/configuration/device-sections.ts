@@ -1,0 +1,207 @@
+import { isDeepStrictEqual } from 'node:util'
+import { z } from 'zod'
+import { strictMappingSchema } from '../../config/yaml-validation.ts'
+import { type Credential, type Login, MAX_CREDENTIALS } from '../../contracts/devices/credential.ts'
+import {
+  DEVICE_NAME_PATTERN,
+  type Device,
+  formatDeviceAddress,
+  MAX_DEVICES,
+} from '../../contracts/devices/device.ts'
+import { DRIVER_NAMES, describeLoginMismatch, getTransport } from '../../contracts/devices/drivers.ts'
+import { parseDeviceFingerprint } from '../../contracts/devices/fingerprint.ts'
+import { findLoginType, LOGIN_TYPES } from '../../contracts/devices/login-types.ts'
+import { parseLogin, readLoginValue } from '../../contracts/devices/parse-login.ts'
+import type { FunctionCall } from '../../contracts/protocol/configuration-edit.ts'
+import { PEM_MEDIA_TYPE } from '../../contracts/settings/configuration.ts'
+import type { NamedSettingRecord } from '../../contracts/settings/named-setting.ts'
+import { chooseDriver, describeAgentName, parseDeviceEntry } from '../api/devices/device-entry.ts'
+import { describeChoice, describeText, objectNameSchema } from './field-schemas.ts'
+import {
+  mapObjects,
+  omitEmpty,
+  type PlanContext,
+  type Problem,
+  parseRecords,
+  refuse,
+  type Section,
+  toRecordCall,
+} from './section.ts'
+
+type CredentialEntry = Readonly<Record<string, string | undefined>> & { readonly type: Login['type'] }
+
+/** A file names each value after its place in the stored login: `auth.passphrase` is `auth_passphrase`. */
+const listLoginFields = (type: string) =>
+  Object.entries(findLoginType(type)?.values ?? {}).map(([argument, value]) => ({
+    ...value,
+    argument,
+    key: value.path.replace('.', '_'),
+    isSecret: Boolean(value.secret ?? value.isFile),
+  }))
+
+function createLoginSchema(type: string) {
+  const fields = listLoginFields(type).map(({ key, description, choices, isFile }) => [
+    key,
+    describeText(key, description)
+      .meta({ ...(choices && { examples: choices }), ...(isFile && { contentMediaType: PEM_MEDIA_TYPE }) })
+      .optional(),
+  ])
+  return strictMappingSchema(
+    z,
+    { type: z.literal(type), ...Object.fromEntries(fields) },
+    'expected a mapping',
+  )
+}
+
+const toCredentialEntry = (login: Login): CredentialEntry => ({
+  type: login.type,
+  ...omitEmpty(
+    Object.fromEntries(
+      listLoginFields(login.type).map(({ key, path }) => [key, readLoginValue(login, path)]),
+    ),
+  ),
+})
+
+const toLogin = (entry: CredentialEntry): Login =>
+  parseLogin(
+    entry.type,
+    Object.fromEntries(listLoginFields(entry.type).map(({ argument, key }) => [argument, entry[key]])),
+  )
+
+const LOGIN_NAMES = Object.keys(LOGIN_TYPES)
+
+export const credentialsSection: Section<CredentialEntry> = {
+  key: 'credentials',
+  noun: 'credential',
+  summary: 'The logins with which devices are polled.',
+  schema: z.record(
+    objectNameSchema,
+    z.discriminatedUnion(
+      'type',
+      LOGIN_NAMES.map(createLoginSchema) as [z.ZodObject],
+      `a credential needs a \`type\`, one of ${LOGIN_NAMES.join(', ')}`,
+    ),
+  ),
+  maxObjects: MAX_CREDENTIALS,
+  read: ({ credentials }) =>
+    mapObjects(parseRecords<Credential>(credentials), ({ login }) => toCredentialEntry(login)),
+  normalize: (entry) => toCredentialEntry(toLogin(entry)),
+  isSecret: (key, { type }) => listLoginFields(type).some((field) => field.key === key && field.isSecret),
+  // A weaker protocol exposes a secret too.
+  getDestination: (entry) => [entry.type, entry.auth_protocol, entry.privacy_protocol],
+  write: writeDevices,
+}
+
+const deviceEntrySchema = strictMappingSchema(
+  z,
+  {
+    address: describeText('address', 'an IP address or a DNS name'),
+    credential: describeText('credential', 'the name of a credential'),
+    driver: describeChoice('driver', DRIVER_NAMES).optional(),
+    port: z.int('`port` must be a number').describe("default: the driver's").optional(),
+    fingerprint: describeText('fingerprint', 'that of its certificate or host key').optional(),
+  },
+  'a device must be a mapping with the keys `address` and `credential`',
+)
+type Entry = z.infer<typeof deviceEntrySchema>
+
+function normalizeDevice(entry: Entry, name: string, { before, after }: PlanContext): Entry {
+  const { credential } = entry
+  const parsed = parseDeviceEntry({ address: entry.address, port: entry.port?.toString() })
+  if (Array.isArray(parsed)) refuse(parsed.join('; '))
+  const previous = before(devicesSection).get(name)
+  // The name is not repeated, because a community in its place is a likely mistake.
+  const login = after(credentialsSection).get(credential) ?? refuse('no valid credential has that name')
+  const driver = chooseDriver({ driver: entry.driver }, login, previous?.driver)
+  if (typeof driver !== 'string') refuse(driver.problem)
+  const { port: standardPort, identity } = getTransport(driver)
+  const given =
+    entry.fingerprint === undefined ? undefined : parseDeviceFingerprint(driver, entry.fingerprint)
+  if (given && 'problem' in given) refuse(given.problem)
+  // A file without the fingerprint does not undo `netq accept device`.
+  const kept = previous && getTransport(previous.driver!).identity === identity ? previous : undefined
+  const port = parsed.port === standardPort ? undefined : parsed.port
+  return omitEmpty({
+    address: parsed.address,
+    credential,
+    driver,
+    port,
+    fingerprint: (given ?? kept)?.fingerprint,
+  })
+}
+
+function listDeviceProblems({
+  before,
+  after,
+  agentHosts,
+  hasSecrets,
+  isAdministrator,
+}: PlanContext): Problem[] {
+  const agents = new Set(agentHosts)
+  const byAddress = Map.groupBy(after(devicesSection), ([, entry]) => formatDeviceAddress(entry))
+  const findProblem = (name: string, entry: Entry) => {
+    const [previous, login] = [
+      before(devicesSection).get(name),
+      after(credentialsSection).get(entry.credential),
+    ]
+    if (!login) return `it uses the credential ${entry.credential}, which would not exist`
+    const mismatch = describeLoginMismatch(entry.driver!, login.type)
+    if (mismatch || isDeepStrictEqual(previous, entry)) return mismatch
+    if (agents.has(name)) return describeAgentName(name)
+    const [other] = byAddress.get(formatDeviceAddress(entry))!.find(([one]) => one !== name) ?? []
+    if (other !== undefined) return `the device ${other} has the same address`
+    // `netq add device` gives administrators that right anyway.
+    if (hasSecrets(credentialsSection, entry.credential) || (isAdministrator && !previous)) return undefined
+    return `it would send the credential ${entry.credential} somewhere new. Give that credential and its secret in the same file, or use: netq add device`
+  }
+  return [...after(devicesSection)].flatMap(([name, entry]) => {
+    const problem = findProblem(name, entry)
+    return problem ? [[name, problem] as const] : []
+  })
+}
+
+export const devicesSection: Section<Entry> = {
+  key: 'devices',
+  noun: 'device',
+  summary: 'The switches and routers without an agent, by hostname.',
+  schema: z.record(
+    z.string().regex(DEVICE_NAME_PATTERN, 'the name must be a lowercase hostname'),
+    deviceEntrySchema,
+  ),
+  maxObjects: MAX_DEVICES,
+  read: ({ devices }) =>
+    mapObjects(parseRecords<Device>(devices), ({ address, credential, driver, port, fingerprint }) =>
+      omitEmpty({ address, credential, driver, port, fingerprint }),
+    ),
+  normalize: normalizeDevice,
+  listProblems: listDeviceProblems,
+  listWarnings: ({ after, listChanged }) =>
+    listChanged(devicesSection).some((name) => after(devicesSection).has(name))
+      ? ['The devices are not tested first. For their state, and any key to accept, run: netq show devices']
+      : [],
+  write: writeDevices,
+}
+
+function writeDevices({ stored, after, listChanged, by, now }: PlanContext): FunctionCall[] {
+  // Pollers notice a change by a later time, and the servers' clocks may differ.
+  const created = [stored.credentials, stored.devices]
+    .flatMap((hash) => [...parseRecords<NamedSettingRecord>(hash).values()])
+    .reduce((latest, record) => Math.max(latest, record.created + 1), now)
+  const credentials = listChanged(credentialsSection).map((name): FunctionCall => {
+    const entry = after(credentialsSection).get(name)
+    if (!entry) return ['netq_del_credential', name, 'unused']
+    // The plan is within the limit, but its deletions may come last.
+    return [
+      'netq_put_credential',
+      JSON.stringify({ name, created, by, login: toLogin(entry) }),
+      `${2 * MAX_CREDENTIALS}`,
+    ]
+  })
+  const devices = listChanged(devicesSection).map((name): FunctionCall => {
+    const entry = after(devicesSection).get(name)
+    return entry
+      ? toRecordCall('devices', name, { name, created: created + 1, by, ...entry })
+      : ['netq_del_device', name]
+  })
+  return [...credentials, ...devices]
+}

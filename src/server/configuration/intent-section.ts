@@ -1,0 +1,43 @@
+import { z } from 'zod'
+import { MAX_CHECK_INPUT_CHARS } from '../../contracts/protocol/setting-writes.ts'
+import { type IntentRule, MAX_INTENT_RULES, omitStartTime } from '../../contracts/settings/intent.ts'
+import type { StoredConfiguration } from '../../store/settings/configuration.ts'
+import { intentRuleSchema } from '../api/settings/intent-file.ts'
+import { objectNameSchema } from './field-schemas.ts'
+import { type Fields, omitEmpty, refuse, type Section, toRecordCall } from './section.ts'
+
+const toItems = (items: readonly string[] = []) => (items.length > 1 ? items : items[0])
+
+const toFields = ({
+  kind,
+  sources,
+  targets,
+  vrf,
+  protocol,
+  ports,
+  probe,
+}: Omit<IntentRule, 'name'>): Fields =>
+  omitEmpty({ from: toItems(sources), [kind]: toItems(targets), vrf, protocol, port: toItems(ports), probe })
+
+const readRules = ({ intent }: StoredConfiguration) => JSON.parse(intent.rules ?? '[]') as IntentRule[]
+
+export const intentSection: Section<Fields> = {
+  key: 'intent',
+  noun: 'rule',
+  summary: 'What must reach what, what never may, and which addresses are anycast.',
+  schema: z.record(objectNameSchema, intentRuleSchema),
+  maxObjects: MAX_INTENT_RULES,
+  read: (stored) => new Map(readRules(stored).map((rule) => [rule.name, toFields(rule)])),
+  normalize: (value) => toFields(intentRuleSchema.parse(value)),
+  write({ stored, after, listChanged, now }) {
+    // A rule that has not changed keeps its time, and so its availability.
+    const kept = new Map(readRules(stored).map((rule) => [rule.name, rule]))
+    for (const name of listChanged(intentSection)) kept.delete(name)
+    const rules = [...after(intentSection)].map(
+      ([name, value]) => kept.get(name) ?? { name, ...intentRuleSchema.parse(value), since: now },
+    )
+    if (JSON.stringify(rules.map(omitStartTime)).length > MAX_CHECK_INPUT_CHARS)
+      refuse('the intent is too large: replace long lists with labels or prefixes')
+    return [toRecordCall('intent', 'rules', rules.length > 0 ? rules : undefined)]
+  },
+}

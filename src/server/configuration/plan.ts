@@ -1,0 +1,114 @@
+import { isDeepStrictEqual } from 'node:util'
+import { ConfigError } from '../../config/yaml-validation.ts'
+import type { ConfigurationEdit, FunctionCall } from '../../contracts/protocol/configuration-edit.ts'
+import type { ApplyRequest, ApplyResult, ObjectChange } from '../../contracts/settings/configuration.ts'
+import { listGuards } from '../../store/settings/configuration.ts'
+import { formatShortList } from '../../text/format/short-list.ts'
+import { devicesSection } from './device-sections.ts'
+import { listObjectChanges } from './differences.ts'
+import { listSecretFields, SECTIONS } from './document.ts'
+import { ConfigurationReader } from './file-reader.ts'
+import {
+  type Configuration,
+  InvalidObjectError,
+  type Objects,
+  type PlanContext,
+  type PlanInputs,
+  type Section,
+} from './section.ts'
+
+export interface ConfigurationPlan {
+  readonly result: ApplyResult
+  readonly edit: ConfigurationEdit
+}
+
+/** Finds what a request changes, and the edit that does it. Throws ConfigError if anything is invalid. */
+export async function planConfiguration(
+  request: ApplyRequest,
+  inputs: PlanInputs,
+): Promise<ConfigurationPlan> {
+  const reader = await ConfigurationReader.open(request)
+  const before = new Map(SECTIONS.map((section) => [section, section.read(inputs.stored)]))
+  const after = new Map(before)
+  const changes = new Map<Section, ObjectChange[]>()
+  const context: PlanContext = {
+    ...inputs,
+    before: before.get.bind(before) as Configuration,
+    after: after.get.bind(after) as Configuration,
+    listChanged: (section) => changes.get(section)?.map(({ name }) => name) ?? [],
+    hasSecrets: (section, name) => reader.hasSecrets(section, name),
+  }
+  for (const section of SECTIONS) {
+    const [stored, listed] = [context.before(section), await reader.read(section, context)]
+    if (!listed) continue
+    const objects = request.prune ? listed : mergeObjects(section, stored, listed)
+    const { name = '' } = request
+    if (request.do === 'add' && stored.has(name)) reader.report(section, name, 'this name is taken')
+    if (request.do === 'delete' && !objects.delete(name)) reader.report(section, name, 'it does not exist')
+    section.complete?.(objects, stored)
+    if (objects.size > Math.max(stored.size, section.maxObjects ?? Infinity))
+      reader.report(section, '', `there can be at most ${section.maxObjects}`)
+    after.set(section, objects)
+    changes.set(section, listObjectChanges(section, stored, objects))
+  }
+  reader.requireValid()
+  for (const section of SECTIONS) {
+    for (const [name, problem] of section.listProblems?.(context) ?? []) reader.report(section, name, problem)
+    for (const name of listRedirected(section, context))
+      reader.report(section, name, 'its address, proxy or protocol changes, so give all of its secrets again')
+  }
+  reader.requireValid()
+  const changed = SECTIONS.filter((section) => context.listChanged(section).length > 0)
+  const kept = formatShortList([...reader.keptReferences])
+  const warnings = [
+    ...reader.warnings,
+    ...changed.flatMap((section) => section.listWarnings?.(context) ?? []),
+    ...(kept && request.text !== undefined
+      ? [`The stored secrets stay where these are not set: ${kept}.`]
+      : []),
+  ]
+  const calls = await listCalls(changed, context)
+  const newDevices = changes
+    .get(devicesSection)
+    ?.flatMap(({ action, name }) => (action === 'add' ? name : []))
+  const { dryRun = false } = request
+  return {
+    result: { dryRun, changes: [...changes.values()].flat(), warnings },
+    edit: {
+      guards: listGuards(inputs.stored),
+      newDevices: (!dryRun && newDevices) || [],
+      calls: dryRun ? [] : calls,
+    },
+  }
+}
+
+/** In an ordered section, the listed objects take each other's places, and new ones go before `default`. */
+function mergeObjects({ isOrdered }: Section, stored: Objects, listed: Objects): Map<string, unknown> {
+  if (!isOrdered) return new Map([...stored, ...listed])
+  const slots = [...stored.keys()]
+  const added = [...listed.keys()].filter((name) => !stored.has(name))
+  slots.splice(stored.has('default') ? slots.indexOf('default') : slots.length, 0, ...added)
+  const queue = [...listed]
+  return new Map(slots.map((name) => (listed.has(name) ? queue.shift()! : [name, stored.get(name)])))
+}
+
+/** Lists the objects that would send a stored secret to a new place. */
+function listRedirected(section: Section, { before, after, hasSecrets }: PlanContext): string[] {
+  const { getDestination } = section
+  if (!getDestination) return []
+  return [...after(section)].flatMap(([name, value]) => {
+    if (hasSecrets(section, name) || listSecretFields(section, value).length === 0) return []
+    const previous = getDestination(before(section).get(name), before)
+    return isDeepStrictEqual(previous, getDestination(value, after)) ? [] : name
+  })
+}
+
+async function listCalls(changed: readonly Section[], context: PlanContext): Promise<FunctionCall[]> {
+  try {
+    const writers = [...new Set(changed.map(({ write }) => write))]
+    return (await Promise.all(writers.map(async (write) => write(context)))).flat()
+  } catch (error) {
+    if (!(error instanceof InvalidObjectError)) throw error
+    throw new ConfigError([{ path: 'the configuration', message: error.message }], { cause: error })
+  }
+}

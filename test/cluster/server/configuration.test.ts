@@ -1,0 +1,103 @@
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterAll, beforeAll, expect, it } from 'vitest'
+import { TestCluster } from '../../support/cluster.ts'
+import { fetchRest } from '../../support/rest.ts'
+import { SAMPLE_CONFIGURATION, SAMPLE_SECRETS } from '../../support/sample-configuration.ts'
+import { until } from '../../support/until.ts'
+
+let cluster: TestCluster
+let exported = ''
+
+async function startCluster() {
+  cluster = new TestCluster()
+  for (const server of cluster.servers) server.startsNetqdOnDemand = false
+  await cluster.form()
+}
+beforeAll(startCluster)
+afterAll(() => cluster.end())
+
+const netq = (on, line) => cluster.netq(on, ...line.split(' '))
+
+/** Puts each secret into a file next to the configuration. */
+function apply(on, text) {
+  const withFiles = text.replace(/\{env:(\w+)/g, (_, name) => {
+    writeFileSync(join(cluster.folder, name), `${SAMPLE_SECRETS[name] ?? SAMPLE_SECRETS.HOOK}\n`)
+    return `{file:${name}`
+  })
+  writeFileSync(join(cluster.folder, 'f.yml'), withFiles)
+  return netq(on, `apply ${join(cluster.folder, 'f.yml')}`)
+}
+
+it('applies all of a file through a replica, or nothing', async () => {
+  const { out: before } = await netq('ts01', 'export')
+  const refused = await apply('ts02', SAMPLE_CONFIGURATION.replace('threshold: 90', 'threshold: ninety'))
+  expect(refused.err).toMatch(
+    /f\.yml, line 54: thresholds busy: `threshold` must be a number\nNothing was changed/,
+  )
+  expect([refused.status, (await netq('ts01', 'export')).out]).toEqual([1, before])
+  expect((await apply('ts02', SAMPLE_CONFIGURATION)).out).toContain('Applied 17 changes.')
+  expect((await apply('ts03', SAMPLE_CONFIGURATION)).out).toBe('Nothing to change.\n')
+  expect((await netq('ts01', 'show channels')).out).toMatch(/^hook +webhook /m)
+  expect((await netq('ts01', 'show thresholds')).out).toContain('busy')
+  expect((await netq('ts01', 'add labels leaf03 role=leaf')).status).toBe(0)
+  expect((await netq('ts01', 'add channel pagerduty duty api-integration-key sesame')).status).toBe(0)
+  expect((await netq('ts01', 'del channel duty')).out).toContain('- channels duty')
+})
+
+it('writes through REST only with the new scope, and audits it without secrets', async () => {
+  const addToken = async (words) => (await netq('ts01', `add api-token ${words}`)).out.trim()
+  const [token, reader, operator] = [
+    await addToken('ci scope configure'),
+    await addToken('r'),
+    await addToken('o scope change,silence'),
+  ]
+  const send = (method, path, body?, bearer = token) =>
+    fetchRest(cluster.addresses[0], `/api/v1/configuration${path}`, { method, token: bearer, body })
+  await until('netqd serves', async () => (await send('GET', '')).status === 200)
+  for (const other of [reader, operator]) {
+    expect((await send('GET', '', undefined, other)).status).toBe(403)
+    expect((await send('PUT', '/settings/flap-hold', '"6h"', other)).status).toBe(403)
+  }
+  expect((await send('PUT', '/settings/flap-hold?dryrun=true', '"6h"')).status).toBe(400)
+  expect(JSON.parse((await send('PUT', '/settings/flap-hold', '"6h"')).body).changes).toEqual([
+    {
+      action: 'change',
+      section: 'settings',
+      name: 'flap-hold',
+      fields: [{ key: '', before: '1h', after: '6h' }],
+    },
+  ])
+  expect((await send('PUT', '/credentials/new', '{"type":"snmp-v2c","community":"sesame"}')).status).toBe(200)
+  expect((await send('DELETE', '/credentials/new')).status).toBe(200)
+  const fromServer = await send('POST', '', `credentials: {a: {type: snmp-v2c, community: '\${env:PATH}'}}`)
+  expect(fromServer.body).toContain('is not set, and no such secret is stored')
+  const { body } = await send('GET', '')
+  expect(JSON.parse((await send('POST', '?prune=true', body)).body).changes).toEqual([])
+  const readAudit = async () => (await netq('ts01', 'show audit')).out
+  await until('the audit log has it', async () => (await readAudit()).includes('do=delete what=credentials'))
+  expect(await readAudit()).toMatch(/ ci .*netq apply .*name=flap-hold value=6h/)
+  expect(body + (await readAudit())).not.toContain('sesame')
+})
+
+it('exports the same after a failover, and from a new cluster to which the export was applied', async () => {
+  exported = (await netq('ts01', 'export')).out
+  await cluster.getServer('ts01').kill()
+  await until('ts02 has it', async () => (await netq('ts02', 'export')).out === exported)
+  await cluster.end()
+  await startCluster()
+  expect(await apply('ts01', exported)).toMatchObject({ status: 0, err: '' })
+  expect((await netq('ts01', 'export')).out).toBe(exported)
+})
+
+it('does not call a network healthy that nothing evaluates, nor a server that does not answer', async () => {
+  const { out, status } = await netq('ts01', 'status')
+  expect(out).toMatch(/^Network status unknown\n.*\nTelemetry servers: in order\n/s)
+  expect(status).toBe(2)
+  await cluster.getServer('ts03').kill()
+  expect(JSON.parse((await netq('ts03', 'status json')).out)).toMatchObject({
+    network: { level: 'unknown' },
+    servers: { state: 'not known' },
+    exit: 2,
+  })
+})

@@ -1,0 +1,101 @@
+import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest'
+import { findA11yViolations, needsBrowser } from '../../support/browser.ts'
+import { TestConsoles, toConsoleUrl } from '../../support/console.ts'
+import { SECRET, WebhookReceiver } from '../../support/receiver.ts'
+
+const consoles = new TestConsoles()
+
+beforeEach(needsBrowser)
+beforeAll(() => consoles.start())
+afterAll(() => consoles.end())
+
+const exportJson = async () => JSON.parse((await consoles.cluster.netq('ts01', 'export', 'json')).out)
+const click = (page, name) => page.getByRole('button', { name, exact: true }).click()
+
+async function openSettings(user?) {
+  const opened = await consoles.openLoggedIn(consoles.cluster.servers[0], user)
+  await opened.page.getByRole('link', { name: 'Settings' }).click()
+  return opened
+}
+
+async function submit(page, tab, button, fields) {
+  await page
+    .getByRole('navigation', { name: 'Settings' })
+    .getByRole('link', { name: tab, exact: true })
+    .click()
+  await click(page, button)
+  for (const [key, value] of Object.entries(fields)) {
+    const field = page.locator(`[id="field-${key}"]`)
+    await ((await field.evaluate(({ tagName }) => tagName)) === 'SELECT'
+      ? field.selectOption(value)
+      : field.fill(value))
+  }
+  await click(page, 'Save')
+}
+
+it('writes every kind of object through the forms that the schema describes', async () => {
+  const { page, errors } = await openSettings()
+  for (const [tab, button, fields] of [
+    ['Settings', 'Edit flap-hold', { '': '1h' }],
+    ['Limits', 'Add limit', { name: 'hosts', '': '77' }],
+    ['Labels', 'Add node', { name: 'leaf01', '': 'role=leaf site=ams' }],
+    ['Intent', 'Add rule', { name: 'db', from: 'role=leaf, web*', reach: '10.0.0.9', port: '5432' }],
+    ['Credentials', 'Add credential', { name: 'lab', community: 'sesame' }],
+    ['Devices', 'Add device', { name: 'sw1', address: '127.0.0.1', port: '16101', credential: 'lab' }],
+    ['Filters', 'Add filter', { name: '<b>fans', 'rule.type': 'Fan', output: 'None' }],
+    [
+      'Thresholds',
+      'Add threshold',
+      { name: 'busy', event: 'TCA_CPU_UTILIZATION_UPPER', threshold: '90', active: 'false' },
+    ],
+  ]) {
+    await submit(page, tab, button, fields)
+    await page.getByText('Applied 1 change.').waitFor()
+  }
+  expect(await exportJson()).toMatchObject({
+    settings: { 'flap-hold': '1h' },
+    limits: { hosts: 77 },
+    labels: { leaf01: { role: 'leaf', site: 'ams' } },
+    intent: { db: { from: ['role=leaf', 'web*'], port: '5432' } },
+    devices: { sw1: { port: 16101 } },
+    filters: [{ name: '<b>fans', rule: { type: 'Fan' } }, { name: 'default' }],
+    thresholds: { busy: { threshold: 90, active: false } },
+  })
+  await click(page, 'Delete busy')
+  await click(page, 'Delete')
+  await page.getByText('- thresholds busy').waitFor()
+  expect(errors).toEqual([])
+})
+
+it('adds and tests a channel, keeps its secrets, and wants them again for a new URL', async () => {
+  const receiver = new WebhookReceiver()
+  await receiver.start()
+  onTestFinished(() => receiver.stop())
+  const { page } = await openSettings()
+  await submit(page, 'Channels', 'Add channel', {
+    name: 'hook',
+    type: 'webhook',
+    url: receiver.url,
+    secret: SECRET,
+  })
+  await submit(page, 'Channels', 'Edit hook', { severity: 'ERROR' })
+  await page.getByText('severity=ERROR').waitFor()
+  await click(page, 'Test hook')
+  await click(page, 'Send a test to hook')
+  await page.getByText('Done').waitFor()
+  expect([receiver.events.length, receiver.badSignatures]).toEqual([1, 0])
+  await submit(page, 'Channels', 'Edit hook', { url: 'http://127.0.0.1:9/' })
+  await page.getByText('give all of its secrets again').waitFor()
+  expect(await findA11yViolations(page)).toEqual([])
+  expect(await (await page.request.get('/console/configuration')).text()).not.toContain(SECRET)
+})
+
+it('gives a reader neither the settings nor a way to change them', async () => {
+  const { page } = await openSettings('nobody')
+  await page.getByText('Only administrators').waitFor()
+  const headers = { origin: toConsoleUrl(consoles.cluster.servers[0]) }
+  const data = { do: 'set', what: 'settings', name: 'probes', value: 'on' }
+  expect((await page.request.get('/console/configuration')).status()).toBe(403)
+  expect((await page.request.post('/console/configuration', { headers, data })).status()).toBe(403)
+  expect((await exportJson()).settings.probes).toBe('off')
+})

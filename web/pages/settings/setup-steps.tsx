@@ -1,0 +1,101 @@
+import type { ComponentChildren } from 'preact'
+import { useState } from 'preact/hooks'
+import type { AgentsResponse } from '../../../src/contracts/alerts/network-verdict.ts'
+import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
+import { type AdminAction, AdminActionForm } from '../../components/action-form.tsx'
+import { PageLink } from '../../components/common.tsx'
+import { usePolling } from '../../lib/api.ts'
+import { listObjects, readField } from './form-model.ts'
+
+const POLL_INTERVAL_MS = 3000
+
+const ADD_NODES: AdminAction = {
+  title: 'Create the install line',
+  description: 'Paste it on each node. It installs the agent and enrolls it, with a token that lasts a day.',
+  fields: {
+    address: {
+      label: 'Address of this server',
+      value: /^(?!127\.)[\d.]+$/.test(location.hostname) ? location.hostname : '',
+      hint: 'as the nodes reach it',
+      optional: true,
+    },
+  },
+  toWords: ({ address }) => ['setup', 'node', ...(address ? ['address', address] : [])],
+}
+const HARDEN: AdminAction = { title: 'Harden', toWords: () => ['config', 'ts', 'harden'], hasPreview: true }
+
+interface SetupStepsProps {
+  readonly configuration: Readonly<Record<string, unknown>>
+  readonly onChange: () => void
+}
+
+/** The steps of `netq setup`. */
+export function SetupSteps({ configuration, onChange }: SetupStepsProps) {
+  const [action, setAction] = useState<AdminAction>()
+  const { data, error } = usePolling<AgentsResponse>('/api/v1/agents', POLL_INTERVAL_MS, 5 * POLL_INTERVAL_MS)
+  const fresh = error ? undefined : data?.agents.filter(({ status }) => status === 'Fresh').length
+  const toButton = (one: AdminAction) => (
+    <button type="button" onClick={() => setAction(one)}>
+      {one.title}
+    </button>
+  )
+  const toSwitch = (setting: string, title: string, text: string) => {
+    const isOn = readField(configuration, `settings.${setting}`) === 'on'
+    return (
+      <Step title={title} text={`${text} Now ${isOn ? 'on' : 'off'}.`}>
+        {!isOn && toButton({ title: `Turn on ${setting}`, toWords: () => ['set', setting, 'on'] })}
+      </Step>
+    )
+  }
+  return (
+    <div class="settings">
+      {action && (
+        <AdminActionForm
+          key={action.title}
+          action={action}
+          onClose={() => setAction(undefined)}
+          onDone={onChange}
+        />
+      )}
+      <ol class="settings-list">
+        <Step title="1. Add nodes" text={fresh === undefined ? '' : `${pluralize(fresh, 'node')} reporting.`}>
+          <PageLink to="/settings/devices">Devices without an agent</PageLink>
+          {toButton(ADD_NODES)}
+        </Step>
+        <Step
+          title="2. Add a channel and test it"
+          text={`Alerts go to ${pluralize(listObjects(configuration.channels).length, 'channel')}.`}
+        >
+          <PageLink to="/settings/channels">Add a channel</PageLink>
+        </Step>
+        {toSwitch('probes', '3. Probe', 'Agents ping their gateways and each other.')}
+        {toSwitch('flow-learning', '4. Learn flows', 'Agents report which TCP services are in use.')}
+        <Step title="5. Harden" text="Require TLS and a login from every agent.">
+          {toButton(HARDEN)}
+        </Step>
+        <Step title="6. Grow to three servers" text="Any one of them can then fail.">
+          <PageLink to="/cluster">Form a cluster</PageLink>
+        </Step>
+      </ol>
+    </div>
+  )
+}
+
+function Step({
+  title,
+  text,
+  children,
+}: {
+  readonly title: string
+  readonly text: string
+  readonly children: ComponentChildren
+}) {
+  return (
+    <li class="settings-row">
+      <p>
+        <strong>{title}</strong> <span class="muted">{text}</span>
+      </p>
+      {children}
+    </li>
+  )
+}
