@@ -1,5 +1,6 @@
 /** The file layout of the Debian packages. */
 import { spawnSync } from 'node:child_process'
+import { createHash } from 'node:crypto'
 import { chmodSync, globSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join, parse } from 'node:path'
 import { gzipSync } from 'node:zlib'
@@ -185,6 +186,27 @@ function stageServer(staging: string, { root, version }: Build): void {
   put(staging, 'usr/share/doc/netq-ts/docs-licences.gz', readFileSync(join(manual, 'licences.txt.gz')))
   put(staging, 'etc/pam.d/netq', readFileSync(join(root, 'packaging/netq-ts/pam')))
   put(staging, 'usr/sbin/cts-backup', readFileSync(join(root, 'packaging/netq-ts/cts-backup')), 0o755)
+}
+
+/** The install script has the checksums of the packages, and the install line has that of the script. */
+export function stageDownloads(
+  staging: string,
+  files: readonly string[],
+  { root, version }: Pick<Build, 'root' | 'version'>,
+): void {
+  const { downloads } = resolvePaths('/')
+  const checksums = files.map((file) => {
+    const [{ base }, content] = [parse(file), readFileSync(file)]
+    put(staging, join(downloads, base), content)
+    return `${createHash('sha256').update(content).digest('hex')}  ${base}`
+  })
+  const script = readFileSync(join(root, 'packaging/netq-downloads/install.sh'), 'utf8')
+  put(
+    staging,
+    join(downloads, 'install.sh'),
+    script.replace('@version@', version).replace('@checksums@', checksums.join('\n')),
+  )
+  put(staging, 'usr/share/doc/netq-downloads/copyright', readFileSync(join(root, 'packaging/copyright')))
 }
 
 function put(staging: string, path: string, content: string | Uint8Array, mode = 0o644): void {

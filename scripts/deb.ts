@@ -1,7 +1,9 @@
 /**
  * `npm run deb [-- --arch amd64|arm64]` builds dist/deb/netq-agent_<version>_<arch>.deb and
- * netq-ts_<version>_<arch>.deb from the bundles. The build is reproducible.
+ * netq-ts_<version>_<arch>.deb from the bundles. The build is reproducible. With `--downloads` it adds
+ * the agent as an RPM and a tarball, and netq-downloads with all of them for both architectures.
  */
+
 import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import {
@@ -20,8 +22,16 @@ import {
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { expandServices, type Package, packages, stagePackage, toDebianVersion } from './deb-contents.ts'
+import {
+  expandServices,
+  type Package,
+  packages,
+  stageDownloads,
+  stagePackage,
+  toDebianVersion,
+} from './deb-contents.ts'
 import { listLibraryDependencies, readLinkerNeeds } from './deb-libraries.ts'
+import { buildPortablePackages } from './portable-packages.ts'
 import { step } from './progress.mjs'
 import { SetupError } from './setup-error.mjs'
 
@@ -38,50 +48,81 @@ try {
 }
 
 async function main(args: string[]): Promise<void> {
-  const arch = parseArch(args)
+  const hasDownloads = args.includes('--downloads')
+  const chosen = parseArch(args.filter((arg) => arg !== '--downloads'))
+  const own = chosen ?? (process.arch === 'arm64' ? 'arm64' : 'amd64')
   const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
   const time = readSourceTime()
   const folder = mkdtempSync(join(tmpdir(), 'netq-deb-'))
-  const target = join(root, 'dist/deb')
+  const downloads: string[] = []
   try {
-    for (const name of packages) {
-      const file = join(target, `${name}_${version}_${arch}.deb`)
-      await step(`Building ${name}_${version}_${arch}.deb`, () => {
-        const staging = join(folder, name)
-        mkdirSync(staging, { recursive: true })
-        stagePackage(name, staging, {
-          root,
-          version,
-          arch,
-          cpu: cpus[arch],
-          time,
-          cache: join(root, 'dist/.npm'),
+    for (const arch of hasDownloads && !chosen ? (['amd64', 'arm64'] as const) : [own]) {
+      for (const name of packages.filter((one) => arch === own || one === 'netq-agent')) {
+        const build = { version, arch, time, staging: join(folder, `${name}-${arch}`) }
+        const file = await buildDeb(name, build, () =>
+          stagePackage(name, build.staging, {
+            ...build,
+            root,
+            cpu: cpus[arch],
+            cache: join(root, 'dist/.npm'),
+          }),
+        )
+        if (!hasDownloads || name !== 'netq-agent') continue
+        await step(`Building the RPM and the tarball for ${arch}`, () => {
+          downloads.push(file, ...buildPortablePackages(build, file.replace(/\.deb$/, '')))
         })
-        writeControl(name, staging, { version, arch })
-        normalize(staging, time)
-        mkdirSync(target, { recursive: true })
-        // Compression takes most of the time, and each run of the machines tier asks for the packages.
-        const [stamp, digest] = [join(root, 'dist', `.${name}-${arch}-built-from`), hashTree(staging)]
-        const describeBuild = () => `${digest} ${md5(file)}`
-        if (existsSync(file) && existsSync(stamp) && readFileSync(stamp, 'utf8') === describeBuild()) return
-        // Another test run may be installing the previous file.
-        const partial = `${file}.${process.pid}`
-        pack(staging, partial, time)
-        renameSync(partial, file)
-        writeFileSync(stamp, describeBuild())
-      })
-      process.stdout.write(`${file}\n`)
+      }
     }
+    const staging = join(folder, 'downloads')
+    if (hasDownloads)
+      await buildDeb('netq-downloads', { version, arch: 'all', time, staging }, () =>
+        stageDownloads(staging, downloads, { root, version }),
+      )
   } finally {
     rmSync(folder, { recursive: true, force: true })
   }
 }
 
-function parseArch(args: string[]): Arch {
+interface DebBuild {
+  readonly version: string
+  readonly arch: Arch | 'all'
+  readonly time: Date
+  readonly staging: string
+}
+
+/** Returns the path of the package. */
+async function buildDeb(
+  name: Package | 'netq-downloads',
+  build: DebBuild,
+  stage: () => void,
+): Promise<string> {
+  const { version, arch, time, staging } = build
+  const file = join(root, 'dist/deb', `${name}_${version}_${arch}.deb`)
+  await step(`Building ${name}_${version}_${arch}.deb`, () => {
+    mkdirSync(staging, { recursive: true })
+    stage()
+    writeControl(name, build)
+    normalize(staging, time)
+    mkdirSync(dirname(file), { recursive: true })
+    // Compression takes most of the time, and each run of the machines tier asks for the packages.
+    const [stamp, digest] = [join(root, 'dist', `.${name}-${arch}-built-from`), hashTree(staging)]
+    const describeBuild = () => `${digest} ${md5(file)}`
+    if (existsSync(file) && existsSync(stamp) && readFileSync(stamp, 'utf8') === describeBuild()) return
+    // Another test run may be installing the previous file.
+    const partial = `${file}.${process.pid}`
+    pack(staging, partial, time, name !== 'netq-downloads')
+    renameSync(partial, file)
+    writeFileSync(stamp, describeBuild())
+  })
+  process.stdout.write(`${file}\n`)
+  return file
+}
+
+function parseArch(args: string[]): Arch | undefined {
   const [option, value = '', ...more] = args
-  if (option === undefined) return process.arch === 'arm64' ? 'arm64' : 'amd64'
+  if (option === undefined) return undefined
   if (option === '--arch' && more.length === 0 && (value === 'amd64' || value === 'arm64')) return value
-  throw new SetupError('Usage: npm run deb [-- --arch amd64|arm64]\nNothing was built.')
+  throw new SetupError('Usage: npm run deb [-- --arch amd64|arm64] [--downloads]\nNothing was built.')
 }
 
 /** Returns the file timestamp: SOURCE_DATE_EPOCH, else the last commit's time, else a fixed date. */
@@ -92,11 +133,7 @@ function readSourceTime(): Date {
 }
 
 /** Writes DEBIAN/: the control file, maintainer scripts, conffiles and checksums. */
-function writeControl(
-  name: Package,
-  staging: string,
-  { version, arch }: { version: string; arch: Arch },
-): void {
+function writeControl(name: Package | 'netq-downloads', { version, arch, staging }: DebBuild): void {
   const source = join(root, 'packaging', name)
   const folder = join(staging, 'DEBIAN')
   const files = listFiles(staging)
@@ -118,7 +155,7 @@ function writeControl(
   writeFileSync(join(folder, 'conffiles'), conffiles.join(''))
   writeFileSync(join(folder, 'md5sums'), sums.join(''))
   for (const script of ['preinst', 'postinst', 'prerm', 'postrm']) {
-    if (!existsSync(join(source, script))) continue
+    if (name === 'netq-downloads' || !existsSync(join(source, script))) continue
     writeFileSync(join(folder, script), expandServices(name, readFileSync(join(source, script), 'utf8')))
     chmodSync(join(folder, script), 0o755)
   }
@@ -156,10 +193,16 @@ function normalize(staging: string, time: Date): void {
   lutimesSync(staging, time, time)
 }
 
-function pack(staging: string, file: string, time: Date): void {
+function pack(staging: string, file: string, time: Date, compresses: boolean): void {
   const env = { ...process.env, SOURCE_DATE_EPOCH: String(time.getTime() / 1000) }
   // xz level 1 takes 9 s for 34 MB; the default takes 60 s for 28 MB (2 cores).
-  const argv = ['--root-owner-group', '-Zxz', '-z1', '--build', staging, file]
+  const argv = [
+    '--root-owner-group',
+    ...(compresses ? ['-Zxz', '-z1'] : ['-Znone']),
+    '--build',
+    staging,
+    file,
+  ]
   const { error, status, stderr } = spawnSync('dpkg-deb', argv, { env, encoding: 'utf8' })
   if (error) {
     throw new SetupError(

@@ -2,6 +2,7 @@
  * `node scripts/run.mjs <target> [arguments...]` works with Node 18 or later. It installs what is missing
  * (system packages, npm packages with Node 24, bundles), then runs the target with Node 24.
  */
+
 import { execFileSync } from 'node:child_process'
 import { delimiter, dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -10,6 +11,7 @@ import { listChangedFiles } from './changed-files.mjs'
 import { check } from './check.mjs'
 import { runWithNode24 } from './child.mjs'
 import { ENGINE_PACKAGES, ENGINE_PATHS, ensureEngine } from './engines.mjs'
+import { installServer } from './install-server.mjs'
 import { ensureLdapPackages } from './ldap-packages.mjs'
 import { withLock } from './lock.mjs'
 import { installModules, modulesAreCurrent } from './modules.mjs'
@@ -123,6 +125,10 @@ const targets = {
   'docs:site': { needs: ['site'], run: async () => 0 },
   images: { needs: ['bundles', 'site'], run: runs('scripts/images.ts') },
   deb: { needs: ['bundles', 'site'], run: runs('scripts/deb.ts') },
+  'install:server': {
+    needs: ['bundles', 'site'],
+    run: (args) => installServer(root, () => runs('scripts/deb.ts')(['--downloads', ...args])),
+  },
 }
 
 /** npm consumes these options silently if the `--` before them is missing. */
@@ -137,6 +143,7 @@ const OPTIONS = [
   'kernel',
   'bare',
   'base',
+  'downloads',
   'engine',
   'with',
 ]

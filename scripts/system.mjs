@@ -151,6 +151,7 @@ const neededForFabric = [
  */
 const neededForMachines = [
   ['debootstrap', 'debootstrap'],
+  ['rpmbuild', 'rpm'],
   ['systemd-nspawn', 'systemd-container'],
   ...kernel(process.arch),
 ]

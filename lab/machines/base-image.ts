@@ -33,6 +33,7 @@ const SYSTEMS = {
     // debootstrap does not resolve the virtual package through which Ansible needs cffi.
     extra: [...REDIS_PACKAGES, 'ansible-core', 'python3-cffi-backend', 'openssh-server'],
   },
+  'debian-12-setup': { suite: 'bookworm', extra: [...REDIS_PACKAGES, 'curl', 'rpm', 'lldpd'] },
   'debian-13': { suite: 'trixie', extra: [...REDIS_PACKAGES, 'frr', 'lldpd', 'ethtool'] },
   'debian-13-valkey': { suite: 'trixie', extra: ['valkey-server', 'valkey-sentinel'] },
   'debian-13-fabric': {

@@ -12,11 +12,17 @@ const TIMEOUT_MS = 120_000
 /** The weight of three services. */
 const BROWSER_NICE = '-5'
 
-/** @param folder the browser's home and temporary directory */
-export async function openBrowser(folder: string): Promise<Browser> {
+/**
+ * @param folder the browser's home and temporary directory
+ * @param inside a command prefix that enters a network namespace
+ */
+export async function openBrowser(folder: string, inside?: readonly string[]): Promise<Browser> {
   mkdirSync(folder, { recursive: true })
+  const wrapper = `${folder}/chromium`
+  if (inside)
+    await writeFile(wrapper, `#!/bin/sh\nexec ${inside.join(' ')} ${CHROMIUM} "$@"\n`, { mode: 0o755 })
   const browser = await chromium.launch({
-    executablePath: CHROMIUM,
+    executablePath: inside ? wrapper : CHROMIUM,
     timeout: TIMEOUT_MS,
     env: { ...process.env, HOME: folder, TMPDIR: folder },
     args: ['--disable-gpu', '--disable-dev-shm-usage'],

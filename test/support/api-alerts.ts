@@ -1,4 +1,4 @@
-import type { AlertsResponse, ApiAlert, ApiCondition } from '../../web/pages/alerts/alert-data.ts'
+import type { AlertsResponse, ApiAlert, ApiCondition } from '../../src/contracts/alerts/api-alerts.ts'
 
 /* Builders for the response of /api/v1/alerts, as the console reads it. */
 

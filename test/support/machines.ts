@@ -8,7 +8,11 @@ const folder = join(import.meta.dirname, '../../dist/deb')
 const hostArch: string = process.arch === 'arm64' ? 'arm64' : 'amd64'
 
 /** Returns the path of a package built by `npm run deb`, or of one in another directory. */
-export function packageFile(name: 'netq-agent' | 'netq-ts', built = folder, arch = hostArch): string {
+export function packageFile(
+  name: 'netq-agent' | 'netq-ts' | 'netq-downloads',
+  built = folder,
+  arch = hostArch,
+): string {
   const file = readdirSync(built).find((one) => one.startsWith(`${name}_`) && one.endsWith(`_${arch}.deb`))
   if (!file) throw new Error(`there is no package ${name} in ${built}: npm run deb`)
   return join(built, file)

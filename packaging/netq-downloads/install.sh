@@ -1,0 +1,140 @@
+#!/bin/sh
+# Installs or upgrades netq-agent from a telemetry server, and enrolls it. `netq setup node` prints the line
+# that verifies and runs this file. The token comes on standard input, and only shell builtins handle it.
+# Usage: install.sh <address> <public key pin>
+set -eu
+PATH=/usr/sbin:/usr/bin:/sbin:/bin
+VERSION=@version@
+CHECKSUMS='@checksums@'
+STATE=/var/lib/netq
+WAIT_SECONDS=60
+
+fail() {
+	echo "netq: $*" >&2
+	exit 1
+}
+refuse() { fail "$*. Nothing was changed."; }
+has() { command -v "$1" >/dev/null; }
+fetch() { curl --fail --silent --show-error --globoff --insecure --pinnedpubkey "$key" --connect-timeout 10 "$@"; }
+is_in_state() { netq config show server json 2>/dev/null | grep -q "\"state\": \"$1\""; }
+
+select_package() {
+	case $(uname -m) in
+	x86_64) arch=amd64 ;;
+	aarch64) arch=arm64 ;;
+	*) refuse "there is no agent for $(uname -m). Poll this node as a device instead" ;;
+	esac
+	[ -d /run/systemd/system ] || refuse 'this node does not run systemd. Use the agent image instead'
+	glibc=$(getconf GNU_LIBC_VERSION 2>/dev/null | cut -d. -f2)
+	[ "${glibc:-0}" -ge 28 ] || refuse 'the agent needs glibc 2.28 or later. Use the agent image instead'
+	if [ -e /usr/lib/netq/installed-files ]; then
+		format=tar.gz
+	elif has rpm && { rpm --quiet -q glibc || rpm --quiet -q netq-agent; }; then
+		format=rpm
+	elif has apt-get; then
+		format=deb
+	else
+		format=tar.gz
+	fi
+	package=netq-agent_${VERSION}_$arch.$format
+	checksum=$(echo "$CHECKSUMS" | grep " $package\$") || refuse "the server has no $package"
+}
+
+# The reply is `valid` or `invalid`, then a line for each server: its address, or `-`, and its fingerprint.
+check_token() {
+	printf %s "$token" | fetch --max-time 30 --data-binary @- --output reply "$url/enrollment" ||
+		refuse "$address could not check the token. On the server, run: netq status"
+	sed "s/^- /$address /" reply | grep -Ex '[0-9a-f.:]+( [0-9A-F:]{95})?' >servers ||
+		refuse "$address sent an invalid reply"
+	cut -s -d' ' -f2 servers >fingerprints
+	is_enrolled=false
+	if grep -qsFf fingerprints $STATE/agent/known_servers && is_in_state connected; then is_enrolled=true; fi
+	if [ "$(head -n1 reply)" = valid ] || $is_enrolled; then return; fi
+	# An agent that is stopped or broken can be upgraded too.
+	if grep -qsFf fingerprints $STATE/agent/known_servers && has netq && ! is_in_state refused; then
+		is_enrolled=true
+	else
+		refuse 'the token has expired or was deleted. For a new line, run on the server: netq setup node'
+	fi
+}
+
+install_package() {
+	installed=$(/usr/lib/netq/node /usr/lib/netq/netq.cjs --version 2>/dev/null | cut -d' ' -f2)
+	# An installation that was interrupted is repeated.
+	if [ $format = deb ] && ! dpkg -s netq-agent 2>/dev/null | grep -q '^Status: .* installed$'; then installed=; fi
+	if [ "$(printf '%s\n' "$installed" $VERSION | sort -V | tail -n1)" = "$installed" ]; then
+		echo "netq-agent $installed is installed."
+		return
+	fi
+	[ ! -e /usr/lib/netq/cts-auth.js ] || refuse 'this is a telemetry server. Upgrade both of its packages together'
+	echo "Installing $package."
+	fetch --speed-time 60 --output "$package" "$url/$package" || refuse "cannot download $package"
+	echo "$checksum" | sha256sum --check --status || refuse "$package does not match its checksum"
+	unpack >log 2>&1 || fail "the installation failed. Fix this, and run the line again:
+$(tail -n 15 log)"
+}
+
+unpack() {
+	case $format in
+	deb)
+		export DEBIAN_FRONTEND=noninteractive
+		set -- --yes --no-remove -o DPkg::Lock::Timeout=120 -o Dpkg::Options::=--force-confold "./$package"
+		# A node may have no mirror for the recommended packages.
+		apt-get install "$@" || apt-get install --no-install-recommends "$@"
+		;;
+	rpm) rpm --upgrade "$package" ;;
+	*) tar -xzf "$package" && sh "netq-agent-$VERSION/install" ;;
+	esac
+}
+
+# pin <user> <file>: the agent and netqd then trust only these servers at their addresses, even at first contact.
+pin() {
+	# shellcheck disable=SC2016
+	grep ' ' servers | runuser -u "$1" -- sh -c 'cat >"$0.new" && mv "$0.new" "$0"' "$2"
+}
+
+enroll() {
+	systemctl start netqd.service netq-agent.service
+	pin root $STATE/agent/known_servers
+	pin netqd $STATE/netqd/known_servers
+	(umask 077 && echo "$token" >$STATE/agent/token)
+	# A shell in the management VRF has reached the server through it.
+	vrf=$(ip vrf identify 2>/dev/null) || vrf=
+	# shellcheck disable=SC2046
+	netq config add server $(cut -d' ' -f1 servers) ${vrf:+vrf "$vrf"} >log 2>&1 || fail "$(cat log)"
+	systemctl restart netq-agent.service
+}
+
+wait_until_fresh() {
+	deadline=$(($(date +%s) + WAIT_SECONDS))
+	# The server accepts or refuses the first heartbeat just after the agent has connected.
+	until is_in_state connected && sleep 1 && is_in_state connected; do
+		if [ "$(date +%s)" -ge $deadline ]; then
+			netq config show server >&2 || true
+			fail "the agent is installed, but does not report, for the reason above. It keeps trying."
+		fi
+		sleep 1
+	done
+	echo "$(uname -n): Fresh"
+}
+
+[ $# = 2 ] || refuse 'run the line that `netq setup node` prints'
+if [ "$(id -u)" != 0 ]; then
+	has sudo || refuse 'run the line as root'
+	exec sudo sh "$0" "$@"
+fi
+address=$1 key=$2
+case $address in
+*:*) url="https://[$address]:9443/download" ;;
+*) url=https://$address:9443/download ;;
+esac
+read -r token || true
+umask 022
+directory=$(mktemp -d)
+trap 'rm -rf "$directory"' EXIT
+cd "$directory"
+select_package
+check_token
+install_package
+if $is_enrolled; then systemctl start netq-agent.service; else enroll; fi
+wait_until_fresh

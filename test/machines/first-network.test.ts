@@ -1,0 +1,238 @@
+import { execFileSync } from 'node:child_process'
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
+import { ensureBaseImage, findMachineBlocker } from '../../lab/machines/base-image.ts'
+import { EXTERNAL_HOST, MachineSet } from '../../lab/machines/machine-set.ts'
+import { logIn, openBrowser, openPage } from '../../lab/util/browser.ts'
+import { ensureCondaFile } from '../../lab/util/conda.ts'
+import { VERSION } from '../../src/version.ts'
+import { skip } from '../setup/skip.ts'
+import { expectSuccess } from '../support/containers.ts'
+import { installOn, packageFile, saveLogsOnFailure } from '../support/machines.ts'
+import { SECRET } from '../support/receiver.ts'
+import { RemoteReceiver } from '../support/remote-receiver.ts'
+import { until } from '../support/until.ts'
+
+const HOSTS = ['server', 'deb', 'rpm', 'tar'].map((name, i) => ({
+  name,
+  address: `10.0.0.${5 + i}`,
+  netAdmin: true,
+}))
+const DOWNLOADS = '/usr/share/netq/downloads'
+/** A fake of Red Hat's base packages. It makes the real rpm the package manager of a Debian machine. */
+const FAKE_BASE_SPEC = `Name: glibc\nVersion: 2.28\nRelease: 1\nSummary: fake\nLicense: none
+Provides: libstdc++ systemd iproute /usr/sbin/useradd /bin/sh\n%description\n%files\n`
+
+const blocker = findMachineBlocker()
+const receiver = new RemoteReceiver()
+let folder = ''
+let set: MachineSet
+let line = ''
+
+const type = (name, command) => set.getMachine(name).type('cumulus', command)
+const run = (name, command) => expectSuccess(type(name, command))
+const findLine = (output) => /^\(k=.*\)/m.exec(output)[0]
+
+/** A script, because sudo and the journal would show a token in the arguments of the test's own shell. */
+function paste(name, text = line) {
+  writeFileSync(join(set.getMachine(name).root, 'pasted'), text, { mode: 0o644 })
+  return type(name, 'bash /pasted')
+}
+
+async function expectRefusal(text, reason) {
+  const { out, err, status } = await paste('deb', text)
+  expect([status === 0, out + err]).toEqual([false, expect.stringMatching(reason)])
+  expect(await run('deb', 'ls -d /usr/lib/netq /etc/netq /var/lib/netq /tmp/tmp.* 2>/dev/null; true')).toBe(
+    '',
+  )
+}
+
+if (blocker !== undefined) it('from an empty server to a page', () => skip(blocker))
+else defineTests()
+
+function defineTests() {
+  beforeAll(async () => {
+    execFileSync(process.execPath, ['scripts/deb.ts', '--downloads'])
+    folder = mkdtempSync(join(tmpdir(), 'm-'))
+    const base = ensureBaseImage({ system: 'debian-12-setup' })
+    set = new MachineSet(`nqt-${process.env.NETQ_TEST_RUN}-`, folder, base, HOSTS)
+    set.create()
+    await Promise.all(set.machines.map((machine) => machine.boot()))
+    await installOn(set.getMachine('server'), 'server')
+    await set.getMachine('server').install([packageFile('netq-downloads', undefined, 'all')], 'dpkg')
+    await receiver.start(set.outside, EXTERNAL_HOST.address)
+    await until('the server runs', async () =>
+      (await type('server', 'netq show agents')).out.includes('Fresh'),
+    )
+  }, 1_200_000)
+
+  afterAll(async () => {
+    await receiver.stop()
+    set?.remove()
+    rmSync(folder, { recursive: true, force: true })
+  })
+
+  saveLogsOnFailure(() => set.machines)
+
+  it('the empty console leads to the line, and the line to a fresh node, here from the tarball', async () => {
+    await run('server', `echo 'cumulus:${SECRET}' | sudo chpasswd`)
+    const browser = await openBrowser(join(folder, 'browser'), set.outside)
+    onTestFinished(() => browser.close())
+    const { page } = await openPage(browser, 'https://10.0.0.5:9443')
+    await logIn(page, 'cumulus', SECRET)
+    await page.getByRole('link', { name: 'Set up netq' }).click()
+    for (const scope of [page, page.locator('form')])
+      await scope.getByRole('button', { name: 'Create the install line' }).click()
+    await run('tar', 'sudo rm /usr/bin/apt-get')
+    const output = await expectSuccess(paste('tar', await page.locator('.steps code').textContent()))
+    expect(output).toMatch(/\.tar\.gz\.\s+tar: Fresh\s*$/)
+    await page.getByText('2 nodes reporting.').waitFor()
+  })
+
+  it('netq setup asks its questions on a terminal, and prints the line unbroken', async () => {
+    const answers = ['', 'webhook', receiver.url, SECRET, 'n', 'y', 'n', '']
+    const prompts = [
+      'detect it',
+      'Enter to skip',
+      'URL:',
+      'characters:',
+      'each other',
+      'in use',
+      'every agent',
+      'one first',
+    ]
+    const typist = answers.map(
+      (answer, i) => `until grep -qs '${prompts[i]}' screen; do sleep 0.1; done; echo '${answer}'`,
+    )
+    const wait = "until grep -q 'Then run\\|stopped' screen; do sleep 0.1; done"
+    const script = `cd; (${[...typist, wait].join('; ')}) | script -qfec 'stty cols 80; sudo netq setup' screen`
+    const output = await expectSuccess(paste('server', script))
+    expect(findLine(output)).toMatch(/ 10\.0\.0\.5 \$k\)$/)
+    expect(output).not.toContain(SECRET)
+    await receiver.waitForEvent('the test arrives', /TEST/)
+    expect(await run('server', 'netq show enrollment; netq show flow-learning')).toMatch(/\(token\).*is on/s)
+  })
+
+  it('and runs again with flags alone', async () => {
+    line = findLine(
+      await run('server', `sudo netq setup webhook ${receiver.url} secret '${SECRET}' harden yes`),
+    )
+    expect(await run('server', 'netq show store-access json')).toContain('"enrolled"')
+    const files = readdirSync(join(set.getMachine('server').root, DOWNLOADS))
+    expect(files.filter((name) => /_(amd|arm)64\.(deb|rpm|tar\.gz)$/.test(name))).toHaveLength(6)
+  })
+
+  it('no daemon can write the served files', async () => {
+    for (const unit of ['cts-auth', 'netq-gui', 'netqd', 'netq-agent']) {
+      const enter = `sudo nsenter --mount --target $(systemctl show -P MainPID ${unit})`
+      const { out, err } = await type('server', `${enter} touch ${DOWNLOADS}/install.sh`)
+      expect(out + err).toContain('Read-only file system')
+    }
+  })
+
+  it('a wrong key, an expired token and a changed file each change nothing, and say why', async () => {
+    await expectRefusal(
+      line.replace(/sha256\/\/.{8}/, 'sha256//AAAAAAAA'),
+      /does not match pinned public key/,
+    )
+    const expired = findLine(await run('server', 'sudo netq setup node expires 1s'))
+    await until('it has expired', async () =>
+      (await run('server', 'netq show enrollment')).includes('expired'),
+    )
+    await expectRefusal(expired, /token has expired.*Nothing was changed/)
+    for (const files of ['install.sh', '*.deb']) {
+      await run('server', `sudo truncate --size=+1 ${DOWNLOADS}/${files}`)
+      await expectRefusal(line, /not match/i)
+      await run('server', `sudo truncate --size=-1 ${DOWNLOADS}/${files}`)
+    }
+  })
+
+  it('installs the Debian package and the RPM, and is safe to run twice', async () => {
+    writeFileSync(join(set.getMachine('rpm').root, 'fake.spec'), FAKE_BASE_SPEC)
+    await run('rpm', 'rpmbuild -bb /fake.spec && sudo rpm -i ~/rpmbuild/RPMS/*/*.rpm')
+    for (const name of ['deb', 'rpm']) {
+      expect(await expectSuccess(paste(name))).toMatch(new RegExp(`\\.${name}\\.\\s+${name}: Fresh\\s*$`))
+      const pid = await run(name, 'systemctl show -P MainPID netq-agent')
+      expect(await expectSuccess(paste(name))).toMatch(/is installed\.\s+\w+: Fresh/)
+      expect(await run(name, 'systemctl show -P MainPID netq-agent')).toBe(pid)
+      expect(await run(name, 'sudo journalctl --quiet --no-pager')).not.toContain('enrol_')
+      expect(await run(name, `netq ${name} show agents`)).toContain('Fresh')
+    }
+  })
+
+  it('pages for a pulled cable, which netq status then shows', async () => {
+    const pid = set.getMachine('rpm').root.split('/')[2]
+    const [enter, ...args] = set.enterNetwork('deb')
+    execFileSync(enter, [...args, ...`ip link add swp1 type veth peer name swp1 netns ${pid}`.split(' ')])
+    const setLink = (name, state) =>
+      execFileSync(enter, [...set.enterNetwork(name).slice(1), 'ip', 'link', 'set', 'swp1', state])
+    for (const name of ['deb', 'rpm']) setLink(name, 'up')
+    await until(
+      'the cable is known',
+      async () => /deb +swp1 +rpm/.test(await run('server', 'netq show lldp')),
+      90_000,
+    )
+    setLink('rpm', 'down')
+    await receiver.waitForEvent('the page arrives', /ALERT.*swp1/)
+    expect(await type('server', 'netq status')).toMatchObject({
+      status: 1,
+      out: expect.stringContaining('swp1'),
+    })
+  })
+
+  it('upgrades each kind of node without a token', async () => {
+    const older = `sudo sed -i s/${VERSION}/0.3.9/g /usr/lib/netq/package.json /usr/lib/netq/netq*.*js; sudo rm -f /var/cache/netq/*`
+    // The present files under an older version stand in for a release, since no earlier one has an RPM.
+    const spec =
+      'Name: netq-agent\nEpoch: 1\nVersion: 0.3.9\nRelease: 1\nSummary: fake\nLicense: none\n%description\n%preun\n[ $1 = 1 ]\n%files\n'
+    writeFileSync(join(set.getMachine('rpm').root, 'fake.spec'), spec)
+    await run(
+      'rpm',
+      'rpmbuild -bb /fake.spec && sudo rpm -U --justdb --oldpackage ~/rpmbuild/RPMS/*/netq*.rpm',
+    )
+    await run(
+      'deb',
+      `sudo sed -i '/^Package: netq-agent/,/^Version/s/${VERSION}/0.3.9/' /var/lib/dpkg/status`,
+    )
+    for (const name of ['deb', 'rpm', 'tar']) {
+      const pid = await run(name, `${older}; systemctl show -P MainPID netq-agent`)
+      expect(await expectSuccess(paste(name, line.replace(/enrol_\S+/, '')))).toMatch(
+        /^Installing .*: Fresh/s,
+      )
+      expect(await run(name, 'netq --version')).toContain(VERSION)
+      expect(await run(name, 'systemctl show -P MainPID netq-agent')).not.toBe(pid)
+    }
+  })
+
+  it("the RPM's runtime and native module run against glibc 2.28", () => {
+    const packages = ['sysroot_linux-64=2.28', 'libstdcxx']
+    const loader = ensureCondaFile(
+      'glibc-2.28',
+      packages,
+      'x86_64-conda-linux-gnu/sysroot/lib64/ld-linux-x86-64.so.2',
+    )
+    const libraries = [loader, ensureCondaFile('glibc-2.28', packages, 'lib/libstdc++.so.6')].map(dirname)
+    const lib = join(folder, 'rpm/upper/usr/lib/netq')
+    const runNode = (...args) =>
+      execFileSync(loader, ['--inhibit-cache', '--library-path', libraries.join(':'), './node', ...args], {
+        cwd: lib,
+        encoding: 'utf8',
+      })
+    expect(
+      runNode('-p', "require('koffi').load('libc.so.6').func('const char *gnu_get_libc_version()')()"),
+    ).toBe('2.28\n')
+    expect(runNode('netq.cjs', '--version')).toBe(`netq ${VERSION}\n`)
+  })
+
+  it('removes the RPM and the tarball, and keeps their identity', async () => {
+    await run('rpm', 'sudo rpm --erase netq-agent')
+    await run('tar', 'sudo /usr/lib/netq/manage-agent remove')
+    for (const name of ['rpm', 'tar']) {
+      const leftovers =
+        'ls -d /usr/lib/netq /usr/bin/netq /etc/sudoers.d/netq* /etc/systemd/system/*/netq* 2>/dev/null'
+      expect(await run(name, `${leftovers}; pgrep -x node; sudo test -s /var/lib/netq/agent/secret`)).toBe('')
+    }
+  })
+}
