@@ -10,7 +10,7 @@ hostDaemons: true
 # Keeps the agent's identity and its spool when the pod is replaced.
 stateDirectory: /var/lib/netq-agent
 resources:
-  requests: {cpu: 50m, memory: 256Mi}
+  requests: { cpu: 50m, memory: 256Mi }
 nodeSelector:
   kubernetes.io/os: linux
 tolerations:
