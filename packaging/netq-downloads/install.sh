@@ -16,9 +16,16 @@ fail() {
 refuse() { fail "$*. Nothing was changed."; }
 has() { command -v "$1" >/dev/null; }
 fetch() { curl --fail --silent --show-error --globoff --insecure --pinnedpubkey "$key" --connect-timeout 10 "$@"; }
-is_in_state() { netq config show server json 2>/dev/null | grep -q "\"state\": \"$1\""; }
+
+# The status of a hung agent still says connected.
+is_reporting() {
+	netq config show server json >status 2>/dev/null && grep -q '"state": "connected"' status &&
+		sed 's/ .*//; s/.*/"master": "&"/' servers | grep -qFf - status &&
+		! netq config show server | grep -q 'may be hung'
+}
 
 select_package() {
+	[ ! -e /usr/lib/netq/cts-auth.js ] || refuse 'this is a telemetry server, which has its own agent'
 	case $(uname -m) in
 	x86_64) arch=amd64 ;;
 	aarch64) arch=arm64 ;;
@@ -48,12 +55,11 @@ check_token() {
 		refuse "$address sent an invalid reply"
 	cut -s -d' ' -f2 servers >fingerprints
 	is_enrolled=false
-	if grep -qsFf fingerprints $STATE/agent/known_servers && is_in_state connected; then is_enrolled=true; fi
-	if [ "$(head -n1 reply)" = valid ] || $is_enrolled; then return; fi
-	# An agent that is stopped or broken can be upgraded too.
-	if grep -qsFf fingerprints $STATE/agent/known_servers && has netq && ! is_in_state refused; then
+	# An agent that is stopped or broken keeps its servers, port and VRF, and can be upgraded too.
+	if grep -qsFf fingerprints $STATE/agent/known_servers && netq config show server json >status 2>/dev/null &&
+		sed 's/ .*//; s/.*/"&"/' servers | grep -qFf - status && ! grep -q '"state": "refused"' status; then
 		is_enrolled=true
-	else
+	elif [ "$(head -n1 reply)" != valid ]; then
 		refuse 'the token has expired or was deleted. For a new line, run on the server: netq setup node'
 	fi
 }
@@ -66,7 +72,6 @@ install_package() {
 		echo "netq-agent $installed is installed."
 		return
 	fi
-	[ ! -e /usr/lib/netq/cts-auth.js ] || refuse 'this is a telemetry server. Upgrade both of its packages together'
 	echo "Installing $package."
 	fetch --speed-time 60 --output "$package" "$url/$package" || refuse "cannot download $package"
 	echo "$checksum" | sha256sum --check --status || refuse "$package does not match its checksum"
@@ -93,11 +98,13 @@ pin() {
 	grep ' ' servers | runuser -u "$1" -- sh -c 'cat >"$0.new" && mv "$0.new" "$0"' "$2"
 }
 
+save_token() (umask 077 && echo "$token" >$STATE/agent/token)
+
 enroll() {
 	systemctl start netqd.service netq-agent.service
 	pin root $STATE/agent/known_servers
 	pin netqd $STATE/netqd/known_servers
-	(umask 077 && echo "$token" >$STATE/agent/token)
+	save_token
 	# A shell in the management VRF has reached the server through it.
 	vrf=$(ip vrf identify 2>/dev/null) || vrf=
 	# shellcheck disable=SC2046
@@ -108,7 +115,7 @@ enroll() {
 wait_until_fresh() {
 	deadline=$(($(date +%s) + WAIT_SECONDS))
 	# The server accepts or refuses the first heartbeat just after the agent has connected.
-	until is_in_state connected && sleep 1 && is_in_state connected; do
+	until is_reporting && sleep 1 && is_reporting; do
 		if [ "$(date +%s)" -ge $deadline ]; then
 			netq config show server >&2 || true
 			fail "the agent is installed, but does not report, for the reason above. It keeps trying."
@@ -136,5 +143,10 @@ cd "$directory"
 select_package
 check_token
 install_package
-if $is_enrolled; then systemctl start netq-agent.service; else enroll; fi
+if ! $is_enrolled; then
+	enroll
+elif ! is_reporting; then
+	[ "$(head -n1 reply)" != valid ] || save_token
+	systemctl restart netq-agent.service
+fi
 wait_until_fresh

@@ -162,6 +162,14 @@ function defineTests() {
     }
   })
 
+  it('refuses to run on a server, and starts a stopped agent with the configuration it has', async () => {
+    expect((await paste('server')).err).toContain('this is a telemetry server')
+    await run('deb', 'sudo netq config add server 10.0.0.5 port 6379; sudo systemctl stop netq-agent')
+    const before = await run('deb', 'sudo stat -c %y /etc/netq/netq.yml')
+    expect(await expectSuccess(paste('deb'))).toContain('deb: Fresh')
+    expect(await run('deb', 'sudo stat -c %y /etc/netq/netq.yml')).toBe(before)
+  })
+
   it('pages for a pulled cable, which netq status then shows', async () => {
     const pid = set.getMachine('rpm').root.split('/')[2]
     const [enter, ...args] = set.enterNetwork('deb')

@@ -15,6 +15,7 @@ import { parseLogin, readLoginValue } from '../../contracts/devices/parse-login.
 import type { FunctionCall } from '../../contracts/protocol/configuration-edit.ts'
 import { PEM_MEDIA_TYPE } from '../../contracts/settings/configuration.ts'
 import type { NamedSettingRecord } from '../../contracts/settings/named-setting.ts'
+import { formatShortList } from '../../text/format/short-list.ts'
 import { chooseDriver, describeAgentName, parseDeviceEntry } from '../api/devices/device-entry.ts'
 import { describeChoice, describeText, objectNameSchema } from './field-schemas.ts'
 import {
@@ -89,7 +90,19 @@ export const credentialsSection: Section<CredentialEntry> = {
   isSecret: (key, { type }) => listLoginFields(type).some((field) => field.key === key && field.isSecret),
   // A weaker protocol exposes a secret too.
   getDestination: (entry) => [entry.type, entry.auth_protocol, entry.privacy_protocol],
+  listWarnings(context) {
+    const names = formatShortList(listUnlistedReceivers(context))
+    return names ? [`These devices get a changed credential: ${names}.`] : []
+  },
   write: writeDevices,
+}
+
+/** Someone may have added a device under a dummy secret, to get the real one when a file restores it. */
+function listUnlistedReceivers({ after, listChanged, isListed }: PlanContext): string[] {
+  const changed = listChanged(credentialsSection).filter((name) => after(credentialsSection).has(name))
+  return [...after(devicesSection)].flatMap(([name, { credential }]) =>
+    changed.includes(credential) && !isListed(devicesSection, name) ? name : [],
+  )
 }
 
 const deviceEntrySchema = strictMappingSchema(
@@ -130,13 +143,10 @@ function normalizeDevice(entry: Entry, name: string, { before, after }: PlanCont
   })
 }
 
-function listDeviceProblems({
-  before,
-  after,
-  agentHosts,
-  hasSecrets,
-  isAdministrator,
-}: PlanContext): Problem[] {
+function listDeviceProblems(context: PlanContext): Problem[] {
+  const { before, after, agentHosts, isListed, hasSecrets, isAdministrator } = context
+  const listsDevices = [...after(devicesSection).keys()].some((name) => isListed(devicesSection, name))
+  const strangers = new Set(listsDevices ? listUnlistedReceivers(context) : [])
   const agents = new Set(agentHosts)
   const byAddress = Map.groupBy(after(devicesSection), ([, entry]) => formatDeviceAddress(entry))
   const findProblem = (name: string, entry: Entry) => {
@@ -145,6 +155,8 @@ function listDeviceProblems({
       after(credentialsSection).get(entry.credential),
     ]
     if (!login) return `it uses the credential ${entry.credential}, which would not exist`
+    if (strangers.has(name))
+      return `it would get the changed credential ${entry.credential}, but is not among the file's devices. Add it, or use prune`
     const mismatch = describeLoginMismatch(entry.driver!, login.type)
     if (mismatch || isDeepStrictEqual(previous, entry)) return mismatch
     if (agents.has(name)) return describeAgentName(name)

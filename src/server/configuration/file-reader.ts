@@ -56,6 +56,10 @@ export class ConfigurationReader {
     return this.file.warnings.map(formatIssue)
   }
 
+  isListed({ key }: Section, name: string): boolean {
+    return this.listed.has(`${key} ${name}`)
+  }
+
   hasSecrets({ key }: Section, name: string): boolean {
     return this.listed.get(`${key} ${name}`)?.hasSecrets === true
   }

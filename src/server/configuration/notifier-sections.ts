@@ -8,7 +8,7 @@ import { findRuleProblem } from '../../notifier/config/rule-problems.ts'
 import { notifierFileSchema } from '../../notifier/config/schema.ts'
 import { serializeSections } from '../../notifier/store/settings-sync.ts'
 import type { StoredConfiguration } from '../../store/settings/configuration.ts'
-import { type Fields, omitEmpty, type PlanContext, type Problem, type Section } from './section.ts'
+import { type Fields, omitEmpty, type PlanContext, type Problem, refuse, type Section } from './section.ts'
 
 const { shape } = notifierFileSchema(z)
 const MAX_ENTRIES = 1000
@@ -60,10 +60,11 @@ export const channelsSection: Section<Fields> = {
   maxObjects: MAX_ENTRIES,
   read: (stored) => readEntries(stored, 'notifier-integrations'),
   async normalize(entry, name) {
-    const { sections } = await parseNotifierSections(
+    const { sections, warnings } = await parseNotifierSections(
       JSON.stringify({ 'notifier-integrations': [entry] }),
       name,
     )
+    if (warnings[0]) refuse(warnings[0].replace(/^.*?line \d+: /, ''))
     return (sections['notifier-integrations'] as Fields[])[0]!
   },
   isSecret: isChannelSecret,
@@ -75,6 +76,10 @@ export const channelsSection: Section<Fields> = {
       ...(entry.type !== 'email' && { proxy: configuration(notifierSection).get('proxy') }),
       ...Object.fromEntries(Object.entries(entry).filter(([key]) => isAddress(key))),
     }
+  },
+  listWarnings({ after, isListed }) {
+    const proxy = URL.parse(String(after(notifierSection).get('proxy')))
+    return proxy && !isListed(notifierSection, 'proxy') ? [`Channels use the proxy ${proxy.host}.`] : []
   },
   write: writeNotifier,
 }
@@ -101,11 +106,15 @@ export const filtersSection: Section<Fields> = {
         .map((problem): Problem => [name, problem]),
     )
   },
-  listWarnings: ({ after, listChanged }) =>
-    listChanged(filtersSection).flatMap((name) =>
+  listWarnings: ({ after, listChanged, isListed }) => [
+    ...(after(filtersSection).has(DEFAULT_FILTER.name) && !isListed(filtersSection, DEFAULT_FILTER.name)
+      ? ['The filter default stays, and takes what no other filter matches.']
+      : []),
+    ...listChanged(filtersSection).flatMap((name) =>
       Object.entries(after(filtersSection).get(name)?.rule ?? {})
         .flatMap(([key, pattern]) => findRuleProblem(key, pattern) ?? [])
         .map(({ text }) => `Warning: filters ${name}: ${text}`),
     ),
+  ],
   write: writeNotifier,
 }

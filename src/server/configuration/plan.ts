@@ -36,6 +36,7 @@ export async function planConfiguration(
     before: before.get.bind(before) as Configuration,
     after: after.get.bind(after) as Configuration,
     listChanged: (section) => changes.get(section)?.map(({ name }) => name) ?? [],
+    isListed: (section, name) => reader.isListed(section, name),
     hasSecrets: (section, name) => reader.hasSecrets(section, name),
   }
   for (const section of SECTIONS) {
@@ -82,14 +83,22 @@ export async function planConfiguration(
   }
 }
 
-/** In an ordered section, the listed objects take each other's places, and new ones go before `default`. */
+/**
+ * In an ordered section, the listed objects that exist take each other's places. A new one goes before the
+ * next listed one, or else before `default`.
+ */
 function mergeObjects({ isOrdered }: Section, stored: Objects, listed: Objects): Map<string, unknown> {
-  if (!isOrdered) return new Map([...stored, ...listed])
-  const slots = [...stored.keys()]
-  const added = [...listed.keys()].filter((name) => !stored.has(name))
-  slots.splice(stored.has('default') ? slots.indexOf('default') : slots.length, 0, ...added)
-  const queue = [...listed]
-  return new Map(slots.map((name) => (listed.has(name) ? queue.shift()! : [name, stored.get(name)])))
+  const merged = new Map([...stored, ...listed])
+  if (!isOrdered) return merged
+  const existing = [...listed.keys()].filter((name) => stored.has(name))
+  const order = [...stored.keys()].map((name) => (listed.has(name) ? existing.shift()! : name))
+  const isDefaultLast = order.at(-1) === 'default' && !listed.has('default')
+  let position = order.length - (isDefaultLast ? 1 : 0)
+  for (const name of [...listed.keys()].reverse()) {
+    if (stored.has(name)) position = order.indexOf(name)
+    else order.splice(position, 0, name)
+  }
+  return new Map(order.map((name) => [name, merged.get(name)]))
 }
 
 /** Lists the objects that would send a stored secret to a new place. */

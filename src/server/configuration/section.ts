@@ -22,6 +22,7 @@ export interface PlanContext extends PlanInputs {
   readonly after: Configuration
   /** Lists the objects that are added, changed or deleted. */
   listChanged(section: Section): string[]
+  isListed(section: Section, name: string): boolean
   /** True if the request has the object with all of its secrets. */
   hasSecrets(section: Section, name: string): boolean
 }

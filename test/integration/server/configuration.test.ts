@@ -110,6 +110,12 @@ it('keeps the order of filters, and the default one last', async () => {
   expect(await listNames()).toEqual(['10', 'new', '20', 'default'])
 })
 
+it('moves no filter past an unlisted one to make room for a new one', async () => {
+  const filters = [{ name: 'new' }, (await exportNow()).filters[0]]
+  expect(await apply(JSON.stringify({ filters }))).toContain('The filter default stays')
+  expect((await exportNow()).filters.map(({ name }) => name)).toEqual(['new', '20', '10', 'default'])
+})
+
 it('resets a default threshold that is deleted', async () => {
   const name = 'TCA_DISK_READ_ONLY_DEFAULT'
   const read = async () => (await readThresholdRules(handle)).find((rule) => rule.name === name)
@@ -149,6 +155,7 @@ it.each([
   ['credentials: {a: }', 'credentials a: '],
   ['devices: {a: {address: 127.0.0.1, port: 16101, credential: lab}}', 'sw1 has the same address'],
   ['devices: {a: {address: 127.0.0.1, credential: public}}', 'no valid credential has that name'],
+  ['channels: [{name: m, type: email, server: a b, from: a@b.c, to: [a@b.c]}]', 'channels m: no mail'],
   ['channels: [null]', 'channels: '],
   ['filters: [{name: a}, {name: a}]', 'used twice'],
   ['filters: [{name: a, output: nobody}]', 'unknown integration nobody'],
@@ -192,6 +199,13 @@ describe('a stored secret', () => {
     const text = 'devices: {sw3: {address: 127.0.0.3, credential: lab}}'
     await expect(plan({ text }, false)).rejects.toThrow('somewhere new')
     expect((await plan({ text })).result.changes).toHaveLength(1)
+  })
+
+  it('is not restored for a device that was added under a dummy', async () => {
+    const dummy = 'credentials: {lab: {type: snmp-v2c, community: dummy}}\n'
+    expect(await apply(dummy)).toContain('These devices get a changed credential: sw1.')
+    await commit(await plan({ text: `${dummy}devices: {x: {address: 127.0.0.3, credential: lab}}` }, false))
+    await expect(plan({ text: SAMPLE_CONFIGURATION, secrets })).rejects.toThrow('devices x: it would get')
   })
 
   it('stays through a harmless edit, and moves when it is given again', async () => {

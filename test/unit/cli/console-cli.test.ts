@@ -82,6 +82,7 @@ it('no console command reads a file on the server', () => {
     'config ts add certificate <file> key <key-file> [json]',
     expect.stringMatching(/^config ts add notifier slack .* \[ca <file>\] \[json\]$/),
     expect.stringMatching(/^config ts add notifier pagerduty .* \[ca <file>\] \[json\]$/),
+    expect.stringMatching(/^config ts add notifier pagerduty .* \[ca <file>\] \[json\]$/),
     expect.stringMatching(/^config ts add notifier webhook .* \[ca <file>\] \[json\]$/),
     expect.stringMatching(/^config ts add notifier email .* \[ca <file>\] \[json\]$/),
     expect.stringMatching(/^config ts add notifier alertmanager .* \[ca <file>\] \[json\]$/),
