@@ -93,6 +93,8 @@ export class ActionExecutor {
       await (await local.redis()).config('SET', 'tls-ca-cert-file', paths.peerCaBundle)
       if (view.mine.sentinel?.onlyTls) this.outdated.add('sentinel')
     }
+    // A standalone server has no Sentinel whose restart would clear this.
+    if (!view.mine.desired && !view.mine.sentinel) this.outdated.delete('sentinel')
     await this.tlsSwitch.run(view)
     if (view.mine.redis && !view.mine.redis.isRelayed) this.deps.relay.close()
     switch (action.do) {
