@@ -21,6 +21,7 @@ import { getMaxLagMs } from './watermarks.ts'
 
 /** After its onset, a loss is notified again when it has spread to this many times the nodes. */
 const GROWTH_FACTOR = 1.5
+const MAX_AFFECTED_NODES = 100
 /** A flapping fault that loses traffic again after such a pause is notified again. */
 const NEW_OUTAGE_PAUSE_MS = 3_600_000
 /** So is one that stays for this long. Each time, the next return must last several times longer. */
@@ -77,7 +78,7 @@ export function identifyFault(
  * Brings the row of an open alert up to date. Its subject is fixed once it fires, unless a poll corrects it.
  */
 export function describeAlert(
-  { omitted: _, ...alert }: StoredAlert,
+  { omitted: _omitted, affected: _affected, ...alert }: StoredAlert,
   members: readonly TrackedCondition[],
   context: RowContext,
 ): StoredAlert {
@@ -122,6 +123,7 @@ export function describeAlert(
     ...((isNew || isUnsent || isCorrected) && {
       summary: formatTitle(getTitle(), impact, isFlapping(alert.recurrence)),
     }),
+    ...(impact.affected.length > 0 && { affected: impact.affected.slice(0, MAX_AFFECTED_NODES) }),
     ...(isPlausible && { cause }),
     ...(labels && { labels }),
     since: members.reduce((since, member) => Math.min(since, getStartTime(member)), alert.since),

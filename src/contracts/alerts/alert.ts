@@ -79,6 +79,8 @@ export interface StoredAlert {
   readonly labels?: Labels
   /** One line, as it was paged: `leaf01 swp1 is shut down; affects server01`. */
   readonly summary: string
+  /** The first of the nodes that it cuts off, for the map. */
+  readonly affected?: readonly string[]
   readonly cause?: ProbableCause
   readonly since: number
   readonly firedAt?: number

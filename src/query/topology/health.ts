@@ -122,7 +122,7 @@ class FindingPlacer {
     this.downPorts = new Set(down.filter(({ current }) => current !== false).map(toPortKey))
   }
 
-  addAlert({ id: alertId, severity: impact, conditions }: Alert): void {
+  addAlert({ id: alertId, severity: impact, conditions, summary, affected = [] }: Alert): void {
     for (const condition of conditions) {
       const { source, name, severity, hostname, message, scope, clearedAt } = condition
       if (clearedAt !== undefined || severity === 'INFO') continue
@@ -142,6 +142,10 @@ class FindingPlacer {
         this.locate(condition),
       )
     }
+    const loss = { source: 'check', name: 'reachability', level: 'bad', interface: null, alertId } as const
+    for (const hostname of affected)
+      if (!this.list(hostname).some(({ problem }) => problem.alertId === alertId && problem.level === 'bad'))
+        this.add({ problem: { ...loss, hostname, message: summary }, since: null }, [])
   }
 
   add(finding: Finding, cables: readonly TopologyCable[]): void {

@@ -42,6 +42,7 @@ test('a withdrawn default route affects the servers behind those that lack it, a
   ])
   const [{ affected, paths }] = listOutages(pipeline)
   expect(affected.names).toEqual(['server01', 'leaf01', 'spine01', 'spine02'])
+  expect(pipeline.alerts[0].affected).toContain('server01')
   expect(paths.flatMap(({ to }) => to.names)).toEqual(['0.0.0.0/0'])
 })
 

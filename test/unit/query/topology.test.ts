@@ -118,6 +118,12 @@ describe('alert conditions', () => {
     )
   })
 
+  it('mark the nodes that their alert cuts off', async () => {
+    const fabric = new FakeFabric()
+    fabric.alerts.push(createAlert('1', NOW, { conditions: [], affected: ['leaf03'] }))
+    expect(listTroubledNodes(await fabric.query())).toEqual(['leaf03 bad'])
+  })
+
   it('reach a cable through a subinterface or a bond', async () => {
     const result = await new FakeFabric()
       .add('link', 'leaf02', { interface: 'bond1', type: 'bond', state: 'up', members: ['swp1'] })

@@ -36,7 +36,7 @@ export function OutagesPage() {
 function OutageOverview() {
   const { path, search, around } = useLocation()
   const span = search.get('span') || DEFAULT_RANGE
-  const hostname = search.get('hostname') || undefined
+  const hostname = search.get('hostname') ?? ''
   const range = toRangeParams(span, around)
   const { data, error, loading } = useFetch<OutagesResponse>(
     range && buildUrl('/api/v1/outages', { ...range, hostname }, ''),
@@ -52,7 +52,7 @@ function OutageOverview() {
           key={hostname}
           defaultValue={hostname}
           onChange={({ currentTarget }) =>
-            navigate(buildUrl(path, { span, hostname: currentTarget.value.trim() || undefined }), false)
+            navigate(buildUrl(path, { span, hostname: currentTarget.value.trim() }), false)
           }
         />
         <Select

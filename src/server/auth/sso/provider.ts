@@ -19,7 +19,11 @@ export const checkProvider = (options: SsoOptions): Promise<void> =>
   withRefusal(options, async () => {
     const [oidc, config] = [await loadOidc(), await discover(options)]
     // Most providers authenticate the client before they look at the code.
-    const grant = { code: 'netq-client-test', redirect_uri: 'https://netq.invalid/' }
+    const grant = {
+      code: 'netq-client-test',
+      redirect_uri: 'https://netq.invalid/',
+      code_verifier: oidc.randomPKCECodeVerifier(),
+    }
     await oidc.genericGrantRequest(config, 'authorization_code', grant).catch((error: OidcError) => {
       if (error.error === 'invalid_client' && options.secret !== undefined) throw error
     })

@@ -122,6 +122,21 @@ describe('a login', () => {
     expect(second.loginEvents).toMatchObject([{ arguments: { groups: '/admins,/noc' } }])
   })
 
+  it('is audited with a long list of groups in parts', async () => {
+    const { provider, second, logIn } = await setUp()
+    provider.claims = { groups: Array.from({ length: 10 }, () => randomUUID()) }
+    await logIn()
+    const { groups, groups2 } = second.loginEvents[0].arguments
+    expect(groups + groups2).toBe(provider.claims.groups.join())
+  })
+
+  it('finishes in each of two tabs', async () => {
+    const { authorize, finish } = await setUp()
+    const tabs = [await authorize(), await authorize()]
+    const pending = tabs.map((tab) => tab.pending).join('.')
+    for (const { query } of tabs) expect(await finish({ pending, query })).toMatchObject({ ok: true })
+  })
+
   it('works with thousands of groups, which do not enlarge the cookie', async () => {
     const { provider, logIn } = await setUp()
     provider.claims = { groups: [...Array.from({ length: 5000 }, () => randomUUID()), 'noc'] }
@@ -221,6 +236,18 @@ describe('a login', () => {
     expect(await logIn()).toMatchObject({ ok: true })
     const [{ authorization, form }] = provider.tokenRequests
     expect([authorization, form.client_secret]).toEqual([header, secret])
+  })
+
+  it('shows a wrong secret or issuer path when the setting is entered, and audits the reason', async () => {
+    const { provider, store, second, logIn } = await setUp()
+    await checkProvider(store.setting)
+    provider.overrides['/token'] = (_, response) =>
+      response.writeHead(400, { 'content-type': 'application/json' }).end('{"error": "invalid_client"}')
+    await expect(checkProvider(store.setting)).rejects.toThrow('check the client ID, its secret')
+    await logIn()
+    expect(second.loginEvents[0].arguments.reason).toContain('invalid_client')
+    provider.overrides[DISCOVERY_PATH] = (_, response) => response.writeHead(401).end()
+    await expect(checkProvider(store.setting)).rejects.toThrow(`${DISCOVERY_PATH}; check the path`)
   })
 
   it('hides the secret in an error that quotes it', async () => {

@@ -310,6 +310,9 @@ describe('enrollment', () => {
     await applySettingEdit(store.admin, 1, 'enrollment', { do: 'del', name: 'rack7' })
     expect(await hello('leaf02', { ...newAgent(), token })).toBe('NOTADMITTED')
     expect(await hello('leaf01', fresh)).toBe('OK 0')
+    const expired = { ...fixture, until: Date.now() - 1 }
+    await applySettingEdit(store.admin, 1, 'enrollment', { do: 'add', digest, token: expired })
+    expect(await hello('leaf02', { ...newAgent(), token })).toBe('NOTADMITTED')
   })
 
   test('a flood of 5,000 fake hosts fills only 1,000 slots, evicts no active entry, and expires', async () => {
