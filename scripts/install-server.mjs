@@ -2,19 +2,20 @@
 
 import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
+import { userInfo } from 'node:os'
 import { join } from 'node:path'
 import { SetupError } from './setup-error.mjs'
 
 /** @param {string[]} args */
-function runApt(args) {
-  const [program = '', ...rest] = [...(process.getuid?.() === 0 ? [] : ['sudo']), 'apt-get', '--yes', ...args]
+function runAsRoot(...args) {
+  const [program = '', ...rest] = [...(process.getuid?.() === 0 ? [] : ['sudo']), ...args]
   return spawnSync(program, rest, { stdio: 'inherit' }).status === 0
 }
 
 /** @param {string[]} args */
 function install(args) {
-  const attempt = () => runApt(['install', '--no-remove', ...args])
-  if (!attempt() && !(runApt(['update']) && attempt()))
+  const attempt = () => runAsRoot('apt-get', 'install', '--yes', '--no-remove', ...args)
+  if (!attempt() && !(runAsRoot('apt-get', 'update') && attempt()))
     throw new SetupError('apt-get has failed; see its error above. Fix that, and run this command again.')
 }
 
@@ -38,6 +39,9 @@ export async function installServer(root, buildPackages) {
     `netq-downloads_${version}_all`,
   ]
   install(['--reinstall', ...names.map((name) => join(root, 'dist/deb', `${name}.deb`))])
+  // Whoever may install the server may administer it, and needs the group to log in to the console.
+  const user = process.env.SUDO_USER ?? userInfo().username
+  if (user !== 'root') runAsRoot('adduser', user, 'netq')
   console.log('\nThe server is running. Next, run: sudo netq setup')
   return 0
 }

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { copyFileSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { dirname, join } from 'node:path'
+import { dirname, join, relative } from 'node:path'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { ensureBaseImage, findMachineBlocker } from '../../lab/machines/base-image.ts'
 import { EXTERNAL_HOST, MachineSet } from '../../lab/machines/machine-set.ts'
@@ -10,9 +10,10 @@ import { ensureCondaFile } from '../../lab/util/conda.ts'
 import { VERSION } from '../../src/version.ts'
 import { skip } from '../setup/skip.ts'
 import { expectSuccess } from '../support/containers.ts'
-import { installOn, packageFile, saveLogsOnFailure } from '../support/machines.ts'
+import { packageFile, saveLogsOnFailure } from '../support/machines.ts'
 import { SECRET } from '../support/receiver.ts'
 import { RemoteReceiver } from '../support/remote-receiver.ts'
+import { submitSetting } from '../support/settings-form.ts'
 import { until } from '../support/until.ts'
 
 const HOSTS = ['server', 'deb', 'rpm', 'tar'].map((name, i) => ({
@@ -26,7 +27,7 @@ const FAKE_BASE_SPEC = `Name: glibc\nVersion: 2.28\nRelease: 1\nSummary: fake\nL
 Provides: libstdc++ systemd iproute /usr/sbin/useradd /bin/sh\n%description\n%files\n`
 
 const blocker = findMachineBlocker()
-const receiver = new RemoteReceiver()
+const [receiver, consoleReceiver] = [new RemoteReceiver(), new RemoteReceiver()]
 let folder = ''
 let set: MachineSet
 let line = ''
@@ -39,6 +40,24 @@ const findLine = (output) => /^\(k=.*\)/m.exec(output)[0]
 function paste(name, text = line) {
   writeFileSync(join(set.getMachine(name).root, 'pasted'), text, { mode: 0o644 })
   return type(name, 'bash /pasted')
+}
+
+/** Runs `npm run install:server` with packages that are already built, since the machine has no network. */
+async function installServer() {
+  const clone = join(set.getMachine('server').root, 'opt/clone')
+  const packages = [
+    packageFile('netq-agent'),
+    packageFile('netq-ts'),
+    packageFile('netq-downloads', undefined, 'all'),
+  ]
+  for (const file of ['package.json', 'scripts/install-server.mjs', 'scripts/setup-error.mjs', ...packages]) {
+    const target = join(clone, relative('.', file))
+    mkdirSync(dirname(target), { recursive: true })
+    copyFileSync(file, target)
+  }
+  copyFileSync(process.execPath, join(clone, 'node'))
+  const script = "require('./scripts/install-server.mjs').installServer(process.cwd(), async () => 0)"
+  expect(await run('server', `cd /opt/clone && ./node -e "${script}"`)).toContain('sudo netq setup')
 }
 
 async function expectRefusal(text, reason) {
@@ -60,23 +79,22 @@ function defineTests() {
     set = new MachineSet(`nqt-${process.env.NETQ_TEST_RUN}-`, folder, base, HOSTS)
     set.create()
     await Promise.all(set.machines.map((machine) => machine.boot()))
-    await installOn(set.getMachine('server'), 'server')
-    await set.getMachine('server').install([packageFile('netq-downloads', undefined, 'all')], 'dpkg')
-    await receiver.start(set.outside, EXTERNAL_HOST.address)
+    await installServer()
+    for (const one of [receiver, consoleReceiver]) await one.start(set.outside, EXTERNAL_HOST.address)
     await until('the server runs', async () =>
       (await type('server', 'netq show agents')).out.includes('Fresh'),
     )
   }, 1_200_000)
 
   afterAll(async () => {
-    await receiver.stop()
+    for (const one of [receiver, consoleReceiver]) await one.stop()
     set?.remove()
     rmSync(folder, { recursive: true, force: true })
   })
 
   saveLogsOnFailure(() => set.machines)
 
-  it('the empty console leads to the line, and the line to a fresh node, here from the tarball', async () => {
+  it('the empty console leads to a fresh node, here from the tarball, and to a channel', async () => {
     await run('server', `echo 'cumulus:${SECRET}' | sudo chpasswd`)
     const browser = await openBrowser(join(folder, 'browser'), set.outside)
     onTestFinished(() => browser.close())
@@ -89,6 +107,13 @@ function defineTests() {
     const output = await expectSuccess(paste('tar', await page.locator('.steps code').textContent()))
     expect(output).toMatch(/\.tar\.gz\.\s+tar: Fresh\s*$/)
     await page.getByText('2 nodes reporting.').waitFor()
+    await submitSetting(page, 'Channels', 'Add channel', {
+      name: 'console',
+      type: 'webhook',
+      url: consoleReceiver.url,
+      secret: SECRET,
+    })
+    await page.getByText('Applied 1 change.').waitFor()
   })
 
   it('netq setup asks its questions on a terminal, and prints the line unbroken', async () => {
@@ -183,7 +208,7 @@ function defineTests() {
       90_000,
     )
     setLink('rpm', 'down')
-    await receiver.waitForEvent('the page arrives', /ALERT.*swp1/)
+    for (const one of [receiver, consoleReceiver]) await one.waitForEvent('the page arrives', /ALERT.*swp1/)
     expect(await type('server', 'netq status')).toMatchObject({
       status: 1,
       out: expect.stringContaining('swp1'),

@@ -2,6 +2,7 @@ import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vit
 import { findA11yViolations, needsBrowser } from '../../support/browser.ts'
 import { TestConsoles, toConsoleUrl } from '../../support/console.ts'
 import { SECRET, WebhookReceiver } from '../../support/receiver.ts'
+import { click, submitSetting } from '../../support/settings-form.ts'
 
 const consoles = new TestConsoles()
 
@@ -10,27 +11,11 @@ beforeAll(() => consoles.start())
 afterAll(() => consoles.end())
 
 const exportJson = async () => JSON.parse((await consoles.cluster.netq('ts01', 'export', 'json')).out)
-const click = (page, name) => page.getByRole('button', { name, exact: true }).click()
 
 async function openSettings(user?) {
   const opened = await consoles.openLoggedIn(consoles.cluster.servers[0], user)
   await opened.page.getByRole('link', { name: 'Settings' }).click()
   return opened
-}
-
-async function submit(page, tab, button, fields) {
-  await page
-    .getByRole('navigation', { name: 'Settings' })
-    .getByRole('link', { name: tab, exact: true })
-    .click()
-  await click(page, button)
-  for (const [key, value] of Object.entries(fields)) {
-    const field = page.locator(`[id="field-${key}"]`)
-    await ((await field.evaluate(({ tagName }) => tagName)) === 'SELECT'
-      ? field.selectOption(value)
-      : field.fill(value))
-  }
-  await click(page, 'Save')
 }
 
 it('writes every kind of object through the forms that the schema describes', async () => {
@@ -49,7 +34,7 @@ it('writes every kind of object through the forms that the schema describes', as
       { name: 'busy', event: 'TCA_CPU_UTILIZATION_UPPER', threshold: '90', active: 'false' },
     ],
   ]) {
-    await submit(page, tab, button, fields)
+    await submitSetting(page, tab, button, fields)
     await page.getByText('Applied 1 change.').waitFor()
   }
   expect(await exportJson()).toMatchObject({
@@ -72,19 +57,19 @@ it('adds and tests a channel, keeps its secrets, and wants them again for a new 
   await receiver.start()
   onTestFinished(() => receiver.stop())
   const { page } = await openSettings()
-  await submit(page, 'Channels', 'Add channel', {
+  await submitSetting(page, 'Channels', 'Add channel', {
     name: 'hook',
     type: 'webhook',
     url: receiver.url,
     secret: SECRET,
   })
-  await submit(page, 'Channels', 'Edit hook', { severity: 'ERROR' })
+  await submitSetting(page, 'Channels', 'Edit hook', { severity: 'ERROR' })
   await page.getByText('severity=ERROR').waitFor()
   await click(page, 'Test hook')
   await click(page, 'Send a test to hook')
   await page.getByText('Done').waitFor()
   expect([receiver.events.length, receiver.badSignatures]).toEqual([1, 0])
-  await submit(page, 'Channels', 'Edit hook', { url: 'http://127.0.0.1:9/' })
+  await submitSetting(page, 'Channels', 'Edit hook', { url: 'http://127.0.0.1:9/' })
   await page.getByText('give all of its secrets again').waitFor()
   expect(await findA11yViolations(page)).toEqual([])
   expect(await (await page.request.get('/console/configuration')).text()).not.toContain(SECRET)
