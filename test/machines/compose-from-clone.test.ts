@@ -98,7 +98,12 @@ function defineTests() {
     for (const name of ['frr', 'bird']) mkdirSync(join(run, name), { recursive: true })
     chmodSync(lab.directory, 0o755)
     const [enter, ...inside] = lab.network.inside(server.address)
-    execFileSync(enter, [...inside, 'sh', '-c', 'ip link add a up type veth peer name b && ip link set b up'])
+    execFileSync(enter, [
+      ...inside,
+      'sh',
+      '-c',
+      'ip link add swp1 up type veth peer name swp2 && ip link set swp2 up',
+    ])
     writeFileSync(join(run, 'bgpd.conf'), 'router bgp 65001\n neighbor 10.0.0.30 remote-as 65002\n')
     writeFileSync(
       join(run, 'bird.conf'),
@@ -107,7 +112,7 @@ function defineTests() {
     for (const command of [
       `/usr/lib/frr/bgpd -S -Z -P 0 -f ${run}/bgpd.conf -i ${run}/frr/bgpd.pid --vty_socket ${run}/frr`,
       `bird -f -c ${run}/bird.conf -s ${run}/bird/bird.ctl`,
-      `lldpd -d -I a,b -u ${run}/lldpd.socket`,
+      `lldpd -d -I swp1,swp2 -u ${run}/lldpd.socket`,
     ]) {
       const child = spawn(enter, [...inside, ...command.split(' ')], { stdio: 'ignore' })
       onTestFinished(() => endChild(child, () => child.kill('SIGTERM')))
@@ -122,7 +127,7 @@ function defineTests() {
     const options = `--detach --network=host --cap-add=NET_ADMIN --volume=${run}:/host/run:ro --env=NETQ_SERVERS=${server.address} --env=NETQ_ENROLLMENT_TOKEN=${token}`
     await expectSuccess(server.engine.docker('run', ...options.split(' '), 'netq-agent'))
     await server.waitForOutput('netq show bgp', /65002.*65003|65003.*65002/s, 120_000)
-    await server.waitForOutput('netq show lldp', / a .* b /, 120_000)
+    await server.waitForOutput('netq show lldp', /swp1 .* swp2/, 120_000)
     expect(await server.run('netq show services 2>&1')).not.toMatch(/bgpd|UNREADABLE/)
   }, 900_000)
 }

@@ -22,10 +22,11 @@ export const pagerDutyIntegration = defineIntegration({
   secrets: ['api_access_key', 'api_integration_key'],
   schema: (zod) =>
     integrationEntrySchema(zod, 'pagerduty', {
-      /** The routing key, which selects the PagerDuty service. */
-      api_integration_key: singleLineTextSchema(zod, 'api_integration_key'),
+      api_integration_key: singleLineTextSchema(zod, 'api_integration_key').describe(
+        "the service's routing key",
+      ),
       /** Accepted for compatibility with NetQ files and never sent: API v2 needs only the integration key. */
-      api_access_key: singleLineTextSchema(zod, 'api_access_key').optional(),
+      api_access_key: singleLineTextSchema(zod, 'api_access_key').describe('not needed').optional(),
       url: httpUrlSchema(zod, 'url').default('https://events.pagerduty.com/v2/enqueue'),
       proxy: proxySchema(zod).optional(),
     }).refine(({ ca, url }) => !isCaUnused(ca, url), UNUSED_CA_ISSUE),

@@ -82,11 +82,9 @@ export const slackIntegration = defineIntegration({
   secrets: ['webhook', 'url'],
   schema: (zod) =>
     integrationEntrySchema(zod, 'slack', {
-      webhook: httpUrlSchema(zod, 'webhook'),
-      /** Appended verbatim to every message, e.g. `<@netops>` or `@netops`. */
-      tag: singleLineTextSchema(zod, 'tag').optional(),
-      /** Overrides `webhook` as the destination, e.g. to use a relay. */
-      url: httpUrlSchema(zod, 'url').optional(),
+      webhook: httpUrlSchema(zod, 'webhook').describe("the URL of Slack's incoming webhook"),
+      tag: singleLineTextSchema(zod, 'tag').describe('appended to every message, such as @netops').optional(),
+      url: httpUrlSchema(zod, 'url').describe('a relay to post to instead').optional(),
       proxy: proxySchema(zod).optional(),
     }).refine(({ ca, url, webhook }) => !isCaUnused(ca, url ?? webhook), UNUSED_CA_ISSUE),
   createChannel(settings, context) {

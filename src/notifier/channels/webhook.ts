@@ -30,8 +30,7 @@ export const webhookIntegration = defineIntegration({
   schema: (zod) =>
     integrationEntrySchema(zod, 'webhook', {
       url: httpUrlSchema(zod, 'url'),
-      /** The HMAC key. */
-      secret: singleLineTextSchema(zod, 'secret', 16),
+      secret: singleLineTextSchema(zod, 'secret', 16).describe('the HMAC key, of 16 or more characters'),
       proxy: proxySchema(zod).optional(),
     }).refine(({ ca, url }) => !isCaUnused(ca, url), UNUSED_CA_ISSUE),
   createChannel(settings, context) {

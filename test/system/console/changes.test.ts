@@ -83,6 +83,22 @@ it('runs a change through the REST API, and shows its report in the console', as
   expect(await send('POST', 'change/rack/end')).toMatchObject({ status: 404 })
 })
 
+it('begins a change in a form, and asks for the outages of one host', async () => {
+  const { page } = await consoles.openLoggedIn(await consoles.cluster.master())
+  await page.goto('/changes')
+  await page.getByRole('button', { name: 'Begin a change' }).click()
+  await page.getByLabel('Name', { exact: true }).fill('form')
+  await page.keyboard.press('Enter')
+  await page.getByRole('link', { name: 'form', exact: true }).waitFor()
+  expect(await netq('ts01', 'change delete form')).toMatchObject({ status: 0 })
+  await page.goto('/outages')
+  await page.getByLabel('Host', { exact: true }).fill('leaf01')
+  const filtered = page.waitForResponse(/v1\/outages.*hostname=leaf01/)
+  await page.keyboard.press('Enter')
+  expect((await filtered).status()).toBe(200)
+  await page.close()
+})
+
 it('keeps two changes and their silences through a killed end and a failover', {
   timeout: 300_000,
 }, async () => {
