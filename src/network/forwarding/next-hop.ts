@@ -168,7 +168,9 @@ export class NextHopSender {
         if (result && state === 'failed' && !neighbor.isHost && !findGap(path) && findGap(result))
           yield markDropped(path, 'next-hop-dead', toFacts(neighbor))
         else if (result && !('end' in result))
-          yield this.isOffLink(neighbor, result) ? markUnresolved() : (this.findArpDrop(result, ip) ?? result)
+          yield this.isOffLink(neighbor, result)
+            ? markUnresolved()
+            : (this.findArpDrop(result, ip) ?? this.findMisdirectedReply(neighbor, result) ?? result)
         // Of several owners, only those in this subnet would answer.
         else if (macs.length > 1 || !result) yield undefined
         else yield isLeaving(result) && this.findOffLinkStop(neighbor) ? markUnresolved() : result
@@ -230,6 +232,14 @@ export class NextHopSender {
       .findRows(neighborTable, own.hostname, 'ipAddress', own.ip)
       .find((row) => row.interface === own.interface && row.macAddress !== mac)
     return entry && { ...toFacts(own), mac: String(entry.macAddress) }
+  }
+
+  /** The owner of an address answers a solicitation at its own entry for the sender's link-local address. */
+  private findMisdirectedReply(neighbor: Neighbor, arrival: L2DeliveredPath): TracePath | undefined {
+    const owner = { ...neighbor, hostname: getLastHop(arrival).hostname, interface: arrival.interface }
+    const mac = this.network.findInterface(neighbor)?.macAddress
+    const entry = mac ? this.findWrongLinkLocal(owner, mac) : undefined
+    return entry && markUntraceable(arrival, untraceableReasons.create('pinned-neighbor', entry))
   }
 
   /** FRR copies the MAC address of an unnumbered peer from a learned entry into a permanent one. */
