@@ -15,6 +15,7 @@ import {
   expectSuccess,
   printContainerLogsOnFailure,
 } from '../support/containers.ts'
+import { ensureBirdCommand } from '../support/routing-lan.ts'
 import { until } from '../support/until.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
@@ -111,7 +112,7 @@ function defineTests() {
     )
     for (const command of [
       `/usr/lib/frr/bgpd -S -Z -P 0 -f ${run}/bgpd.conf -i ${run}/frr/bgpd.pid --vty_socket ${run}/frr`,
-      `bird -f -c ${run}/bird.conf -s ${run}/bird/bird.ctl`,
+      `${ensureBirdCommand('bird2')} -f -c ${run}/bird.conf -s ${run}/bird/bird.ctl`,
       `lldpd -d -I swp1,swp2 -u ${run}/lldpd.socket`,
     ]) {
       const child = spawn(enter, [...inside, ...command.split(' ')], { stdio: 'ignore' })

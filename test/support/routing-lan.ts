@@ -44,10 +44,8 @@ export class RoutingLan {
 
   /** @param debianPackage `bird2`, or `bird` for BIRD 1 */
   startBird(node: string, address: string, debianPackage: string, config: string): void {
-    const root = unpackPackages(debianPackage, 'libssh-gcrypt-4')
-    const libraries = readdirSync(join(root, 'usr/lib')).map((name) => join(root, 'usr/lib', name))
     this.addNode(node, address, config)
-    this.start(node, `env LD_LIBRARY_PATH=${libraries.join(':')} ${root}/usr/sbin/bird -f -c /run/config`)
+    this.start(node, `${ensureBirdCommand(debianPackage)} -f -c /run/config`)
   }
 
   configure(node: string, daemon: string, config: string): void {
@@ -143,4 +141,10 @@ export class RoutingLan {
     })
     this.daemons.push({ node, child })
   }
+}
+
+export function ensureBirdCommand(debianPackage: string): string {
+  const root = unpackPackages(debianPackage, 'libssh-gcrypt-4')
+  const libraries = readdirSync(join(root, 'usr/lib')).map((name) => join(root, 'usr/lib', name))
+  return `env LD_LIBRARY_PATH=${libraries.join(':')} ${root}/usr/sbin/bird`
 }
