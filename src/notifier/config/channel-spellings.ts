@@ -35,7 +35,7 @@ function renameKey(mapping: Mapping, alias: string, key: string, convert = (valu
   delete mapping[alias]
 }
 
-function splitMailServer(entry: Mapping): string | undefined {
+export function splitMailServer(entry: Mapping): string | undefined {
   if (typeof entry.server !== 'string') return undefined
   const endpoint = parseEndpoint(entry.server)
   if (!endpoint)

@@ -3,6 +3,7 @@ import type { NotifierSection } from '../../config/yaml-validation.ts'
 import type { FunctionCall } from '../../contracts/protocol/configuration-edit.ts'
 import { isSecretReference } from '../../contracts/settings/configuration.ts'
 import { listReceivers, listSecretKeys } from '../../notifier/channels/index.ts'
+import { splitMailServer } from '../../notifier/config/channel-spellings.ts'
 import { parseNotifierSections, validateOutput } from '../../notifier/config/parse.ts'
 import { findRuleProblem } from '../../notifier/config/rule-problems.ts'
 import { notifierFileSchema } from '../../notifier/config/schema.ts'
@@ -60,11 +61,12 @@ export const channelsSection: Section<Fields> = {
   maxObjects: MAX_ENTRIES,
   read: (stored) => readEntries(stored, 'notifier-integrations'),
   async normalize(entry, name) {
-    const { sections, warnings } = await parseNotifierSections(
+    const problem = splitMailServer({ ...entry })
+    if (problem) refuse(problem)
+    const { sections } = await parseNotifierSections(
       JSON.stringify({ 'notifier-integrations': [entry] }),
       name,
     )
-    if (warnings[0]) refuse(warnings[0].replace(/^.*?line \d+: /, ''))
     return (sections['notifier-integrations'] as Fields[])[0]!
   },
   isSecret: isChannelSecret,
