@@ -71,6 +71,8 @@ beforeEach(async () => {
   keys = buildStoreKeys(store.secrets.prefix)
   seq = 0
   await sayHello()
+  // The store recognizes a session's first heartbeat by its time.
+  await markTime()
   await sendHeartbeat()
   await push(batchLineEncoders.put('link', 'swp1', '{"interface":"swp1"}'))
 })
