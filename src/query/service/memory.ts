@@ -9,8 +9,11 @@ const MIB = 2 ** 20
 export const HEAVY_HEAP_BYTES = 96 * MIB
 /** A thread is collected after this much growth. A heavy one takes longer, and so is collected less often. */
 const MAX_GROWTH_BYTES = { light: 8 * MIB, heavy: 128 * MIB }
-/** In a smaller process, a young generation of 32 MB per thread would be most of its memory. */
-const LARGE_PROCESS_BYTES = 300 * MIB
+/**
+ * With the settings for a large process, even a small network takes up to 450 MiB. A lower limit would keep
+ * those settings on after one peak.
+ */
+const LARGE_PROCESS_BYTES = 512 * MIB
 /** With more, netqd needs its full speed from the start. */
 const MAX_SMALL_NODES = 50
 const CONTROL_INTERVAL_MS = 500
