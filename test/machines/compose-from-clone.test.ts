@@ -1,5 +1,5 @@
 import { execFileSync, spawn } from 'node:child_process'
-import { chmodSync, mkdirSync, realpathSync, writeFileSync } from 'node:fs'
+import { chmodSync, copyFileSync, mkdirSync, realpathSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { spawnCommand } from '../../lab/cluster/run-cli.ts'
@@ -97,7 +97,9 @@ function defineTests() {
     const [token] = /enrol_\S+/.exec(await server.run(`netq setup address ${server.address} yes`))
     const run = join(lab.directory, 'run')
     for (const name of ['frr', 'bird']) mkdirSync(join(run, name), { recursive: true })
-    chmodSync(lab.directory, 0o755)
+    // lldpd starts to send once lldpcli has configured it, whose own user cannot enter this directory.
+    copyFileSync('/usr/sbin/lldpcli', join(run, 'lldpcli'))
+    chmodSync(join(run, 'lldpcli'), 0o700)
     const [enter, ...inside] = lab.network.inside(server.address)
     execFileSync(enter, [
       ...inside,
@@ -113,7 +115,7 @@ function defineTests() {
     for (const command of [
       `/usr/lib/frr/bgpd -S -Z -P 0 -f ${run}/bgpd.conf -i ${run}/frr/bgpd.pid --vty_socket ${run}/frr`,
       `${ensureBirdCommand('bird2')} -f -c ${run}/bird.conf -s ${run}/bird/bird.ctl`,
-      `lldpd -d -I swp1,swp2 -u ${run}/lldpd.socket`,
+      `env RES_OPTIONS=attempts:0 lldpd -d -L ${run}/lldpcli -I swp1,swp2 -u ${run}/lldpd.socket`,
     ]) {
       const child = spawn(enter, [...inside, ...command.split(' ')], { stdio: 'ignore' })
       onTestFinished(() => endChild(child, () => child.kill('SIGTERM')))
