@@ -54,14 +54,16 @@ export function inferDeadNodes(
   })
 }
 
-/** True if a node has a neighbor that reports, and no link or session to it is down. */
+/** True if a node has a neighbor that reports without lag, and no link or session to it is down. */
 export function isSeenByNeighbors(
   hostname: string,
   members: readonly TrackedCondition[],
-  { graph, hasAgent }: LagContext & { hasAgent(hostname: string): boolean },
+  { graph, hasAgent, watermarks }: LagContext & { hasAgent(hostname: string): boolean },
 ): boolean {
   const open = members.filter(isOpen).map(({ condition }) => condition)
   const isReporting = (node: string) =>
-    hasAgent(node) && !open.some((one) => one.hostname === node && one.scope === 'node')
+    hasAgent(node) &&
+    !watermarks.lags(node) &&
+    !open.some((one) => one.hostname === node && one.scope === 'node')
   return !open.some(({ peer }) => peer === hostname) && graph.listNeighbors(hostname).some(isReporting)
 }

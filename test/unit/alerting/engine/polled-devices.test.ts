@@ -75,7 +75,7 @@ describe('a fault that polls reveal late', () => {
 })
 
 describe('the state of a device', () => {
-  const UNREACHABLE = 'ERROR spine01 is unreachable'
+  const UNREACHABLE = 'ERROR spine01 is unreachable, but its links are up'
   const REFUSED = "ERROR spine01 refuses the poller's login"
 
   test.each([
@@ -92,6 +92,12 @@ describe('the state of a device', () => {
       expect(await scenario.run(15)).toMatchObject({ pages: [page], open: [] })
     },
   )
+
+  test('says nothing of its links if only polls could tell', async () => {
+    const scenario = await start({ ...SPINES, ...LEAVES })
+    scenario.deviceStates.set('spine01', 'unreachable')
+    expect((await scenario.run(90)).pages).toEqual(['ERROR spine01 is unreachable'])
+  })
 
   test('the alert of a withheld login shows the command that ends it', async () => {
     const scenario = await start(SPINES)
