@@ -180,7 +180,7 @@ it('a token is limited to its scope and lifetime, and every server shows its las
   expect((await ts('ts01', 'show', 'api-token')).out).toMatch(/\nbrief .* expired /)
   expect(await add('typo', 'scope', 'checks')).toMatchObject({
     status: 1,
-    err: "A token's scope must be a comma-separated list of show, check, trace, history, sql, metrics, audit, acknowledge, accept, silence, change. Nothing was changed.\n",
+    err: "A token's scope must be a comma-separated list of show, check, trace, history, sql, metrics, audit, acknowledge, accept, silence, change, configure. Nothing was changed.\n",
   })
 })
 

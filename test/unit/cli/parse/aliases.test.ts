@@ -4,6 +4,7 @@ import { getCommandGrammar } from '../../../../src/cli/core/command.ts'
 import { runCommandLine } from '../../../../src/cli/main.ts'
 import { spellWithAliases } from '../../../../src/cli/parse/aliases.ts'
 import { findCommand, listNextKeywords } from '../../../../src/cli/parse/match.ts'
+import { toObjectForm } from '../../../../src/cli/parse/object-forms.ts'
 import { tables } from '../../../../src/tables/index.ts'
 
 const commands = buildCommands(tables)
@@ -120,7 +121,9 @@ describe('help and completion', () => {
     for (const [index, command] of commands.entries()) {
       if (!command.aliases) continue
       const next = lines[lines.indexOf(`netq ${command.usage}`) + 1]
-      expect(next).toBe(`netq ${spellWithAliases(commands)[index].usage}`)
+      const { usage } = spellWithAliases(commands)[index]
+      expect(next).toBe(`netq ${toObjectForm(usage)}`)
+      expect(lines).toContain(`netq ${usage}`)
     }
     expect(lines).toContain('netq [<hostname>] show past [json]')
   })
@@ -129,7 +132,7 @@ describe('help and completion', () => {
     '`%s` shows the current spelling, and names the alias',
     async (line) => {
       const output = await runCli(line)
-      expect(output).toMatch(/^netq config ts show snapshot \[json\]\n/)
+      expect(output).toMatch(/^netq show snapshot \[json\]\n/)
       expect(output).toContain('moment is an alias for snapshot')
     },
   )
