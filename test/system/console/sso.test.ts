@@ -139,7 +139,7 @@ it('makes a user named root a reader, and refuses a user in no mapped group', as
 
   const guest = (await openWithSso(server, 'guest')).page
   await guest.getByText(/sso:guest is in no group that has a role/).waitFor()
-  expect(guest.url()).toBe(`${toConsoleUrl(server)}/`)
+  expect(guest.url()).toBe(`${toConsoleUrl(server)}/cluster`)
   await guest.getByRole('button', { name: 'Use single sign-on' }).waitFor()
   expect(await findA11yViolations(guest)).toEqual([])
   await expectAuditEntries(server, { user: 'sso:guest', result: 'denied', code: 'sso-no-role' })
