@@ -78,7 +78,7 @@ export function identifyFault(
  * Brings the row of an open alert up to date. Its subject is fixed once it fires, unless a poll corrects it.
  */
 export function describeAlert(
-  { omitted: _omitted, affected: _affected, ...alert }: StoredAlert,
+  { omitted: _omitted, affected: _affected, omittedNodes: _omittedNodes, ...alert }: StoredAlert,
   members: readonly TrackedCondition[],
   context: RowContext,
 ): StoredAlert {
@@ -116,6 +116,7 @@ export function describeAlert(
   const isSilent = faults.length === 1 && getDiagnosis(faults[0]![0]!).kind === 'silent'
   const getTitle = () =>
     subject.title + (isSilent && context.isSeen?.(hostname) ? ', but its links are up' : '')
+  const omittedNodes = impact.affected.length - MAX_AFFECTED_NODES
   const described = {
     ...rest,
     hostname,
@@ -124,6 +125,7 @@ export function describeAlert(
       summary: formatTitle(getTitle(), impact, isFlapping(alert.recurrence)),
     }),
     ...(impact.affected.length > 0 && { affected: impact.affected.slice(0, MAX_AFFECTED_NODES) }),
+    ...(omittedNodes > 0 && { omittedNodes }),
     ...(isPlausible && { cause }),
     ...(labels && { labels }),
     since: members.reduce((since, member) => Math.min(since, getStartTime(member)), alert.since),

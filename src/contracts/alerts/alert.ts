@@ -81,6 +81,8 @@ export interface StoredAlert {
   readonly summary: string
   /** The first of the nodes that it cuts off, for the map. */
   readonly affected?: readonly string[]
+  /** The number of further ones. */
+  readonly omittedNodes?: number
   readonly cause?: ProbableCause
   readonly since: number
   readonly firedAt?: number

@@ -37,7 +37,7 @@ export interface AssessedTopology {
   /** Ports without a known cable: those with a problem, and the busiest of each node. */
   readonly loosePorts: readonly TopologyLink[]
   readonly lossyPaths: readonly LossyPath[]
-  /** The conditions that did not fit in their alerts, and so cannot be placed. */
+  /** The conditions and affected nodes that did not fit in their alerts, and so cannot be placed. */
   readonly omittedConditions: number
   readonly truncatedHosts: readonly string[]
 }
@@ -98,7 +98,10 @@ export function assessTopology(
     }),
     loosePorts: [...graph.nodes.keys()].flatMap((name) => listLoosePorts(name, placer, current.get(name))),
     lossyPaths: listLossyPaths(lossyProbes),
-    omittedConditions: alerts.reduce((sum, { omitted = 0 }) => sum + omitted, 0),
+    omittedConditions: alerts.reduce(
+      (sum, { omitted = 0, omittedNodes = 0 }) => sum + omitted + omittedNodes,
+      0,
+    ),
     truncatedHosts: graph.truncatedHosts,
   }
 }

@@ -124,6 +124,13 @@ describe('alert conditions', () => {
     expect(listTroubledNodes(await fabric.query())).toEqual(['leaf03 bad'])
   })
 
+  it('are incomplete if an alert cuts off more nodes than it names', async () => {
+    const fabric = new FakeFabric()
+    fabric.alerts.push(createAlert('1', NOW, { affected: ['leaf03'], omittedNodes: 5 }))
+    const result = await fabric.query()
+    expect([result.checksComplete, listCodes(result)]).toEqual([false, ['topology-conditions-omitted']])
+  })
+
   it('reach a cable through a subinterface or a bond', async () => {
     const result = await new FakeFabric()
       .add('link', 'leaf02', { interface: 'bond1', type: 'bond', state: 'up', members: ['swp1'] })
