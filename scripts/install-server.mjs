@@ -39,7 +39,7 @@ export async function installServer(root, buildPackages) {
     `netq-downloads_${version}_all`,
   ]
   install(['--reinstall', ...names.map((name) => join(root, 'dist/deb', `${name}.deb`))])
-  // Whoever may install the server may administer it, and needs the group to log in to the console.
+  // The installing user already has root, and needs the group to log in to the console.
   const user = process.env.SUDO_USER ?? userInfo().username
   if (user !== 'root') runAsRoot('adduser', user, 'netq')
   console.log('\nThe server is running. Next, run: sudo netq setup')

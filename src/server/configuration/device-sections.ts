@@ -146,7 +146,7 @@ function normalizeDevice(entry: Entry, name: string, { before, after }: PlanCont
 function listDeviceProblems(context: PlanContext): Problem[] {
   const { before, after, agentHosts, isListed, hasSecrets, isAdministrator } = context
   const listsDevices = [...after(devicesSection).keys()].some((name) => isListed(devicesSection, name))
-  const strangers = new Set(listsDevices ? listUnlistedReceivers(context) : [])
+  const unlisted = new Set(listsDevices ? listUnlistedReceivers(context) : [])
   const agents = new Set(agentHosts)
   const byAddress = Map.groupBy(after(devicesSection), ([, entry]) => formatDeviceAddress(entry))
   const findProblem = (name: string, entry: Entry) => {
@@ -155,7 +155,7 @@ function listDeviceProblems(context: PlanContext): Problem[] {
       after(credentialsSection).get(entry.credential),
     ]
     if (!login) return `it uses the credential ${entry.credential}, which would not exist`
-    if (strangers.has(name))
+    if (unlisted.has(name))
       return `it would get the changed credential ${entry.credential}, but is not among the file's devices. Add it, or use prune`
     const mismatch = describeLoginMismatch(entry.driver!, login.type)
     if (mismatch || isDeepStrictEqual(previous, entry)) return mismatch
