@@ -21,6 +21,15 @@ const SEARCHES = {
   sso: 'operations/sso',
 }
 
+/** The same for words whose page must be the first result. */
+const FIRST_RESULTS = {
+  install: 'install',
+  'add a host': 'first-network',
+  'bgp down': 'guides/routing-protocols',
+  acl: 'guides/trace',
+  ubuntu: 'install',
+}
+
 let synthetic: SyntheticConsole
 
 beforeAll(async () => {
@@ -91,10 +100,17 @@ it('opens from the console, and has search and a dark mode under its security po
     page
       .locator('a.result')
       .evaluateAll((all) => all.slice(0, 3).map((a) => a.getAttribute('href')!.split('#')[0]))
-  for (const [words, expected] of Object.entries(SEARCHES)) {
+  const search = async (words: string) => {
     await page.getByRole('searchbox').fill('')
     await expect.poll(listResults).toEqual([])
     await page.getByRole('searchbox').fill(words)
+  }
+  for (const [words, expected] of Object.entries(FIRST_RESULTS)) {
+    await search(words)
+    await expect.poll(async () => (await listResults())[0], { message: words }).toBe(`/docs/${expected}`)
+  }
+  for (const [words, expected] of Object.entries(SEARCHES)) {
+    await search(words)
     await expect.poll(listResults, { message: words }).toContain(`/docs/${expected}`)
   }
   await page.locator('a.result[href*="operations/sso"]').first().click()
