@@ -4,7 +4,7 @@ import { addressTable } from '../../tables/l3/address.ts'
 import { forwardingTable } from '../../tables/l3/forwarding.ts'
 import { linkDetailsTable } from '../../tables/link/link-details.ts'
 import { containsSubnet, isLinkLocal, parsePrefix } from '../../text/net/ip.ts'
-import { findSetting, listSettings } from '../vendors/config.ts'
+import { findSections, findSetting, listSettings } from '../vendors/config.ts'
 import { buildRows, toSortedSet } from '../vendors/rows.ts'
 import {
   getAt,
@@ -98,6 +98,8 @@ export function parseLinkDetails(outputs: EosOutputs): ParsedRows {
       id,
     ]),
   )
+  const [mlag] = findSections(parseConfig(outputs.config), /^(mlag) configuration$/).values()
+  const peering = findSetting(mlag, /^local-interface (\S+)$/)
   return buildRows(linkDetailsTable, parseInterfaces(outputs).items, (item) => {
     const anycastAddresses = toSortedSet(listAddresses(item).flatMap((one) => (one.isAnycast ? one.ip : [])))
     const mlagId = toInteger(mlagIds.get(item.name) ?? findSetting(item.config, /^mlag (\d+)$/))
@@ -106,7 +108,8 @@ export function parseLinkDetails(outputs: EosOutputs): ParsedRows {
       /^(?:ip|ipv6|mac) access-group (\S+) out$/,
     ].map((pattern) => toSortedSet(listSettings(item.config, pattern)).join(', ') || undefined)
     const isGateway = anycastAddresses.length > 0
-    if (!isGateway && mlagId === undefined && !aclIn && !aclOut) return []
+    const mlagPeering = item.name === peering || undefined
+    if (!isGateway && mlagId === undefined && !aclIn && !aclOut && !mlagPeering) return []
     return {
       interface: item.name,
       mlagId,
@@ -114,6 +117,7 @@ export function parseLinkDetails(outputs: EosOutputs): ParsedRows {
       anycastMac: isGateway ? anycastMac : null,
       aclIn,
       aclOut,
+      mlagPeering,
     }
   })
 }

@@ -4,8 +4,8 @@ import { isBondType, linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { ROUTING_PROTOCOL_TABLES } from '../../tables/routing/protocols.ts'
 import { formatIp, isLinkLocal, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
+import { isManagementPort } from '../../text/net/management-port.ts'
 import { memoizeByHost } from '../state/host-memo.ts'
-import { isManagementPort } from './ports.ts'
 
 export const WIRING_TABLES = [linkTable, lldpTable, addressTable, ...ROUTING_PROTOCOL_TABLES]
 

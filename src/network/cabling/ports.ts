@@ -35,6 +35,3 @@ export interface PortDirectory {
   findPortsByIp(ip: string): readonly PortRef[]
   findPortsByMac(mac: string): readonly PortRef[]
 }
-
-const MANAGEMENT_PORT = /^(eth0|mgmt\d*|ma\d|me0|fxp0|Management\d.*)$/
-export const isManagementPort = (port: string): boolean => MANAGEMENT_PORT.test(port)

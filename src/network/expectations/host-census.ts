@@ -1,7 +1,7 @@
 import type { Row } from '../../tables/core/table.ts'
 import { neighborTable } from '../../tables/l3/neighbor.ts'
 import { isInSubnet, isLinkLocal } from '../../text/net/ip.ts'
-import { isManagementPort } from '../cabling/ports.ts'
+import { isManagementPort } from '../../text/net/management-port.ts'
 import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import { listInterfaceSubnets } from '../graph/endpoints.ts'
 import { viewLoadedNetwork } from '../graph/loaded-network.ts'

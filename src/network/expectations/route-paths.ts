@@ -1,7 +1,7 @@
 import { addressTable } from '../../tables/l3/address.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatIp, type IpPrefix, isLinkLocal, toNetworkAddress } from '../../text/net/ip.ts'
-import { isManagementPort } from '../cabling/ports.ts'
+import { isManagementPort } from '../../text/net/management-port.ts'
 import { getIpVersion } from '../forwarding/packet.ts'
 import type { PathStop } from '../forwarding/path.ts'
 import { isMissingData } from '../forwarding/path-outcomes.ts'

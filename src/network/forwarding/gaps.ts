@@ -2,7 +2,8 @@
 
 import { addressTable } from '../../tables/l3/address.ts'
 import { isLinkLocal, isPrivate } from '../../text/net/ip.ts'
-import { formatPort, isManagementPort, type PortRef } from '../cabling/ports.ts'
+import { isManagementPort } from '../../text/net/management-port.ts'
+import { formatPort, type PortRef } from '../cabling/ports.ts'
 import type { AgentlessGateway } from '../state/edge-memory.ts'
 import { isGateway } from './agentless-source.ts'
 import type { ForwardingView } from './forwarding-view.ts'

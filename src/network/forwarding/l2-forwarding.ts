@@ -5,8 +5,9 @@ import { linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { evpnTable } from '../../tables/routing/evpn.ts'
 import { parsePrefix } from '../../text/net/ip.ts'
+import { isManagementPort } from '../../text/net/management-port.ts'
 import { isInRanges } from '../../text/parse/number-ranges.ts'
-import { formatPort, isManagementPort, type PortRef, type TraceInterface } from '../cabling/ports.ts'
+import { formatPort, type PortRef, type TraceInterface } from '../cabling/ports.ts'
 import { IMPLICIT_BRIDGE } from '../state/polled-links.ts'
 import {
   type EndedPath,
@@ -492,8 +493,9 @@ export class L2Forwarder {
       const localPort = { hostname: getLastHop(path).hostname, interface: port.name }
       const facts = { ...localPort, mtu, peerHostname: end.hostname, peerInterface: peer.name, peerMtu }
       const isUnknown =
-        (mtu === 0 || peerMtu === 0) &&
-        [localPort, end].some(({ hostname }) => this.network.isPolled(hostname))
+        mtu === 0 || peerMtu === 0
+          ? [localPort, end].some(({ hostname }) => this.network.isPolled(hostname))
+          : this.network.mayDifferByHeaders([localPort.hostname, end.hostname], [mtu, peerMtu])
       const next =
         mtu === peerMtu || isUnknown ? path : addPathWarning(path, pathWarnings.create('mtu-differs', facts))
       const hop = { hostname: remotePort.hostname, inPort: remotePort.interface, inVlan: vlan }

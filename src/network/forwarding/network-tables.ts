@@ -22,6 +22,7 @@ import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { type IpPrefix, isLinkLocal, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
 import type { PortRef, TraceInterface } from '../cabling/ports.ts'
 import { ANY_GATEWAY, type EdgeMemory } from '../state/edge-memory.ts'
+import { mayDifferByHeaders } from '../state/frame-mtu.ts'
 import { memoizeByTable } from '../state/host-memo.ts'
 import { ANY_ADDRESS, type SnapshotLoadState } from '../state/load-state.ts'
 import type { NetworkState } from '../state/network-state.ts'
@@ -114,6 +115,10 @@ export class NetworkTables {
 
   isPolled(hostname: string): boolean {
     return this.snapshot.isPolled(hostname)
+  }
+
+  mayDifferByHeaders(hostnames: readonly [string, string], mtus: readonly [number, number]): boolean {
+    return mayDifferByHeaders(this.snapshot, hostnames, mtus)
   }
 
   provides(table: Table, hostname: string): boolean {

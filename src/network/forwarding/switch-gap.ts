@@ -1,4 +1,5 @@
-import { isManagementPort, type PortRef } from '../cabling/ports.ts'
+import { isManagementPort } from '../../text/net/management-port.ts'
+import type { PortRef } from '../cabling/ports.ts'
 import type { ForwardingView } from './forwarding-view.ts'
 import { appendHop, type PartialPath } from './path.ts'
 import { addPathWarning, pathWarnings } from './path-outcomes.ts'

@@ -323,9 +323,9 @@ export class NetworkState {
   }
 
   /** True for a device that a poller reads. In all other respects, it counts as having an agent. */
-  isPolled(hostname: string): boolean {
+  isPolled(hostname: string, driver?: string): boolean {
     const agent = this.data.agents.get(hostname)
-    return agent !== undefined && isPolled(agent)
+    return agent !== undefined && isPolled(agent) && (!driver || agent.info.device?.driver === driver)
   }
 
   get polledHostnames(): readonly string[] {

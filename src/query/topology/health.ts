@@ -8,10 +8,10 @@ import {
   type TopologyNode,
   type TopologyProblem,
 } from '../../contracts/protocol/topology.ts'
-import { isManagementPort } from '../../network/cabling/ports.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
+import { isManagementPort } from '../../text/net/management-port.ts'
 import { assignBlame, groupByEndpoint } from '../../validation/reachability/probe-results.ts'
 import {
   type CabledNode,

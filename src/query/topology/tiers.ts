@@ -1,4 +1,4 @@
-import { isManagementPort } from '../../network/cabling/ports.ts'
+import { isManagementPort } from '../../text/net/management-port.ts'
 import { buildNeighborMap } from '../../text/net/neighbor-map.ts'
 import type { CableBundle, TopologyGraph } from './graph.ts'
 

@@ -1,6 +1,6 @@
 import { checkSpecs } from '../../contracts/queries/check-specs.ts'
 import type { IntentRule } from '../../contracts/settings/intent.ts'
-import { isManagementPort } from '../../network/cabling/ports.ts'
+import { LinkMemory } from '../../network/cabling/link-memory.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { trackByHost } from '../../network/state/result-cache.ts'
 import { type Row, type StoredRow, toListItems } from '../../tables/core/table.ts'
@@ -9,7 +9,8 @@ import { addressTable as table } from '../../tables/l3/address.ts'
 import { isBondType, linkTable, MAX_STACK_DEPTH } from '../../tables/link/link.ts'
 import { linkDetailsTable } from '../../tables/link/link-details.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
-import { type IpPrefix, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
+import { containsSubnet, type IpPrefix, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
+import { isManagementPort } from '../../text/net/management-port.ts'
 import { isCabledPort } from '../engine/link-pairs.ts'
 import { evaluateRows, NOT_PROVIDED } from '../engine/row-tests.ts'
 import {
@@ -134,12 +135,34 @@ function areKnownNonPeers(snapshot: NetworkState, ...hostnames: [string, string]
 function mayShareByDesign(snapshot: NetworkState, ...owners: [StoredRow, StoredRow]): boolean {
   if (!owners.some(({ hostname }) => snapshot.isPolled(hostname))) return false
   if (owners.every((owner) => mayBeBehindNat(snapshot, owner))) return true
+  if (owners.some((owner) => isUnplugged(snapshot, owner))) return true
+  if (owners.every((owner) => isMlagPeering(snapshot, owner))) return !areKnownPeers(snapshot, owners)
   if (owners.every((owner) => isKnownGateway(snapshot, owner))) return false
   return owners.every(({ hostname, row }) => {
     const link = snapshot.findLink(hostname, row.interface) ?? {}
     if (snapshot.isPolled(hostname) && INTERNAL_INTERFACE.test(String(row.interface))) return true
     return !isCabledPort(link) && !isCabledPort(snapshot.findLink(hostname, link.parent) ?? {})
   })
+}
+
+/** A factory address stays on a port that nobody has used. */
+const isUnplugged = (snapshot: NetworkState, { hostname, row }: StoredRow): boolean =>
+  snapshot.isPolled(hostname) &&
+  snapshot.findLink(hostname, row.interface)?.state === 'down' &&
+  !LinkMemory.of(snapshot).hasBeenUp(hostname, String(row.interface))
+
+/** True for an address over which only the two switches of an MLAG or vPC pair talk. */
+function isMlagPeering(snapshot: NetworkState, { hostname, row }: StoredRow): boolean {
+  if (snapshot.findRows(linkDetailsTable, hostname, 'interface', row.interface)[0]?.row.mlagPeering)
+    return true
+  const { peerIp, backupIp } = snapshot.rows(clagTable, hostname)?.[0]?.row ?? {}
+  const [subnet, peer] = [row.address, peerIp ?? backupIp].map((text) => parsePrefix(String(text)))
+  return Boolean(subnet && peer && containsSubnet(subnet, peer)) && !isManagementPort(String(row.interface))
+}
+
+function areKnownPeers(snapshot: NetworkState, owners: readonly StoredRow[]): boolean {
+  const [first, second] = owners.map(({ hostname }) => snapshot.rows(clagTable, hostname)?.[0]?.row.sysMac)
+  return first !== undefined && first === second
 }
 
 /** Virtual devices have one management address, each behind its own NAT. LLDP would show a real segment. */

@@ -1,5 +1,6 @@
 import { checkSpecs } from '../../contracts/queries/check-specs.ts'
 import { dynamicBgpAdjacencies } from '../../network/expectations/routing-ports.ts'
+import { mayDifferByHeaders } from '../../network/state/frame-mtu.ts'
 import { indexByHost } from '../../network/state/host-index.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { createRowIndex } from '../../network/state/row-index.ts'
@@ -233,6 +234,8 @@ export const bgpCheck: CheckDefinition = {
     createPeerComparisonTest('Interface MTU', [linkTable, addressTable], (localEnd, remoteEnd, snapshot) => {
       const [local, remote] = [localEnd, remoteEnd].map((end) => findSessionInterface(end, snapshot)?.mtu)
       if (typeof local !== 'number' || typeof remote !== 'number') return undefined
+      if (mayDifferByHeaders(snapshot, [localEnd.hostname, remoteEnd.hostname], [local, remote]))
+        return undefined
       return local === remote ? [] : [`MTU mismatch (${local}, ${remote})`]
     }),
     // RFC 8212: the session is established, but FRR discards every route.

@@ -8,6 +8,7 @@ import { isBondType, isUnknownTeam, linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { physicalPortTable } from '../../tables/link/port.ts'
 import { isLinkLocal } from '../../text/net/ip.ts'
+import { isManagementPort } from '../../text/net/management-port.ts'
 import {
   compareLinkEndField,
   createLinkPairTest,
@@ -42,7 +43,7 @@ const carrierTest: CheckTest = {
       memory!.links.hasBeenUp(hostname, String(name)) ||
       memory!.neighbors.getNeighbors(hostname).has(String(name)) ||
       isBondType(snapshot.findLink(hostname, master)?.type) ||
-      (!/^(management|mgmt)/i.test(String(name)) &&
+      (!isManagementPort(String(name)) &&
         snapshot
           .findRows(addressTable, hostname, 'interface', name)
           .some(({ row }) => !isLinkLocal(`${row.address}`)))

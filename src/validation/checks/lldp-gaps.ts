@@ -38,6 +38,7 @@ export const oneWayLldpTest: CheckTest = {
         const peer = snapshot.resolvePeerPort(row, hostname)
         if (
           isOutdatedNeighbor(snapshot, neighbor) ||
+          isFromOtherProtocol(snapshot, neighbor) ||
           (peer && !snapshot.provides([lldpTable], peer.hostname))
         )
           return NOT_PROVIDED
@@ -98,3 +99,7 @@ const trackLivePorts = trackByHost((snapshot, hostname) => {
     unheard: neighbors?.length ? ports.filter((port) => !isHeard(port) && isSwitchPort(port)) : [],
   }
 })
+
+/** LLDP always has both IDs. A neighbor without them was heard by CDP, which its peer may not report. */
+const isFromOtherProtocol = (snapshot: NetworkState, { hostname, row }: StoredRow): boolean =>
+  snapshot.isPolled(hostname, 'snmp') && row.peerChassisId === null && row.peerPortId === null

@@ -1,4 +1,5 @@
 import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
+import { mayDifferByHeaders } from '../../network/state/frame-mtu.ts'
 import { memoizeByHost } from '../../network/state/host-memo.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import type { Row, StoredRow } from '../../tables/core/table.ts'
@@ -26,7 +27,12 @@ export const learnedHostMtuTest: CheckTest = {
         const sender = snapshot
           .findRows(macTable, hostname, 'egressPort', port.row.interface)
           .map(({ row }) => (row.origin ? undefined : senders.get(row.macAddress)))
-          .find((link) => link && getMtu(link) > getMtu(port))
+          .find(
+            (link) =>
+              link &&
+              getMtu(link) > getMtu(port) &&
+              !mayDifferByHeaders(snapshot, [link.hostname, hostname], [link.row.mtu, port.row.mtu]),
+          )
         if (!sender) return []
         return {
           verdict: 'failed',

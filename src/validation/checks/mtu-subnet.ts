@@ -1,6 +1,7 @@
 import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
 import { PER_NODE_TABLES } from '../../network/forwarding/network-tables.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
+import { mayDifferByHeaders } from '../../network/state/frame-mtu.ts'
 import { memoizeByHost } from '../../network/state/host-memo.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { addressTable } from '../../tables/l3/address.ts'
@@ -58,6 +59,7 @@ export const subnetMtuTest: CheckTest = {
       for (const { member, hosts } of outliers.get(hostname) ?? []) {
         if (findings.has(member.interface)) continue
         for (const host of hosts) {
+          if (mayDifferByHeaders(snapshot, [hostname, host.hostname], [member.mtu, host.mtu])) continue
           if (misses === MAX_COMPARED_HOSTS) {
             const problem = toLimitProblem(
               `too many hosts in ${member.subnet} to compare MTU ${member.mtu} with`,

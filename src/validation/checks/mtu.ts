@@ -1,4 +1,5 @@
 import { checkSpecs } from '../../contracts/queries/check-specs.ts'
+import { mayDifferByHeaders } from '../../network/state/frame-mtu.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import type { Row } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'
@@ -59,6 +60,7 @@ export const mtuCheck: CheckDefinition = {
       name: 'Link MTU',
       table: linkTable,
       fields: ['mtu'],
+      comparesMtu: true,
       spansSegment: shareSubnet,
       findMismatch: compareMtus,
     }),
@@ -87,7 +89,8 @@ export const mtuCheck: CheckDefinition = {
           ([local, remote]) => {
             // `Link MTU` reports a mismatch that the subinterfaces only inherit.
             const isInherited = local.mtu === localPort.mtu && remote.mtu === remotePort.mtu
-            const mismatch = isInherited ? undefined : compareMtus(local, remote)
+            const isUndecided = mayDifferByHeaders(snapshot, hosts, [local.mtu, remote.mtu])
+            const mismatch = isInherited || isUndecided ? undefined : compareMtus(local, remote)
             return mismatch ? `${local.interface}: ${mismatch}` : []
           },
         )

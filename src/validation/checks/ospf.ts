@@ -35,6 +35,7 @@ function createMatchTest(name: string, field: string, isExempt?: (local: Row, re
     name,
     table,
     fields: [field],
+    comparesMtu: field === 'mtu',
     spansSegment: () => true,
     findRow: (rows) => findByIsIpv6(rows, false)[0],
     // A passive port sends no hello, so nothing has to match it.

@@ -1,3 +1,4 @@
+import { mayDifferByHeaders } from '../../network/state/frame-mtu.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { findUntaggedUnit, mayBeHiddenMember } from '../../network/state/polled-nodes.ts'
 import type { Row, StoredRow, Table } from '../../tables/core/table.ts'
@@ -39,6 +40,8 @@ interface LinkComparison {
   readonly table: Table
   /** Compare the bond instead of its member port. */
   readonly useBond?: true
+  /** A mismatch is undecided if one end may count the headers of a frame. */
+  readonly comparesMtu?: boolean
   /** Further tables that `findMismatch` reads. */
   readonly extraTables?: readonly Table[]
   /** If only the local end reports this field, the link is unknown. */
@@ -146,6 +149,9 @@ function evaluateLink(
       : unknown(`${peer} reports no ${requiredField} for ${about.peerInterface}`)
   const reason = comparison.findMismatch(local.row, remote.row, snapshot, [hostname, peer])
   if (reason === undefined) return undefined
+  const mtus = [local.row.mtu, remote.row.mtu] as const
+  if (comparison.comparesMtu && mayDifferByHeaders(snapshot, [hostname, peer], mtus))
+    return { undecided: about }
   const problem = doubtMismatch(snapshot, reason, { ...local, hostname }, { ...remote, hostname: peer })
   return { ...toFinding(problem, about), since: Math.max(local.agentTime, remote.agentTime) }
 }

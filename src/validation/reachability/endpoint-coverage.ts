@@ -1,4 +1,4 @@
-import { isManagementPort, type PortRef } from '../../network/cabling/ports.ts'
+import type { PortRef } from '../../network/cabling/ports.ts'
 import { listAgentlessEndpoints, recallAgentless } from '../../network/expectations/agentless-endpoints.ts'
 import { Baseline } from '../../network/expectations/baseline.ts'
 import {
@@ -10,6 +10,7 @@ import {
 import { findPaths } from '../../network/graph/path-model.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { isPrivate } from '../../text/net/ip.ts'
+import { isManagementPort } from '../../text/net/management-port.ts'
 import { evaluatePairs, LIMIT_REASONS } from './forwarding-paths.ts'
 import { toEndpointKey } from './gateways.ts'
 
