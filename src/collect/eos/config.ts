@@ -24,6 +24,7 @@ const RULES: MaskRules = {
     /^(?:isis )?authentication key-id \d+ algorithm \S+ (?:rfc-5310 )?key /,
     // A MACsec key follows its name, and a shared secret its number.
     /^(?:key|secret) [\da-f]+ (?=(?:0|7|8a) )/i,
+    /^(?:license|service unsupported-transceiver) \S+ /,
     // Programs take secrets in arguments of any name.
     /^exec \S+ /,
     /^option \S+ value /,
@@ -33,6 +34,8 @@ const RULES: MaskRules = {
   publicStarts: [
     /^aaa (?:authentication (?:login|enable|dot1x|policy)|authorization|accounting) .*/,
     /^(?:ip ospf authentication(?: message-digest)?|(?:isis )?authentication mode .*)$/,
+    /^(?:dot1x )?(?:eapol |mac based )?authentication (?:failure|delay|hold|host-mode|protocol) .*/,
+    /^(?:session shared-secret profile \S+|snmp-server group .*)$/,
     /^(?:ntp trusted-key [\d,-]+|ntp server .* key \d+)$/,
     /^(?:ip|ipv6|mac) (?:access-group \S+ (?:in|out)|prefix-list \S+ seq .*)$/,
     /^(?:neighbor \S+ )?route-map \S+/,

@@ -2,7 +2,8 @@
 
 import { configOrderTable, configTable } from '../../tables/host/config.ts'
 import { type ConfigLine, toKeyedLines } from '../../tables/host/config-lines.ts'
-import { introducesSecret, MASK, maskText } from '../../tables/host/config-secrets.ts'
+import { MASK, maskText } from '../../tables/host/config-secrets.ts'
+import { findNamedStart } from './object-names.ts'
 import { buildRows } from './rows.ts'
 import { memoizeLast } from './values.ts'
 import type { TableParser } from './vendor.ts'
@@ -88,27 +89,6 @@ export const splitForMasking = (text: string): string[] =>
     .map((line) =>
       line.length > MAX_LINE_CHARS ? line.slice(0, line.lastIndexOf(' ', MAX_LINE_CHARS) + 1) + MASK : line,
     )
-
-/** A name follows each of these. It is public, even if it is `AUTH` or `PASSWORD`. */
-const NAME_KEYWORDS: ReadonlySet<string> = new Set([
-  ...['route-map', 'prefix-list', 'prefix-list-filter', 'access-list', 'community-list', 'addrgroup'],
-  ...['standard', 'expanded', 'vrf', 'use-vrf', 'peer-group', 'peer-policy', 'peer-session', 'term'],
-])
-/** Free text, SNMP and URLs, in which a keyword proves nothing. */
-const END_OF_NAMES = /^(?:description$|remark$|snmp|[!#"]|\/\*)|@|:\//
-
-/** Returns the words up to the last name that comes before any secret. */
-function findNamedStart(text: string): string {
-  const words = text.split(' ')
-  let count = 0
-  for (const [i, word] of words.entries()) {
-    const isName = NAME_KEYWORDS.has(words[i - 1] ?? '') && /^[\w.-]+$/.test(word)
-    // A word in lower case may be a keyword after all, as in `neighbor standard password`.
-    if (!(isName && /[A-Z]/.test(word)) && (END_OF_NAMES.test(word) || introducesSecret(word))) break
-    if (isName) count = i + 1
-  }
-  return words.slice(0, count).join(' ')
-}
 
 /** Each pattern matches the start of a line without its indentation. */
 export interface MaskRules {
