@@ -8,6 +8,7 @@ import { builtinQueries, listQuerySpecs } from '../contracts/queries/specs.ts'
 import { deriveQueryParameters, type RestParameter } from '../grammar/rest-parameters.ts'
 import type { QuerySpec } from '../tables/core/table.ts'
 import { tables } from '../tables/index.ts'
+import { parseJsonObject } from '../text/parse/json.ts'
 import { VERSION } from '../version.ts'
 import { DATA_NOTICE, type ResultPage, ResultPager } from './result-pager.ts'
 import { runQuery } from './run-query.ts'
@@ -114,8 +115,14 @@ const queryCatalog: ReadonlyMap<string, QuerySpec> = new Map(
 
 const valueSchema = z.union([z.string().max(MAX_VALUE_CHARS), z.number()])
 
-/** The parameters of any query. Its grammar validates them further. */
-const anyParametersSchema = z.record(z.string().max(100), z.union([...valueSchema.options, z.boolean()]))
+/**
+ * The parameters of any query. Its grammar validates them further. Some clients send the object as JSON
+ * text. A record would put `propertyNames` into the schema, which Gemini refuses.
+ */
+const anyParametersSchema = z.preprocess(
+  (value) => (typeof value === 'string' ? (parseJsonObject(value || '{}') ?? value) : (value ?? {})),
+  z.object({}).catchall(z.union([...valueSchema.options, z.boolean()])),
+)
 
 function toValueSchema({ values, choices }: RestParameter): z.ZodType {
   if (values.length > 0) return valueSchema

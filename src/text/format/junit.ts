@@ -15,6 +15,8 @@ export interface JunitSuite {
   readonly output?: string | undefined
 }
 
+/** Checks are not timed, but some viewers show NaN without this attribute. */
+const TIME = 'time="0"'
 const ELEMENT_BY_VERDICT = { failed: 'failure', unknown: 'error', skipped: 'skipped' }
 
 /** Formats JUnit XML. A repeated case name gets a number, because CI systems keep one result per name. */
@@ -27,15 +29,15 @@ export function formatJunit(suites: readonly JunitSuite[]): string {
     return unique
   }
   const lines = suites.flatMap(({ name, cases, output }) => [
-    `  <testsuite name="${escapeLine(name)}" ${formatCounts(cases)} skipped="${countCases(cases, 'skipped')}">`,
+    `  <testsuite name="${escapeLine(name)}" ${formatCounts(cases)} skipped="${countCases(cases, 'skipped')}" ${TIME}>`,
     ...cases.map((item) => {
       const names = `classname="${escapeLine(name)}" name="${toUniqueName(escapeLine(item.name))}"`
-      return `    <testcase ${names}>${formatResult(item)}</testcase>`
+      return `    <testcase ${names} ${TIME}>${formatResult(item)}</testcase>`
     }),
     ...(output ? [`    <system-out>${escapeLines(output)}</system-out>`] : []),
     '  </testsuite>',
   ])
-  const root = `<testsuites name="netq" ${formatCounts(suites.flatMap(({ cases }) => cases))}>`
+  const root = `<testsuites name="netq" ${formatCounts(suites.flatMap(({ cases }) => cases))} ${TIME}>`
   return ['<?xml version="1.0" encoding="UTF-8"?>', root, ...lines, '</testsuites>\n'].join('\n')
 }
 

@@ -169,3 +169,13 @@ it('ships the licenses of the SDK and of the packages that it embeds', () => {
   for (const name of ['@modelcontextprotocol/server', 'ajv', 'content-type', 'fast-uri'])
     expect(licenses).toMatch(new RegExp(`^${name} \\d.*\\n\\n\\S`, 'm'))
 })
+
+it('takes parameters that a client sends as JSON text, and declares no keyword that Gemini refuses', async () => {
+  await run('agents', { hostname: 'leaf01' })
+  await run('agents', '{"hostname":"leaf01"}')
+  expect(netqd.requests).toHaveLength(2)
+  expect(JSON.stringify(netqd.requests[1])).toContain('leaf01')
+  const { tools } = await client.listTools()
+  expect(tools.find(({ name }) => name === 'run_query').inputSchema.properties.parameters.type).toBe('object')
+  expect(JSON.stringify(tools)).not.toContain('propertyNames')
+})

@@ -65,3 +65,8 @@ it('reports an open change, and a server that does not respond, as errors', asyn
     expect([parseJunit(out), status]).toEqual([{ netq: 'Error: unanswered' }, 3])
   }
 })
+
+it('has a time at all three levels', () => {
+  const xml = formatJunit([{ name: 'a', cases: [{ name: 'b', verdict: 'passed' }] }])
+  expect(xml.match(/<test\w+ [^>]*time="0"/g)).toHaveLength(3)
+})

@@ -69,6 +69,14 @@ export const fetchClaims = (options: SsoOptions, login: PendingSsoLogin, query: 
     return userInfo ? [claims, userInfo] : [claims]
   })
 
+/** The path of an Entra ID tenant's discovery document, in each of Microsoft's clouds. */
+const ENTRA_DISCOVERY =
+  /\/[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}\/v2\.0\/\.well-known\/openid-configuration$/i
+
+/** Entra ID lists an application's own signing key only if the discovery names the application. */
+export const addEntraAppId = (url: string, clientId: string): string =>
+  ENTRA_DISCOVERY.test(url) ? `${url}?appid=${encodeURIComponent(clientId)}` : url
+
 /** Not cached: a provider that is down then shows on the login page, and new signing keys apply at once. */
 async function discover(options: SsoOptions): Promise<Configuration> {
   const oidc = await loadOidc()
@@ -79,9 +87,10 @@ async function discover(options: SsoOptions): Promise<Configuration> {
     const send = method === 'post' ? oidc.ClientSecretPost(options.secret) : oidc.None()
     return send(server, client, body, headers)
   }
+  const fetchFromProvider = createProviderFetch(options.ca)
   const config = await oidc
     .discovery(issuer, options.clientId, undefined, authenticate, {
-      [oidc.customFetch]: createProviderFetch(options.ca),
+      [oidc.customFetch]: (url, init) => fetchFromProvider(addEntraAppId(url, options.clientId), init),
       execute: [
         oidc.enableNonRepudiationChecks,
         ...(issuer.protocol === 'http:' ? [oidc.allowInsecureRequests] : []),

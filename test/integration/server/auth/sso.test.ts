@@ -14,7 +14,7 @@ import type { SsoSetting } from '../../../../src/contracts/settings/sso.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { parseSsoOptions } from '../../../../src/server/api/settings/sso.ts'
 import { maskArguments } from '../../../../src/server/audit/mask-arguments.ts'
-import { checkProvider } from '../../../../src/server/auth/sso/provider.ts'
+import { addEntraAppId, checkProvider } from '../../../../src/server/auth/sso/provider.ts'
 import { SsoSettingCache } from '../../../../src/server/auth/sso/setting-cache.ts'
 import { FakeOidcProvider, generateSigningKeys } from '../../../support/fake-oidc-provider.ts'
 import { startLoginServer } from '../../../support/login-server.ts'
@@ -423,4 +423,11 @@ describe('the setting', () => {
     expect(message).toMatch(tunnelCount > 0 ? /cannot be reached through the proxy/ : /cannot be reached \(/)
     expect(targets).toEqual(Array(tunnelCount).fill('[::ffff:7f00:1]:1'))
   })
+})
+
+it("only Entra ID's discovery names the application", () => {
+  const toUrl = (path: string) => `https://login.example/${path}/.well-known/openid-configuration`
+  const entra = toUrl('00000000-1111-2222-3333-444444444444/v2.0')
+  expect(addEntraAppId(entra, 'a b')).toBe(`${entra}?appid=a%20b`)
+  expect(addEntraAppId(toUrl('realms/ops'), 'a')).toBe(toUrl('realms/ops'))
 })
