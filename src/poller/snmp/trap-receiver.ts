@@ -89,6 +89,8 @@ export class TrapReceiver {
     // No reply can go to port 0.
     const envelope = sender && from.port > 0 ? readEnvelope(message) : undefined
     if (!sender || !envelope || !isAcceptable(message, envelope, sender) || !spend(sender, message)) return
+    // The library answers only a Get with its engine ID, and would take an inform without a login.
+    if (envelope.usm?.engineId.length === 0) message[envelope.pduOffset!] = PDU.get
     sender.decode ??= this.createDecoder(sender)
     sender.decode(message, from)
   }
@@ -125,7 +127,8 @@ function isAcceptable(message: Buffer, envelope: Envelope, { login, principal }:
   const { version, pdu, security, usm } = envelope
   if ((version === VERSION.v3) !== (login.type === 'snmp-v3')) return false
   // Before its first SNMPv3 inform, a device requests the engine ID without a login.
-  if (usm?.engineId.length === 0) return pdu === PDU.get && security === 0 && envelope.principal.length === 0
+  if (usm?.engineId.length === 0)
+    return (pdu === PDU.get || pdu === PDU.inform) && security === 0 && envelope.principal.length === 0
   if (envelope.principal.length !== principal.length || !timingSafeEqual(envelope.principal, principal))
     return false
   if (security !== getSecurity(login) || (pdu !== undefined && !NOTIFICATIONS.includes(pdu))) return false

@@ -60,6 +60,16 @@ describe.each<SnmpLogin>([V2C_LOGIN, V3_LOGIN])('the client against a fake agent
     expect(await client.walk([A, B, C], signal)).toEqual([COLUMN_A, sparse, new Map()])
   })
 
+  it('survives an IpAddress of the wrong length, in a column and behind it', async () => {
+    const records = [[], [1, 2], [10, 0, 0, 1]].map(
+      (bytes, i): FakeVarbind => [`${B}.${i + 1}`, encodeElement(0x40, Buffer.from(bytes))],
+    )
+    const { client } = await connect(undefined, [...RECORDS.slice(0, -1), ...records])
+    const [first, second] = await client.walk([A, B], signal)
+    expect(first).toEqual(COLUMN_A)
+    expect(Object.fromEntries(second)).toEqual({ 2: Buffer.from([1, 2]), 3: '10.0.0.1' })
+  })
+
   it('converts each type', async () => {
     const values: [Buffer, unknown][] = [
       [encodeElement(0x02, Buffer.from([0xff])), -1],
@@ -98,7 +108,6 @@ describe.each<SnmpLogin>([V2C_LOGIN, V3_LOGIN])('the client against a fake agent
 
   it.each([
     ['an unknown type', encodeElement(0x4f, Buffer.from([1]))],
-    ['an empty IpAddress', encodeElement(0x40)],
     ['a Counter64 of 80 bits', encodeElement(0x46, Buffer.alloc(10, 1))],
     ['a string that is cut off', Buffer.from([0x04, 0x7f, 1])],
   ])('fails only the column that has %s', async (_, value) => {

@@ -9,6 +9,7 @@ import { spawnCommand } from '../../../lab/cluster/run-cli.ts'
 import { LabSnmpd } from '../../../lab/snmp/snmpd.ts'
 import { toLoginArguments, V2C_LOGIN, V3_LOGIN } from '../../../lab/snmp/snmpd-config.ts'
 import type { SnmpLogin } from '../../../src/contracts/devices/credential.ts'
+import { PDU, readEnvelope } from '../../../src/poller/snmp/transport/envelope.ts'
 import { TrapReceiver } from '../../../src/poller/snmp/trap-receiver.ts'
 import { recordingLog } from '../../support/agent/helpers.ts'
 
@@ -161,4 +162,14 @@ it('rejects a port that is in use', async () => {
   const { port, log } = await listen({})
   const second = new TrapReceiver({ address: '127.0.0.1', port, log, onTrap: () => {} })
   await expect(second.listen()).rejects.toMatchObject({ code: 'EADDRINUSE' })
+})
+
+it('answers a discovery that is an empty inform, without taking it for a trap', async () => {
+  const { traps, port } = await listen({ '127.0.0.1': V3_LOGIN })
+  const discovery = await capture('snmpinform', V3_LOGIN)
+  discovery[readEnvelope(discovery).pduOffset] = PDU.inform
+  const { replies, post } = await openSocket('127.0.0.1', port)
+  await post(discovery)
+  await expect.poll(() => replies.map((reply) => readEnvelope(reply).pdu)).toEqual([PDU.report])
+  expect(traps).toEqual([])
 })

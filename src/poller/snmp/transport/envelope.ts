@@ -29,6 +29,8 @@ export interface Envelope {
   readonly security: number
   /** Undefined if the PDU is encrypted. */
   readonly pdu: number | undefined
+  /** Where the tag of an SNMPv3 PDU is. */
+  readonly pduOffset?: number
   /** The number of the usmStats counter with which a report names its cause. */
   readonly report?: number | undefined
   /** `digest` is a view of the message. */
@@ -74,8 +76,9 @@ function readUsmHeader(reader: HeaderReader): Envelope | undefined {
     reader.skip(OCTET_STRING) // context
     pdu = reader.peek()
   }
+  const pduOffset = reader.offset
   const report = pdu === PDU.report ? readReport(reader) : undefined
-  return { version: VERSION.v3, id, principal, security, pdu, report, usm: { engineId, digest } }
+  return { version: VERSION.v3, id, principal, security, pdu, pduOffset, report, usm: { engineId, digest } }
 }
 
 function readReport(reader: HeaderReader): number | undefined {
@@ -91,7 +94,7 @@ function readReport(reader: HeaderReader): number | undefined {
 class HeaderReader {
   isValid = true
   private readonly bytes: Buffer
-  private offset = 0
+  offset = 0
 
   constructor(bytes: Buffer) {
     this.bytes = bytes
