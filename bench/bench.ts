@@ -28,6 +28,7 @@ import { relay } from './relay.ts'
 import { type Bench, type BenchOptions, BenchReport } from './report.ts'
 import { scale } from './scale.ts'
 import { shapes } from './shapes.ts'
+import { sideBySide } from './side-by-side/side-by-side.ts'
 import { sites } from './sites.ts'
 import { runFakeSwitch, snmp } from './snmp.ts'
 import { sockets } from './sockets.ts'
@@ -76,6 +77,7 @@ const benches: Record<string, Bench> = {
   console: consoles,
   prometheus,
   snmp,
+  'side-by-side': sideBySide,
 }
 
 const usage = `Usage: npm run bench -- <benchmark> [part...] [trials] [--minutes N] [--agents N]
