@@ -20,7 +20,11 @@ export async function withNodeAgent(
     paths.netqConfig,
     `netq-agent:\n  hostname: ${HOST}\n  servers:\n${servers.map((ip) => `    - ${ip}\n`).join('')}`,
   )
-  const [command = '', ...argv] = [...inside, process.execPath, join(import.meta.dirname, 'netq-agent.js')]
+  const [command = '', ...argv] = [
+    ...inside,
+    process.execPath,
+    join(import.meta.dirname, '../dist/netq-agent.js'),
+  ]
   const child = spawn(command, argv, {
     stdio: 'ignore',
     env: { ...process.env, NETQ_ROOT: paths.root },
@@ -39,14 +43,14 @@ export async function withNodeAgent(
   }
 }
 
-/** Adds port swp1 with this address to the agents' host. @returns a function that runs `ip -batch` there */
-export async function addPort(inside: readonly string[], address: string) {
+/** Adds a port with this address to the agents' host. @returns a function that runs `ip -batch` there */
+export async function addPort(inside: readonly string[], address: string, name = 'swp1') {
   const ip = createIpRunner(inside)
   await ip([
-    'link add swp1 type veth peer name peer1',
+    `link add ${name} type veth peer name peer1`,
     'link set peer1 up',
-    'link set swp1 up',
-    `addr add ${address} dev swp1`,
+    `link set ${name} up`,
+    `addr add ${address} dev ${name}`,
   ])
   return ip
 }

@@ -5,6 +5,7 @@ import type { FakeVarbind } from '../lab/snmp/fake-agent.ts'
 export const SWITCH_ROWS = { link: 55, lldp: 55, bgp: 8, vlan: 10, mac: 200, neighbor: 100, route: 200 }
 
 const MIB_2 = '1.3.6.1.2.1'
+const CISCO = '1.3.6.1.4.1.9.9'
 const LLDP = '1.0.8802.1.1.2.1'
 const [COUNTER32, GAUGE, TICKS, COUNTER64] = [0x41, 0x42, 0x43, 0x46]
 
@@ -12,7 +13,10 @@ const encodeMac = (n: number) => encodeString(Buffer.from([2, 0, 0, 0, n >> 8, n
 const encodeValue = (value: number | string | Buffer) =>
   typeof value === 'number' ? encodeInteger(value) : typeof value === 'string' ? encodeString(value) : value
 
-/** Returns the objects of a synthetic leaf switch whose 55 ports are all up and have a neighbor. */
+/**
+ * Returns the objects of a synthetic leaf switch whose 55 ports are all up and have a neighbor.
+ * It has Cisco's MIBs, whose profile reads the most.
+ */
 export function listSwitchObjects(): FakeVarbind[] {
   const objects: FakeVarbind[] = []
   const addRow = (entry: string, index: string | number, row: Record<number, number | string | Buffer>) => {
@@ -23,7 +27,7 @@ export function listSwitchObjects(): FakeVarbind[] {
     Object.fromEntries(columns.map((column) => [column, encodeInteger(value, tag)]))
   addRow(`${MIB_2}.1`, 0, {
     1: 'A switch',
-    2: encodeOid('1.3.6.1.4.1.32473.1'),
+    2: encodeOid('1.3.6.1.4.1.9.1'),
     ...count(TICKS, 9e6, 3),
     5: 'leaf',
   })
@@ -63,8 +67,17 @@ export function listSwitchObjects(): FakeVarbind[] {
   }
   for (let i = 1; i <= SWITCH_ROWS.mac; i++)
     addRow(`${MIB_2}.17.7.1.2.2.1`, `${1 + (i % 10)}.2.0.0.0.9.${i}`, { 2: 1 + (i % 55), 3: 3 })
-  for (let i = 1; i <= SWITCH_ROWS.neighbor; i++)
+  for (let i = 1; i <= SWITCH_ROWS.neighbor; i++) {
+    addRow(`${MIB_2}.4.22.1`, `1.10.0.1.${i + 1}`, { 2: encodeMac(1000 + i), 4: 3 })
     addRow(`${MIB_2}.4.35.1`, `1.1.4.10.0.1.${i + 1}`, { 4: encodeMac(1000 + i), 6: 3 })
+  }
+  for (let i = 1; i <= 8; i++) {
+    addRow(`${CISCO}.13.1.3.1`, i, { 2: `Sensor ${i}`, 3: 40, 6: 1 })
+    addRow(`${CISCO}.13.1.${i > 2 ? 4 : 5}.1`, i, { 2: `Part ${i}`, 3: 1 })
+    addRow(`${CISCO}.23.1.2.1.1`, `${i}.1`, { 6: `host${i}`, 7: 'eth1' })
+  }
+  addRow(`${CISCO}.109.1.1.1.1`, 1, count(GAUGE, 20, 5, 7, 8, 12, 13))
+  addRow(`${CISCO}.48.1.1.1`, 1, { 2: 'Processor', ...count(GAUGE, 1e9, 5, 6) })
   for (let i = 1; i <= SWITCH_ROWS.route; i++)
     addRow(`${MIB_2}.4.24.7.1`, `1.4.10.1.${i}.0.24.2.0.0.1.4.10.0.1.2`, { 7: 1, 8: 4, 9: 14, 12: 20 })
   return objects

@@ -8,7 +8,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import { pollOnce } from '../lab/replay/poll-once.ts'
-import type { SnmpValue } from '../src/collect/snmp/reader.ts'
+import { decodeRecordedValue } from '../src/collect/snmp/saved-walk.ts'
 import { SnmpSession } from '../src/poller/snmp/session.ts'
 import { type Row, toListItems } from '../src/tables/core/table.ts'
 import { FakeSnmpReader } from '../test/support/fake-snmp-reader.ts'
@@ -20,20 +20,11 @@ interface Expectations {
 }
 type Walk = readonly (readonly [oid: string, tag: string, value: string])[]
 
-function decodeValue(tag: string, text: string): SnmpValue {
-  const type = Number.parseInt(tag, 10)
-  const bytes = Buffer.from(text, tag.endsWith('x') ? 'hex' : 'utf8')
-  if (type === 64) return tag.endsWith('x') ? bytes.join('.') : text
-  if (type === 6) return text
-  if (type === 70) return BigInt(text)
-  return [2, 65, 66, 67].includes(type) ? Number(text) : bytes
-}
-
 /** The rows that were read of one kind of expectation, and whether one of them meets an expectation. */
 type Comparison = readonly [rows: readonly Row[], matches: (row: Row, expected: Expected) => boolean]
 
 async function readDevice(walk: Walk): Promise<Record<string, Comparison>> {
-  const objects = Object.fromEntries(walk.map(([oid, tag, text]) => [oid, decodeValue(tag, text)]))
+  const objects = Object.fromEntries(walk.map(([oid, tag, text]) => [oid, decodeRecordedValue(tag, text)]))
   const session = new SnmpSession(new FakeSnmpReader(objects))
   const [state, rest] = await pollOnce(session)
   const getRows = (name: string) =>

@@ -7,17 +7,17 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
-import { pollOnce } from '../lab/replay/poll-once.ts'
-import { type RecordedCommands, RecordedRunner } from '../lab/replay/recorded-runner.ts'
+import { RecordedRunner } from '../lab/replay/recorded-runner.ts'
 import { VENDORS } from '../src/collect/vendors/index.ts'
 import type { Vendor } from '../src/collect/vendors/vendor.ts'
 import type { QueryRequest } from '../src/contracts/protocol/local-api.ts'
 import { CommandSession } from '../src/poller/commands/session.ts'
 import { formatRowKey, type StoredRow } from '../src/tables/core/table.ts'
-import { getTableTitle, tables } from '../src/tables/index.ts'
+import { tables } from '../src/tables/index.ts'
 import { BEGIN, RecordedNetwork } from '../test/support/history/recorded-network.ts'
 import { FakeNetwork } from '../test/support/query/fake-network.ts'
-import { agent, HOUR, NOW, polledDevice, show } from '../test/support/query/fake-reader.ts'
+import { agent, HOUR, NOW, show } from '../test/support/query/fake-reader.ts'
+import { addPolledNode } from '../test/support/query/polled-network.ts'
 import { putRow } from '../test/support/query/vendor-fabric.ts'
 import { parseRecordedHost } from './recorded-hosts.ts'
 import { applyFault, FAULTS, type RecordedFault, type Recording } from './vendor-faults.ts'
@@ -42,41 +42,14 @@ async function loadNetwork(recording: Recording): Promise<FakeNetwork> {
   const network = new FakeNetwork()
   for (const [hostname, { os, commands }] of Object.entries(recording)) {
     const vendor = (VENDORS as Readonly<Record<string, Vendor>>)[os]
-    if (vendor) await pollDevice(network, hostname, vendor, commands)
+    if (vendor)
+      await addPolledNode(network, hostname, os, new CommandSession(vendor, new RecordedRunner(commands)))
     if (os !== 'linux') continue
     network.agents.set(hostname, agent(hostname))
     for (const [table, rows] of Object.entries(parseRecordedHost(commands)))
       for (const row of rows) putRow(network, table, hostname, row)
   }
   return network
-}
-
-async function pollDevice(
-  network: FakeNetwork,
-  hostname: string,
-  vendor: Vendor,
-  commands: RecordedCommands,
-) {
-  const session = new CommandSession(vendor, new RecordedRunner(commands))
-  const polls = await pollOnce(session)
-  const readings = new Map(polls.flatMap((result) => [...result.tables]))
-  const unreadable: Record<string, { since: number; why: string }> = {}
-  const leftOut: Record<string, number> = {}
-  for (const [{ name }, reading] of readings) {
-    if (reading.state === 'unreadable')
-      unreadable[getTableTitle(name)] = { since: NOW - HOUR, why: reading.reason }
-    if (reading.state !== 'read') continue
-    if (reading.leftOut) leftOut[getTableTitle(name)] = reading.leftOut
-    for (const row of reading.rows) network.put(name, hostname, row)
-  }
-  const missing = tables.filter((table) => (readings.get(table)?.state ?? 'not-provided') === 'not-provided')
-  const device = polledDevice(
-    hostname,
-    {},
-    {},
-    missing.map(({ name }) => name),
-  )
-  network.agents.set(hostname, { ...device, info: { ...device.info, unreadable, leftOut } })
 }
 
 async function query(network: FakeNetwork, question: string, args: QueryRequest['args'] = {}) {

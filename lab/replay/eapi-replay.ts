@@ -19,7 +19,10 @@ import {
 
 interface RunCmds {
   readonly id: unknown
-  readonly params: { readonly cmds: readonly (string | { cmd: string })[]; readonly format?: string }
+  readonly params: {
+    readonly cmds: readonly (string | { cmd: string; input?: string })[]
+    readonly format?: string
+  }
 }
 
 type Outcome = { readonly result: unknown } | { readonly code: number; readonly message: string }
@@ -37,6 +40,9 @@ export class EapiReplay implements Replay {
   password: string = REPLAY_LOGIN.password
   /** Without it, each request needs the password. */
   hasLoginPage = true
+  /** These need `enable` before them, with this secret if there is one. */
+  readonly privileged = new Set<string>()
+  enableSecret: string | undefined
   /** Accepts connections, and answers nothing, like a device that has lost its power. */
   isFrozen = false
   /** The cookies that are valid. */
@@ -145,11 +151,14 @@ export class EapiReplay implements Replay {
   private runCommands({ id, params: { cmds, format = 'json' } }: RunCmds, response: ServerResponse): unknown {
     const reply = (body: object) => response.end(JSON.stringify({ jsonrpc: '2.0', id, ...body }))
     const results: unknown[] = []
-    for (const command of cmds.map((one) => (typeof one === 'string' ? one : one.cmd))) {
+    let isEnabled = false
+    for (const one of cmds) {
+      const { cmd: command, input } = typeof one === 'string' ? { cmd: one, input: undefined } : one
+      isEnabled ||= command === 'enable' && input === (this.enableSecret ?? input)
       this.commands.push(command)
       const fault = this.faults.get(command)
       if (fault) return fault === 'endless' && Readable.from(generateSpaces()).pipe(response)
-      const outcome = this.lookUp(command, format)
+      const outcome = this.lookUp(command, format, isEnabled)
       if ('code' in outcome) {
         const message = `CLI command ${results.length + 1} of ${cmds.length} '${command}' failed`
         const data = [...results, { errors: [outcome.message] }]
@@ -161,7 +170,10 @@ export class EapiReplay implements Replay {
   }
 
   /** An output of `{errors: [...]}` is an error of the device. */
-  private lookUp(command: string, format: string): Outcome {
+  private lookUp(command: string, format: string, isEnabled: boolean): Outcome {
+    if (!isEnabled && command === 'enable') return { code: 1000, message: 'Bad secret' }
+    if (!isEnabled && this.privileged.has(command))
+      return { code: 1002, message: 'Invalid input (privileged mode required)' }
     if (command === 'enable') return { result: format === 'json' ? {} : { output: '' } }
     const result = this.outputs.get(normalizeCommand(command)) as Record<string, unknown> | undefined
     if (Array.isArray(result?.errors)) return { code: 1000, message: result.errors.join() }

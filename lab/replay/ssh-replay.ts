@@ -31,6 +31,7 @@ const UNKNOWN_COMMAND: Readonly<Record<string, string>> = {
 const formatScript = (os: string) => `cd "$(dirname "$0")"
 printf '%s\\n' "$SSH_ORIGINAL_COMMAND" >>commands
 set -- $(printf %s "$SSH_ORIGINAL_COMMAND" | sed 's/ *| */|/g; s/|no-more//g' | sha256sum)
+[ -e complaint ] && cat complaint >&2
 [ -e $1.slow ] && exec cat >/dev/null
 [ -e $1.endless ] && exec yes
 [ -e $1.output ] && exec cat $1.output
@@ -139,6 +140,11 @@ export class SshReplay implements Replay {
     const name = `${hashCommand(command)}.output`
     if (output === undefined) rmSync(this.getPath(name), { force: true })
     else this.write(name, typeof output === 'string' ? output : JSON.stringify(output))
+  }
+
+  /** Prints this on standard error before each answer. */
+  setComplaint(text: string): void {
+    this.write('complaint', text)
   }
 
   setFault(command: string, fault: CommandFault | undefined): void {

@@ -161,7 +161,8 @@ const SECTIONS: readonly Section[] = [
   },
   {
     title: 'Polled devices',
-    pattern: /^((add|del) (credential|devices?)|(accept|record) device|show credentials) /,
+    pattern:
+      /^((add|del) (credential|devices?)|(accept|record) device|accept jump-host|(test|del) profile|show credentials) /,
     intro:
       'Run these commands on any telemetry server. See [Devices without an agent](../guides/devices.md).',
   },

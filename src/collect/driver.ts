@@ -3,8 +3,14 @@
 import type { Login } from '../contracts/devices/credential.ts'
 import type { DeviceEndpoint } from '../contracts/devices/device.ts'
 import type { InterfaceCounter } from '../contracts/protocol/counter-increases.ts'
-import type { HardwareSample, OpticsSample, SensorSample } from '../contracts/protocol/samples.ts'
+import type {
+  HardwareSample,
+  OpticsSample,
+  ResourceSample,
+  SensorSample,
+} from '../contracts/protocol/samples.ts'
 import type { Row, Table } from '../tables/core/table.ts'
+import type { ProfileSet } from './snmp/profiles/profile-set.ts'
 
 /** The device did not answer. The message is a lowercase clause that says what to check, without secrets. */
 export class DeviceUnreachableError extends Error {}
@@ -50,6 +56,7 @@ export interface PollResult {
   readonly counters?: ReadonlyMap<string, PortCounters> | undefined
   readonly hardwareCounters?: ReadonlyMap<string, HardwareSample> | undefined
   readonly sensors?: readonly SensorSample[] | undefined
+  readonly resources?: ResourceSample | undefined
   readonly optics?: ReadonlyMap<string, OpticsSample> | undefined
 }
 
@@ -69,5 +76,5 @@ export interface DeviceSession {
 
 export interface DeviceDriver<L extends Login> {
   /** Sends nothing before the first poll. */
-  open(endpoint: DeviceEndpoint, login: L): DeviceSession
+  open(endpoint: DeviceEndpoint, login: L, getProfiles?: () => ProfileSet): DeviceSession
 }

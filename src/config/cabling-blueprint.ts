@@ -3,6 +3,7 @@ import { normalizeHostname } from '../text/net/hostname.ts'
 import { parseDotLinksWithRepairs } from './blueprint/dot-repair.ts'
 import { normalizeJson, parseJsonLinks } from './blueprint/json.ts'
 import { EXAMPLE_EDGE, type LocatedLink, type ParsedLinks, quoteSource } from './blueprint/links.ts'
+import { parseCableCsv, parseCableJson } from './blueprint/netbox.ts'
 import { normalizeLineEnds, normalizeSpaces } from './text-decoding.ts'
 import { ConfigError, type ConfigIssue, formatIssue } from './yaml-validation.ts'
 
@@ -19,9 +20,9 @@ export interface CablingBlueprint {
 }
 
 /**
- * Parses the expected topology: a DOT graph with edges such as `"leaf01":"swp51" -- "spine01":"swp1"`, or
- * JSON whose `links` are pairs of {node, interface}. A large file takes seconds, so a daemon calls this in a
- * worker thread.
+ * Parses the expected topology: a DOT graph with edges such as `"leaf01":"swp51" -- "spine01":"swp1"`, JSON
+ * whose `links` are pairs of {node, interface}, or NetBox's cables. A large file takes seconds, so a daemon
+ * calls this in a worker thread.
  * @throws ConfigError with the issues
  */
 export async function parseCablingBlueprint(path: string, text: string): Promise<CablingBlueprint> {
@@ -30,13 +31,15 @@ export async function parseCablingBlueprint(path: string, text: string): Promise
   if (issues.length > 0) throw new ConfigError(limitIssues(path, issues))
   if (cables.length === 0) {
     const message = `the file defines no links; expected edges such as ${EXAMPLE_EDGE}`
-    throw new ConfigError([{ path, message }])
+    throw new ConfigError([{ path, message }, ...warnings.filter(({ line }) => line === undefined)])
   }
   return { cables, skippedPorts, warnings: limitIssues(path, warnings).map(formatIssue) }
 }
 
 async function parseLinks(path: string, source: string): Promise<ParsedLinks> {
   const text = normalizeSpaces(normalizeLineEnds(source))
+  const netbox = parseCableJson(path, text) ?? parseCableCsv(path, text)
+  if (netbox) return netbox
   const json = normalizeJson(text)
   if (!json.trimStart().startsWith('{')) return parseDotLinksWithRepairs(path, text)
   const parsed = await parseJsonLinks(path, json)

@@ -7,7 +7,9 @@
 const LATE_KEYWORDS: readonly (readonly [RegExp, readonly string[]])[] = [
   [/^\[<hostname>\] /, ['ack', 'add', 'del', 'unack']],
   [/^\[<hostname>\] /, ['mcp']],
-  [/^\[<hostname>\] /, ['apply', 'export', 'setup', 'status']],
+  [/^\[<hostname>\] /, ['apply', 'export', 'setup', 'status', 'test']],
+  [/^add devices? /, ['jump', 'jump-credential']],
+  [/^add credential /, ['enable']],
   [/^\[<hostname>\] /, ['accept', 'change', 'close', 'silence', 'unsilence']],
   [/^\[<hostname>\] /, ['check', 'decommission', 'example', 'query', 'record', 'resolve', 'trace']],
   [/\bshow interfaces type /, ['dummy', 'geneve', 'gre', 'veth', 'wireguard']],

@@ -1,10 +1,17 @@
-import { MAX_REASON_CHARS, POLL_INTERVALS_MS, type PollStatus } from '../contracts/devices/poll-status.ts'
+import {
+  MAX_REASON_CHARS,
+  POLL_INTERVALS_MS,
+  type PollStatus,
+  type ReachOutcome,
+} from '../contracts/devices/poll-status.ts'
 import { truncatePrintable } from '../text/format/table.ts'
 
 /** After a failure, polls start this far apart until the device answers or counts as unreachable. */
 const RETRY_INTERVAL_MS = 5000
 /** Three polls that time out take this long. A device that is merely busy answers one of them. */
 const UNREACHABLE_AFTER_MS = 12_000
+/** Another server's trial delays the alert until this time at most. */
+const SECOND_OPINION_WAIT_MS = 30_000
 /** Long enough for the usual lockout policies, which count the failures of 5 to 15 minutes, to expire. */
 const LOGIN_RETRY_INTERVAL_MS = 20 * 60_000
 /** A login that the poller withheld has cost the account nothing. */
@@ -23,6 +30,8 @@ type ContactStatus = Omit<PollStatus, 'driver' | 'address' | 'poller' | 'systemN
  */
 export class DeviceContact {
   status: ContactStatus
+  /** Of the last poll that was sent. */
+  outcome: ReachOutcome | undefined
   /** The first of the current run of unanswered polls, in performance.now() time. */
   private failingSince: number | undefined
   /** The first of the current run of polls whose login did not get its turn, in performance.now() time. */
@@ -59,6 +68,7 @@ export class DeviceContact {
   }
 
   recordAnswer(): void {
+    this.outcome = 'answered'
     this.failingSince = undefined
     this.queuedSince = undefined
     this.refusals = 0
@@ -72,17 +82,20 @@ export class DeviceContact {
   }
 
   /** Returns the time from the start of this poll to the next. `startedAt` is in performance.now() time. */
-  recordSilence(reason: string, startedAt: number): number {
+  recordSilence(reason: string, startedAt: number, awaitsOtherServer = false): number {
+    this.outcome = 'silent'
     this.queuedSince = undefined
     this.failingSince ??= startedAt
     const failingMs = performance.now() - this.failingSince
-    if (failingMs < UNREACHABLE_AFTER_MS && this.status.state === 'ok') return RETRY_INTERVAL_MS
+    const limitMs = awaitsOtherServer ? SECOND_OPINION_WAIT_MS : UNREACHABLE_AFTER_MS
+    if (failingMs < limitMs && this.status.state === 'ok') return RETRY_INTERVAL_MS
     this.enter('unreachable', reason, Date.now() - Math.round(failingMs))
     return POLL_INTERVALS_MS.state
   }
 
   /** Returns the time until the next attempt. */
   recordRefusal(reason: string, wasWithheld = false): number {
+    this.outcome = 'answered'
     this.failingSince = undefined
     this.queuedSince = undefined
     if (++this.refusals < 2) return RETRY_INTERVAL_MS

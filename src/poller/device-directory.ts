@@ -1,9 +1,11 @@
 import type { z } from 'zod'
+import { BUILT_IN_PROFILES, ProfileSet } from '../collect/snmp/profiles/profile-set.ts'
 import { credentialSchema, type Login } from '../contracts/devices/credential.ts'
 import { type DeviceEndpoint, deviceSchema } from '../contracts/devices/device.ts'
 import type { DeviceAssignment } from '../contracts/devices/poll-status.ts'
 import type { StoreHandle } from '../store/client/local-connection.ts'
 import { readAssignments } from '../store/read/pollers.ts'
+import { parseProfiles } from '../store/settings/devices.ts'
 
 export interface AssignedDevice {
   readonly name: string
@@ -12,6 +14,8 @@ export interface AssignedDevice {
   readonly login: Login | undefined
   /** Differs between credentials, and when one is added again. */
   readonly credentialId: string
+  readonly jumpLogin?: Login | undefined
+  readonly jumpCredentialId?: string
   /** When the device or its credential was last added, in epoch milliseconds. */
   readonly configured: number
   readonly assignment: DeviceAssignment
@@ -42,27 +46,42 @@ class RecordCache<T> {
 export class DeviceDirectory {
   private readonly devices = new RecordCache(deviceSchema)
   private readonly credentials = new RecordCache(credentialSchema)
+  private profileText = ''
+  /** Replaced only when a profile changes, because each device then lists its sensors again. */
+  profiles = BUILT_IN_PROFILES
 
   /** Omits the devices that are not assigned yet. */
   async read(store: StoreHandle): Promise<AssignedDevice[]> {
     const { redis, keys } = store
-    const [deviceTexts, credentialTexts, assignments] = await Promise.all([
+    const [deviceTexts, credentialTexts, profileTexts, assignments] = await Promise.all([
       redis.hvals(keys.devices),
       redis.hvals(keys.credentials),
+      redis.hvals(keys.profiles),
       readAssignments(store),
     ])
+    const profileText = profileTexts.sort().join()
+    if (profileText !== this.profileText) this.profiles = new ProfileSet(parseProfiles(profileTexts))
+    this.profileText = profileText
     const credentials = new Map(this.credentials.parse(credentialTexts).map((one) => [one.name, one]))
     return this.devices.parse(deviceTexts).flatMap((device) => {
       const [assignment, credential] = [assignments.get(device.name), credentials.get(device.credential)]
       if (!assignment) return []
+      const jump = credentials.get(device.jumpCredential ?? device.credential)
       return {
         name: device.name,
         endpoint: device,
         login: credential?.login,
         credentialId: `${device.credential} ${credential?.created}`,
-        configured: Math.max(device.created, credential?.created ?? 0),
+        ...(device.jump && { jumpLogin: jump?.login, jumpCredentialId: `${jump?.name} ${jump?.created}` }),
+        configured: Math.max(device.created, credential?.created ?? 0, jump?.created ?? 0),
         assignment,
-        revision: [assignment.epoch, assignment.server, device.created, credential?.created].join(),
+        revision: [
+          assignment.epoch,
+          assignment.server,
+          device.created,
+          credential?.created,
+          jump?.created,
+        ].join(),
       }
     })
   }

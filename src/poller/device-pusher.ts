@@ -4,7 +4,7 @@ import { withJitter } from '../agent/push/master-search.ts'
 import { PendingSamples } from '../agent/sample/pending-samples.ts'
 import { ThrottledLog } from '../agent/throttled-log.ts'
 import type { DeviceSession, PollResult, PortCounters } from '../collect/driver.ts'
-import { POLL_INTERVALS_MS } from '../contracts/devices/poll-status.ts'
+import { POLL_INTERVALS_MS, type ReachOutcome } from '../contracts/devices/poll-status.ts'
 import { batchLineEncoders } from '../contracts/protocol/batch.ts'
 import { isSampleInterfaceName } from '../contracts/protocol/samples.ts'
 import { PROTOCOL_VERSION } from '../contracts/protocol/version.ts'
@@ -34,6 +34,7 @@ const MAX_BACKLOG_BYTES_FOR_COUNTERS = 128 * 1024
 export interface DevicePusherDeps {
   readonly log: Logger
   readonly startDelayMs: number
+  awaitsOtherServer(): boolean
   getMaster(): MasterHandle | undefined
   openSession(standing: LoginStanding): DeviceSession
   /** Reads the node's last heartbeat from the local replica. */
@@ -76,6 +77,10 @@ export class DevicePusher {
     this.throttledLog = new ThrottledLog(this.log)
     this.samples = new PendingSamples(this.log)
     this.running = this.run()
+  }
+
+  get outcome(): ReachOutcome | undefined {
+    return this.pipeline?.source.outcome
   }
 
   trigger(): void {
@@ -180,6 +185,7 @@ export class DevicePusher {
       previous,
       storedLinks,
       startDelayMs: this.deps.startDelayMs,
+      awaitsOtherServer: this.deps.awaitsOtherServer,
       onSamples: (result) => this.writeSamples(result, outbox, writer),
     })
     writer.attach(source)
@@ -196,11 +202,12 @@ export class DevicePusher {
   }
 
   private writeSamples(result: PollResult, outbox: MemoryOutbox, writer: BatchWriter): void {
-    const { counters, hardwareCounters, sensors, optics } = result
+    const { counters, hardwareCounters, sensors, resources, optics } = result
     if (counters && outbox.bytes < MAX_BACKLOG_BYTES_FOR_COUNTERS)
       writer.writeSample({ lines: () => toCounterLines(counters) })
     if (hardwareCounters?.size) this.samples.put('hardware', hardwareCounters)
     if (sensors?.length) this.samples.put('sensors', sensors)
+    if (resources) this.samples.put('resources', resources)
     if (optics?.size) this.samples.put('optics', optics)
     this.wake()
   }

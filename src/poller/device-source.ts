@@ -8,7 +8,7 @@ import {
   type PollResult,
   type PollScope,
 } from '../collect/driver.ts'
-import { POLL_INTERVALS_MS, type PollStatus } from '../contracts/devices/poll-status.ts'
+import { POLL_INTERVALS_MS, type PollStatus, type ReachOutcome } from '../contracts/devices/poll-status.ts'
 import type { AgentReportedInfo } from '../contracts/queries/store-reader.ts'
 import { describeUnexpectedError, errorMessage, isProgrammingError, type Logger } from '../platform/log.ts'
 import type { Row } from '../tables/core/table.ts'
@@ -44,6 +44,8 @@ export interface DeviceSourceOptions {
   readonly storedLinks: readonly Row[]
   /** Spreads out the first polls of devices that arrive together. */
   readonly startDelayMs: number
+  /** True while another server may still reach a device that is silent here. */
+  awaitsOtherServer?(): boolean
   onSamples(result: PollResult): void
 }
 
@@ -100,6 +102,10 @@ export class DeviceSource implements RowSource {
       systemName: this.systemName,
       observed: this.observed,
     }
+  }
+
+  get outcome(): ReachOutcome | undefined {
+    return this.contact.outcome
   }
 
   start(): void {
@@ -248,7 +254,9 @@ export class DeviceSource implements RowSource {
     }
     this.wereTablesUnanswered = false
     this.tablesTimer.cancel()
-    this.stateTimer.runBy(startedAt + contact.recordSilence(reason, startedAt))
+    this.stateTimer.runBy(
+      startedAt + contact.recordSilence(reason, startedAt, this.options.awaitsOtherServer?.()),
+    )
     if (contact.status.state !== 'ok') tables.recordFailure(scope, reason, startedAt)
   }
 }

@@ -1,8 +1,12 @@
 import { LoginRefusedError, type PollResult } from '../collect/driver.ts'
+import { ProfileSet } from '../collect/snmp/profiles/profile-set.ts'
+import { testProfiles } from '../collect/snmp/profiles/report.ts'
+import { isSnmpLogin } from '../contracts/devices/credential.ts'
 import { MAX_REASON_CHARS } from '../contracts/devices/poll-status.ts'
 import {
   type DeviceTestRequest,
   type DeviceTestResult,
+  type ProfileReport,
   TEST_DEVICE_TIMEOUT_MS,
 } from '../contracts/devices/poller-api.ts'
 import { errorMessage } from '../platform/log.ts'
@@ -10,6 +14,7 @@ import { getTableTitle, queryableTableTitles } from '../tables/index.ts'
 import { truncatePrintable } from '../text/format/table.ts'
 import { runBoundedPoll } from './bounded-poll.ts'
 import type { SessionOpener } from './drivers.ts'
+import { SnmpClient } from './snmp/client.ts'
 
 /** Leaves time for the reply. */
 const MAX_TEST_MS = TEST_DEVICE_TIMEOUT_MS - 5000
@@ -17,14 +22,23 @@ const MAX_TEXT_CHARS = 300
 
 /** Polls both scopes once, with one login. */
 export async function testDevice(
-  { isFirstUse, ...device }: DeviceTestRequest,
+  { isFirstUse, profiles, ...device }: DeviceTestRequest,
   openSession: SessionOpener,
 ): Promise<DeviceTestResult> {
-  const trusted: { fingerprint?: string } = {}
+  const trusted: { fingerprint?: string; jumpFingerprint?: string } = {}
   const onFirstUse = (fingerprint: string) => {
     trusted.fingerprint = fingerprint
   }
-  const session = openSession({ ...device, ...(isFirstUse && { onFirstUse }) })
+  const onFirstJump = (fingerprint: string) => {
+    trusted.jumpFingerprint = fingerprint
+  }
+  const profileSet = new ProfileSet(profiles)
+  const session = openSession({
+    ...device,
+    onFirstJump,
+    getProfiles: () => profileSet,
+    ...(isFirstUse && { onFirstUse }),
+  })
   const deadline = performance.now() + MAX_TEST_MS
   try {
     const state = await runBoundedPoll(session, 'state', MAX_TEST_MS)
@@ -37,6 +51,16 @@ export async function testDevice(
   } finally {
     session.close()
   }
+}
+
+export async function testProfilesOnDevice({
+  endpoint,
+  login,
+  profiles = {},
+}: DeviceTestRequest): Promise<ProfileReport> {
+  if (!isSnmpLogin(login)) throw new Error('it is not read by SNMP')
+  const client = new SnmpClient(endpoint, login)
+  return testProfiles(client, profiles).finally(() => client.close())
 }
 
 /** @param rest the `tables` poll, or why it failed */

@@ -1,11 +1,14 @@
 import { type DeviceSession, DeviceUnreachableError, LoginRefusedError } from '../collect/driver.ts'
+import type { ProfileSet } from '../collect/snmp/profiles/profile-set.ts'
 import { VENDORS } from '../collect/vendors/index.ts'
 import type { Vendor } from '../collect/vendors/vendor.ts'
 import { isSnmpLogin, type Login } from '../contracts/devices/credential.ts'
 import type { DeviceEndpoint } from '../contracts/devices/device.ts'
 import { describeLoginMismatch, getTransport } from '../contracts/devices/drivers.ts'
+import { parseJumpHost } from '../contracts/devices/jump-host.ts'
 import { EapiRunner } from './commands/eapi-runner.ts'
 import { IdentityCheck } from './commands/identity-check.ts'
+import { JumpHost } from './commands/jump-host.ts'
 import { createLimits } from './commands/limits.ts'
 import type { LoginStanding } from './commands/login-budget.ts'
 import { LoginGate } from './commands/login-gate.ts'
@@ -13,6 +16,7 @@ import type { LoginLedger } from './commands/login-ledger.ts'
 import type { CommandRunner } from './commands/runner.ts'
 import { CommandSession } from './commands/session.ts'
 import { SshRunner } from './commands/ssh-runner.ts'
+import type { TransportOptions } from './commands/transport.ts'
 import { snmpDriver } from './snmp/snmp-driver.ts'
 
 interface DeviceAccess {
@@ -25,6 +29,11 @@ interface DeviceAccess {
   readonly standing?: LoginStanding
   /** With this, the first certificate or host key is trusted. It is called if that needs a pin. */
   onFirstUse?(fingerprint: string): void
+  /** Like `login`, `credentialId` and `onFirstUse`, for the jump host. */
+  readonly jumpLogin?: Login | undefined
+  readonly jumpCredentialId?: string
+  onFirstJump?(fingerprint: string): void
+  getProfiles?(): ProfileSet
 }
 
 export type SessionOpener = (device: DeviceAccess) => DeviceSession
@@ -32,6 +41,7 @@ export type SessionOpener = (device: DeviceAccess) => DeviceSession
 /** Opens the driver of each device. All devices of a poller share the limits on logins. */
 export class DeviceDrivers {
   private readonly gate: LoginGate
+  private readonly jumpHosts = new Map<string, JumpHost>()
   private readonly vendors: Readonly<Partial<Record<string, Vendor>>>
 
   constructor(vendors: DeviceDrivers['vendors'] = VENDORS, ledger?: LoginLedger) {
@@ -42,7 +52,8 @@ export class DeviceDrivers {
   /** Sends nothing before the first poll, which also reports why a device cannot be read at all. */
   readonly openSession: SessionOpener = (device) => {
     const { endpoint, login } = device
-    if (endpoint.driver === 'snmp' && login && isSnmpLogin(login)) return snmpDriver.open(endpoint, login)
+    if (endpoint.driver === 'snmp' && login && isSnmpLogin(login))
+      return snmpDriver.open(endpoint, login, device.getProfiles)
     try {
       const { vendor, runner } = this.openRunner(device)
       return new CommandSession(vendor, runner)
@@ -75,8 +86,32 @@ export class DeviceDrivers {
       identity: new IdentityCheck({ pin: fingerprint, name, onFirstUse }),
       logins: this.gate.open(credentialId, standing),
       limits: createLimits(vendor),
+      tunnel: this.findTunnel(device, vendor),
     }
     const isEapi = vendor.transport === 'eapi' && login.type === 'password'
     return { vendor, runner: isEapi ? new EapiRunner(options, login) : new SshRunner(options, login) }
+  }
+
+  /** The polled devices behind a jump host share one connection, because sshd limits concurrent logins. */
+  private findTunnel(
+    { endpoint, jumpLogin: login, jumpCredentialId, onFirstJump }: DeviceAccess,
+    vendor: Vendor,
+  ): TransportOptions['tunnel'] {
+    const { jump, jumpFingerprint: pin } = endpoint
+    if (jump === undefined) return undefined
+    if (!login || isSnmpLogin(login))
+      throw new LoginRefusedError('the credential of its jump host is missing')
+    const { user = login.user, ...location } = parseJumpHost(jump)!
+    const options = {
+      ...location,
+      vendor,
+      identity: new IdentityCheck({ pin, name: jump, isJumpHost: true, onFirstUse: onFirstJump }),
+      logins: this.gate.open(jumpCredentialId),
+      limits: createLimits(vendor),
+    }
+    const [key, isShared] = [[jump, pin, jumpCredentialId].join(), jumpCredentialId !== undefined]
+    const host = this.jumpHosts.get(key) ?? new JumpHost(options, { ...login, user }, isShared)
+    if (isShared) this.jumpHosts.set(key, host)
+    return (address, port) => host.openTunnel(address, port)
   }
 }

@@ -2,12 +2,14 @@ import { z } from 'zod'
 import { isReplicaStale } from '../contracts/protocol/heartbeat-timing.ts'
 import type { Logger } from '../platform/log.ts'
 import type { LocalRedisConnection } from '../store/client/local-connection.ts'
+import { readDeviceReach, readPollers } from '../store/read/pollers.ts'
 import { LocalStoreReader, readAgentRecord } from '../store/read/reader.ts'
 import { linkTable } from '../tables/link/link.ts'
 import { type AssignedDevice, DeviceDirectory } from './device-directory.ts'
 import { DevicePusher } from './device-pusher.ts'
 import type { SessionOpener } from './drivers.ts'
 import type { MasterLink } from './master-link.ts'
+import { SecondOpinions } from './second-opinions.ts'
 
 const STEP_INTERVAL_MS = 1000
 /** Between the first polls of devices that arrive together. */
@@ -39,11 +41,20 @@ export class Poller {
   private readonly pushers = new Map<string, DevicePusher>()
   /** Devices of other pollers that have sent a trap here. */
   private readonly foreignTraps = new Set<string>()
+  private readonly opinions: SecondOpinions
   private reportedAt = performance.now()
   private marker: { readonly time: string | null | undefined; readonly seenAt: number } | undefined
 
   constructor(deps: PollerDeps) {
     this.deps = deps
+    this.opinions = new SecondOpinions({
+      openSession: deps.openSession,
+      async report(self, name, outcome) {
+        const master = deps.link.current
+        if (!master) throw new Error('there is no master')
+        await master.redis.call('FCALL', 'netq_poller_reach', 0, master.key, self, name, outcome)
+      },
+    })
   }
 
   /** Returns the delay until the next step, in milliseconds. */
@@ -72,6 +83,9 @@ export class Poller {
     const devices = await this.directory.read(store)
     this.reconcile(devices.filter(({ assignment }) => assignment.server === self))
     onDevices(devices)
+    const [pollers, reach] = await Promise.all([readPollers(store), readDeviceReach(store)])
+    const others = pollers.flatMap(({ server, isAlive }) => (isAlive && server !== self ? server : []))
+    this.opinions.update({ self, others, reach }, devices, (name) => this.pushers.get(name)?.outcome)
     for (const name of triggeredSchema.parse(triggered)) this.pushers.get(name)?.trigger()
     return STEP_INTERVAL_MS
   }
@@ -86,6 +100,7 @@ export class Poller {
   async stop(): Promise<void> {
     // Closing a session or the link would lose the result of a login, which then counts as refused.
     await this.deps.finishLogins()
+    this.opinions.stop()
     const stopping = [...this.pushers.values()].map((pusher) => pusher.stop())
     this.deps.link.close()
     await Promise.all(stopping)
@@ -114,7 +129,9 @@ export class Poller {
         log,
         startDelayMs: i * spacingMs,
         getMaster: () => link.current,
-        openSession: (standing) => openSession({ ...device, standing }),
+        openSession: (standing) =>
+          openSession({ ...device, standing, getProfiles: () => this.directory.profiles }),
+        awaitsOtherServer: () => this.opinions.isAwaited(device.name),
         readPrevious: async () => (await readAgentRecord(await local.get(), device.name))?.info,
         readStoredLinks: async () =>
           (await new LocalStoreReader(local).rows([linkTable.name], [device.name]))

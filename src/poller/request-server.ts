@@ -1,19 +1,24 @@
 import type { Server } from 'node:http'
-import { deviceTestRequestSchema, RECORD_DEVICE_PATH } from '../contracts/devices/poller-api.ts'
+import {
+  deviceTestRequestSchema,
+  RECORD_DEVICE_PATH,
+  TEST_PROFILE_PATH,
+} from '../contracts/devices/poller-api.ts'
 import { parseJsonWithSchema } from '../contracts/schemas.ts'
 import { createJsonRpcServer } from '../http/json-rpc-server.ts'
 import type { Logger } from '../platform/log.ts'
 import { recordDevice } from './commands/record-device.ts'
-import { testDevice } from './device-trial.ts'
+import { testDevice, testProfilesOnDevice } from './device-trial.ts'
 import type { DeviceDrivers } from './drivers.ts'
 
-/** A private key is the largest login. */
-const MAX_REQUEST_BYTES = 32 * 1024
+/** Enough for two private keys, and for the operator's profiles. */
+const MAX_REQUEST_BYTES = 4_000_000
 
 /** Tests or records a device for cts-auth. Only root and the service user can open the socket. */
 export const createRequestServer = (drivers: DeviceDrivers, log: Logger): Server =>
   createJsonRpcServer(MAX_REQUEST_BYTES, log, (url, text) => {
     const request = parseJsonWithSchema(deviceTestRequestSchema, text, 'invalid device')
+    if (url === TEST_PROFILE_PATH) return testProfilesOnDevice(request)
     if (url !== RECORD_DEVICE_PATH) return testDevice(request, drivers.openSession)
     const { vendor, runner } = drivers.openRunner(request)
     return recordDevice(request.endpoint.driver, vendor, runner, request.login)

@@ -95,7 +95,7 @@ function defineTests() {
     }
     await cluster.waitForOutput('switch', 'netq show agents', /^switch +Fresh /m)
     await on('switch').install(packagesOf('switch'))
-    // As in docs/upgrade.md: the node must still trust the servers.
+    // As in docs/upgrade-from-0-1.md: the node must still trust the servers.
     for (const machine of SERVERS.map(on)) {
       const line = 'rm /etc/cts/door/door.pem && systemctl restart cts-auth netqd netq-gui'
       expect(await machine.system('sh', '-c', line)).toMatchObject({ status: 0 })

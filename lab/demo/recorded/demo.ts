@@ -144,7 +144,7 @@ function describeLiveHost(host: string, recording: Recording): string {
 export function formatRecordedHints(netq: string): string {
   return [
     formatHints('What is wrong now?', [
-      [`${netq} show alerts`, 'the open alert and its probable cause'],
+      [`${netq} show alerts`, 'the open alert; add its ID for the probable cause'],
       [`${netq} check mtu explain`, 'where, since when, and what changed'],
       [`${netq} trace 10.0.0.5 from leaf01`, 'which paths are affected'],
     ]),

@@ -3,6 +3,7 @@ import type { DeviceList } from '../../config/devices/device-list.ts'
 import { DRIVER_NAMES, DRIVERS, TRANSPORTS } from '../../contracts/devices/drivers.ts'
 import { LOGIN_TYPES, type LoginType, type LoginValues } from '../../contracts/devices/login-types.ts'
 import { UserError } from '../../contracts/messages/exit-status.ts'
+import { APPLY_PATH } from '../../contracts/settings/configuration.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
 import type { CommandIo } from '../core/io.ts'
@@ -14,6 +15,12 @@ const CREDENTIAL_HELP = {
   completeFrom: 'credentials',
 } as const
 
+const JUMP_CREDENTIAL_HELP = {
+  ...CREDENTIAL_HELP,
+  description: "credential for the jump host (default: the device's)",
+}
+const JUMP_HELP = 'SSH jump host: [user@]host[:port]'
+export const PROFILE_FILE_HELP = 'path of a YAML file with `profiles:`'
 const DEVICE_HELP = { description: 'name, as listed by netq show devices', completeFrom: 'devices' } as const
 const DRIVER_HELP = {
   description: `how the device is read: ${DRIVER_NAMES.map((name) => (name === 'snmp' ? name : `${name} (${DRIVERS[name].transport})`)).join(', ')}. An SNMP credential needs none`,
@@ -70,7 +77,8 @@ function toCredentialCommand([type, login]: [string, LoginType]): [string, Admin
   ]
 }
 
-const IMPORT_OPTIONS = '[credential <credential-name>] [driver <driver>] [dry-run] [force]'
+const IMPORT_OPTIONS =
+  '[credential <credential-name>] [driver <driver>] [jump-credential <jump-credential-name>] [dry-run] [force]'
 
 /** The parts of the commands that add many devices. Only the parsed list leaves this process. */
 const importDevices = (parse: (text: string, args: QueryArguments) => Promise<DeviceList>) => ({
@@ -88,6 +96,7 @@ const importDevices = (parse: (text: string, args: QueryArguments) => Promise<De
       ...list,
       credential: args['credential-name'],
       driver: args.driver,
+      jumpCredential: args['jump-credential-name'],
       dryRun: args['dry-run'],
       force: args.force,
     }
@@ -113,7 +122,7 @@ export const deviceCommands: AdminCommandSpecs = {
     mutates: false,
     path: '/v1/credentials/show',
   },
-  'add device <address> credential <credential-name> [driver <driver>] [name <device-name>] [port <1-65535>] [fingerprint <device-fingerprint>] [force]':
+  'add device <address> credential <credential-name> [driver <driver>] [name <device-name>] [port <1-65535>] [fingerprint <device-fingerprint>] [jump <jump-address>] [jump-credential <jump-credential-name>] [force]':
     {
       summary: 'Test a device that has no agent, and poll it from now on. With force, also if the test fails',
       values: {
@@ -121,6 +130,8 @@ export const deviceCommands: AdminCommandSpecs = {
         'credential-name': CREDENTIAL_HELP,
         'device-name': "the device's hostname in netq (default: its system name)",
         driver: DRIVER_HELP,
+        'jump-address': JUMP_HELP,
+        'jump-credential-name': JUMP_CREDENTIAL_HELP,
         '1-65535': `port (default: ${Object.entries(TRANSPORTS)
           .map(([name, { port }]) => `${port} for ${name}`)
           .join(', ')})`,
@@ -138,15 +149,18 @@ export const deviceCommands: AdminCommandSpecs = {
         port: args['1-65535'],
         driver: args.driver,
         fingerprint: args['device-fingerprint'],
+        jump: args['jump-address'],
+        jumpCredential: args['jump-credential-name'],
         force: args.force,
       }),
     },
   [`add devices file <file> ${IMPORT_OPTIONS}`]: {
-    summary: 'Test and add the devices of a YAML or CSV file',
+    summary: 'Test and add the devices of a YAML or CSV file, or of the list of a tool such as NetBox',
     values: {
       file: 'path of a file with address, and optionally name, port, credential and driver, or /dev/stdin',
       driver: { ...DRIVER_HELP, description: 'driver of the devices that name none' },
       'credential-name': DEFAULT_CREDENTIAL_HELP,
+      'jump-credential-name': JUMP_CREDENTIAL_HELP,
     },
     examples: ['netq add devices file switches.csv credential campus dry-run'],
     ...importDevices(async (text) =>
@@ -163,6 +177,7 @@ export const deviceCommands: AdminCommandSpecs = {
         description: 'driver of the devices without netq_driver (default: by ansible_network_os)',
       },
       'credential-name': DEFAULT_CREDENTIAL_HELP,
+      'jump-credential-name': JUMP_CREDENTIAL_HELP,
     },
     examples: ['netq add devices inventory hosts.ini group switches credential campus'],
     ...importDevices(async (text, { file, pattern }) => {
@@ -175,6 +190,33 @@ export const deviceCommands: AdminCommandSpecs = {
     values: { 'device-name': DEVICE_HELP, 'device-fingerprint': FINGERPRINT_HELP },
     path: '/v1/devices/accept',
     body: (args) => ({ name: args['device-name'], fingerprint: args['device-fingerprint'] }),
+  },
+  'accept jump-host <jump-address> <device-fingerprint>': {
+    summary: "Trust a jump host's new SSH host key, for all devices behind it",
+    values: { 'jump-address': JUMP_HELP, 'device-fingerprint': 'SHA-256 fingerprint of the host key' },
+    path: '/v1/devices/accept-jump-host',
+    body: (args) => ({ name: args['jump-address'], fingerprint: args['device-fingerprint'] }),
+  },
+  'test profile [file <file>] device <device-name>': {
+    summary: 'Show the hardware that profiles read from an SNMP device. Stores nothing',
+    values: { file: PROFILE_FILE_HELP, 'device-name': DEVICE_HELP },
+    readsFile: true,
+    readInput: async ({ file }) => ({
+      profiles: JSON.stringify(await (await import('./profile-trial.ts')).readProfileFile(file)),
+    }),
+    timeoutMs: RECORD_TIMEOUT_MS,
+    path: '/v1/devices/test-profile',
+    body: (args) => ({
+      name: args['device-name'],
+      file: args.file,
+      profiles: JSON.parse(String(args.profiles ?? '{}')),
+    }),
+  },
+  'del profile <name>': {
+    summary: 'Delete a hardware profile that `netq apply` has added',
+    values: { name: 'name, as listed by netq export' },
+    path: APPLY_PATH,
+    body: ({ name }) => ({ do: 'delete', what: 'profiles', name }),
   },
   'record device <device-name>': {
     summary: "Print the output of a device's show commands as JSON, with secrets masked, for a bug report",

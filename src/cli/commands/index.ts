@@ -22,7 +22,7 @@ import {
   toScalarSettingCommands,
 } from './cluster-settings.ts'
 import { configurationCommands } from './configuration.ts'
-import { deviceCommands } from './devices.ts'
+import { deviceCommands, PROFILE_FILE_HELP } from './devices.ts'
 import { labelCommands } from './labels.ts'
 import { notifierCommands } from './notifier.ts'
 import { toQueryRequest } from './query-request.ts'
@@ -253,6 +253,16 @@ const shellCommands: readonly CliCommand[] = [
     summary: 'Annotate each address on standard input with its host and interface: ip route | netq resolve',
     handledBy: 'here',
     run: async (args, context) => (await import('./resolve-addresses.ts')).runResolveFilter(args, context),
+  },
+  {
+    usage: 'test profile [file <file>] walk <walk-file>',
+    summary: 'Show the hardware that profiles read from a saved SNMP walk',
+    values: {
+      file: PROFILE_FILE_HELP,
+      'walk-file': 'path of the output of snmpwalk -On, or of a .snmprec file',
+    },
+    handledBy: 'here',
+    run: async (args, context) => (await import('./profile-trial.ts')).testProfileOnWalk(args, context),
   },
   {
     usage: 'mcp',

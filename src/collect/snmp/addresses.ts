@@ -5,7 +5,7 @@ import { forwardingTable } from '../../tables/l3/forwarding.ts'
 import { containsSubnet, type IpPrefix, isLinkLocal, parsePrefix } from '../../text/net/ip.ts'
 import type { TableReading } from '../driver.ts'
 import { DEFAULT_VRF, NOT_PROVIDED, toReading } from '../readings.ts'
-import type { DeviceInterface, InterfaceDirectory } from './interfaces.ts'
+import { createUnlistedInterface, type DeviceInterface, type InterfaceDirectory } from './interfaces.ts'
 import {
   formatAddress,
   getHostLength,
@@ -23,6 +23,7 @@ export const IP_SCALARS = { ipv4Forwarding: `${MIB_2}.4.1.0`, ipv6Forwarding: `$
 type IpScalars = Scalars<typeof IP_SCALARS>
 
 const OLD_COLUMNS = defineColumns(`${MIB_2}.4.20.1`, { ifIndex: 2, mask: 3 })
+const OLD_INDEX_COLUMNS = defineColumns(`${MIB_2}.4.20.1`, { address: 1 })
 const COLUMNS = defineColumns(`${MIB_2}.4.34.1`, { ifIndex: 3, type: 4, prefix: 5 })
 /** IPV6-MIB is obsolete, but Junos has no other. Its index is the ifIndex and the address. */
 const IPV6_COLUMNS = defineColumns(`${MIB_2}.55.1.8.1`, { length: 2 })
@@ -38,6 +39,8 @@ export interface InterfaceAddress {
 export interface DeviceAddresses {
   /** Without loopback addresses. */
   readonly list: readonly InterfaceAddress[]
+  /** The interfaces of IP-MIB that are not those of IF-MIB, by their number. */
+  readonly unlisted: ReadonlyMap<string, DeviceInterface>
   /** True if the device listed any address. */
   readonly isListed: boolean
   readonly leftOut: number
@@ -50,19 +53,26 @@ interface AddressEntry {
 }
 
 export async function readAddresses(mib: MibReader, directory: InterfaceDirectory): Promise<DeviceAddresses> {
-  const entries = [...parseOldEntries(await mib.walk(OLD_COLUMNS)), ...parseEntries(await mib.walk(COLUMNS))]
+  const entries = [...(await readOldEntries(mib)), ...parseEntries(await mib.walk(COLUMNS))]
   if (!entries.some(({ address, length }) => isIpv6(address ?? '') && length !== undefined))
     entries.push(...parseIpv6Entries(await mib.walkOptional(IPV6_COLUMNS)))
   return mergeEntries(entries, directory)
 }
 
-function parseOldEntries({ ifIndex, mask }: Columns<typeof OLD_COLUMNS>): AddressEntry[] {
-  return [...ifIndex].map(([index, value]) => ({
+async function readOldEntries(mib: MibReader): Promise<AddressEntry[]> {
+  const { ifIndex, mask } = await mib.walk(OLD_COLUMNS)
+  const { address } = await mib.walkIndexColumns(OLD_INDEX_COLUMNS, ifIndex)
+  // The loopback address reveals an agent that writes addresses in its processor's byte order.
+  const isReversed = ifIndex.has('1.0.0.127') && !ifIndex.has('127.0.0.1')
+  return [...ifIndex].map(([index, value]) => {
     // Some agents append an arc to tell equal addresses apart.
-    address: formatAddress(toArcs(index).slice(0, 4)),
-    ifIndex: toInteger(value),
-    length: toPrefixLength(toIpv4(mask.get(index))),
-  }))
+    const bytes = toArcs(index).slice(0, 4)
+    return {
+      address: formatAddress(isReversed ? bytes.reverse() : bytes) ?? toIpv4(address.get(index)),
+      ifIndex: toInteger(value),
+      length: toPrefixLength(toIpv4(mask.get(index))),
+    }
+  })
 }
 
 function parseEntries({ ifIndex, type, prefix }: Columns<typeof COLUMNS>): AddressEntry[] {
@@ -90,16 +100,21 @@ function parseIpv6Entries({ length }: Columns<typeof IPV6_COLUMNS>): AddressEntr
 /** An address may be in several tables, and only some of them may have its length. */
 function mergeEntries(entries: readonly AddressEntry[], { byIndex }: InterfaceDirectory): DeviceAddresses {
   const list: InterfaceAddress[] = []
+  const unlisted = new Map<string, DeviceInterface>()
   let leftOut = 0
+  const isFrontPort = (ifIndex: number | undefined) => byIndex.get(String(ifIndex))?.type === 'swp'
+  // Such a table has the numbers of the operating system below the switch, and not those of IF-MIB.
+  const isForeign = entries.some(({ address, ifIndex }) => address === '127.0.0.1' && isFrontPort(ifIndex))
   for (const group of Map.groupBy(entries, ({ address, ifIndex }) => `${address} ${ifIndex}`).values()) {
     const { address, ifIndex } = group[0]!
     if (address === undefined || ifIndex === undefined) {
       leftOut += group.length
       continue
     }
-    // Agents hide their internal interfaces, but not always the addresses on them.
-    const owner = byIndex.get(String(ifIndex))
-    if (!owner || isUnspecified(address) || isLoopback(address)) continue
+    if (isUnspecified(address) || isLoopback(address)) continue
+    const listed = isForeign && isFrontPort(ifIndex) ? undefined : byIndex.get(String(ifIndex))
+    const owner = listed ?? createUnlistedInterface(ifIndex)
+    if (!listed) unlisted.set(owner.index, owner)
     const length =
       group.find((entry) => entry.length && entry.length <= getHostLength(address))?.length ??
       (isIpv6(address) && isLinkLocal(address) ? 64 : undefined)
@@ -107,7 +122,7 @@ function mergeEntries(entries: readonly AddressEntry[], { byIndex }: InterfaceDi
     if (subnet) list.push({ address, subnet, owner })
     else leftOut++
   }
-  return { list, isListed: entries.length > 0, leftOut }
+  return { list, unlisted, isListed: entries.length > 0, leftOut }
 }
 
 /** Finds the device's address in the smallest connected network that contains `address`. */

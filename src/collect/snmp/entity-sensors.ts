@@ -39,9 +39,8 @@ const STATUS = { ok: 1, nonoperational: 3 } as const
 const CISCO_UPPER_RELATIONS: readonly unknown[] = [3, 4]
 const CISCO_SEVERITIES = { minor: 10, major: 20, critical: 30 } as const
 /** These come and go with their modules, and are unavailable while a port is down. */
-const TRANSCEIVER_SENSOR =
+export const TRANSCEIVER_SENSOR =
   /transceiver|xcvr|\bDOM\b|sfp|module temperature|supply voltage sensor|(transmit|receive) power/i
-const MAX_SENSORS = 500
 
 /** Unscaled, like the sensor's value. */
 interface Limits {
@@ -102,7 +101,7 @@ async function readCatalog(
   const names = await mib.getRows(NAME_COLUMNS, indexes)
   const getLimits = await readLimits(mib, system)
   const toUniqueName = createNameNumberer()
-  const sensors = indexes.flatMap((index) => {
+  return indexes.flatMap((index) => {
     const [name, description] = [names.name, names.description].map((column) =>
       toText(column.get(index), 100),
     )
@@ -117,7 +116,6 @@ async function readCatalog(
       limits: getLimits(index),
     }
   })
-  return sensors.slice(0, MAX_SENSORS)
 }
 
 async function readLimits(mib: MibReader, { vendor }: SystemInfo): Promise<(index: string) => Limits> {
@@ -144,7 +142,7 @@ const scaleValue = (value: number | undefined, exponent: number) =>
 function parseSensors(sensors: readonly Sensor[], columns: Columns<typeof STANDARD_TABLE.values>) {
   const [rows, samples]: [PartialRow[], SensorSample[]] = [[], []]
   for (const sensor of sensors) {
-    const { index, name, description, quantity } = sensor
+    const { index, name, description, quantity, limits } = sensor
     const value = scaleValue(toInteger(columns.value.get(index)), sensor.exponent)
     const status = columns.status.get(index) ?? STATUS.ok
     const isReal =
@@ -158,15 +156,26 @@ function parseSensors(sensors: readonly Sensor[], columns: Columns<typeof STANDA
     if (status === STATUS.nonoperational)
       rows.push({ ...row, state: 'bad', message: 'the sensor reports a fault' })
     else if (!isValid) rows.push({ ...row, state: 'absent', message: 'the sensor has no valid reading' })
-    else rows.push({ ...row, ...(quantity === 'fan' ? { state: 'ok' } : evaluateTemperature(value, sensor)) })
+    else
+      rows.push({
+        ...row,
+        ...(quantity === 'fan'
+          ? { state: 'ok' }
+          : evaluateTemperature(
+              value,
+              [limits.max, limits.crit].map((limit) => scaleValue(limit, sensor.exponent)),
+            )),
+      })
   }
   return { rows, samples }
 }
 
-function evaluateTemperature(celsius: number, { limits, exponent }: Sensor) {
-  const [max, crit] = [limits.max, limits.crit]
-    .map((limit) => scaleValue(limit, exponent))
-    .map((limit) => (isRealTemperatureLimit(limit, 'other') ? limit : undefined))
+/** @param limits the high and the critical one, or NaN */
+export function evaluateTemperature(
+  celsius: number,
+  limits: readonly number[],
+): { state: string; message: string | null } {
+  const [max, crit] = limits.map((limit) => (isRealTemperatureLimit(limit, 'other') ? limit : undefined))
   const message = [max && `max ${max} C`, crit && `crit ${crit} C`].filter(Boolean).join(', ') || null
   return { state: crit && celsius >= crit ? 'crit' : max && celsius >= max ? 'high' : 'ok', message }
 }

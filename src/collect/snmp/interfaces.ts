@@ -1,6 +1,7 @@
 /** What rarely changes in IF-MIB: the name, kind, MTU and address of each interface. */
 
 import { isPhysicalPortName } from '../../tables/link/link.ts'
+import { isManagementPort } from '../../text/net/management-port.ts'
 import { type Columns, defineColumns, MIB_2 } from './mib-reader.ts'
 import { type SystemInfo, VENDORS } from './system.ts'
 import { createNameNumberer, toInteger, toMac, toText } from './values.ts'
@@ -55,9 +56,8 @@ const TYPE_BY_IF_TYPE: Readonly<Record<number, string>> = {
 /** Many agents give aggregates and VLAN interfaces the type propVirtual or Ethernet. */
 const BOND_NAME = /^(port-?channel|po|ae|bond|trk|lag|eth-trunk|bundle-ether|aggregateport)[ -]?\d+$/i
 const VLAN_NAME = /^(?:vlan-interface|vlanif|vlan|vl) ?(\d{1,4})$/i
-/** Management and internal ports. */
-const NON_FRONT_PORT_NAME =
-  /^(management|mgmt|mgt|meth|m-[a-z]*ethernet|oob|cpu)|^(ma|fxp|em|me|bme|ii|re\d:mgmt-)\d|^(vme|fa0)$/i
+/** The ports between the cards of a device. */
+const INTERNAL_PORT_NAME = /^cpu|^(fxp|em|me|bme|ii)\d/i
 
 export function parseInterfaces(
   columns: Columns<typeof INTERFACE_COLUMNS>,
@@ -94,6 +94,18 @@ export function parseInterfaces(
   return { byIndex: new Map(comparable.map((item) => [item.index, item])), indexes, isLinux }
 }
 
+/** Stands for an interface that another table names, but that IF-MIB lacks or numbers differently. */
+export const createUnlistedInterface = (index: number | string): DeviceInterface => ({
+  ...{
+    index: String(index),
+    name: `ifIndex${index}`,
+    description: undefined,
+    type: null,
+    hasCounters: false,
+  },
+  ...{ mtu: null, macAddress: null, parent: null, vlan: undefined, wasUp: false },
+})
+
 export const isPortType = (type: string | null): boolean => type === 'swp' || type === 'eth'
 const PHYSICAL_TYPES: readonly unknown[] = ['serial', 'fibre-channel', 'wireless']
 
@@ -129,7 +141,7 @@ function getType(name: string, ifType: number | undefined, parent: string | null
   if (ifType === LAG_IF_TYPE || BOND_NAME.test(name)) return 'bond'
   if (VLAN_NAME.test(name)) return 'vlan'
   if (!ETHERNET_IF_TYPES.includes(ifType)) return TYPE_BY_IF_TYPE[ifType] ?? 'other'
-  return system.isHost || NON_FRONT_PORT_NAME.test(name) ? 'eth' : 'swp'
+  return system.isHost || isManagementPort(name) || INTERNAL_PORT_NAME.test(name) ? 'eth' : 'swp'
 }
 
 const ETHERNET_HEADER_BYTES = 14
@@ -141,7 +153,7 @@ const countsEthernetHeader = ({ vendor, description = '' }: SystemInfo): boolean
 
 /**
  * The MTU of a Junos unit has no header, unless it repeats that of its port. The port's may include one or
- * two VLAN tags, which its units or the default reveal. IOS XR counts header and tag on a subinterface.
+ * two VLAN tags, which its units or the default reveal. IOS XR counts header and tags on a subinterface.
  */
 function removeEthernetHeaders(
   interfaces: readonly DeviceInterface[],
@@ -159,11 +171,15 @@ function removeEthernetHeaders(
     }
     const port = byName.get(item.parent ?? '')
     if (!port || !isFramed(port)) return 0
-    if (system.vendor === VENDORS.cisco) return ETHERNET_HEADER_BYTES + VLAN_TAG_BYTES
+    if (system.vendor === VENDORS.cisco)
+      return ETHERNET_HEADER_BYTES + VLAN_TAG_BYTES * (mtu - 2 * VLAN_TAG_BYTES === port.mtu ? 2 : 1)
     return mtu === port.mtu ? countHeaderBytes(port, mtu) : 0
   }
   return interfaces.map((item) => {
-    if (item.mtu === null) return item
+    // The MTU of `irb`, and of any other parent that is no port, does not limit its units.
+    const isExceeded =
+      !isFramed(item) && units.get(item.name)?.some((unit) => Number(unit.mtu) > Number(item.mtu))
+    if (item.mtu === null || isExceeded) return { ...item, mtu: null }
     const mtu = item.mtu - countHeaderBytes(item, item.mtu)
     return { ...item, mtu: mtu > 0 ? mtu : null }
   })

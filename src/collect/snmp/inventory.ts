@@ -53,6 +53,8 @@ const OS_PATTERNS: readonly (readonly [name: string, pattern: RegExp])[] = [
   ['NX-OS', /NX-OS.*?Version ([^\s,]+)/],
   ['IOS XR', /IOS XR.*?Version ([^\s,[]+)/],
   ['IOS XE', /Cisco IOS.*?(?:IOS[ -]?XE|_IOSD).*?Version ([^\s,]+)/],
+  // Classic IOS ends with release 15.
+  ['IOS XE', /Cisco IOS.*?Version ((?:1[6-9]|[2-9]\d)\.[^\s,]+)/],
   ['IOS', /Cisco (?:IOS|Internetwork Operating System).*?Version ([^\s,]+)/],
   ['ASA', /Cisco Adaptive Security Appliance Version (\S+)/],
   ['Junos', /JUNOS ([^\s,]+)/],

@@ -14,8 +14,13 @@ export function formatAddress(bytes: readonly number[]): string | undefined {
   return formatIp({ version: 6, bits: BigInt(`0x${Buffer.from(bytes).toString('hex')}`), length: 128 })
 }
 
-/** By InetAddressType: ipv4, ipv6, and the two with a zone of four more bytes. */
-const ADDRESS_BYTES: Readonly<Record<number, number>> = { 1: 4, 2: 16, 3: 8, 4: 20 }
+/** By InetAddressType, without and with a zone. Agents confuse the types of one IP version. */
+const ADDRESS_BYTES: Readonly<Record<number, readonly number[]>> = {
+  1: [4, 8],
+  2: [16, 20],
+  3: [4, 8],
+  4: [16, 20],
+}
 
 export interface IndexedAddress {
   /** Without its zone. Empty if the index says that there is no address. */
@@ -28,14 +33,15 @@ export interface IndexedAddress {
 export function takeInetAddress(arcs: readonly number[], start: number): IndexedAddress | undefined {
   const [type = -1, length = -1] = [arcs[start], arcs[start + 1]]
   if (length === 0) return { address: '', end: start + 2 }
-  return length === ADDRESS_BYTES[type] ? takeBytes(arcs, start + 2, length) : undefined
+  return ADDRESS_BYTES[type]?.includes(length) ? takeBytes(arcs, start + 2, length) : undefined
 }
 
 /** Reads the address that ends an index. Some agents omit its length. */
 export function parseLastInetAddress(arcs: readonly number[], start: number): string | undefined {
-  const length = ADDRESS_BYTES[arcs[start] ?? -1]
-  const taken =
-    arcs.length - start - 1 === length ? takeBytes(arcs, start + 1, length) : takeInetAddress(arcs, start)
+  const length = arcs.length - start - 1
+  const taken = ADDRESS_BYTES[arcs[start] ?? -1]?.includes(length)
+    ? takeBytes(arcs, start + 1, length)
+    : takeInetAddress(arcs, start)
   return taken?.end === arcs.length ? taken.address : undefined
 }
 

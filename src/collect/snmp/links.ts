@@ -38,7 +38,8 @@ export function parseLinkStates(
   let leftOut = 0
   for (const [index, value] of oper) {
     const item = directory.byIndex.get(index)
-    const state = OPER_STATES[toInteger(value) ?? 0]
+    const number = toInteger(value)
+    const state = number === undefined ? undefined : (OPER_STATES[number] ?? 'unknown')
     const adminState = ADMIN_STATES[toInteger(admin.get(index)) ?? 0]
     if (item && state) byIndex.set(index, { item, state, adminState })
     // Any other was removed before its name could be read.

@@ -1,11 +1,12 @@
-/** Neighbors, from LLDP-MIB. */
+/** Neighbors, from LLDP-MIB and from a vendor's own protocol, such as CDP. */
 
 import { lldpTable } from '../../tables/link/lldp.ts'
 import type { TableReading } from '../driver.ts'
-import { NOT_PROVIDED, toReading } from '../readings.ts'
+import { NOT_PROVIDED, type PartialRow, toReading } from '../readings.ts'
 import type { DeviceInterface, InterfaceDirectory } from './interfaces.ts'
 import { formatAddress } from './ip-indexes.ts'
 import { type Columns, defineColumns, type MibReader } from './mib-reader.ts'
+import type { MergedProfile } from './profiles/profile-set.ts'
 import { formatHex, type MaybeValue, toBytes, toMac, toText } from './values.ts'
 import type { Bridge } from './vlans.ts'
 
@@ -24,18 +25,50 @@ const MAX_ID_BYTES = 64
 /** Old NX-OS cuts a neighbor's port ID here. The description may have the whole name. */
 const TRUNCATED_ID_LENGTH = 16
 
-export async function readLldp(
+/** A port that hears LLDP shows only that, because CDP passes through the switches that do not speak it. */
+export async function readDiscoveredNeighbors(
   mib: MibReader,
   directory: InterfaceDirectory,
   bridge: Bridge,
+  profile: MergedProfile,
+): Promise<TableReading> {
+  const reading = await readLldp(mib, directory, bridge, profile)
+  const { rows = [], leftOut = 0 } = reading.state === 'read' ? reading : {}
+  const others: (PartialRow | undefined)[] = []
+  for (const source of profile.neighbors) {
+    const { hostname, port } = await mib.walkOptional(source)
+    for (const [index, value] of hostname) {
+      const name = directory.byIndex.get(index.split('.')[0]!)?.name
+      if (rows.some((row) => row.interface === name)) continue
+      // NX-OS appends its serial number.
+      const peerHostname = formatId(value, undefined, CHASSIS_ID_TYPES).replace(/\(\w+\)$/, '')
+      const peerInterface = formatId(port.get(index), undefined, PORT_ID_TYPES)
+      others.push(
+        name && peerHostname && peerInterface ? { interface: name, peerHostname, peerInterface } : undefined,
+      )
+    }
+  }
+  // A table that has had rows must not vanish with its last neighbor.
+  if (!profile.neighbors.some((source) => mib.wasPresent(source))) return reading
+  const valid = others.filter((row) => row !== undefined)
+  return toReading(lldpTable, [...rows, ...valid], leftOut + others.length - valid.length)
+}
+
+async function readLldp(
+  mib: MibReader,
+  directory: InterfaceDirectory,
+  bridge: Bridge,
+  { lldp_interface: ifIndex }: MergedProfile,
 ): Promise<TableReading> {
   const remote = await mib.walk(REMOTE_COLUMNS)
   const indexes = [...new Set([...remote.chassisId.keys(), ...remote.systemName.keys()])]
   if (indexes.length === 0)
     return (await mib.get(SCALARS)).chassisId === undefined ? NOT_PROVIDED : toReading(lldpTable, [])
   const findPort = createPortLookup(await mib.walk(LOCAL_COLUMNS), directory, bridge)
+  const numbered = ifIndex ? await mib.walkIndexColumns({ ifIndex }, remote.chassisId) : undefined
   const rows = indexes.flatMap((index) => {
-    const port = findPort(index.split('.').at(-2) ?? '')
+    const port =
+      directory.byIndex.get(String(numbered?.ifIndex.get(index))) ?? findPort(index.split('.').at(-2) ?? '')
     const peer = parsePeer(remote, index)
     return port && peer ? [{ interface: port.name, ...peer }] : []
   })
@@ -53,7 +86,9 @@ function parsePeer(columns: Columns<typeof REMOTE_COLUMNS>, index: string) {
     type === PORT_ID_TYPES.name || (type === PORT_ID_TYPES.local && /[g-z]/i.test(id) && !/^0x/i.test(id))
   const [firstWord = ''] = description.split(' ')
   const name = id.length === TRUNCATED_ID_LENGTH && firstWord.startsWith(id) ? firstWord : id
-  const peerInterface = (isName && name) || description || id
+  // RouterOS also lists the neighbors of its own protocol, which may name no port.
+  const peerInterface =
+    (isName && name) || description || id || (toBytes(columns.portId.get(index)) && chassisId)
   if (!peerHostname || !peerInterface) return undefined
   return {
     peerHostname,

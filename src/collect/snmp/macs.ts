@@ -6,19 +6,20 @@ import { NOT_PROVIDED, type PartialRow, toReading } from '../readings.ts'
 import type { InterfaceDirectory } from './interfaces.ts'
 import { isByte, toArcs } from './ip-indexes.ts'
 import { type Columns, defineColumns, MIB_2, type MibReader } from './mib-reader.ts'
-import { toInteger, toMac } from './values.ts'
+import { toBytes, toInteger, toMac } from './values.ts'
 import { BRIDGE_PORT_COLUMNS, type Bridge, isVlanId, parseBridgePorts } from './vlans.ts'
 
 const Q_COLUMNS = defineColumns(`${MIB_2}.17.7.1.2.2.1`, { port: 2, status: 3 })
 const COLUMNS = defineColumns(`${MIB_2}.17.4.3.1`, { port: 2, status: 3 })
+const INDEX_COLUMNS = defineColumns(`${MIB_2}.17.4.3.1`, { address: 1 })
 const VLAN_COLUMNS = { ...COLUMNS, ...BRIDGE_PORT_COLUMNS }
-const STATUS = { invalid: 2, self: 4 } as const
+const STATUS = { invalid: 2, learned: 3, self: 4 } as const
 
 /** Each VLAN takes at least one request a minute. */
 const MAX_WALKED_VLANS = 256
 
-/** `portless` is an entry that names no interface, such as one on port 0. */
-type MacEntry = PartialRow | 'portless' | 'malformed'
+/** `portless` is an entry that names no interface, such as one on port 0. `unmapped` names an unknown one. */
+type MacEntry = PartialRow | 'portless' | 'unmapped' | 'malformed'
 
 /** @param hadRows whether the device has shown that it can name the port of an address */
 export async function readMacs(
@@ -31,8 +32,12 @@ export async function readMacs(
   if (!entries) return NOT_PROVIDED
   const rows = entries.filter((entry) => typeof entry === 'object')
   // An empty table would claim that the device has learned nothing.
-  if (rows.length === 0 && entries.includes('portless') && !hadRows) return NOT_PROVIDED
-  return toReading(macTable, rows, entries.filter((entry) => entry === 'malformed').length)
+  if (rows.length === 0 && entries.some((entry) => entry !== 'malformed') && !hadRows) return NOT_PROVIDED
+  return toReading(
+    macTable,
+    rows,
+    entries.filter((entry) => entry === 'malformed' || entry === 'unmapped').length,
+  )
 }
 
 async function readEntries(
@@ -50,7 +55,13 @@ async function readEntries(
   // A device logs each request for a context that it lacks as a failed login.
   if (bridge.isPerVlan)
     return mib.readOptional(VLAN_COLUMNS, () => readEachVlan(mib, directory, bridge.vlans))
-  return parseEntries(await mib.walk(COLUMNS), ports, directory, () => null)
+  const plain = await mib.walk(COLUMNS)
+  return parseEntries(
+    { ...plain, ...(await mib.walkIndexColumns(INDEX_COLUMNS, plain.port)) },
+    ports,
+    directory,
+    () => null,
+  )
 }
 
 /** Returns undefined if the VLANs cannot be selected, because the plain BRIDGE-MIB has only VLAN 1. */
@@ -74,22 +85,23 @@ async function readEachVlan(
 
 /** @param getVlan is given the first arc of an index, which in Q-BRIDGE-MIB is the database */
 function parseEntries(
-  columns: Columns<typeof COLUMNS>,
+  columns: Columns<typeof COLUMNS> & Partial<Columns<typeof INDEX_COLUMNS>>,
   ports: Bridge['ports'],
   { byIndex }: InterfaceDirectory,
   getVlan: (database: number | undefined) => number | null | undefined,
 ): MacEntry[] {
   return [...columns.port].flatMap<MacEntry>(([index, value]) => {
     const arcs = toArcs(index)
-    const bytes = arcs.slice(-6)
+    const bytes = arcs.length < 6 ? [...(toBytes(columns.address?.get(index)) ?? [])] : arcs.slice(-6)
     const [port, status] = [toInteger(value), columns.status.get(index)]
-    if (bytes.length < 6 || !bytes.every(isByte) || port === undefined) return 'malformed'
+    if (bytes.length !== 6 || !bytes.every(isByte) || port === undefined) return 'malformed'
     const macAddress = toMac(Buffer.from(bytes))
     const isMulticast = (bytes[0]! & 1) === 1
     if (!macAddress || isMulticast || status === STATUS.invalid) return []
     const egressPort = byIndex.get(ports.get(String(port)) ?? '')?.name
     const origin = status === STATUS.self
-    if (egressPort === undefined) return origin ? [] : 'portless'
+    if (egressPort === undefined)
+      return origin ? [] : port > 0 && status === STATUS.learned ? 'unmapped' : 'portless'
     return { macAddress, vlan: getVlan(arcs[0]), origin, egressPort }
   })
 }

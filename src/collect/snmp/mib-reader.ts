@@ -69,14 +69,19 @@ export class MibReader {
     if ((await this.get({ oid })).oid === undefined) throw new Error('it vanished during the poll')
   }
 
-  /** Reads a few rows of a table that is too large to walk for them. */
-  async getRows<List extends ObjectList>(list: List, indexes: readonly string[]): Promise<Columns<List>> {
-    const oids = Object.values(list).flatMap((column) => indexes.map((index) => `${column}.${index}`))
+  async getMany(oids: readonly string[]): Promise<MaybeValue[]> {
     const values: MaybeValue[] = []
     for (let start = 0; start < oids.length; start += MAX_OIDS_PER_GET) {
       this.signal.throwIfAborted()
       values.push(...(await this.reader.get(oids.slice(start, start + MAX_OIDS_PER_GET), this.signal)))
     }
+    return values
+  }
+
+  /** Reads a few rows of a table that is too large to walk for them. */
+  async getRows<List extends ObjectList>(list: List, indexes: readonly string[]): Promise<Columns<List>> {
+    const oids = Object.values(list).flatMap((column) => indexes.map((index) => `${column}.${index}`))
+    const values = await this.getMany(oids)
     return nameValues(list, (position) => {
       const cells = indexes.map((index, i) => [index, values[position * indexes.length + i]] as const)
       return new Map(cells.filter(([, value]) => value !== undefined))
@@ -87,6 +92,12 @@ export class MibReader {
     this.signal.throwIfAborted()
     const columns = await this.reader.walk(Object.values(list), this.signal, options)
     return nameValues(list, (position) => columns[position])
+  }
+
+  /** Reads the columns that repeat a table's index, but only if an agent has numbered the rows instead. */
+  async walkIndexColumns<List extends ObjectList>(list: List, rows: SnmpColumn): Promise<Columns<List>> {
+    const isNumbered = rows.keys().some((index) => /^\d+(\.\d+)?$/.test(index))
+    return isNumbered ? this.walk(list) : createEmptyColumns(list)
   }
 
   /** Determines whether a column has more than one row, without walking it. */
@@ -102,6 +113,11 @@ export class MibReader {
       return Object.values<SnmpColumn>(columns).some(({ size }) => size > 0) ? columns : undefined
     }
     return (await this.readOptional(list, walk)) ?? createEmptyColumns(list)
+  }
+
+  /** True if an optional table has ever had a row. */
+  wasPresent(list: ObjectList): boolean {
+    return this.presence.get(list) === 'present'
   }
 
   /** Skips most calls of `read` while it has never found anything. */

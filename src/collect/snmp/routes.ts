@@ -96,7 +96,9 @@ function createHopParser(
     const isHost = length === getHostLength(network)
     if (isLoopbackOrLinkLocal(network) || (length >= 4 && isMulticastOrBroadcast(network))) return undefined
     const prefix = `${network}/${length}`
-    const listedPort = byIndex.get(String(entry.ifIndex))?.name
+    const listedPort = addresses.unlisted.has(String(entry.ifIndex))
+      ? undefined
+      : byIndex.get(String(entry.ifIndex))?.name
     // A connected route often has the device's own address as its next hop.
     const isDirect = isUnspecified(entry.gateway) || isLoopback(entry.gateway) || owners.has(entry.gateway)
     const protocol = PROTOCOLS[entry.protocol ?? 0]

@@ -19,6 +19,7 @@ export const VENDORS = { cisco: 9, juniper: 2636, nokia: 6527, arista: 30065 } a
 export interface SystemInfo {
   readonly name: string | undefined
   readonly description: string | undefined
+  readonly objectId: string | undefined
   /** The enterprise number in sysObjectID. */
   readonly vendor: number | undefined
   /** sysUpTime, which falls when the agent restarts. */
@@ -46,6 +47,7 @@ export function parseSystem(scalars: Scalars<typeof SYSTEM_SCALARS>): SystemInfo
   return {
     name: toText(scalars.name, 100) || undefined,
     description,
+    objectId: typeof objectId === 'string' ? objectId : undefined,
     vendor: isEnterprise ? Number.parseInt(objectId.slice(ENTERPRISES.length + 1), 10) : undefined,
     agentTicks,
     uptimeMs: ticks === undefined ? undefined : restoreWraps(ticks, engineTicks) * TICK_MS,

@@ -1,3 +1,4 @@
+import { CSV_DELIMITERS, type CsvRow, splitCsvRows } from '../../text/parse/csv.ts'
 import { editDistance } from '../../text/parse/edit-distance.ts'
 import { normalizeSpaces } from '../text-decoding.ts'
 import {
@@ -7,25 +8,21 @@ import {
   type ListedEntry,
   refuseFile,
 } from './device-list.ts'
+import { findNetworkOs, isInactiveStatus, toDeviceList } from './tool-exports.ts'
 
-interface CsvRow {
-  readonly line: number
-  readonly cells: readonly string[]
-}
-
-const DELIMITERS = [',', ';', '\t', '|']
+const EXPORT_HEAD = /^(status|platform|manufacturer|sysname|tenant)(__name)?$/
 const NO_HEADER =
   'expected a CSV header such as `address,name,credential`, one address per line, or YAML with `devices:`. For an Ansible inventory, use `netq add devices inventory`'
 
 /** Parses a table with a header, whose other columns are ignored, or a plain list of addresses. */
 export function parseDeviceCsv(written: string): DeviceList {
   const text = normalizeSpaces(written)
-  for (const delimiter of DELIMITERS) {
-    const rows = splitRows(text, delimiter)
+  for (const delimiter of CSV_DELIMITERS) {
+    const rows = splitCsvRows(text, delimiter)
     const start = rows.findIndex(({ cells }) => isHeader(cells))
     if (start >= 0) return readTable(rows[start]!, rows.slice(start + 1))
   }
-  const rows = splitRows(text.replace(/[ \t]+#.*/g, ''), ',')
+  const rows = splitCsvRows(text.replace(/[ \t]+#.*/g, ''), ',')
   // Another kind of file may hold secrets, which must not be quoted or looked up as names.
   const other = rows.find(({ cells }) => cells.length > 1 || !/^[\w[\]-]*[.:][\w.:/[\]-]+$/.test(cells[0]!))
   if (other) return refuseFile(NO_HEADER, other.line)
@@ -38,10 +35,14 @@ const isHeader = (cells: readonly string[]) =>
 
 function readTable(header: CsvRow, rows: readonly CsvRow[]): DeviceList {
   const fields = header.cells.map(findDeviceField)
-  const repeated = fields.find((field, i) => field && fields.indexOf(field) < i)
+  const heads = header.cells.map((head) => head.toLowerCase())
+  // Only another tool's export has such columns. It may give an address or a name in several forms.
+  const isExport = heads.some((head) => EXPORT_HEAD.test(head))
+  const mayRepeat = (field: DeviceField) => isExport && (field === 'address' || field === 'name')
+  const repeated = fields.find((field, i) => field && !mayRepeat(field) && fields.indexOf(field) < i)
   if (repeated) return refuseFile(`two columns give the ${repeated}. Remove or rename one`, header.line)
   for (const [i, head] of header.cells.entries()) {
-    const intended = fields[i] ? undefined : findMistypedField(head, fields)
+    const intended = fields[i] || isExport ? undefined : findMistypedField(head, fields)
     if (intended) return refuseFile(`unknown column \`${head}\`. Did you mean ${intended}?`, header.line)
   }
   const list: DeviceList = { entries: [], mistakes: [] }
@@ -56,10 +57,17 @@ function readTable(header: CsvRow, rows: readonly CsvRow[]): DeviceList {
     }
     const entry: ListedEntry = { line }
     for (const [i, field] of fields.entries())
-      if (field && cells[i]) entry[field] = field === 'port' ? cells[i].replace(/[.,]0{1,2}$/, '') : cells[i]
-    list.entries.push(entry)
+      if (field && cells[i] && !(isExport && /^(NULL|NoObject|—)$/.test(cells[i])))
+        entry[field] ??= field === 'port' ? cells[i].replace(/[.,]0{1,2}$/, '') : cells[i]
+    const addresses = cells.filter((cell, i) => fields[i] === 'address' && /^\d+\./.test(cell))
+    if (new Set(addresses.map((cell) => cell.split('/')[0])).size > 1)
+      list.mistakes.push({ line, problem: 'two columns give different addresses. Remove or rename one' })
+    const findCell = (head: RegExp) => cells[heads.findIndex((one) => head.test(one))]
+    const networkOs = findNetworkOs(findCell(/^(platform|os$)/))
+    const isInactive = isInactiveStatus(findCell(/^status/))
+    list.entries.push({ ...entry, ...(networkOs && { networkOs }), ...(isExport && { isInactive }) })
   }
-  return list
+  return isExport && list.mistakes.length === 0 ? toDeviceList(list.entries) : list
 }
 
 function findMistypedField(head: string, present: readonly (DeviceField | undefined)[]) {
@@ -68,24 +76,4 @@ function findMistypedField(head: string, present: readonly (DeviceField | undefi
     (field) =>
       !present.includes(field) && editDistance(head.toLowerCase().slice(0, 20), field) <= limits[field],
   )
-}
-
-/** Splits RFC 4180 text into trimmed cells, without comments, empty rows and empty cells at the end. */
-function splitRows(text: string, delimiter: string): CsvRow[] {
-  const cellPattern = new RegExp(` *(?:"((?:[^"]|"")*)" *|([^${delimiter}\\n]*))([${delimiter}]|\\n|$)`, 'y')
-  const rows: CsvRow[] = []
-  let [line, start] = [1, 1]
-  let cells: string[] = []
-  const source = `${text.replace(/^ *#.*/gm, '')}\n`
-  while (cellPattern.lastIndex < source.length) {
-    const [whole, quoted, plain = '', end] = cellPattern.exec(source)!
-    cells.push((quoted?.replaceAll('""', '"') ?? plain).trim())
-    line += whole.split('\n').length - 1
-    if (end === delimiter) continue
-    while (cells.at(-1) === '') cells.pop()
-    if (cells.length > 0) rows.push({ line: start, cells })
-    cells = []
-    start = line
-  }
-  return rows
 }

@@ -10,6 +10,8 @@ import {
   refuseFile,
   stripCodeFences,
 } from './device-list.ts'
+import { parseAnsibleYaml } from './inventory-yaml.ts'
+import { parseExportedDocument, parseRouterDb } from './tool-exports.ts'
 
 const EXPECTED = 'expected `devices:` and a list of entries with address, name, port, credential and driver'
 
@@ -17,8 +19,15 @@ const EXPECTED = 'expected `devices:` and a list of entries with address, name, 
 export async function parseDeviceFile(written: string): Promise<DeviceList> {
   const text = stripCodeFences(written)
   const isYaml = /^\s*(["']?(devices|address)["']?\s*:|-\s|\{|\[\s*["{])/im.test(text)
-  const list = isYaml ? await parseDeviceYaml(text) : parseDeviceCsv(text)
+  const list = (await parseToolExport(text)) ?? (isYaml ? await parseDeviceYaml(text) : parseDeviceCsv(text))
   return list.entries.length + list.mistakes.length > 0 ? list : refuseFile('the file lists no devices')
+}
+
+async function parseToolExport(text: string): Promise<DeviceList | undefined> {
+  if (!/\b(primary_ip4?|device_id|full_name|targets|hostname)["']?\s*:/.test(text)) return parseRouterDb(text)
+  await loadYaml()
+  const { document, firstLines } = parseAnsibleYaml(text)
+  return parseExportedDocument(document, (name) => firstLines.get(String(name)) ?? 1)
 }
 
 async function parseDeviceYaml(text: string): Promise<DeviceList> {

@@ -1,11 +1,16 @@
+import type { ConnectionSetting } from '../../contracts/devices/connection-setting.ts'
+
 /** The devices of a file, as written, and the mistakes in its syntax. */
 export interface DeviceList {
   readonly entries: ListedEntry[]
   readonly mistakes: FileMistake[]
+  readonly warnings?: string[]
 }
 
-export type DeviceField = 'address' | 'name' | 'port' | 'credential' | 'driver'
-export type ListedEntry = { readonly line: number; networkOs?: string } & { [Field in DeviceField]?: string }
+export type DeviceField = 'address' | 'name' | 'port' | 'credential' | 'driver' | 'jump' | 'jumpCredential'
+export type ListedEntry = { readonly line: number; networkOs?: string; settings?: ConnectionSetting[] } & {
+  [Field in DeviceField]?: string
+}
 
 export interface FileMistake {
   readonly line?: number
@@ -13,11 +18,13 @@ export interface FileMistake {
 }
 
 const SPELLINGS: Readonly<Record<DeviceField, RegExp>> = {
-  address: /^((primary|management|mgmt)?(ip(v[46])?(address|addr)?|address)|ansiblehost)$/,
-  name: /^(name|hostname|host|device|devicename)$/,
+  address: /^((primary|management|mgmt)?(ip(v?[46])?(address|addr|host)?|address)|ansiblehost)$/,
+  name: /^(name|hostname|host|device|devicename|nodename|caption|sysname)$/,
   port: /^(snmp)?port$/,
   credential: /^credentials?(name)?$/,
   driver: /^driver$/,
+  jump: /^jump(host)?$/,
+  jumpCredential: /^jumpcredential$/,
 }
 
 /** Returns the field that a key or a column head stands for: `IP Address` is `address`. */

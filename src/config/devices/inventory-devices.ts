@@ -9,21 +9,25 @@ import { loadYaml } from '../yaml/library.ts'
 import {
   type DeviceField,
   type DeviceList,
+  type FileMistake,
   type ListedEntry,
   refuseFile,
   stripCodeFences,
 } from './device-list.ts'
 import type { Inventory, Variables } from './inventory.ts'
+import { listConnectionSettings } from './inventory-connection.ts'
 import { parseIniInventory } from './inventory-ini.ts'
 import { parseAnsibleYaml, parseYamlInventory } from './inventory-yaml.ts'
 
-/** The first variable that is set counts. `ansible_port` is that of SSH, so it is not among them. */
+/** The first variable that is set counts. */
 const VARIABLES_BY_FIELD: Readonly<Record<DeviceField, readonly string[]>> = {
   address: ['netq_address', 'ansible_host', 'ansible_ssh_host'],
   name: ['netq_name'],
   port: ['netq_port'],
   credential: ['netq_credential'],
   driver: ['netq_driver'],
+  jump: ['netq_jump'],
+  jumpCredential: ['netq_jump_credential'],
 }
 
 interface ResolvedHost {
@@ -31,6 +35,7 @@ interface ResolvedHost {
   readonly line: number
   readonly groups: readonly string[]
   readonly variables: Variables
+  readonly mistakes: readonly FileMistake[]
 }
 
 /**
@@ -48,11 +53,18 @@ export async function parseInventoryDevices(
   const inventory = isYaml ? parseYamlInventory(text) : parseIniInventory(text)
   // The output of `ansible-inventory --list` already has the values of the directories.
   const hosts = resolveHosts(inventory, /"_meta"\s*:/.test(text) ? undefined : dirname(path))
-  const { mistakes } = inventory
   const selected = pattern === undefined ? hosts.filter(isNetworkDevice) : selectHosts(hosts, pattern)
+  // Without a pattern, a mistake may hide the variable that would have selected the host.
+  const judged = pattern === undefined || typeof selected === 'string' ? hosts : selected
+  const mistakes = [...new Set([...inventory.mistakes, ...judged.flatMap((host) => host.mistakes)])].sort(
+    (a, b) => (a.line ?? 0) - (b.line ?? 0),
+  )
   if (typeof selected !== 'string' && selected.length > 0) {
     const report = (line: number, problem: string) => mistakes.push({ line, problem })
-    return { entries: selected.flatMap((host) => toEntry(host, report) ?? []), mistakes }
+    return {
+      entries: selected.flatMap((host) => (host.mistakes.length === 0 && toEntry(host, report)) || []),
+      mistakes,
+    }
   }
   if (mistakes.length > 0) return { entries: [], mistakes }
   if (hosts.length === 0) return refuseFile('the inventory has no hosts')
@@ -70,14 +82,17 @@ const isNetworkDevice = ({ variables }: ResolvedHost) =>
   'ansible_network_os' in variables || 'netq_credential' in variables
 
 function resolveHosts(inventory: Inventory, directory: string | undefined): ResolvedHost[] {
-  const cache = new Map<string, Variables>()
-  const readVariables = (kind: string, name: string): Variables => {
-    if (directory === undefined || name.includes('/')) return {}
-    const base = join(directory, kind, name)
-    if (!cache.has(base)) cache.set(base, readVariableFiles(base, inventory))
-    return cache.get(base)!
-  }
+  const cache = new Map<string, VariableFiles>()
   return [...inventory.hosts].map(([name, host]) => {
+    const mistakes = [...host.mistakes]
+    const readVariables = (kind: string, owner: string): Variables => {
+      if (directory === undefined || owner.includes('/')) return {}
+      const base = join(directory, kind, owner)
+      const files = cache.get(base) ?? readVariableFiles(base)
+      cache.set(base, files)
+      mistakes.push(...files.mistakes)
+      return files.variables
+    }
     const groups = inventory.listGroups(host)
     const variables = Object.assign(
       {},
@@ -86,14 +101,16 @@ function resolveHosts(inventory: Inventory, directory: string | undefined): Reso
       host.variables,
       readVariables('host_vars', name),
     )
-    return { name, line: host.line, groups, variables }
+    return { name, line: host.line, groups, variables, mistakes }
   })
 }
 
+type VariableFiles = Pick<ResolvedHost, 'variables' | 'mistakes'>
+
 /** Reads `base`, with or without an extension, or the files in that directory. Vault files are skipped. */
-function readVariableFiles(base: string, { mistakes }: Inventory): Variables {
+function readVariableFiles(base: string): VariableFiles {
   const found = ['', '.yml', '.yaml', '.json'].map((extension) => base + extension).find(existsSync)
-  if (found === undefined) return {}
+  if (found === undefined) return { variables: {}, mistakes: [] }
   const listFiles = (path: string): string[] =>
     statSync(path).isDirectory()
       ? readdirSync(path)
@@ -102,6 +119,7 @@ function readVariableFiles(base: string, { mistakes }: Inventory): Variables {
           .flatMap((name) => listFiles(join(path, name)))
       : [path]
   const variables: Variables = {}
+  const mistakes: FileMistake[] = []
   for (const path of listFiles(found)) {
     const text = readUserTextIfExists(path) ?? ''
     if (text.startsWith('$ANSIBLE_VAULT')) continue
@@ -110,7 +128,7 @@ function readVariableFiles(base: string, { mistakes }: Inventory): Variables {
       mistakes.push({ problem: `${path}, line ${line}: ${problem}` })
     Object.assign(variables, parsed.value)
   }
-  return variables
+  return { variables, mistakes }
 }
 
 /** Returns the selected hosts, or the term of the pattern that matches nothing. */
@@ -139,27 +157,37 @@ function toEntry(
   { name, line, variables }: ResolvedHost,
   report: (line: number, problem: string) => void,
 ): ListedEntry | undefined {
-  const entry: ListedEntry = { line, address: name, ...(isIP(name) === 0 && { name }) }
-  for (const [field, names] of Object.entries(VARIABLES_BY_FIELD) as [DeviceField, string[]][]) {
-    const variable = names.find((candidate) => !/^(|~|null)$/.test(String(variables[candidate] ?? '')))
-    if (variable === undefined) continue
+  const entry: ListedEntry = {
+    line,
+    address: name,
+    ...(isIP(name) === 0 && { name: name.replace(/\s+/g, '-') }),
+  }
+  const isSet = (variable: string) => !/^(|~|null)$/.test(String(variables[variable] ?? ''))
+  const readText = (variable: string) => {
     const written = variables[variable]
     // Ansible wraps the strings of inventory plugins, to keep them from being templated.
     const value = isJsonObject(written) ? written.__ansible_unsafe : written
-    const text =
-      typeof value === 'string' ? value.replace(/\{\{\s*inventory_hostname\s*\}\}/g, name) : undefined
-    if (text === undefined || /\{[{%]|^\$ANSIBLE_VAULT/.test(text)) {
+    const text = String(value).replace(/\{\{\s*inventory_hostname\s*\}\}/g, name)
+    return value === undefined || typeof value === 'object' || /\{[{%]|^\$ANSIBLE_VAULT/.test(text)
+      ? undefined
+      : text.trim()
+  }
+  for (const [field, names] of Object.entries(VARIABLES_BY_FIELD) as [DeviceField, string[]][]) {
+    const variable = names.find(isSet)
+    if (variable === undefined) continue
+    const text = readText(variable)
+    if (text === undefined) {
       report(
         line,
         `${variable} of ${name} is a template, encrypted or not one value. Set ${names[0]} to plain text`,
       )
       return undefined
     }
-    entry[field] = text.trim()
+    entry[field] = text
   }
   // It counts only for some credentials, so a template is no mistake here.
-  const os = variables.ansible_network_os
-  const networkOs = isJsonObject(os) ? os.__ansible_unsafe : os
-  if (typeof networkOs === 'string' && /^[\w.-]{1,100}$/.test(networkOs)) entry.networkOs = networkOs
-  return entry
+  const networkOs = readText('ansible_network_os') ?? ''
+  if (/^[\w.-]{1,100}$/.test(networkOs)) entry.networkOs = networkOs
+  const settings = listConnectionSettings(Object.keys(variables).filter(isSet), readText)
+  return settings.length > 0 ? { ...entry, settings } : entry
 }

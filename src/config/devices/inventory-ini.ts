@@ -7,6 +7,11 @@ const WORD_PATTERN = /(?:"(?:[^"\\]|\\.)*"|'[^']*'|\\.|[^\s"'\\#])+|#.*|\S/g
 
 const unquote = (word: string) => word.replace(/"((?:[^"\\]|\\.)*)"|'([^']*)'|\\(.)/g, '$1$2$3')
 
+/** The quotes within a value, as in `-o ProxyCommand="ssh ..."`, belong to it. */
+const unquoteValue = (value: string) => (/^["']/.test(value) ? unquote(value).replaceAll('\\"', '"') : value)
+
+export const splitShellWords = (text: string): string[] => (text.match(WORD_PATTERN) ?? []).map(unquote)
+
 /** Parses an inventory in Ansible's INI format. */
 export function parseIniInventory(text: string): Inventory {
   const inventory = new Inventory()
@@ -26,7 +31,7 @@ export function parseIniInventory(text: string): Inventory {
     } else if (kind === 'vars') {
       const [, key, value = ''] = /^([^\s=]+)\s*=\s*(.*)$/.exec(content) ?? []
       if (key === undefined) report('expected `variable=value`')
-      else inventory.getGroup(group).variables[key] = unquote(value.replace(/\s+[#;].*/, ''))
+      else inventory.getGroup(group).variables[key] = unquoteValue(value.replace(/\s+[#;].*/, ''))
     } else if (kind === 'children') {
       const [, child] = /^([^:\]\s]+)\s*(?:[#;].*)?$/.exec(content) ?? []
       if (child === undefined) report('expected the name of one group')
@@ -37,7 +42,13 @@ export function parseIniInventory(text: string): Inventory {
       )
       const pairs = words.map((word) => /^([^=]+)=(.*)$/.exec(unquote(word))?.slice(1))
       if (/[=,]|^-|:$/.test(host) || pairs.includes(undefined))
-        report('expected a host, then `variable=value` pairs without spaces around the `=`')
+        inventory.addHost(
+          host,
+          group,
+          {},
+          line,
+          'expected a host, then `variable=value` pairs without spaces around the `=`',
+        )
       else inventory.addHosts(unquote(host), group, Object.fromEntries(pairs as string[][]), line)
     }
   }

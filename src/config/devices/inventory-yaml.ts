@@ -1,4 +1,4 @@
-import { isJsonObject } from '../../text/parse/json.ts'
+import { isJsonObject, parsePythonJson } from '../../text/parse/json.ts'
 import { normalizeSpaces } from '../text-decoding.ts'
 import { yaml } from '../yaml/library.ts'
 import type { FileMistake } from './device-list.ts'
@@ -9,12 +9,17 @@ const toMapping = (value: unknown): Variables => (isJsonObject(value) ? value : 
 /** `ansible-inventory --list` writes lists where a YAML inventory has mappings. */
 function listMembers(value: unknown): [string, unknown][] {
   if (isJsonObject(value)) return Object.entries(value)
-  const names = [value].flat().filter((name) => typeof name === 'string' && !/^(|~|null)$/i.test(name))
+  const names = [value]
+    .flat()
+    .map((name) => toMapping(name).__ansible_unsafe ?? name)
+    .filter((name) => typeof name === 'string' && !/^(|~|null)$/i.test(name))
   return names.map((name) => [String(name), undefined])
 }
 
 interface AnsibleYaml {
   readonly value: Variables
+  /** The same, also if it is a list. */
+  readonly document?: unknown
   /** The line on which each key or list item first appears. */
   readonly firstLines: ReadonlyMap<string, number>
   readonly mistakes: readonly FileMistake[]
@@ -25,6 +30,9 @@ interface AnsibleYaml {
  * `!vault`, and the library's messages may quote a secret.
  */
 export function parseAnsibleYaml(text: string): AnsibleYaml {
+  // The YAML library needs 40 times the size of its input, and generated files are large.
+  const json = parsePythonJson(text)
+  if (json) return { value: toMapping(json), document: json, firstLines: findJsonLines(text), mistakes: [] }
   const lineCounter = new yaml.LineCounter()
   const options = {
     lineCounter,
@@ -46,10 +54,24 @@ export function parseAnsibleYaml(text: string): AnsibleYaml {
     },
   })
   try {
-    return { value: toMapping(document.toJS({ maxAliasCount: 100_000 })), firstLines, mistakes: [] }
+    const parsed: unknown = document.toJS({ maxAliasCount: 100_000 })
+    return { value: toMapping(parsed), document: parsed, firstLines, mistakes: [] }
   } catch {
     return fail([{ problem: 'not valid YAML: an alias has no anchor, or there are too many aliases' }])
   }
+}
+
+/** Deeper lines of indented JSON are the variables of a host, and most of a file. */
+const MAX_NAME_INDENT = 12
+
+function findJsonLines(text: string): Map<string, number> {
+  const lines = new Map<string, number>()
+  const pattern = new RegExp(`[ \\t]{0,${MAX_NAME_INDENT}}"([^"\\n]*)"(?:: "([^"\\n]*)")?`, 'y')
+  for (let line = 1, at = 0; line === 1 || at > 0; line++, at = text.indexOf('\n', at) + 1) {
+    pattern.lastIndex = at
+    for (const name of pattern.exec(text)?.slice(1) ?? []) if (!lines.has(name)) lines.set(name, line)
+  }
+  return lines
 }
 
 /** Parses an inventory in Ansible's YAML format, or the output of `ansible-inventory --list`. */
@@ -77,12 +99,14 @@ export function parseYamlInventory(text: string): Inventory {
         problem: 'a group can only have hosts, vars and children',
       })
     for (const [host, variables] of listMembers(hosts)) {
-      if (/\s|=/.test(host) || (!isJsonObject(variables) && listMembers(variables).length > 0))
-        inventory.mistakes.push({
-          line: findLine(host),
-          problem: 'expected `host:`, and below it `variable: value`',
-        })
-      else inventory.addHosts(host, name, toMapping(variables ?? hostvars[host]), findLine(host))
+      const isMalformed =
+        (!meta && /=|\s/.test(host) && !isJsonObject(variables)) ||
+        (!isJsonObject(variables) && listMembers(variables).length > 0)
+      const problem = isMalformed ? 'expected `host:`, and below it `variable: value`' : undefined
+      const values = toMapping(variables ?? hostvars[host])
+      // A generated name has no range or port, whatever its characters.
+      if (meta || problem) inventory.addHost(host, name, values, findLine(host), problem)
+      else inventory.addHosts(host, name, values, findLine(host))
     }
     for (const [child, members] of listMembers(children)) {
       inventory.getGroup(child).parents.add(name)

@@ -7,6 +7,8 @@ export interface InventoryHost {
   readonly line: number
   readonly variables: Variables
   readonly groups: Set<string>
+  /** They count only if the host is selected. */
+  readonly mistakes: FileMistake[]
 }
 
 interface InventoryGroup {
@@ -31,16 +33,26 @@ export class Inventory {
 
   /** @param pattern a name, with optional ranges and an SSH port: `sw[01:20]:2222` */
   addHosts(pattern: string, group: string, variables: Variables, line: number): void {
-    const [, name = pattern] = /^((?:[^:[\]]|\[[^\]]*\])+):\d+$/.exec(pattern) ?? []
+    const [, name = pattern, port] = /^((?:[^:[\]]|\[[^\]]*\])+):(\d+)$/.exec(pattern) ?? []
     const names = expandRanges(name.replace(/^\[(.*:.*:.*)\]$/, '$1'), MAX_HOSTS - this.hosts.size)
-    if (!names) this.mistakes.push({ line, problem: 'a range of hosts is reversed, malformed or too large' })
+    if (!names)
+      this.addHost(pattern, group, variables, line, 'a range of hosts is reversed, malformed or too large')
+    for (const expanded of names ?? [])
+      this.addHost(expanded, group, { ...(port && { ansible_port: port }), ...variables }, line)
+  }
+
+  addHost(name: string, group: string, variables: Variables, line: number, problem?: string): void {
     this.getGroup(group)
-    for (const expanded of names ?? []) {
-      const host = this.hosts.get(expanded) ?? { line, variables: {}, groups: new Set() }
-      this.hosts.set(expanded, host)
-      host.groups.add(group)
-      Object.assign(host.variables, variables)
+    const host: InventoryHost = this.hosts.get(name) ?? {
+      line,
+      variables: {},
+      groups: new Set(),
+      mistakes: [],
     }
+    this.hosts.set(name, host)
+    host.groups.add(group)
+    Object.assign(host.variables, variables)
+    if (problem) host.mistakes.push({ line, problem })
   }
 
   /** Lists a host's groups and their ancestors in Ansible's order, in which a later one's variables win. */

@@ -22,7 +22,12 @@ export const loginSchema = z.discriminatedUnion('type', [
     /** Requires `auth`. */
     privacy: z.object({ protocol: z.enum(SNMP_PRIVACY_PROTOCOLS), passphrase: passphraseSchema }).optional(),
   }),
-  z.object({ type: z.literal('password'), user: userSchema, password: secretSchema }),
+  z.object({
+    type: z.literal('password'),
+    user: userSchema,
+    password: secretSchema,
+    enable: secretSchema.optional(),
+  }),
   z.object({
     type: z.literal('ssh-key'),
     user: userSchema,

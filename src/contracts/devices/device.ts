@@ -3,6 +3,7 @@ import { formatEndpoint } from '../../text/net/endpoint.ts'
 import { namedRecordSchema, SETTING_NAME_PATTERN } from '../settings/named-setting.ts'
 import { DRIVER_NAMES } from './drivers.ts'
 import { isDeviceFingerprint } from './fingerprint.ts'
+import { parseJumpHost } from './jump-host.ts'
 
 export const MAX_DEVICES = 5000
 
@@ -20,6 +21,9 @@ export const deviceEndpointSchema = z.object({
   port: z.int().min(1).max(65_535).optional(),
   /** The pinned certificate or host key. Without it, only a certificate from a system CA is trusted. */
   fingerprint: deviceFingerprintSchema.optional(),
+  /** The SSH server through which the device is reached: `[user@]host[:port]`. */
+  jump: z.string().refine(parseJumpHost).optional(),
+  jumpFingerprint: deviceFingerprintSchema.optional(),
 })
 export type DeviceEndpoint = z.infer<typeof deviceEndpointSchema>
 
@@ -31,5 +35,12 @@ export const deviceSchema = namedRecordSchema.extend({
   ...deviceEndpointSchema.shape,
   name: z.string().regex(DEVICE_NAME_PATTERN),
   credential: z.string().regex(SETTING_NAME_PATTERN),
+  /** If absent, the jump host gets the device's credential. */
+  jumpCredential: z.string().regex(SETTING_NAME_PATTERN).optional(),
 })
 export type Device = z.infer<typeof deviceSchema>
+
+export const listUsedCredentials = ({
+  credential,
+  jumpCredential = credential,
+}: Pick<Device, 'credential' | 'jumpCredential'>): string[] => [...new Set([credential, jumpCredential])]

@@ -80,11 +80,16 @@ export const LOGIN_TYPES = {
   },
   password: {
     summary: 'a user and password for eAPI or SSH',
-    usage: 'user <user> [<secret>]',
+    usage: '[enable [<enable-secret>]] user <user> [<secret>]',
     example: 'user netq',
     values: {
       user: USER,
       secret: { description: '1 to 255 characters', path: 'password', secret: { prompt: 'Password' } },
+      'enable-secret': {
+        description: '1 to 255 characters',
+        path: 'enable',
+        secret: { prompt: 'Enable secret', isNeeded: (values) => 'enable' in values },
+      },
     },
   },
   'ssh-key': {

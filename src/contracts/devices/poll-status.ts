@@ -56,3 +56,7 @@ export interface DeviceAssignment {
   readonly epoch: number
   readonly server: string
 }
+
+export type ReachOutcome = 'silent' | 'answered'
+/** By server: how a device has responded since its poller last found it silent. */
+export type DeviceReach = Readonly<Partial<Record<string, ReachOutcome>>>

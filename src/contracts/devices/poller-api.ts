@@ -2,6 +2,7 @@ import { z } from 'zod'
 import { safeNameSchema, safeTextSchema } from '../schemas.ts'
 import { loginSchema } from './credential.ts'
 import { deviceEndpointSchema, deviceFingerprintSchema } from './device.ts'
+import { profilesSchema } from './profile.ts'
 
 /** On the poller's unix socket: reads a device once, and stores nothing. */
 export const TEST_DEVICE_PATH = '/v1/test-device'
@@ -12,6 +13,11 @@ export const TEST_DEVICE_TIMEOUT_MS = 60_000
 export const RECORD_DEVICE_PATH = '/v1/record-device'
 export const RECORD_DEVICE_TIMEOUT_MS = 180_000
 
+/** Takes the same request, and returns what its profiles read. */
+export const TEST_PROFILE_PATH = '/v1/test-profile'
+export const profileReportSchema = z.object({ text: z.string() })
+export type ProfileReport = z.infer<typeof profileReportSchema>
+
 export const deviceTestRequestSchema = z.object({
   endpoint: deviceEndpointSchema,
   login: loginSchema,
@@ -19,6 +25,9 @@ export const deviceTestRequestSchema = z.object({
   name: safeNameSchema.optional(),
   /** Trusts the certificate or host key that the device presents first. */
   isFirstUse: z.boolean().optional(),
+  jumpLogin: loginSchema.optional(),
+  /** The operator's own. */
+  profiles: profilesSchema.optional(),
 })
 export type DeviceTestRequest = z.infer<typeof deviceTestRequestSchema>
 
@@ -32,13 +41,19 @@ export const deviceTestResultSchema = z.discriminatedUnion('state', [
   z.object({
     state: z.literal('ok'),
     fingerprint,
+    jumpFingerprint: fingerprint,
     systemName: safeTextSchema.optional(),
     description: safeTextSchema.optional(),
     rows: byTable(z.int()),
     unreadable: byTable(safeTextSchema),
     notProvided: z.array(safeNameSchema),
   }),
-  z.object({ state: z.enum(['unreachable', 'login-refused']), reason: safeTextSchema, fingerprint }),
+  z.object({
+    state: z.enum(['unreachable', 'login-refused']),
+    reason: safeTextSchema,
+    fingerprint,
+    jumpFingerprint: fingerprint,
+  }),
 ])
 export type DeviceTestResult = z.infer<typeof deviceTestResultSchema>
 

@@ -2,7 +2,7 @@ import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import { isValidHostname, normalizeHostname } from '../../text/net/hostname.ts'
 import { LABEL_KEY_PATTERN, LABEL_VALUE_PATTERN, type Labels, MAX_LABELS } from '../../text/net/labels.ts'
-import { isJsonObject, parseJsonObject } from '../../text/parse/json.ts'
+import { isJsonObject, parsePythonJson } from '../../text/parse/json.ts'
 import { UserError } from '../messages/exit-status.ts'
 
 const MAX_LISTED_HOSTS = 5
@@ -169,7 +169,8 @@ function toLabelValue(key: string, values: readonly unknown[]): { value?: string
 }
 
 function parseInventory(file: string, text: string): Map<string, InventoryHost> {
-  const { _meta: meta, ...groups } = parseJson(text) ?? {}
+  const document = parsePythonJson(text)
+  const { _meta: meta, ...groups } = isJsonObject(document) ? document : {}
   if (!isJsonObject(meta))
     refuse(
       `${file} is not the complete JSON output of ansible-inventory. Create it with: ansible-inventory -i <inventory> --list > inventory.json`,
@@ -196,10 +197,4 @@ function parseInventory(file: string, text: string): Map<string, InventoryHost> 
       return [name, { variables: hostvars[name], groups: names }]
     }),
   )
-}
-
-/** Drops the parser's message, which quotes the text and so could reveal a secret. */
-function parseJson(text: string): Readonly<Record<string, unknown>> | undefined {
-  // Python writes these numbers, which JSON lacks. No string ends a line without its quote.
-  return parseJsonObject(text.replace(/(NaN|-?Infinity)(?=,?$)/gm, 'null'))
 }

@@ -420,6 +420,10 @@ export const commandResults = defineCatalog({
     { ...named, identity: safeTextSchema },
     (f) => `Pinned the ${f.identity} of ${f.name}. To see its state: netq ${f.name} show devices`,
   ),
+  'jump-host-accepted': defineMessage(
+    { address: safeTextSchema },
+    (f) => `Pinned the host key of the jump host ${f.address}. To see its devices: netq show devices`,
+  ),
   'device-deleted': defineMessage(
     named,
     (f) => `Deleted device ${f.name}. It leaves the current state within seconds, and its history is kept.`,

@@ -54,6 +54,10 @@ export const deviceSteps = {
     { file: safeTextSchema, line: optionalField(numberFactSchema), problem: safeTextSchema },
     (f) => `${f.file}${formatLine(f.line)}: ${f.problem}`,
   ),
+  'device-file-warning': defineMessage(
+    { file: safeTextSchema, warning: safeTextSchema },
+    (f) => `Warning: ${f.file}: ${f.warning}`,
+  ),
   'device-file-refused': defineMessage(
     { mistakes: numberFactSchema, shown: numberFactSchema },
     (f) =>
@@ -68,10 +72,11 @@ export const deviceSteps = {
       name: optionalField(safeNameSchema),
       address: safeTextSchema,
       credential: safeNameSchema,
+      jump: optionalField(safeTextSchema),
       isUpdate: booleanFactSchema,
     },
     (f) =>
-      `  would ${f.isUpdate ? 'update' : 'add'} ${f.name ? `${f.name} at ` : ''}${f.address} with credential ${f.credential}`,
+      `  would ${f.isUpdate ? 'update' : 'add'} ${f.name ? `${f.name} at ` : ''}${f.address}${f.jump ? ` through ${f.jump}` : ''} with credential ${f.credential}`,
   ),
   'device-unchanged': defineMessage(device, (f) => `  unchanged ${f.name} at ${f.address}`),
   'device-imported': defineMessage(

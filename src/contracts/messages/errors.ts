@@ -612,6 +612,10 @@ const conflicts = {
     { name: safeTextSchema, problem: safeTextSchema },
     (f) => `Cannot record ${f.name}: ${f.problem}.`,
   ),
+  'profile-not-tested': defineMessage(
+    { name: safeTextSchema, problem: safeTextSchema },
+    (f) => `Cannot test a profile on ${f.name}: ${f.problem}.`,
+  ),
   'configuration-outdated': fixedMessage(
     'The configuration is being changed on another server, or this server lags behind the master. Nothing was changed. Try again, on the master.',
   ),

@@ -94,7 +94,7 @@ export interface ResourceSample {
   readonly services: readonly ServiceSample[]
 }
 
-const SENSOR_UNITS = { temperature: '°C', fan: 'RPM', power: 'W', voltage: 'V' } as const
+export const SENSOR_UNITS = { temperature: '°C', fan: 'RPM', power: 'W', voltage: 'V' } as const
 
 export interface SensorSample {
   /** Temperature sensors and fans have the same name as in the sensors table, which holds their state. */

@@ -63,7 +63,7 @@ function explainMissingData(coverage: RuleCoverage): string {
   if (hosts.length === 0)
     return `no host matches ${rule.hostname}${formatGlobSuggestion(rule.hostname, coverage.knownHosts)}`
   const { data, hint } = FEED_HELP[event.feed]
-  if (hosts.every((hostname) => coverage.exemptHosts?.has(hostname)))
+  if (reportingHosts.size === 0 && hosts.every((hostname) => coverage.exemptHosts?.has(hostname)))
     return `the polled devices in its scope provide no ${data}`
   if (reportingHosts.size === 0) return `no host in its scope has current ${data}${hint ? `. ${hint}` : ''}`
   const { noun } = OBJECT_KINDS[event.object]

@@ -34,7 +34,7 @@ interface Reply {
 /** The response was too slow or too large. The message is a lowercase clause. */
 export class AnswerLimitError extends Error {}
 
-export const buildRunCmds = (cmds: readonly string[], format: 'json' | 'text'): object => ({
+export const buildRunCmds = (cmds: readonly (string | object)[], format: 'json' | 'text'): object => ({
   jsonrpc: '2.0',
   method: 'runCmds',
   // Upgrades keep the first revision of each command.

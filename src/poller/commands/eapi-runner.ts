@@ -14,6 +14,12 @@ const MISSING_RIGHT_PATTERN = /privileged mode|authoriz|permission/i
 /** After a list was too slow or too large, its commands are sent one by one for this long. */
 const SINGLY_FOR_MS = 15 * 60_000
 
+/** A wrong enable secret counts as a failed login on some AAA servers. */
+const ENABLE_RETRY_MS = 20 * 60_000
+/** The device's own message may repeat the secret. */
+const ENABLE_REFUSED =
+  'privileged mode required, and `enable` was refused; give the credential its enable secret'
+
 const responseSchema = z.object({
   result: z.array(z.unknown()).optional(),
   error: z
@@ -29,9 +35,14 @@ export class EapiRunner implements CommandRunner {
   private readonly client: EapiClient
   /** By command, in performance.now() time. */
   private readonly singlyUntil = new Map<string, number>()
+  private readonly enable: string | object
+  /** Command authorization may deny `enable`, so it precedes only the commands that have asked for it. */
+  private readonly privileged = new Set<string>()
+  private enableRetryAt = 0
 
   constructor(options: TransportOptions, login: PasswordLogin) {
     this.options = options
+    this.enable = login.enable === undefined ? 'enable' : { cmd: 'enable', input: login.enable }
     this.client = new EapiClient(options, login)
   }
 
@@ -61,23 +72,40 @@ export class EapiRunner implements CommandRunner {
     return shared.length > 0 ? shared.filter(({ format }) => format === shared[0]!.format) : [commands[0]!]
   }
 
-  /** Returns the responses up to the first command that fails, or a problem that names no command. */
+  /**
+   * Returns the responses up to the first command that fails, or a problem that names no command. The
+   * commands without a response are sent again.
+   */
   private async send(list: readonly ShowCommand[], signal: AbortSignal): Promise<CommandAnswer[] | string> {
     const texts = list.map(({ text }) => text)
+    const mayEnable = performance.now() >= this.enableRetryAt
+    const prefix = mayEnable && texts.some((text) => this.privileged.has(text)) ? [this.enable] : []
     const timeoutMs = Math.max(...list.map(this.options.limits.getTimeoutMs))
     const reply = await this.client
-      .call(buildRunCmds(texts, list[0]!.format), timeoutMs, signal)
+      .call(buildRunCmds([...prefix, ...texts], list[0]!.format), timeoutMs, signal)
       .catch((error: unknown) => (error instanceof AnswerLimitError ? error.message : Promise.reject(error)))
     if (typeof reply === 'string') return reply
     if (reply.status !== 200) return `eAPI answers with HTTP status ${reply.status}`
     const { result, error } = parseResponse(reply.text)
     const toAnswers = (values: readonly unknown[]) => values.map((value, i) => toAnswer(list[i]!, value))
-    if (!error) return result?.length === list.length ? toAnswers(result) : 'the answer is not valid eAPI'
-    const { code, message, data = [] } = error
-    const errors = errorsSchema.safeParse(data.at(-1)).data?.errors.join('; ')
+    if (!error)
+      return result?.length === prefix.length + list.length
+        ? toAnswers(result.slice(prefix.length))
+        : 'the answer is not valid eAPI'
+    const { code, message } = error
+    const errors = errorsSchema.safeParse(error.data?.at(-1)).data?.errors.join('; ')
+    const data = error.data?.slice(prefix.length) ?? []
+    if (prefix.length > 0 && data.length === 0) {
+      this.enableRetryAt = performance.now() + ENABLE_RETRY_MS
+      return []
+    }
     const index = list.length === 1 ? 0 : data.length - 1
     if (list.length > 1 && (errors === undefined || index >= list.length)) return 'the list failed'
-    return [...toAnswers(data.slice(0, index)), this.explainError(list[index]!, code, errors ?? message)]
+    const [answers, command] = [toAnswers(data.slice(0, index)), list[index]!]
+    if (prefix.length > 0 || !/privileged mode/i.test(errors ?? message))
+      return [...answers, this.explainError(command, code, errors ?? message)]
+    this.privileged.add(command.text)
+    return mayEnable ? answers : [...answers, toFailure(command, ENABLE_REFUSED)]
   }
 
   private explainError(command: ShowCommand, code: number, message: string): CommandAnswer {

@@ -4,6 +4,8 @@ interface IdentityOptions {
   readonly pin: string | undefined
   /** Absent until the device has been added. */
   readonly name?: string | undefined
+  /** With this, `name` is the address of a jump host. */
+  readonly isJumpHost?: boolean
   /** Allows trust at first use. */
   readonly onFirstUse?: ((fingerprint: string) => void) | undefined
 }
@@ -11,13 +13,19 @@ interface IdentityOptions {
 /** Decides on each connection whether the peer is the device, before any credential is sent. */
 export class IdentityCheck {
   private readonly name: string | undefined
+  private readonly noun: string
   private pin: string | undefined
   private onFirstUse: IdentityOptions['onFirstUse']
 
-  constructor({ pin, name, onFirstUse }: IdentityOptions) {
+  constructor({ pin, name, isJumpHost, onFirstUse }: IdentityOptions) {
+    this.noun = isJumpHost ? 'jump-host' : 'device'
     this.pin = pin
     this.name = name
     this.onFirstUse = onFirstUse
+  }
+
+  get isPinned(): boolean {
+    return this.pin !== undefined
   }
 
   /**
@@ -39,7 +47,7 @@ export class IdentityCheck {
       )
     const problem = this.pin === undefined ? 'is not trusted' : 'has changed'
     throw new LoginWithheldError(
-      `its ${kind} ${problem}, so netq sent no login. If it is the device's, run \`netq accept device ${name} ${fingerprint}\``,
+      `its ${kind} ${problem}, so netq sent no login. If it is the ${this.noun.replace('-', ' ')}'s, run \`netq accept ${this.noun} ${name} ${fingerprint}\``,
     )
   }
 }

@@ -1,11 +1,11 @@
-import { connect, type Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Client, ClientChannel } from 'ssh2'
 import type { ShowCommand } from '../../collect/vendors/vendor.ts'
 import type { UserLogin } from '../../contracts/devices/credential.ts'
 import { describeLargeAnswer, describeSlowAnswer } from './limits.ts'
 import type { CommandAnswer } from './runner.ts'
-import { explainSshError, logInBySsh } from './ssh-login.ts'
+import { dialSsh } from './ssh-dialer.ts'
+import { explainSshError } from './ssh-login.ts'
 import { quoteDeviceError, type TransportOptions, toFailure, toUnreachableError } from './transport.ts'
 
 /** Each channel is a CLI process on the device. */
@@ -18,7 +18,7 @@ const REOPEN_DELAY_MS = 200
 /** One SSH connection, with an exec channel for each command. */
 export class SshConnection {
   private readonly options: TransportOptions
-  private readonly socket: Socket
+  private receivedChunks = 0
   /** Settles with the login. */
   readonly client: Promise<Client>
   private readonly lost = new AbortController()
@@ -31,14 +31,14 @@ export class SshConnection {
 
   constructor(options: TransportOptions, login: UserLogin) {
     this.options = options
-    this.socket = connect({ host: options.address, port: options.port, noDelay: true })
-    this.socket.on('error', (error) => this.close(explainSshError(options.port, error)))
-    this.socket.on('end', () => this.close()).on('close', () => this.close())
-    this.client = logInBySsh(this.socket, options, login)
-    this.client.then(
-      (client) => client.on('error', (error) => this.close(explainSshError(options.port, error))),
-      (error: Error) => this.close(error),
-    )
+    const onError = (error: Error) => this.close(explainSshError(options.port, error))
+    this.client = dialSsh(options, login, this.lost.signal).then(({ client, socket }) => {
+      socket.on('data', () => this.receivedChunks++).on('error', onError)
+      socket.on('end', () => this.close()).on('close', () => this.close())
+      if (socket.destroyed) this.close()
+      return client.on('error', onError)
+    })
+    this.client.catch((error: Error) => this.close(error))
   }
 
   get isUsable(): boolean {
@@ -68,7 +68,6 @@ export class SshConnection {
 
   close(reason: Error = toUnreachableError('SSH', this.options.port, { code: 'ECONNRESET' })): void {
     this.lost.abort(reason)
-    this.socket.destroy()
   }
 
   /** Resolves to undefined if the device refuses the channel. */
@@ -84,9 +83,9 @@ export class SshConnection {
     let isOver = false
     let channel: ClientChannel | undefined
     const onAbort = () => reject(signals.find(({ aborted }) => aborted)!.reason)
-    const { bytesRead } = this.socket
+    const { receivedChunks } = this
     const checkSilence = () => {
-      if (isOver || this.socket.bytesRead !== bytesRead) return
+      if (isOver || this.receivedChunks !== receivedChunks) return
       this.wasSilent = true
       this.close(toUnreachableError('SSH', port, { code: 'ETIMEDOUT' }))
     }
@@ -130,7 +129,11 @@ export class SshConnection {
     channel.on('data', collectIn(stdout)).stderr.on('data', collectIn(stderr))
     channel.once('close', (status?: number | null, signal?: string) => {
       const [output, errors] = [Buffer.concat(stdout).toString(), Buffer.concat(stderr).toString()]
-      const message = [output, errors].find((text) => text !== '' && vendor.classifyError?.(text))
+      // A login script may complain beside a complete answer.
+      const isComplete = status === 0 && output.trim() !== ''
+      const message = [output, isComplete ? '' : errors].find(
+        (text) => text !== '' && vendor.classifyError?.(text),
+      )
       // Partial output must not pass for a shorter table.
       if (message !== undefined || !(status || signal))
         return done({ state: 'answered', output: message ?? output })

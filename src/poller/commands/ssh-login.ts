@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import type { Socket } from 'node:net'
+import type { Duplex } from 'node:stream'
 import ssh2, { type Algorithms, type AnyAuthMethod, type Client, type ParsedKey } from 'ssh2'
 import {
   DeviceUnreachableError,
@@ -8,21 +8,39 @@ import {
   LoginWithheldError,
 } from '../../collect/driver.ts'
 import type { UserLogin } from '../../contracts/devices/credential.ts'
+import { errorMessage } from '../../platform/log.ts'
 import { type TransportOptions, toUnreachableError } from './transport.ts'
 
-/** Offered last, for old devices. The host key signs the negotiation, so no third party can force them. */
-const LEGACY_ALGORITHMS = {
-  kex: {
-    append: [
-      'diffie-hellman-group14-sha1',
-      'diffie-hellman-group-exchange-sha1',
-      'diffie-hellman-group1-sha1',
-    ],
-  },
-  cipher: { append: ['aes128-cbc', 'aes192-cbc', 'aes256-cbc'] },
-  serverHostKey: { append: ['ssh-dss'] },
-} as Algorithms
+/**
+ * The weak ones come last, for old devices. The host key signs the negotiation, so no third party can force
+ * them. Group exchange is not offered: ssh2 checks the server's prime on the main thread, for up to minutes.
+ */
+const selectAlgorithms = (excludedKeyTypes: readonly string[]) =>
+  ({
+    kex: {
+      remove: [/group-exchange/],
+      append: ['diffie-hellman-group14-sha1', 'diffie-hellman-group1-sha1'],
+    },
+    cipher: { append: ['aes128-cbc', 'aes192-cbc', 'aes256-cbc'] },
+    serverHostKey: {
+      append: ['ssh-dss'],
+      remove: excludedKeyTypes.map((type) => (type === 'ssh-rsa' ? /rsa/ : type)),
+    },
+  }) as unknown as Algorithms
 const KEEPALIVE_INTERVAL_MS = 5000
+
+/** The server presented a key that is not trusted. */
+export class HostKeyError extends LoginWithheldError {
+  readonly keyType: string
+
+  constructor(message: string, hostKey: Buffer) {
+    super(message)
+    this.keyType = hostKey.toString('latin1', 4, 4 + (hostKey[3] ?? 0))
+  }
+}
+
+/** No trusted host key was seen before the connection failed. */
+export class SshHandshakeError extends DeviceUnreachableError {}
 
 type KeyLogin = Extract<UserLogin, { type: 'ssh-key' }>
 
@@ -43,9 +61,10 @@ function parsePrivateKey(login: KeyLogin): ParsedKey {
  * @param socket is connecting
  */
 export async function logInBySsh(
-  socket: Socket,
+  socket: Duplex,
   options: TransportOptions,
   login: UserLogin,
+  excludedKeyTypes: readonly string[],
 ): Promise<Client> {
   const { port, identity, logins, limits } = options
   const client = new ssh2.Client()
@@ -81,7 +100,7 @@ export async function logInBySsh(
   client.connect({
     sock: socket,
     username: login.user,
-    algorithms: LEGACY_ALGORITHMS,
+    algorithms: selectAlgorithms(excludedKeyTypes),
     readyTimeout: 0,
     keepaliveInterval: KEEPALIVE_INTERVAL_MS,
     hostVerifier(hostKey: Buffer) {
@@ -90,7 +109,7 @@ export async function logInBySsh(
         identity.verify('host key', `SHA256:${digest}`)
         return true
       } catch (error) {
-        fail(error)
+        fail(new HostKeyError(errorMessage(error), hostKey))
         return false
       }
     },
@@ -101,7 +120,11 @@ export async function logInBySsh(
       else offer.resolve({ methods, send })
     },
   })
-  await within(limits.silenceMs, toUnreachableError('SSH', port, { code: 'ETIMEDOUT' }), handshake)
+  await within(limits.silenceMs, toUnreachableError('SSH', port, { code: 'ETIMEDOUT' }), handshake).catch(
+    (error: unknown) => {
+      throw error instanceof DeviceUnreachableError ? new SshHandshakeError(error.message) : error
+    },
+  )
   const slow = new DeviceUnreachableError(
     `the login took more than ${limits.loginMs / 1000} s; check the device's AAA servers`,
   )
@@ -145,7 +168,7 @@ function chooseMethod(
 export function explainSshError(port: number, error: Error & { level?: string }): DeviceUnreachableError {
   if (error.level === 'handshake')
     return new DeviceUnreachableError(
-      `the SSH handshake on port ${port} failed; check the device's algorithms`,
+      `the SSH handshake on port ${port} failed; check the device's algorithms, which need ECDH or a fixed Diffie-Hellman group`,
     )
   return toUnreachableError('SSH', port, error.level === 'client-timeout' ? { code: 'ETIMEDOUT' } : error)
 }

@@ -1,5 +1,6 @@
 /** What the runners for eAPI and SSH have in common. */
 
+import type { Duplex } from 'node:stream'
 import { DeviceUnreachableError } from '../../collect/driver.ts'
 import type { ShowCommand, Vendor } from '../../collect/vendors/vendor.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
@@ -19,6 +20,8 @@ export interface TransportOptions {
   readonly identity: IdentityCheck
   readonly logins: DeviceLogins
   readonly limits: TransportLimits
+  /** Connects through a jump host. Only SSH uses it. */
+  readonly tunnel?: ((address: string, port: number) => Promise<Duplex>) | undefined
 }
 
 export const toFailure = ({ text }: ShowCommand, detail: string): CommandAnswer => ({

@@ -35,7 +35,7 @@ import {
   toLinkReading,
   toPortReading,
 } from '../../collect/snmp/links.ts'
-import { readLldp } from '../../collect/snmp/lldp.ts'
+import { readDiscoveredNeighbors } from '../../collect/snmp/lldp.ts'
 import { readMacs } from '../../collect/snmp/macs.ts'
 import {
   type Columns,
@@ -51,12 +51,20 @@ import {
   OSPF_STATE_COLUMNS,
   toOspfReading,
 } from '../../collect/snmp/ospf.ts'
+import {
+  BUILT_IN_PROFILES,
+  type MergedProfile,
+  type ProfileSet,
+} from '../../collect/snmp/profiles/profile-set.ts'
 import type { SnmpReader } from '../../collect/snmp/reader.ts'
+import { createResourceCatalog, type ResourceSource, readResources } from '../../collect/snmp/resources.ts'
 import { readRouteEntries } from '../../collect/snmp/route-entries.ts'
 import { toRouteReading } from '../../collect/snmp/routes.ts'
-import { readSensors } from '../../collect/snmp/sensors.ts'
+import type { RowCatalog } from '../../collect/snmp/row-catalog.ts'
+import { createSensorCatalog, readSensors } from '../../collect/snmp/sensors.ts'
 import { parseSystem, SYSTEM_SCALARS, type SystemInfo } from '../../collect/snmp/system.ts'
 import { type Bridge, NO_BRIDGE, readBridge, toVlanReading } from '../../collect/snmp/vlans.ts'
+import type { SensorSource } from '../../contracts/devices/profile.ts'
 import type { Table } from '../../tables/core/table.ts'
 import { boardInventoryTable, inventoryBriefTable, osTable } from '../../tables/host/inventory.ts'
 import { sensorsTable } from '../../tables/host/sensors.ts'
@@ -102,16 +110,30 @@ class DeviceMemory {
   readonly ospfSettings = new CachedValue<Columns<typeof OSPF_SETTING_COLUMNS>>()
   readonly chassis = new CachedValue<readonly Chassis[]>()
   readonly sensors = new CachedValue<SensorCatalog>()
+  readonly sensorRows: RowCatalog<SensorSource>
+  readonly resourceRows: RowCatalog<ResourceSource>
+  readonly profile: MergedProfile
   hadMacs = false
+
+  constructor(profile: MergedProfile) {
+    this.profile = profile
+    this.sensorRows = createSensorCatalog(profile)
+    this.resourceRows = createResourceCatalog(profile)
+  }
 }
 
 /** Reads one device by SNMP. */
 export class SnmpSession implements DeviceSession {
   private readonly reader: SnmpReader & { close(): void }
-  private memory = new DeviceMemory()
+  private readonly getProfiles: () => ProfileSet
+  private memory: DeviceMemory | undefined
   private agentTicks = 0
 
-  constructor(reader: SnmpReader & { close(): void }) {
+  constructor(
+    reader: SnmpReader & { close(): void },
+    getProfiles: () => ProfileSet = () => BUILT_IN_PROFILES,
+  ) {
+    this.getProfiles = getProfiles
     this.reader = reader
   }
 
@@ -122,8 +144,10 @@ export class SnmpSession implements DeviceSession {
       const system = parseSystem(
         await new MibReader(this.reader, signal, new Map(), limits).get(SYSTEM_SCALARS),
       )
+      const profile = this.getProfiles().select(system.objectId)
       // Indexes may differ after a restart. A poll that is still running keeps the former memory to itself.
-      if ((system.agentTicks ?? 0) < this.agentTicks) this.memory = new DeviceMemory()
+      if ((system.agentTicks ?? 0) < this.agentTicks || this.memory?.profile !== profile)
+        this.memory = new DeviceMemory(profile)
       this.agentTicks = system.agentTicks ?? 0
       const mib = new MibReader(this.reader, signal, this.memory.presence, limits)
       const current = new DevicePoll(mib, system, this.memory, scope)
@@ -132,7 +156,7 @@ export class SnmpSession implements DeviceSession {
       return { systemName, description, uptimeMs, tables: current.tables, ...samples }
     } catch (error) {
       // The device may restart, and be up for longer than before when it next answers.
-      this.memory = new DeviceMemory()
+      this.memory = undefined
       if (error instanceof DeviceUnreachableError || error instanceof LoginRefusedError || signal.aborted)
         throw error
       const reading = toUnreadable(error instanceof Error ? error.message : String(error))
@@ -161,16 +185,19 @@ class DevicePoll {
     this.tables = new Map(SCOPE_TABLES[scope].map((table) => [table, NOT_PROVIDED]))
   }
 
-  async readState(): Promise<Pick<PollResult, 'counters'>> {
+  async readState(): Promise<Pick<PollResult, 'counters' | 'resources'>> {
     const links = await this.readPart([linkTable, physicalPortTable, ospfTable], (mib) => this.readLinks(mib))
     const counters = links && (await this.readPorts(links.directory, links.states))
     if (links) await this.completeLinks(links.directory, links.states)
-    await this.readTable(bgpTable, (mib) => readBgp(mib, this.system))
+    await this.readTable(bgpTable, (mib) => readBgp(mib, this.memory.profile.bgp))
     if (links) await this.readTable(ospfTable, (mib) => this.readOspf(mib, links.directory))
-    return { counters }
+    return {
+      counters,
+      resources: await this.readPart([], (mib) => readResources(mib, this.memory.resourceRows)),
+    }
   }
 
-  async readTables(): Promise<Pick<PollResult, 'sensors' | 'hardwareCounters'>> {
+  async readTables(): Promise<Pick<PollResult, 'sensors' | 'hardwareCounters' | 'resources'>> {
     const { memory, system } = this
     const directory = await this.readPart(
       [addressTable, forwardingTable, vlanTable, lldpTable, neighborTable, macTable, routeTable],
@@ -178,7 +205,9 @@ class DevicePoll {
     )
     const hardwareCounters =
       directory && (await this.readPart([], (mib) => readHardwareCounters(mib, directory)))
-    const sensors = await this.readPart([sensorsTable], (mib) => readSensors(mib, system, memory.sensors))
+    const sensors = await this.readPart([sensorsTable], (mib) =>
+      readSensors(mib, system, memory.sensors, memory.sensorRows),
+    )
     if (sensors) this.tables.set(sensorsTable, sensors.reading)
     this.tables.set(osTable, toOsReading(system))
     await this.readPart([boardInventoryTable, inventoryBriefTable], async (mib) => {
@@ -190,7 +219,10 @@ class DevicePoll {
       await this.readLayer2(directory)
       await this.readLayer3(directory)
     }
-    return { sensors: sensors?.samples, hardwareCounters }
+    const resources = await this.readPart([], async (mib) =>
+      (await memory.resourceRows.discover(mib)) ? readResources(mib, memory.resourceRows) : undefined,
+    )
+    return { sensors: sensors?.samples, hardwareCounters, resources }
   }
 
   /** Returns undefined if the part fails. */
@@ -278,7 +310,9 @@ class DevicePoll {
     const bridge = await this.readPart([vlanTable, macTable], (mib) =>
       memory.bridge.refresh(() => readBridge(mib, system)),
     )
-    await this.readTable(lldpTable, (mib) => readLldp(mib, directory, memory.bridge.value ?? NO_BRIDGE))
+    await this.readTable(lldpTable, (mib) =>
+      readDiscoveredNeighbors(mib, directory, memory.bridge.value ?? NO_BRIDGE, memory.profile),
+    )
     if (!bridge) return
     this.tables.set(vlanTable, toVlanReading(bridge, directory))
     await this.readTable(macTable, async (mib) => {
@@ -298,8 +332,7 @@ class DevicePoll {
     await this.readTable(forwardingTable, async (mib) =>
       toForwardingReading(await mib.get(IP_SCALARS), directory),
     )
-    const hasIpMib = memory.addresses.value?.isListed ?? true
-    await this.readTable(neighborTable, (mib) => readNeighbors(mib, directory, hasIpMib))
+    await this.readTable(neighborTable, (mib) => readNeighbors(mib, directory, memory.addresses.value))
     if (!addresses) return
     await this.readTable(routeTable, async (mib) => {
       const entries = await readRouteEntries(mib)

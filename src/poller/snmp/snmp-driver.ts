@@ -4,5 +4,5 @@ import { SnmpClient } from './client.ts'
 import { SnmpSession } from './session.ts'
 
 export const snmpDriver: DeviceDriver<SnmpLogin> = {
-  open: (endpoint, login) => new SnmpSession(new SnmpClient(endpoint, login)),
+  open: (endpoint, login, getProfiles) => new SnmpSession(new SnmpClient(endpoint, login), getProfiles),
 }

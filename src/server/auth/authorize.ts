@@ -92,6 +92,8 @@ export const AUDIT_LOG_NAME_BY_ROUTE: Readonly<Record<string, string>> = {
   '/v1/credentials/add': 'netq add credential',
   '/v1/credentials/delete': 'netq del credential',
   '/v1/devices/accept': 'netq accept device',
+  '/v1/devices/accept-jump-host': 'netq accept jump-host',
+  '/v1/devices/test-profile': 'netq test profile',
   '/v1/devices/add': 'netq add device',
   '/v1/devices/delete': 'netq del device',
   '/v1/devices/import': 'netq add devices',

@@ -1,4 +1,5 @@
 import type { Redis } from 'ioredis'
+import { listUsedCredentials } from '../../contracts/devices/device.ts'
 import { POLLED_OWNER } from '../../contracts/devices/poll-status.ts'
 import type { RestoreAction } from '../../contracts/messages/restore-steps.ts'
 import type { RestoreMode } from '../../contracts/protocol/restore-staging.ts'
@@ -115,7 +116,7 @@ async function readUsableDevices({ current, backup }: PlanRequest): Promise<Stor
 async function listAdoptedCredentials(request: PlanRequest): Promise<string[]> {
   if (await hasKey(request.current, 'c:devices')) return []
   const devices = Object.values(await readUsableDevices(request))
-  return devices.map((text) => (JSON.parse(text) as { credential: string }).credential)
+  return devices.flatMap((text) => listUsedCredentials(JSON.parse(text)))
 }
 
 async function readHash({ redis, prefix }: PrefixedStore, { key, field }: RestoreItem): Promise<StoredHash> {

@@ -6,6 +6,7 @@ import {
   DEVICE_NAME_PATTERN,
   type Device,
   formatDeviceAddress,
+  listUsedCredentials,
   MAX_DEVICES,
 } from '../../contracts/devices/device.ts'
 import { DRIVER_NAMES, describeLoginMismatch, getTransport } from '../../contracts/devices/drivers.ts'
@@ -17,6 +18,7 @@ import { PEM_MEDIA_TYPE } from '../../contracts/settings/configuration.ts'
 import type { NamedSettingRecord } from '../../contracts/settings/named-setting.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 import { chooseDriver, describeAgentName, parseDeviceEntry } from '../api/devices/device-entry.ts'
+import { type JumpFields, parseJumpFields } from '../api/devices/jump-entry.ts'
 import { describeChoice, describeText, objectNameSchema } from './field-schemas.ts'
 import {
   mapObjects,
@@ -100,8 +102,11 @@ export const credentialsSection: Section<CredentialEntry> = {
 /** Someone may have added a device under a dummy secret, to get the real one when a file restores it. */
 function listUnlistedReceivers({ after, listChanged, isListed }: PlanContext): string[] {
   const changed = listChanged(credentialsSection).filter((name) => after(credentialsSection).has(name))
-  return [...after(devicesSection)].flatMap(([name, { credential }]) =>
-    changed.includes(credential) && !isListed(devicesSection, name) ? name : [],
+  return [...after(devicesSection)].flatMap(([name, entry]) =>
+    listUsedCredentials(toStored(entry)).some((one) => changed.includes(one)) &&
+    !isListed(devicesSection, name)
+      ? name
+      : [],
   )
 }
 
@@ -113,10 +118,28 @@ const deviceEntrySchema = strictMappingSchema(
     driver: describeChoice('driver', DRIVER_NAMES).optional(),
     port: z.int('`port` must be a number').describe("default: the driver's").optional(),
     fingerprint: describeText('fingerprint', 'that of its certificate or host key').optional(),
+    jump: describeText('jump', 'an SSH jump host: [user@]host[:port]').optional(),
+    jump_credential: describeText(
+      'jump_credential',
+      "the jump host's credential, if not the device's",
+    ).optional(),
+    jump_fingerprint: describeText('jump_fingerprint', "that of the jump host's key").optional(),
   },
   'a device must be a mapping with the keys `address` and `credential`',
 )
 type Entry = z.infer<typeof deviceEntrySchema>
+
+const toStored = ({
+  jump_credential: jumpCredential,
+  jump_fingerprint: jumpFingerprint,
+  ...rest
+}: Entry) => ({ ...rest, jumpCredential, jumpFingerprint })
+
+const toJumpEntry = ({ jump, jumpCredential, jumpFingerprint }: JumpFields) => ({
+  jump,
+  jump_credential: jumpCredential,
+  jump_fingerprint: jumpFingerprint,
+})
 
 function normalizeDevice(entry: Entry, name: string, { before, after }: PlanContext): Entry {
   const { credential } = entry
@@ -134,12 +157,20 @@ function normalizeDevice(entry: Entry, name: string, { before, after }: PlanCont
   // A file without the fingerprint does not undo `netq accept device`.
   const kept = previous && getTransport(previous.driver!).identity === identity ? previous : undefined
   const port = parsed.port === standardPort ? undefined : parsed.port
+  const jump = parseJumpFields(
+    toStored(entry),
+    driver,
+    (one) => after(credentialsSection).get(one),
+    before(devicesSection).values().map(toStored),
+  )
+  if (typeof jump === 'string') refuse(jump)
   return omitEmpty({
     address: parsed.address,
     credential,
     driver,
     port,
     fingerprint: (given ?? kept)?.fingerprint,
+    ...toJumpEntry(jump),
   })
 }
 
@@ -149,25 +180,24 @@ function listDeviceProblems(context: PlanContext): Problem[] {
   const unlisted = new Set(listsDevices ? listUnlistedReceivers(context) : [])
   const agents = new Set(agentHosts)
   const byAddress = Map.groupBy(after(devicesSection), ([, entry]) => formatDeviceAddress(entry))
-  const findProblem = (name: string, entry: Entry) => {
-    const [previous, login] = [
-      before(devicesSection).get(name),
-      after(credentialsSection).get(entry.credential),
-    ]
-    if (!login) return `it uses the credential ${entry.credential}, which would not exist`
+  const findProblem = (name: string, entry: Entry, credential: string) => {
+    const [previous, login] = [before(devicesSection).get(name), after(credentialsSection).get(credential)]
+    if (!login) return `it uses the credential ${credential}, which would not exist`
     if (unlisted.has(name))
-      return `it would get the changed credential ${entry.credential}, but is not among the file's devices. Add it, or use prune`
+      return `it would get the changed credential ${credential}, but is not among the file's devices. Add it, or use prune`
     const mismatch = describeLoginMismatch(entry.driver!, login.type)
     if (mismatch || isDeepStrictEqual(previous, entry)) return mismatch
     if (agents.has(name)) return describeAgentName(name)
     const [other] = byAddress.get(formatDeviceAddress(entry))!.find(([one]) => one !== name) ?? []
     if (other !== undefined) return `the device ${other} has the same address`
     // `netq add device` gives administrators that right anyway.
-    if (hasSecrets(credentialsSection, entry.credential) || (isAdministrator && !previous)) return undefined
-    return `it would send the credential ${entry.credential} somewhere new. Give that credential and its secret in the same file, or use: netq add device`
+    if (hasSecrets(credentialsSection, credential) || (isAdministrator && !previous)) return undefined
+    return `it would send the credential ${credential} somewhere new. Give that credential and its secret in the same file, or use: netq add device`
   }
   return [...after(devicesSection)].flatMap(([name, entry]) => {
-    const problem = findProblem(name, entry)
+    const problem = listUsedCredentials(toStored(entry))
+      .map((one) => findProblem(name, entry, one))
+      .find(Boolean)
     return problem ? [[name, problem] as const] : []
   })
 }
@@ -182,8 +212,8 @@ export const devicesSection: Section<Entry> = {
   ),
   maxObjects: MAX_DEVICES,
   read: ({ devices }) =>
-    mapObjects(parseRecords<Device>(devices), ({ address, credential, driver, port, fingerprint }) =>
-      omitEmpty({ address, credential, driver, port, fingerprint }),
+    mapObjects(parseRecords<Device>(devices), ({ address, credential, driver, port, fingerprint, ...jump }) =>
+      omitEmpty({ address, credential, driver, port, fingerprint, ...toJumpEntry(jump) }),
     ),
   normalize: normalizeDevice,
   listProblems: listDeviceProblems,
@@ -212,7 +242,7 @@ function writeDevices({ stored, after, listChanged, by, now }: PlanContext): Fun
   const devices = listChanged(devicesSection).map((name): FunctionCall => {
     const entry = after(devicesSection).get(name)
     return entry
-      ? toRecordCall('devices', name, { name, created: created + 1, by, ...entry })
+      ? toRecordCall('devices', name, { name, created: created + 1, by, ...toStored(entry) })
       : ['netq_del_device', name]
   })
   return [...credentials, ...devices]

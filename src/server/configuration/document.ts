@@ -10,6 +10,7 @@ import { credentialsSection, devicesSection } from './device-sections.ts'
 import { intentSection } from './intent-section.ts'
 import { importedLabelsSection, labelsSection } from './label-sections.ts'
 import { channelsSection, filtersSection, notifierSection } from './notifier-sections.ts'
+import { profilesSection } from './profile-section.ts'
 import type { Fields, Section } from './section.ts'
 import { limitsSection, settingsSection } from './setting-sections.ts'
 import { thresholdsSection } from './threshold-section.ts'
@@ -25,6 +26,7 @@ export const SECTIONS: readonly Section[] = [
   intentSection,
   credentialsSection,
   devicesSection,
+  profilesSection,
   notifierSection,
   channelsSection,
   filtersSection,

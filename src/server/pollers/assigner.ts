@@ -2,7 +2,7 @@ import { hash, randomBytes } from 'node:crypto'
 import { POLLED_OWNER } from '../../contracts/devices/poll-status.ts'
 import type { Logger } from '../../platform/log.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
-import { readAssignments, readPollers } from '../../store/read/pollers.ts'
+import { readAssignments, readDeviceReach, readPollers } from '../../store/read/pollers.ts'
 import { removeHosts } from '../../store/settings/remove-hosts.ts'
 import { type PollerCandidate, planMoves } from './plan.ts'
 
@@ -40,7 +40,7 @@ export class DeviceAssigner {
     await renewKey(store, servers ?? '', digest)
     const [names, assignments] = await Promise.all([redis.hkeys(keys.devices), readAssignments(store)])
     const current = new Map(names.map((name) => [name, assignments.get(name)?.server]))
-    const moves = planMoves(current, await this.listCandidates(store, now))
+    const moves = planMoves(current, await this.listCandidates(store, now), await readDeviceReach(store))
     await writeAssignments(store, [...moves])
     const moved = [...moves].filter(([name]) => assignments.has(name))
     for (const [server, { length }] of Map.groupBy(moved, ([, to]) => to))

@@ -1,3 +1,5 @@
+import type { DeviceReach } from '../../contracts/devices/poll-status.ts'
+
 /** Each move costs a login and a full sync, so a poller that returns gets its share gradually. */
 const MAX_BALANCING_MOVES = 20
 
@@ -9,12 +11,14 @@ export interface PollerCandidate {
 
 /**
  * Returns the new server of each device that has to move. A device without a live poller goes to the one
- * with the fewest. Other devices move only until the shares differ by at most one.
+ * with the fewest. So does one that is silent at its poller, among those that it answers. Other devices move
+ * only until the shares differ by at most one, and never to a server at which they were silent.
  * @param servers the current server of each device, if it has one
  */
 export function planMoves(
   servers: ReadonlyMap<string, string | undefined>,
   pollers: readonly PollerCandidate[],
+  reach: ReadonlyMap<string, DeviceReach> = new Map(),
 ): Map<string, string> {
   const moves = new Map<string, string>()
   if (pollers.length === 0) return moves
@@ -25,13 +29,21 @@ export function planMoves(
     moves.set(device, to.server)
   }
   const orphans: string[] = []
-  for (const [device, server] of servers)
-    (shares.find((share) => share.server === server)?.devices ?? orphans).push(device)
-  for (const device of orphans) move(device, sortShares()[0]!)
+  const isSilentAt = (device: string, server = '') => reach.get(device)?.[server] === 'silent'
+  const findAnswered = (device: string) =>
+    sortShares().find(({ server }) => reach.get(device)?.[server] === 'answered')
+  for (const [device, server] of servers) {
+    const isStranded = isSilentAt(device, server) && findAnswered(device)
+    const list = shares.find((share) => share.server === server && !isStranded)?.devices ?? orphans
+    list.push(device)
+  }
+  for (const device of orphans) move(device, findAnswered(device) ?? sortShares()[0]!)
   for (let count = 0; count < MAX_BALANCING_MOVES; count++) {
     const [smallest, largest] = [sortShares().find(({ isSettled }) => isSettled), shares.at(-1)!]
     if (!smallest || largest.devices.length - smallest.devices.length <= 1) break
-    move(largest.devices.pop()!, smallest)
+    const position = largest.devices.findLastIndex((device) => !isSilentAt(device, smallest.server))
+    if (position < 0) break
+    move(largest.devices.splice(position, 1)[0]!, smallest)
   }
   return moves
 }

@@ -39,6 +39,8 @@ export function buildStoreKeys(prefix: string) {
     samples: (host: string) => `${prefix}d:samples:${host}`,
     pollers: `${prefix}d:pollers`,
     assignments: `${prefix}d:assignments`,
+    /** Hash: by device, which servers it has answered since its poller found it silent. */
+    reach: `${prefix}d:reach`,
     applied: `${prefix}d:applied`,
     cluster: `${prefix}c:cluster`,
     roles: `${prefix}c:roles`,
@@ -59,6 +61,7 @@ export function buildStoreKeys(prefix: string) {
     probes: `${prefix}c:probes`,
     devices: `${prefix}c:devices`,
     credentials: `${prefix}c:credentials`,
+    profiles: `${prefix}c:profiles`,
     pollerKey: `${prefix}c:poller-key`,
     limits: `${prefix}c:limits`,
     totals: `${prefix}d:totals`,

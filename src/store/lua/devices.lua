@@ -38,7 +38,9 @@ end
 -- Returns DELETED, UNKNOWN or USED. With `unused`, the caller has searched the devices.
 local function delete_credential(_, args)
   local reply = { 'USED' }
-  for i, device in ipairs(args[2] and {} or find_devices('credential', args[1])) do reply[i + 1] = device.name end
+  for _, field in ipairs(args[2] and {} or { 'credential', 'jumpCredential' }) do
+    for _, device in ipairs(find_devices(field, args[1])) do reply[#reply + 1] = device.name end
+  end
   if #reply > 1 then return reply end
   forget_attempts(args[1])
   return { call('HDEL', CREDENTIALS, args[1]) == 1 and 'DELETED' or 'UNKNOWN' }
@@ -52,7 +54,9 @@ end
 local function put_device(_, args)
   local device = decode(args[1])
   local name = device.name
-  if call('HEXISTS', CREDENTIALS, device.credential) == 0 then return { 'NOCREDENTIAL' } end
+  for _, credential in ipairs({ device.credential, device.jumpCredential }) do
+    if call('HEXISTS', CREDENTIALS, credential) == 0 then return { 'NOCREDENTIAL' } end
+  end
   if is_agent_name(name) then return { 'AGENT' } end
   local is_in_place = false
   for _, other in ipairs(find_devices('address', device.address)) do

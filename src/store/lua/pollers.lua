@@ -2,6 +2,7 @@
 -- and proves with the poller key that it runs on a server.
 
 local ASSIGNMENTS, POLLERS, TRIGGERS = DATA .. 'assignments', DATA .. 'pollers', DATA .. 'triggers'
+local REACH = DATA .. 'reach'
 
 -- netq_poller_key key servers
 -- Replaces the key, and forgets all pollers. Called by cts-auth on the master when the server list changes.
@@ -29,6 +30,7 @@ local function assign_devices(_, args)
       call('HSET', ASSIGNMENTS, host, int(call('HINCRBY', CONTROL .. 'cluster', 'poller-epoch', 1)) .. ' ' .. server)
     else
       call('HDEL', ASSIGNMENTS, host)
+      call('HDEL', REACH, host)
     end
   end
   return 'OK'
@@ -65,6 +67,25 @@ local function poller_heartbeat(_, args)
     end
   end
   return triggered
+end
+
+-- netq_poller_reach key server host silent|answered
+-- Records whether a device has answered a server. Silence at its own poller starts a round in which the
+-- others try it, and an answer there ends the round.
+local function poller_reach(_, args)
+  local problem, server, host, outcome = check_poller(args[1], args[2]), args[2], args[3], args[4]
+  if problem then return problem end
+  if outcome ~= 'silent' and outcome ~= 'answered' then return refused_error('invalid outcome') end
+  local is_owner = match(call('HGET', ASSIGNMENTS, host) or '', '%S+$') == server
+  local stored = call('HGET', REACH, host)
+  if is_owner and outcome == 'answered' then
+    call('HDEL', REACH, host)
+  elseif is_owner or stored then
+    local results = is_owner and {} or decode(stored)
+    results[server] = outcome
+    call('HSET', REACH, host, cjson.encode(results))
+  end
+  return 'OK'
 end
 
 -- netq_poller_hello key server host epoch id session time
@@ -117,5 +138,6 @@ end
 register_for_servers('netq_poller_key', set_poller_key, 'allow-oom')
 register_for_servers('netq_assign_devices', assign_devices, 'allow-oom')
 register('netq_poller_beat', poller_heartbeat, 'allow-oom')
+register('netq_poller_reach', poller_reach, 'allow-oom')
 register('netq_poller_hello', poller_hello, 'allow-oom')
 register('netq_poller_logins', poller_logins, 'allow-oom')

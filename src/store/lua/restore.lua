@@ -58,9 +58,11 @@ local function prepare_devices(replaces_settings)
       call('HDEL', devices, name)
       call('HDEL', STAGED .. 'd:assignments', name)
     elseif needs_credentials then
-      local credential = decode(call('HGET', devices, name)).credential
-      local record = call('HGET', STAGED .. 'c:credentials', credential)
-      if record then call('HSETNX', CONTROL .. 'credentials', credential, record) end
+      local device = decode(call('HGET', devices, name))
+      for _, credential in ipairs({ device.credential, device.jumpCredential }) do
+        local record = call('HGET', STAGED .. 'c:credentials', credential)
+        if record then call('HSETNX', CONTROL .. 'credentials', credential, record) end
+      end
     end
   end
 end

@@ -54,7 +54,7 @@ export const isSampleFeed = (feed: MeasurementFeed): feed is SampleFeed => feed 
 export const isAgentSilent = ({ seen, info }: AgentRecord, now: number): boolean =>
   now - seen >= computeHeartbeatTimeoutMs(info.heartbeatMs) || (info.device?.state ?? 'ok') !== 'ok'
 
-/** False for a polled device that lacks the feed for good. */
+/** False for a polled device that may lack the feed for good. */
 export function providesFeed({ info }: AgentRecord, feed: MeasurementFeed): boolean {
   if (isSampleFeed(feed)) return !info.device || feed !== 'resources'
   return !TABLE_FEEDS[feed].tables.some((table) => info.notProvided?.includes(table))

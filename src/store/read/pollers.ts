@@ -1,4 +1,8 @@
-import { type DeviceAssignment, POLLER_TIMEOUT_MS } from '../../contracts/devices/poll-status.ts'
+import {
+  type DeviceAssignment,
+  type DeviceReach,
+  POLLER_TIMEOUT_MS,
+} from '../../contracts/devices/poll-status.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 
 /** A poller that has reported to the master. Pollers report only while there are devices. */
@@ -30,5 +34,11 @@ export async function readAssignments({ redis, keys }: StoreHandle): Promise<Map
       const [epoch, server = ''] = text.split(' ')
       return [name, { epoch: Number(epoch), server }]
     }),
+  )
+}
+
+export async function readDeviceReach({ redis, keys }: StoreHandle): Promise<Map<string, DeviceReach>> {
+  return new Map(
+    Object.entries(await redis.hgetall(keys.reach)).map(([name, text]) => [name, JSON.parse(text)]),
   )
 }

@@ -8,6 +8,7 @@ const WHOLE_HASHES = [
   'intent',
   'labels',
   'limits',
+  'profiles',
   'settings',
   'thresholds',
 ] as const

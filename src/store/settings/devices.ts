@@ -1,6 +1,7 @@
 import type { Credential } from '../../contracts/devices/credential.ts'
 import type { Device } from '../../contracts/devices/device.ts'
 import { POLLED_OWNER } from '../../contracts/devices/poll-status.ts'
+import { type Profiles, storedProfileSchema } from '../../contracts/devices/profile.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 
@@ -19,3 +20,12 @@ export async function readAgentHosts({ redis, keys }: StoreHandle): Promise<Set<
   const [hosts, owners] = await Promise.all([redis.smembers(keys.hosts), redis.hgetall(keys.owners)])
   return new Set([...hosts, ...Object.keys(owners)].filter((host) => owners[host] !== POLLED_OWNER))
 }
+
+/** Omits the profiles that this release does not understand. */
+export const parseProfiles = (texts: readonly string[]): Profiles =>
+  Object.fromEntries(
+    parseRecords(texts).flatMap((record) => {
+      const { data } = storedProfileSchema.safeParse(record)
+      return data ? [[data.name, data.profile]] : []
+    }),
+  )

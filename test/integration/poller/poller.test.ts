@@ -8,7 +8,7 @@ import { DeviceAssigner } from '../../../src/server/pollers/assigner.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import type { StoreHandle } from '../../../src/store/client/local-connection.ts'
 import { IngestSession } from '../../../src/store/ingest/session.ts'
-import { readAssignments } from '../../../src/store/read/pollers.ts'
+import { readAssignments, readDeviceReach } from '../../../src/store/read/pollers.ts'
 import { readAgentRecord } from '../../../src/store/read/reader.ts'
 import { FakeDevice } from '../../support/fake-device.ts'
 import { startStore } from '../../support/redis.ts'
@@ -24,6 +24,8 @@ let device: FakeDevice
 let assigner: DeviceAssigner
 let pollers: Poller[]
 let standings: unknown[]
+/** The servers that the device does not answer. */
+let cutOff: string[]
 
 beforeEach(async () => {
   store = await startStore()
@@ -32,6 +34,7 @@ beforeEach(async () => {
   assigner = new DeviceAssigner(async () => ({ ...handle, prefix: store.secrets.prefix }), log)
   pollers = []
   standings = []
+  cutOff = []
   const record = (name: string, rest: object) => JSON.stringify({ name, created: 1, by: 'root', ...rest })
   const login = { type: 'snmp-v2c', community: 'secret' }
   await store.admin.hset(handle.keys.credentials, 'lab', record('lab', { login }))
@@ -54,7 +57,14 @@ function createPoller(server: string, finishLogins = async () => {}) {
     log,
     openSession({ standing }) {
       standings.push(standing)
-      return device.open()
+      const session = device.open()
+      return {
+        ...session,
+        poll: (...args) =>
+          cutOff.includes(server)
+            ? Promise.reject(new DeviceUnreachableError('no answer'))
+            : session.poll(...args),
+      }
     },
     finishLogins,
     findSelf: () => server,
@@ -230,3 +240,35 @@ test('the test of a device reports what it provides, or what is wrong', async ()
   device.intercept = () => Promise.reject(new DeviceUnreachableError('no answer'))
   expect(await run()).toEqual({ state: 'unreachable', reason: 'no answer' })
 })
+
+test.each([
+  { silentAt: [A], poller: B, states: ['ok'] },
+  { silentAt: [A, B], poller: A, states: ['ok', 'unreachable'] },
+])(
+  'a device that is silent at $silentAt is $states',
+  { timeout: 60_000 },
+  async ({ silentAt, poller, states }) => {
+    const [first, second] = [createPoller(A), createPoller(B)]
+    await handTo(first, A)
+    cutOff = silentAt
+    first.trigger('sw1')
+    const seen = new Set()
+    await until(
+      'both servers have tried it',
+      async () => {
+        await store.admin.hset(handle.keys.cluster, 'marker-time', Date.now())
+        await Promise.all([first.step(), second.step()])
+        await assigner.poll()
+        const status = (await readInfo()).device
+        seen.add(status.state)
+        return status.poller === poller && status.state === states.at(-1)
+      },
+      50_000,
+    )
+    expect([...seen]).toEqual(states)
+    expect((await readDeviceReach(handle)).get('sw1')).toEqual({
+      [A]: 'silent',
+      [B]: poller === B ? 'answered' : 'silent',
+    })
+  },
+)

@@ -54,11 +54,7 @@ export function NodeStatistics({
         />
       )}
       <PortSection scope={scope}>{hasDatabase && <RangePicker range={range} />}</PortSection>
-      {isPolled ? (
-        <NotProvidedSection title="Resources" />
-      ) : (
-        <ResourceSection scope={scope} series={hasDatabase ? series : undefined} />
-      )}
+      <ResourceSection scope={scope} series={hasDatabase ? series : undefined} isPolled={isPolled} />
     </>
   )
 }
@@ -99,11 +95,12 @@ const RESOURCES = [
 ]
 
 interface ResourceSectionProps {
+  readonly isPolled: boolean
   readonly scope: ChartScope
   readonly series: PollState<ApiResponse & StepGrid> | undefined
 }
 
-function ResourceSection({ scope: { hostname, isCurrent }, series }: ResourceSectionProps) {
+function ResourceSection({ scope: { hostname, isCurrent }, series, isPolled }: ResourceSectionProps) {
   const { around } = useLocation()
   // Earlier samples are in the database.
   const hasSamples = around === undefined || series?.data !== undefined
@@ -127,6 +124,11 @@ function ResourceSection({ scope: { hostname, isCurrent }, series }: ResourceSec
   )
   if (!series && !hasSamples) return null
   const disks = latest.data ? getResponseRows(latest.data, 'resource_util') : []
+  const hasNone =
+    latest.data &&
+    disks.length === 0 &&
+    !(response && getResponseRows(response, 'resource-series').length > 0)
+  if (isPolled && hasNone) return <NotProvidedSection title="Resources" />
   // A read-only image is full by design.
   const toFullness = (row: ApiRow) => (row.diskState === 'read-only' ? -1 : Number(row.diskUtilization))
   const [fullest] = disks.toSorted((a, b) => toFullness(b) - toFullness(a))
@@ -142,7 +144,7 @@ function ResourceSection({ scope: { hostname, isCurrent }, series }: ResourceSec
       <h2>Resources</h2>
       <QueryProblems polls={series ? [series, latest] : [latest]} />
       <div class="node-charts">
-        {RESOURCES.map((entry, i) => (
+        {RESOURCES.filter(({ resource }) => !isPolled || resource !== 'disk').map((entry, i) => (
           <ChartCard
             key={entry.resource}
             title={entry.title}

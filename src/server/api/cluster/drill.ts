@@ -18,6 +18,7 @@ import { type LocalStoreDeps, openLocalStore } from '../core/forward-to-master.t
 const CONTACTING_ROUTES: ReadonlySet<string> = new Set([
   ...['/v1/servers', '/v1/servers/trust', '/v1/notifier/test', '/v1/audit-syslog/set', '/v1/sso/set'],
   ...['/v1/devices/add', '/v1/devices/import', '/v1/devices/accept', '/v1/devices/record'],
+  '/v1/devices/test-profile',
   ...['/v1/sites/add', '/v1/sites/set'],
 ])
 

@@ -39,7 +39,14 @@ export function prepareAddDevice(adder: DeviceAdder, entry: DeviceEntry, force: 
 }
 
 /** Says what identifies the device from now on. Returns undefined if its driver verifies nothing. */
-export function describeTrust({ endpoint }: PlannedDevice, test: TestOutcome): string | undefined {
+export function describeTrust(planned: PlannedDevice, test: TestOutcome): string | undefined {
+  const own = describeOwnTrust(planned, test)
+  return test.jumpFingerprint
+    ? `${own}; the jump host's key ${test.jumpFingerprint}, trusted at first use`
+    : own
+}
+
+function describeOwnTrust({ endpoint }: PlannedDevice, test: TestOutcome): string | undefined {
   const { identity } = getTransport(endpoint.driver)
   if (!identity) return undefined
   if (test.fingerprint) return `${identity} ${test.fingerprint}, trusted at first use`

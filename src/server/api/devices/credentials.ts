@@ -1,6 +1,7 @@
 import type { FastifyInstance } from 'fastify'
 import { z } from 'zod'
 import { isSnmpLogin, MAX_CREDENTIALS } from '../../../contracts/devices/credential.ts'
+import { listUsedCredentials } from '../../../contracts/devices/device.ts'
 import { describeLoginMismatch } from '../../../contracts/devices/drivers.ts'
 import { describeLogin, parseLogin } from '../../../contracts/devices/parse-login.ts'
 import { commandResults } from '../../../contracts/messages/command-results.ts'
@@ -41,8 +42,10 @@ export function registerCredentialRoutes(server: FastifyInstance, deps: Settings
     const { type, values } = validateRequest(addRequestSchema, request.body, 'invalid credential')
     const login = parseLogin(type, Object.fromEntries(values))
     await requireProtocol(deps, PROTOCOL_VERSIONS[isSnmpLogin(login) ? 'devices' : 'commandDrivers'])
+    // An older master would drop it.
+    if ('enable' in login) await requireProtocol(deps, PROTOCOL_VERSIONS.configuration)
     const store = await openLocalStore(deps)
-    const users = (await readDevices(store)).filter((device) => device.credential === name)
+    const users = (await readDevices(store)).filter((device) => listUsedCredentials(device).includes(name))
     for (const device of users) {
       const mismatch = describeLoginMismatch(device.driver, login.type)
       const problem = `It is used by ${device.name}, and ${mismatch}. Give the new credential another name`
@@ -79,7 +82,10 @@ export function registerCredentialRoutes(server: FastifyInstance, deps: Settings
 
 async function fetchCredentialView(deps: LocalStoreDeps): Promise<SettingView> {
   const store = await openLocalStore(deps)
-  const users = Map.groupBy(await readDevices(store), ({ credential }) => credential)
+  const uses = (await readDevices(store)).flatMap((device) =>
+    listUsedCredentials(device).map((credential) => ({ ...device, credential })),
+  )
+  const users = Map.groupBy(uses, ({ credential }) => credential)
   const credentials = (await readCredentials(store)).map(({ name, login, created, by }) => ({
     name,
     type: login.type,

@@ -5,7 +5,7 @@ import {
   formatDeviceAddress,
   MAX_DEVICES,
 } from '../../../contracts/devices/device.ts'
-import { getTransport } from '../../../contracts/devices/drivers.ts'
+import { DRIVERS, getTransport } from '../../../contracts/devices/drivers.ts'
 import { parseDeviceFingerprint } from '../../../contracts/devices/fingerprint.ts'
 import {
   type DeviceTestResult,
@@ -13,12 +13,18 @@ import {
   TEST_DEVICE_PATH,
   TEST_DEVICE_TIMEOUT_MS,
 } from '../../../contracts/devices/poller-api.ts'
+import type { Profiles } from '../../../contracts/devices/profile.ts'
 import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
 import { formatServiceCommand } from '../../../platform/daemon/container.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import { callDaemon } from '../../../platform/net/rpc-client.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
-import { readAgentHosts, readCredentials, readDevices } from '../../../store/settings/devices.ts'
+import {
+  parseProfiles,
+  readAgentHosts,
+  readCredentials,
+  readDevices,
+} from '../../../store/settings/devices.ts'
 import { formatShortList } from '../../../text/format/short-list.ts'
 import { openLocalStore, writeSetting } from '../core/forward-to-master.ts'
 import { requireProtocol } from '../core/require-protocol.ts'
@@ -30,6 +36,7 @@ import {
   parseDeviceEntry,
   toDeviceName,
 } from './device-entry.ts'
+import { type JumpFields, parseJumpFields } from './jump-entry.ts'
 
 export interface DeviceDeps extends SettingsDeps {
   readonly paths: Pick<InstallPaths, 'pollerSocket'>
@@ -37,7 +44,9 @@ export interface DeviceDeps extends SettingsDeps {
 
 /** A valid entry. Without a name, the device's system name is used. */
 export interface PlannedDevice {
-  readonly endpoint: DeviceEndpoint
+  readonly endpoint: DeviceEndpoint & JumpFields
+  /** The inventory's connection settings that do not count. */
+  readonly ignored: readonly string[]
   /** The address, with the port unless it is the standard one. */
   readonly address: string
   readonly credential: Credential
@@ -55,6 +64,7 @@ export type TestOutcome =
       readonly state: 'unreachable' | 'login-refused' | 'untested'
       readonly problem: string
       readonly fingerprint?: string | undefined
+      readonly jumpFingerprint?: string | undefined
     }
 
 interface StoredState {
@@ -62,6 +72,7 @@ interface StoredState {
   readonly byName: ReadonlyMap<string, Device>
   readonly byAddress: ReadonlyMap<string, Device>
   readonly agentHosts: ReadonlySet<string>
+  readonly profiles: Profiles
 }
 
 const POLLER_MARGIN_MS = 5000
@@ -98,6 +109,7 @@ export class DeviceAdder {
       byName: new Map(devices.map((device) => [device.name, device])),
       byAddress: new Map(devices.map((device) => [formatDeviceAddress(device), device])),
       agentHosts,
+      profiles: parseProfiles(await store.redis.hvals(store.keys.profiles)),
     })
   }
 
@@ -106,7 +118,7 @@ export class DeviceAdder {
   }
 
   /** Finds the mistakes that need no test. The master checks again when it stores the device. */
-  plan(entry: DeviceEntry): PlannedDevice | string[] {
+  plan(entry: DeviceEntry, defaultJumpCredential?: string): PlannedDevice | string[] {
     const { credentials, byName, byAddress, agentHosts } = this.stored
     const parsed = parseDeviceEntry(entry)
     const problems = Array.isArray(parsed) ? parsed : []
@@ -117,7 +129,28 @@ export class DeviceAdder {
     const driver = chooseDriver(entry, credential.login, known?.driver)
     if (typeof driver !== 'string') return [driver.problem]
     const { port: standardPort, identity } = getTransport(driver)
-    const { port = standardPort } = parsed
+    const { settings = [] } = entry
+    const used = settings.filter(
+      (one) =>
+        one.transport === DRIVERS[driver].transport &&
+        !(one.port && parsed.port) &&
+        !(one.jump && entry.jump),
+    )
+    const inherited = parseDeviceEntry({
+      address: parsed.address,
+      port: used.findLast((one) => one.port)?.port,
+    })
+    if (Array.isArray(inherited)) return inherited
+    const { port = inherited.port ?? standardPort } = parsed
+    const { jump = used.findLast((one) => one.jump)?.jump, jumpCredential = jump && defaultJumpCredential } =
+      entry
+    const jumpFields = parseJumpFields(
+      { jump, jumpCredential },
+      driver,
+      (one) => credentials.get(one)?.login,
+      byName.values(),
+    )
+    if (typeof jumpFields === 'string') return [jumpFields]
     const location = { driver, address: parsed.address, ...(port !== standardPort && { port }) }
     const address = formatDeviceAddress(location)
     const sameAddress = byAddress.get(address)
@@ -132,7 +165,8 @@ export class DeviceAdder {
     const isKnown = previous !== undefined && getTransport(previous.driver).identity === identity
     const fingerprint = given?.fingerprint ?? (isKnown ? previous.fingerprint : undefined)
     return {
-      endpoint: { ...location, ...(fingerprint && { fingerprint }) },
+      endpoint: { ...location, ...jumpFields, ...(fingerprint && { fingerprint }) },
+      ignored: settings.filter((one) => !used.includes(one)).map((one) => one.name),
       address,
       credential,
       isFirstUse: identity !== undefined && !isKnown && !given,
@@ -151,17 +185,22 @@ export class DeviceAdder {
 
   /** Has this server's poller read the device once. */
   async test({ endpoint, credential: { login }, previous, isFirstUse }: PlannedDevice): Promise<TestOutcome> {
+    const { credentials, profiles } = this.stored
+    const jump = endpoint.jump && {
+      jumpLogin: credentials.get(endpoint.jumpCredential ?? '')?.login ?? login,
+    }
+    const custom = Object.keys(profiles).length > 0 && { profiles }
     try {
       const result = await callDaemon(
         this.deps.paths.pollerSocket,
         TEST_DEVICE_PATH,
-        { endpoint, login, name: previous?.name, ...(isFirstUse && { isFirstUse }) },
+        { endpoint, login, name: previous?.name, ...jump, ...custom, ...(isFirstUse && { isFirstUse }) },
         TEST_DEVICE_TIMEOUT_MS + POLLER_MARGIN_MS,
         { schema: deviceTestResultSchema },
       )
       if (result.state === 'ok') return result
-      const { state, reason, fingerprint } = result
-      return { state, problem: `${state.replace('-', ' ')}: ${reason}`, fingerprint }
+      const { state, reason, ...pins } = result
+      return { state, problem: `${state.replace('-', ' ')}: ${reason}`, ...pins }
     } catch (error) {
       const start = formatServiceCommand('start', 'netq-poller')
       const problem = `netq-poller on this server did not test it (${errorMessage(error)}). Use another server, or run \`${start}\``
@@ -185,7 +224,10 @@ export class DeviceAdder {
     }
     // Pollers notice a change by a later time, and the servers' clocks may differ.
     const created = Math.max(Date.now(), credential.created + 1, (previous?.created ?? 0) + 1)
-    const pin = test.fingerprint && { fingerprint: test.fingerprint }
+    const { fingerprint, jumpFingerprint } = test
+    const pin = { ...(fingerprint && { fingerprint }), ...(jumpFingerprint && { jumpFingerprint }) }
+    // An older poller would connect directly.
+    if (endpoint.jump) await requireProtocol(this.deps, PROTOCOL_VERSIONS.configuration)
     const device = { name, created, by: this.by, ...endpoint, ...pin, credential: credential.name }
     const guard = endpoint.driver !== 'snmp' && { replaces: previous?.created ?? 0 }
     // Two devices may have the same system name, so only a name from the operator moves a device.

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { connectionSettingSchema } from '../../../contracts/devices/connection-setting.ts'
 import type { Login } from '../../../contracts/devices/credential.ts'
 import { DEVICE_NAME_PATTERN } from '../../../contracts/devices/device.ts'
 import {
@@ -25,6 +26,9 @@ export const deviceEntrySchema = z.object({
   fingerprint: text,
   /** From an Ansible inventory. Unlike `driver`, it does not count with an SNMP credential. */
   networkOs: text,
+  settings: z.array(connectionSettingSchema).max(200).optional(),
+  jump: text,
+  jumpCredential: text,
 })
 export type DeviceEntry = z.infer<typeof deviceEntrySchema>
 

@@ -5,6 +5,7 @@ import { type EmitProgress, progressSteps } from '../../../contracts/messages/pr
 import { safeTextSchema } from '../../../contracts/schemas.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import { pluralize } from '../../../text/format/plurals-and-periods.ts'
+import { formatShortList } from '../../../text/format/short-list.ts'
 import type { ClientConnectedCheck } from '../core/deps.ts'
 import { emitFinalSteps } from '../core/progress.ts'
 import { describeTrust } from './add-device.ts'
@@ -31,9 +32,11 @@ export const importRequestSchema = z.object({
   file: safeTextSchema,
   entries: z.array(deviceEntrySchema.extend({ line: z.int() })),
   mistakes: z.array(mistakeSchema),
+  warnings: z.array(safeTextSchema).optional(),
   /** For the entries that name none. */
   credential: z.string().optional(),
   driver: z.string().max(1000).optional(),
+  jumpCredential: z.string().max(1000).optional(),
   dryRun: z.boolean().optional(),
   force: z.boolean().optional(),
 })
@@ -56,14 +59,22 @@ export async function importDevices(
     emit(progressSteps.create('device-file-refused', { mistakes: mistakes.length, shown: shown.length }))
     return EXIT_STATUS.negative
   }
+  for (const warning of [...(request.warnings ?? []), ...describeIgnoredSettings(devices)])
+    emit(progressSteps.create('device-file-warning', { file: request.file, warning }))
   const unchanged = devices.filter(isUnchanged)
   for (const { name = '', address } of unchanged)
     emit(progressSteps.create('device-unchanged', { name, address }))
   const changed = devices.filter((device) => !isUnchanged(device))
   if (request.dryRun) {
-    for (const { name, address, credential, previous } of changed) {
+    for (const {
+      name,
+      address,
+      credential,
+      previous,
+      endpoint: { jump },
+    } of changed) {
       const facts = { ...(name && { name }), address, credential: credential.name, isUpdate: !!previous }
-      emit(progressSteps.create('device-planned', facts))
+      emit(progressSteps.create('device-planned', { ...facts, ...(jump && { jump }) }))
     }
     return emitFinalSteps(emit, EXIT_STATUS.success, progressSteps.create('dry-run'))
   }
@@ -75,9 +86,20 @@ export async function importDevices(
   return failed > 0 ? EXIT_STATUS.negative : EXIT_STATUS.success
 }
 
+function describeIgnoredSettings(devices: readonly PlannedDevice[]): string[] {
+  const uses = devices.flatMap(({ ignored, name, address }) =>
+    ignored.map((setting) => ({ setting, device: name ?? address })),
+  )
+  return [...Map.groupBy(uses, ({ setting }) => setting)].map(
+    ([setting, list]) => `${setting} is ignored for ${formatShortList(list.map(({ device }) => device))}`,
+  )
+}
+
 /** Adding a device again resets what its poller remembers, which a repeated import must not do. */
 const isUnchanged = ({ previous, address, credential, endpoint }: PlannedDevice): boolean =>
   previous?.credential === credential.name &&
+  previous.jump === endpoint.jump &&
+  previous.jumpCredential === endpoint.jumpCredential &&
   previous.driver === endpoint.driver &&
   formatDeviceAddress(previous) === address
 
@@ -91,7 +113,7 @@ function planImport(adder: DeviceAdder, request: ImportRequest) {
     driver = request.driver,
     ...entry
   } of request.entries) {
-    const planned = adder.plan({ ...entry, credential, driver })
+    const planned = adder.plan({ ...entry, credential, driver }, request.jumpCredential)
     if (Array.isArray(planned)) {
       mistakes.push(...planned.map((problem) => ({ line, problem })))
       continue

@@ -4,18 +4,23 @@ import type { Credential } from '../../../contracts/devices/credential.ts'
 import type { Device } from '../../../contracts/devices/device.ts'
 import { getTransport } from '../../../contracts/devices/drivers.ts'
 import { parseDeviceFingerprint } from '../../../contracts/devices/fingerprint.ts'
+import { formatJumpHost, isSameJumpHost, parseJumpHost } from '../../../contracts/devices/jump-host.ts'
 import {
   deviceRecordingSchema,
+  profileReportSchema,
   RECORD_DEVICE_PATH,
   RECORD_DEVICE_TIMEOUT_MS,
+  TEST_DEVICE_TIMEOUT_MS,
+  TEST_PROFILE_PATH,
 } from '../../../contracts/devices/poller-api.ts'
+import { type Profiles, profilesSchema } from '../../../contracts/devices/profile.ts'
 import { type CommandResult, commandResults } from '../../../contracts/messages/command-results.ts'
 import { validateRequest } from '../../../contracts/messages/error-http.ts'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
 import { errorMessage, type Logger } from '../../../platform/log.ts'
 import { callDaemon } from '../../../platform/net/rpc-client.ts'
-import { readCredentials, readDevices } from '../../../store/settings/devices.ts'
+import { parseProfiles, readCredentials, readDevices } from '../../../store/settings/devices.ts'
 import { toSafeJson } from '../../../text/format/json.ts'
 import { normalizeHostname } from '../../../text/net/hostname.ts'
 import {
@@ -33,12 +38,13 @@ import { CHANGED_MEANWHILE, DeviceAdder, type DeviceDeps } from './device-adder.
 import { deviceEntrySchema } from './device-entry.ts'
 import { importDevices, importRequestSchema } from './import-devices.ts'
 
-/** Enough for the largest number of devices, with long names. */
-const MAX_IMPORT_BYTES = 4_000_000
+/** Enough for the largest number of devices, with long names and their connection settings. */
+const MAX_IMPORT_BYTES = 8_000_000
 
 const addRequestSchema = deviceEntrySchema.extend({ force: z.boolean().optional() })
 const acceptRequestSchema = z.object({ fingerprint: z.string().max(1000) })
 
+const profileRequestSchema = z.object({ profiles: profilesSchema })
 const MAX_RECORDING_BYTES = 100_000_000
 
 const requireDeviceName = (body: NamedSettingRoute['Body']) =>
@@ -77,6 +83,23 @@ export function registerDeviceRoutes(
     const result = await acceptDevice(deps, requireDeviceName(body), fingerprint, describeUser(request))
     return replyWithCommandResults(reply, body, result)
   })
+  server.post<NamedSettingRoute>('/v1/devices/accept-jump-host', async (request, reply) => {
+    const { body } = request
+    const { fingerprint } = validateRequest(acceptRequestSchema, body, 'invalid fingerprint')
+    return replyWithCommandResults(
+      reply,
+      body,
+      await acceptJumpHost(deps, requireSettingName(body), fingerprint, describeUser(request)),
+    )
+  })
+  server.post<NamedSettingRoute>(
+    '/v1/devices/test-profile',
+    { bodyLimit: MAX_IMPORT_BYTES },
+    async ({ body }, reply) => {
+      const { profiles } = validateRequest(profileRequestSchema, body, 'invalid profile')
+      return reply.type('text/plain').send(await fetchProfileReport(deps, requireDeviceName(body), profiles))
+    },
+  )
   server.post<NamedSettingRoute>('/v1/devices/record', async ({ body }, reply) =>
     reply.type('text/plain').send(await fetchRecording(deps, requireDeviceName(body))),
   )
@@ -112,16 +135,71 @@ async function acceptDevice(
   return commandResults.create('device-accepted', { name, identity: getTransport(device.driver).identity! })
 }
 
+/** Runs `netq accept jump-host`: pins its key for every device behind it. */
+async function acceptJumpHost(
+  deps: DeviceDeps,
+  name: string,
+  typed: string,
+  by: string,
+): Promise<CommandResult> {
+  const refuse = (problem: string) => new ApiError(apiErrors.create('bad-device-fingerprint', { problem }))
+  const host = parseJumpHost(name)
+  const devices = (await readDevices(await openLocalStore(deps))).filter(({ jump }) =>
+    isSameJumpHost(jump, host && formatJumpHost(host)),
+  )
+  if (!host || !devices[0]) throw refuse('no device uses that jump host')
+  const parsed = parseDeviceFingerprint(devices[0].driver, typed)
+  if ('problem' in parsed) throw refuse(parsed.problem)
+  for (const previous of devices) {
+    const device = {
+      ...previous,
+      jumpFingerprint: parsed.fingerprint,
+      created: Math.max(Date.now(), previous.created + 1),
+      by,
+    }
+    const { outcome } = await writeSetting(deps, 'devices', {
+      do: 'put-device',
+      device,
+      mayMove: false,
+      replaces: previous.created,
+    })
+    if (outcome !== 'UPDATED') throw refuse(CHANGED_MEANWHILE)
+  }
+  return commandResults.create('jump-host-accepted', { address: host.address })
+}
+
+/** Runs `netq test profile` on this server's poller. Without profiles of its own, it uses the stored ones. */
+async function fetchProfileReport(deps: DeviceDeps, name: string, given: Profiles): Promise<string> {
+  const refuse = (problem: string) => new ApiError(apiErrors.create('profile-not-tested', { name, problem }))
+  const { device, credential } = await requireDevice(deps, name)
+  if (device.driver !== 'snmp' || !credential) throw refuse('it has no SNMP credential')
+  const { redis, keys } = await openLocalStore(deps)
+  const profiles = Object.keys(given).length > 0 ? given : parseProfiles(await redis.hvals(keys.profiles))
+  const { text } = await callDaemon(
+    deps.paths.pollerSocket,
+    TEST_PROFILE_PATH,
+    { endpoint: device, login: credential.login, profiles },
+    TEST_DEVICE_TIMEOUT_MS,
+    { schema: profileReportSchema, maxBytes: MAX_RECORDING_BYTES },
+  ).catch((error: unknown) => Promise.reject(refuse(errorMessage(error).replace(/\.$/, ''))))
+  return text
+}
+
 /** Runs `netq record device` on this server's poller, and returns the recording's JSON. */
 async function fetchRecording(deps: DeviceDeps, name: string): Promise<string> {
   const refuse = (problem: string) => new ApiError(apiErrors.create('device-not-recorded', { name, problem }))
-  const { device, credential } = await requireDevice(deps, name)
+  const { device, credential, jumpCredential } = await requireDevice(deps, name)
   if (device.driver === 'snmp') throw refuse('it is read by SNMP, which has no commands. Use snmpwalk')
   if (!credential) throw refuse('its credential is missing')
   const recording = await callDaemon(
     deps.paths.pollerSocket,
     RECORD_DEVICE_PATH,
-    { endpoint: device, login: credential.login, name },
+    {
+      endpoint: device,
+      login: credential.login,
+      name,
+      ...(device.jump && { jumpLogin: jumpCredential?.login }),
+    },
     RECORD_DEVICE_TIMEOUT_MS,
     { schema: deviceRecordingSchema, maxBytes: MAX_RECORDING_BYTES },
   ).catch((error: unknown) => Promise.reject(refuse(errorMessage(error).replace(/\.$/, ''))))
@@ -132,9 +210,11 @@ async function fetchRecording(deps: DeviceDeps, name: string): Promise<string> {
 async function requireDevice(
   deps: LocalStoreDeps,
   name: string,
-): Promise<{ device: Device; credential: Credential | undefined }> {
+): Promise<{ device: Device; credential: Credential | undefined; jumpCredential: Credential | undefined }> {
   const store = await openLocalStore(deps)
   const device = (await readDevices(store)).find((one) => one.name === name)
   if (!device) throw new ApiError(apiErrors.create('no-device', { name }))
-  return { device, credential: (await readCredentials(store)).find((one) => one.name === device.credential) }
+  const credentials = await readCredentials(store)
+  const find = (wanted = device.credential) => credentials.find((one) => one.name === wanted)
+  return { device, credential: find(), jumpCredential: find(device.jumpCredential) }
 }

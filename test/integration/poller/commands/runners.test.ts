@@ -340,3 +340,63 @@ describe('SSH', () => {
     expect(await runAs({ ...login, passphrase: 'open sesame' })).toEqual(ANSWERS)
   })
 })
+
+describe('privileged mode in eAPI', () => {
+  async function startDevice(enableSecret?: string) {
+    const commands = { 'show a': { output: 'A' }, 'show b': { output: 'B' }, 'show c': { output: 'C' } }
+    const replay = await start(new EapiReplay({ os: 'eos', transport: 'eapi', commands }))
+    replay.privileged.add('show b')
+    return Object.assign(replay, { enableSecret })
+  }
+
+  test.each([undefined, 's3cond'])(
+    'is entered only for a command that needs it, with the secret %s',
+    async (enable) => {
+      const replay = await startDevice(enable)
+      const { run } = open(replay, { login: { ...REPLAY_LOGIN, enable } })
+      expect(await run(A, B, C)).toEqual(['A', 'B', 'C'].map(answered))
+      replay.commands.length = 0
+      await run(A)
+      await run(B)
+      expect(replay.commands).toEqual(['show a', 'enable', 'show b'])
+    },
+  )
+
+  test('costs only that command if it is refused, and is not tried at each poll', async () => {
+    const replay = await startDevice('s3cond')
+    const { run } = open(replay)
+    for (let i = 0; i < 2; i++)
+      expect(await run(A, B, C)).toEqual([answered('A'), failed('enable secret'), answered('C')])
+    expect(replay.commands.filter((command) => command === 'enable')).toHaveLength(1)
+  })
+})
+
+describe('the variety of SSH servers', () => {
+  test('a complaint on standard error does not spoil a complete answer', async () => {
+    const replay = await start(new SshReplay(DEVICE))
+    replay.setComplaint('Syntax error in a login script')
+    replay.setOutput('show b', '')
+    expect(await open(replay).run(A, B)).toEqual([answered('A'), answered('Syntax error in a login script')])
+  })
+
+  test.each(['rsa', 'ecdsa'])('a pinned %s key is found beside a preferred one', async (type) => {
+    const directory = mkdtempSync(join(tmpdir(), 'key-'))
+    onTestFinished(() => rmSync(directory, { recursive: true }))
+    const key = join(directory, 'key')
+    const [pin] = /SHA256:\S+/.exec(execFileSync('ssh-keygen', ['-t', type, '-N', '', '-f', key]).toString())
+    const replay = await start(new SshReplay(DEVICE, { settings: [`HostKey ${key}`] }))
+    const wrong = open(replay, { identity: { pin: `SHA256:${'a'.repeat(43)}`, name: 'sw1' } })
+    await expect(wrong.run(A)).rejects.toThrow(`netq accept device sw1 ${replay.fingerprint}`)
+    expect(replay.logins).toBe(0)
+    expect(await open(replay, { identity: { pin } }).run(A)).toEqual([answered('A')])
+  })
+
+  test('a fixed group is used, and group exchange never', async () => {
+    const offer = (more: string) =>
+      start(
+        new SshReplay(DEVICE, { settings: [`KexAlgorithms diffie-hellman-group-exchange-sha256${more}`] }),
+      )
+    expect(await open(await offer(',diffie-hellman-group14-sha1')).run(A)).toEqual([answered('A')])
+    await expect(open(await offer('')).run(A)).rejects.toThrow('fixed Diffie-Hellman group')
+  })
+})

@@ -196,6 +196,7 @@ describe('completion', () => {
         'show',
         'silence',
         'status',
+        'test',
         'trace',
         'unack',
         'unsilence',

@@ -4,12 +4,7 @@ import { RecordedRunner } from '../../../../lab/replay/recorded-runner.ts'
 import { JUNOS_COMMANDS, type JunosCommand } from '../../../../src/collect/junos/commands.ts'
 import { junosVendor } from '../../../../src/collect/junos/junos.ts'
 import { CommandSession } from '../../../../src/poller/commands/session.ts'
-
-/** Gives plain data the form of Junos. */
-const toElement = (value: unknown): object =>
-  typeof value !== 'object'
-    ? { data: String(value) }
-    : Object.fromEntries(Object.entries(value!).map(([key, one]) => [key, [one].flat().map(toElement)]))
+import { toElement } from '../../../support/routed-switches.ts'
 
 async function poll(outputs: Partial<Record<JunosCommand, object | string>>) {
   const commands = Object.entries(outputs).map(([id, output]) => [

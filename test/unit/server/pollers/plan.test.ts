@@ -36,3 +36,10 @@ test('any start ends in even shares that then stay', () => {
     }),
   )
 })
+
+test('never balances a device onto a server that it does not answer', () => {
+  const servers = new Map(['w', 'x', 'y', 'z'].map((name) => [name, 'a']))
+  const reach = new Map(['x', 'y', 'z'].map((name) => [name, { a: 'answered', b: 'silent' }]))
+  const both = ['a', 'b'].map((server) => ({ server, isSettled: true }))
+  expect([...planMoves(servers, both, reach)]).toEqual([['w', 'b']])
+})
