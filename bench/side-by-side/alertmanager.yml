@@ -6,4 +6,4 @@ route:
   group_interval: 10s
 receivers:
   - name: on-call
-    webhook_configs: [{ url: 'http://10.99.1.9:9095/', send_resolved: true }]
+    webhook_configs: [{ url: "http://10.99.1.9:9095/", send_resolved: true }]

@@ -87,7 +87,7 @@ async function withContest(
   if (blocker !== undefined) throw new Error(blocker)
   const [checkout, folder] = [dirname(import.meta.dirname), mkdtempSync(join(tmpdir(), 'netq-beside-'))]
   const { cluster, network } = createNamespacedCluster(
-    `nq${process.pid}-`,
+    `nq${process.pid}-${folder.slice(-3)}-`,
     folder,
     join(checkout, 'dist/netq.cjs'),
   )

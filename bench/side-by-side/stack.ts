@@ -25,7 +25,7 @@ export interface Page {
   readonly text: string
 }
 
-/** Debian's Prometheus and Alertmanager, and its node, FRR and blackbox exporters on each node of a fabric. */
+/** Debian's Prometheus and Alertmanager, and its node, FRR and blackbox exporters on each node. */
 export class PrometheusStack {
   readonly pages: Page[] = []
   readonly servers: ChildProcess[] = []

@@ -9,7 +9,7 @@ import { listLostPairs, type PingPair } from './ping-mesh.ts'
 import type { Page, PrometheusStack } from './stack.ts'
 
 export const TOOLS = ['netq', 'Prometheus'] as const
-export type Pages = Readonly<Record<(typeof TOOLS)[number], readonly Page[]>>
+type Pages = Readonly<Record<(typeof TOOLS)[number], readonly Page[]>>
 
 export interface Fault extends NodeScripts {
   readonly name: string
@@ -61,6 +61,8 @@ export async function waitUntilQuiet({ fabric, mesh, runner, stack }: Contest): 
     await delay(2000)
     await repairRouterMacs(fabric)
     const [lost] = await listLostPairs(fabric, mesh)
+    // A server remembers a smaller path MTU for ten minutes.
+    if (lost) await Promise.all(fabric.nodes.map((node) => node.run('ip', 'route', 'flush', 'cache')))
     if (lost) throw new Error(`${lost.from.name} cannot ping ${lost.target}`)
     if (stack.firing.length > 0 || performance.now() < earliest) throw new Error(stack.firing.join('; '))
     // Many faults break the same object, whose third alert would stay open.
