@@ -1,7 +1,5 @@
 /** The interface between the poller and a driver, which reads one kind of device. */
 
-import type { Login } from '../contracts/devices/credential.ts'
-import type { DeviceEndpoint } from '../contracts/devices/device.ts'
 import type { InterfaceCounter } from '../contracts/protocol/counter-increases.ts'
 import type {
   HardwareSample,
@@ -10,7 +8,6 @@ import type {
   SensorSample,
 } from '../contracts/protocol/samples.ts'
 import type { Row, Table } from '../tables/core/table.ts'
-import type { ProfileSet } from './snmp/profiles/profile-set.ts'
 
 /** The device did not answer. The message is a lowercase clause that says what to check, without secrets. */
 export class DeviceUnreachableError extends Error {}
@@ -72,9 +69,4 @@ export interface DeviceSession {
    */
   poll(scope: PollScope, signal: AbortSignal): Promise<PollResult>
   close(): void
-}
-
-export interface DeviceDriver<L extends Login> {
-  /** Sends nothing before the first poll. */
-  open(endpoint: DeviceEndpoint, login: L, getProfiles?: () => ProfileSet): DeviceSession
 }

@@ -72,7 +72,11 @@ export class DeviceDirectory {
         endpoint: device,
         login: credential?.login,
         credentialId: `${device.credential} ${credential?.created}`,
-        ...(device.jump && { jumpLogin: jump?.login, jumpCredentialId: `${jump?.name} ${jump?.created}` }),
+        // With one count, a login at the jump host would clear the refusals of the devices.
+        ...(device.jump && {
+          jumpLogin: jump?.login,
+          jumpCredentialId: `${jump?.name} jump-${jump?.created}`,
+        }),
         configured: Math.max(device.created, credential?.created ?? 0, jump?.created ?? 0),
         assignment,
         revision: [

@@ -1,4 +1,9 @@
-import { type DeviceSession, LoginQueuedError, LoginRefusedError } from '../collect/driver.ts'
+import {
+  type DeviceSession,
+  LoginQueuedError,
+  LoginRefusedError,
+  LoginWithheldError,
+} from '../collect/driver.ts'
 import type { DeviceReach, ReachOutcome } from '../contracts/devices/poll-status.ts'
 import { POLL_TIMEOUTS_MS, runBoundedPoll } from './bounded-poll.ts'
 import type { AssignedDevice } from './device-directory.ts'
@@ -6,6 +11,9 @@ import type { SessionOpener } from './drivers.ts'
 
 /** While a device is silent, the other servers try it this often. */
 const ROUND_INTERVAL_MS = 5 * 60_000
+/** After a move, the server at which a device was silent may get it again after this time. */
+const AVOIDANCE_MS = 30 * 60_000
+const MAX_PARALLEL_TRIALS = 200
 
 export interface SecondOpinionDeps {
   readonly openSession: SessionOpener
@@ -29,6 +37,7 @@ export class SecondOpinions {
   private view: ReachView = { self: '', others: [], reach: new Map() }
   /** This server's silent devices, with the start of their round in performance.now() time. */
   private readonly askedAt = new Map<string, number>()
+  private readonly movedAt = new Map<string, number>()
   private readonly trials = new Map<string, DeviceSession>()
   /** The revision of each device that has refused a trial's login, which a repetition could lock out. */
   private readonly refused = new Map<string, string>()
@@ -55,9 +64,14 @@ export class SecondOpinions {
       const results = view.reach.get(name) ?? {}
       const outcome = getOutcome(name)
       if (outcome !== 'silent') this.askedAt.delete(name)
+      if (outcome !== 'answered' || !view.reach.has(name)) this.movedAt.delete(name)
+      else if (!this.movedAt.has(name)) this.movedAt.set(name, performance.now())
+      const isOutdated =
+        results[view.self] === 'silent' ||
+        performance.now() - (this.movedAt.get(name) ?? Infinity) > AVOIDANCE_MS
       if (assignment.server !== view.self) {
         if (results[assignment.server] === 'silent' && !results[view.self]) void this.runTrial(device)
-      } else if (outcome === 'answered' && results[view.self] === 'silent') void this.report(name, outcome)
+      } else if (outcome === 'answered' && isOutdated) void this.report(name, outcome)
       else if (outcome === 'silent' && view.others.length > 0) this.ask(name)
     }
   }
@@ -76,7 +90,7 @@ export class SecondOpinions {
 
   private async runTrial(device: AssignedDevice): Promise<void> {
     const { name, revision } = device
-    if (this.trials.has(name)) return
+    if (this.trials.has(name) || this.trials.size >= MAX_PARALLEL_TRIALS) return
     if (this.refused.get(name) === revision) return this.report(name, 'silent')
     const session = this.deps.openSession(device)
     this.trials.set(name, session)
@@ -85,7 +99,8 @@ export class SecondOpinions {
       (error: Error) => error,
     )
     session.close()
-    if (failure instanceof LoginRefusedError) this.refused.set(name, revision)
+    if (failure instanceof LoginRefusedError && !(failure instanceof LoginWithheldError))
+      this.refused.set(name, revision)
     if (this.trials.has(name) && !(failure instanceof LoginQueuedError))
       await this.report(name, failure ? 'silent' : 'answered')
     this.trials.delete(name)

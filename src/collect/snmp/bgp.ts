@@ -42,8 +42,7 @@ async function readPeers(
     const columns = await (isLikely ? mib.walk(table.columns) : mib.walkOptional(table.columns))
     if (columns.state.size > 0) return parsePeers(table, columns, localAs)
   }
-  const hadPeers = tables.some(({ columns }) => mib.wasPresent(columns))
-  return localAs === undefined && !hadPeers ? NOT_PROVIDED : toReading(bgpTable, [])
+  return localAs === undefined ? NOT_PROVIDED : toReading(bgpTable, [])
 }
 
 function toAsn(value: MaybeValue): number | undefined {
@@ -83,5 +82,11 @@ function parsePeers(table: BgpSource, columns: PeerColumns, localAs: MaybeValue)
       state: state === ESTABLISHED ? 'established' : isShutDown ? BGP_STATE_SHUT_DOWN : 'failed',
     }
   })
-  return toReading(bgpTable, rows, leftOut)
+  // Huawei has a row for each address family of a session, also for one that was not negotiated.
+  const sessions = [...Map.groupBy(rows, ({ vrf, peerName }) => `${vrf} ${peerName}`).values()]
+  return toReading(
+    bgpTable,
+    sessions.map((all) => (table.columns.vrf && all.find(({ state }) => state === 'established')) || all[0]!),
+    leftOut,
+  )
 }

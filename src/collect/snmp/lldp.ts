@@ -33,10 +33,13 @@ export async function readDiscoveredNeighbors(
   profile: MergedProfile,
 ): Promise<TableReading> {
   const reading = await readLldp(mib, directory, bridge, profile)
+  if (mib.hasVanished(REMOTE_COLUMNS, reading.state === 'read')) return reading
+  let hasOthers = false
   const { rows = [], leftOut = 0 } = reading.state === 'read' ? reading : {}
   const others: (PartialRow | undefined)[] = []
   for (const source of profile.neighbors) {
-    const { hostname, port } = await mib.walkOptional(source)
+    const { hostname, port, enabled } = await mib.walk(source)
+    hasOthers ||= hostname.size > 0 || enabled?.get('0') === 1
     for (const [index, value] of hostname) {
       const name = directory.byIndex.get(index.split('.')[0]!)?.name
       if (rows.some((row) => row.interface === name)) continue
@@ -48,8 +51,7 @@ export async function readDiscoveredNeighbors(
       )
     }
   }
-  // A table that has had rows must not vanish with its last neighbor.
-  if (!profile.neighbors.some((source) => mib.wasPresent(source))) return reading
+  if (!hasOthers) return reading
   const valid = others.filter((row) => row !== undefined)
   return toReading(lldpTable, [...rows, ...valid], leftOut + others.length - valid.length)
 }

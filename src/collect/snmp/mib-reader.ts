@@ -115,9 +115,10 @@ export class MibReader {
     return (await this.readOptional(list, walk)) ?? createEmptyColumns(list)
   }
 
-  /** True if an optional table has ever had a row. */
-  wasPresent(list: ObjectList): boolean {
-    return this.presence.get(list) === 'present'
+  /** Notes whether a table is present. Returns true if it is not, but has been. */
+  hasVanished(list: ObjectList, isPresent: boolean): boolean {
+    if (isPresent) this.presence.set(list, 'present')
+    return !isPresent && this.presence.get(list) === 'present'
   }
 
   /** Skips most calls of `read` while it has never found anything. */

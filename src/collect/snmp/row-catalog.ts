@@ -44,6 +44,8 @@ export class RowCatalog<S extends Source> {
   private readonly sources: ReadonlyMap<S, SourceColumns>
   private values = new Map<string, MaybeValue>()
   private pollsLeft = 0
+  /** A row that has vanished may return at any time, so the next polls all look for it. */
+  private watchfulPolls = 0
 
   constructor(sources: readonly S[], describe: (source: S) => SourceColumns) {
     this.sources = new Map(sources.map((source) => [source, describe(source)]))
@@ -59,7 +61,7 @@ export class RowCatalog<S extends Source> {
 
   /** Lists the rows anew, if that is due. Returns whether it was. */
   async discover(mib: MibReader): Promise<boolean> {
-    if (--this.pollsLeft > 0) return false
+    if (--this.pollsLeft > 0 && --this.watchfulPolls < 0) return false
     const walked = new Map<string, SnmpColumn>()
     const walk = async (columns: Oids) => {
       const missing = listGiven(columns).filter((oid) => !walked.has(oid))
@@ -80,7 +82,7 @@ export class RowCatalog<S extends Source> {
         .map((index) => ({ source, index })),
     )
     this.values = await readObjects(mib, this.listOids(rows, 'fixed'))
-    this.rows = rows
+    this.replaceRows(rows)
     this.pollsLeft = DISCOVERY_PERIOD
     return true
   }
@@ -93,10 +95,16 @@ export class RowCatalog<S extends Source> {
       this.values.set(oid, value)
     // The other kind of poll has listed the rows meanwhile.
     if (rows !== this.rows) return
-    this.rows = rows.filter((row) =>
-      this.sources.get(row.source)!.live.some((oid) => this.getCell(row, oid) !== undefined),
+    this.replaceRows(
+      rows.filter((row) =>
+        this.sources.get(row.source)!.live.some((oid) => this.getCell(row, oid) !== undefined),
+      ),
     )
-    if (this.rows.length < rows.length) this.pollsLeft = 0
+  }
+
+  private replaceRows(rows: readonly CatalogRow<S>[]): void {
+    if (rows.length < this.rows.length) this.watchfulPolls = 2 * DISCOVERY_PERIOD
+    this.rows = rows
   }
 
   private listOids(rows: readonly CatalogRow<S>[], kind: 'live' | 'fixed'): string[] {

@@ -48,7 +48,13 @@ export async function readSensors(
   await catalog.discover(mib)
   await catalog.refresh(mib)
   for (const [source, rows] of Map.groupBy(catalog.rows, (row) => row.source)) {
-    const isCovered = parts.slice(1).some((part) => part.rows.some(({ type }) => type === source.type))
+    const isCovered = parts
+      .slice(1)
+      .some(
+        (part) =>
+          part.rows.some(({ type }) => type === source.type) ||
+          (!source.state && part.samples.some(({ quantity }) => quantity === QUANTITIES[source.type])),
+      )
     if (!(source.fallback && isCovered)) parts.push(parseSource(catalog, rows))
   }
   // Several entries may describe one sensor.
@@ -104,8 +110,8 @@ function parseSource(
     const verdicts = reported ? [reported] : []
     if (isMeasured && type === 'temp') {
       const limited = evaluateTemperature(sample.value, [source.high, source.crit].map(readNumber))
+      // Without a limit or a state, nothing says that it is good.
       if (limited.message) verdicts.unshift(limited)
-      else if (!reported) verdicts.push({ state: 'ok', message: 'the device gives no limit' })
     }
     if (verdicts.length > 0)
       rows.push({ type, name, description: readText(source.description), ...findWorst(verdicts) })

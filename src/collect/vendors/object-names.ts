@@ -10,9 +10,9 @@ const ALWAYS_NAMED = toWords(`route-map sub-route-map attribute-map prefix-list 
   use-vrf source-vrf peer-group peer-policy peer-session peer-filter class-map policy-map service-policy
   traffic-policy nexthop-group event-handler port-profile policy-statement routing-instances vlan-aware-bundle
   term access-list+standard community-list+standard community-list+expanded community-list+regexp vrf+instance
-  vrf+context vrf+member peer+group template+peer inherit+peer monitor+session`)
+  vrf+context vrf+member peer+group template+peer inherit+peer monitor+session bgp+group username`)
 /** The next word is a name, unless it could be a keyword. */
-const OFTEN_NAMED = toWords(`name group profile policy class pool list filter map view role user username
+const OFTEN_NAMED = toWords(`name group profile policy class pool list filter map view role user
   interface instance session server host template daemon applet tracker track exporter record monitor sampler
   zone application segment unit domain region standard expanded regexp match-any match-all input output import
   export prefix address port l4-port isis ospf eigrp rip pbr qos queuing radius tacacs+ ldap vlans trustpoint`)
@@ -20,7 +20,7 @@ const OFTEN_NAMED = toWords(`name group profile policy class pool list filter ma
 const NAMED_COMPOUND = /-(profile|policy|group|map|list|set|name|filter|template)$/
 /** Free text, SNMP and URLs, in which a keyword proves nothing. */
 const END_OF_NAMES = /^(?:description$|remark$|comment$|snmp|[!#"]|\/\*)|@|:\//
-const COMMAND_PREFIX = /^(no|ip|ipv6|mac)$/
+const COMMAND_PREFIX = /^(no|ip|ipv6|mac|route|logging)$/
 
 /** Returns the words up to the last name that comes before any secret. */
 export function findNamedStart(text: string): string {
@@ -36,9 +36,10 @@ export function findNamedStart(text: string): string {
       // Further into a command, the keyword may itself be a name, as in `neighbor vrf password`.
       const isCertain =
         words.slice(0, i - (isPair ? 2 : 1)).every((one) => COMMAND_PREFIX.test(one)) ||
-        (count !== i && !/password|key|secret|md5/.test(word))
-      // A device prints its keywords in lower case.
-      if (!mayBeName || !(/[A-Z]/.test(word) || (isFixed && isCertain))) break
+        ((isPair || count !== i) && !/password|key|secret|md5/.test(word))
+      // A device prints its keywords in lower case, but a script need not.
+      const isCapitalized = /[A-Z]/.test(word) && (isFixed || !/^(passw\w*|pwd?|token|secret)$/i.test(word))
+      if (!mayBeName || !(isCapitalized || (isFixed && isCertain))) break
     }
     if (mayBeName) count = i + 1
   }

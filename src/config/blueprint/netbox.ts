@@ -24,7 +24,7 @@ interface Cable {
 
 const NOT_AN_INTERFACE =
   /^(con(sole)?|aux|serial|tty\w*|psu?|pem|pwr|power|outlet|inlet|front|rear)(?![a-z])/i
-const PATCH_PANEL = /panel|^(pp|odf)(?![a-z])/i
+const PATCH_PANEL = /panel|patch|^(pp|odf)(?![a-z])/i
 
 /** Returns why LLDP cannot confirm a cable. */
 function explainSkip({ ends, status, type }: Cable): string | undefined {
@@ -39,6 +39,9 @@ function explainSkip({ ends, status, type }: Cable): string | undefined {
     return 'to a patch panel, circuit, console or power port'
   return ends.some(({ port }) => port.includes(',')) ? 'with several ports at one end' : undefined
 }
+
+/** As the import of devices spells it. */
+const toHostname = ({ device }: CableEnd) => device.replace(/\s+/g, '-')
 
 function toLinks(path: string, cables: readonly Cable[]): ParsedLinks {
   const result: ParsedLinks = { links: [], issues: [], warnings: [], skippedPorts: 0 }
@@ -56,7 +59,7 @@ function toLinks(path: string, cables: readonly Cable[]): ParsedLinks {
       line = 1,
     } of group)
       result.links.push({
-        cable: createExpectedCable([a!.device, a!.port, b!.device, b!.port], {}),
+        cable: createExpectedCable([toHostname(a!), a!.port, toHostname(b!), b!.port], {}),
         hasOwnOptions: false,
         toIssue: (message) => ({ path, line, message }),
       })
@@ -68,7 +71,8 @@ function toLinks(path: string, cables: readonly Cable[]): ParsedLinks {
 export function parseCableCsv(path: string, text: string): ParsedLinks | undefined {
   if (!/termination.a|side.a.name/i.test(text)) return undefined
   for (const delimiter of CSV_DELIMITERS) {
-    const rows = splitCsvRows(text, delimiter)
+    // A cable without a label is called `#12`, which is no comment.
+    const rows = splitCsvRows(text.replace(/^#(?=\d)/gm, ''), delimiter)
     const toHeads = ({ cells }: CsvRow) => cells.map((cell) => cell.toLowerCase().replace(/[^a-z]/g, ''))
     const isHeader = (row: CsvRow) =>
       toHeads(row).some((head) => head === 'terminationa' || head === 'sideaname')

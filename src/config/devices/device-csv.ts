@@ -36,13 +36,15 @@ const isHeader = (cells: readonly string[]) =>
 function readTable(header: CsvRow, rows: readonly CsvRow[]): DeviceList {
   const fields = header.cells.map(findDeviceField)
   const heads = header.cells.map((head) => head.toLowerCase())
+  const otherName = heads.findIndex((head) => /^(node ?name|caption|sysname)$/.test(head))
+  if (otherName >= 0 && !fields.includes('name')) fields[otherName] = 'name'
   // Only another tool's export has such columns. It may give an address or a name in several forms.
   const isExport = heads.some((head) => EXPORT_HEAD.test(head))
   const mayRepeat = (field: DeviceField) => isExport && (field === 'address' || field === 'name')
   const repeated = fields.find((field, i) => field && !mayRepeat(field) && fields.indexOf(field) < i)
   if (repeated) return refuseFile(`two columns give the ${repeated}. Remove or rename one`, header.line)
   for (const [i, head] of header.cells.entries()) {
-    const intended = fields[i] || isExport ? undefined : findMistypedField(head, fields)
+    const intended = fields[i] ? undefined : findMistypedField(head, fields)
     if (intended) return refuseFile(`unknown column \`${head}\`. Did you mean ${intended}?`, header.line)
   }
   const list: DeviceList = { entries: [], mistakes: [] }

@@ -1,5 +1,3 @@
-import type { ConnectionSetting } from '../../contracts/devices/connection-setting.ts'
-
 /** The devices of a file, as written, and the mistakes in its syntax. */
 export interface DeviceList {
   readonly entries: ListedEntry[]
@@ -12,6 +10,14 @@ export type ListedEntry = { readonly line: number; networkOs?: string; settings?
   [Field in DeviceField]?: string
 }
 
+/** A connection variable of an inventory. It is ignored unless the device's driver has its transport. */
+export interface ConnectionSetting {
+  readonly name: string
+  readonly transport?: 'ssh' | 'eapi'
+  readonly port?: string | undefined
+  readonly jump?: string
+}
+
 export interface FileMistake {
   readonly line?: number
   readonly problem: string
@@ -19,7 +25,7 @@ export interface FileMistake {
 
 const SPELLINGS: Readonly<Record<DeviceField, RegExp>> = {
   address: /^((primary|management|mgmt)?(ip(v?[46])?(address|addr|host)?|address)|ansiblehost)$/,
-  name: /^(name|hostname|host|device|devicename|nodename|caption|sysname)$/,
+  name: /^(name|hostname|host|device|devicename)$/,
   port: /^(snmp)?port$/,
   credential: /^credentials?(name)?$/,
   driver: /^driver$/,

@@ -1,7 +1,7 @@
 /** Ansible's connection variables. Which of them count depends on the driver, which the server chooses. */
 
-import type { ConnectionSetting } from '../../contracts/devices/connection-setting.ts'
-import { parseJumpHost } from '../../contracts/devices/jump-host.ts'
+import { parseJumpHost } from '../../text/net/jump-host.ts'
+import type { ConnectionSetting } from './device-list.ts'
 import { splitShellWords } from './inventory-ini.ts'
 
 const CONNECTION_VARIABLE =

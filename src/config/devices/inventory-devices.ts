@@ -54,8 +54,9 @@ export async function parseInventoryDevices(
   // The output of `ansible-inventory --list` already has the values of the directories.
   const hosts = resolveHosts(inventory, /"_meta"\s*:/.test(text) ? undefined : dirname(path))
   const selected = pattern === undefined ? hosts.filter(isNetworkDevice) : selectHosts(hosts, pattern)
-  // Without a pattern, a mistake may hide the variable that would have selected the host.
-  const judged = pattern === undefined || typeof selected === 'string' ? hosts : selected
+  // A name that cannot be read may have been meant to exclude other hosts.
+  const unread = pattern?.includes('!') ? hosts.filter(({ name }) => /[^\w.-]/.test(name)) : []
+  const judged = typeof selected === 'string' || selected.length === 0 ? hosts : [...selected, ...unread]
   const mistakes = [...new Set([...inventory.mistakes, ...judged.flatMap((host) => host.mistakes)])].sort(
     (a, b) => (a.line ?? 0) - (b.line ?? 0),
   )

@@ -1,5 +1,5 @@
 import { straightenCode } from '../text-decoding.ts'
-import { Inventory } from './inventory.ts'
+import { guessVariables, Inventory } from './inventory.ts'
 
 const SECTION_PATTERN = /^\[\s*([^:\]\s]+)\s*(?::\s*(\w+)\s*)?\]\s*(?:[#;].*)?$/
 /** A word as in a shell: quoted and plain parts without a space between them. */
@@ -42,10 +42,10 @@ export function parseIniInventory(text: string): Inventory {
       )
       const pairs = words.map((word) => /^([^=]+)=(.*)$/.exec(unquote(word))?.slice(1))
       if (/[=,]|^-|:$/.test(host) || pairs.includes(undefined))
-        inventory.addHost(
+        inventory.addHosts(
           host,
           group,
-          {},
+          guessVariables(content),
           line,
           'expected a host, then `variable=value` pairs without spaces around the `=`',
         )

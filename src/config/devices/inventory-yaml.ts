@@ -2,7 +2,7 @@ import { isJsonObject, parsePythonJson } from '../../text/parse/json.ts'
 import { normalizeSpaces } from '../text-decoding.ts'
 import { yaml } from '../yaml/library.ts'
 import type { FileMistake } from './device-list.ts'
-import { Inventory, type Variables } from './inventory.ts'
+import { guessVariables, Inventory, type Variables } from './inventory.ts'
 
 const toMapping = (value: unknown): Variables => (isJsonObject(value) ? value : {})
 
@@ -103,10 +103,12 @@ export function parseYamlInventory(text: string): Inventory {
         (!meta && /=|\s/.test(host) && !isJsonObject(variables)) ||
         (!isJsonObject(variables) && listMembers(variables).length > 0)
       const problem = isMalformed ? 'expected `host:`, and below it `variable: value`' : undefined
-      const values = toMapping(variables ?? hostvars[host])
+      const values = problem
+        ? guessVariables(`${host} ${JSON.stringify(variables)}`)
+        : toMapping(variables ?? hostvars[host])
       // A generated name has no range or port, whatever its characters.
-      if (meta || problem) inventory.addHost(host, name, values, findLine(host), problem)
-      else inventory.addHosts(host, name, values, findLine(host))
+      if (meta) inventory.addHost(host, name, values, findLine(host), problem)
+      else inventory.addHosts(host, name, values, findLine(host), problem)
     }
     for (const [child, members] of listMembers(children)) {
       inventory.getGroup(child).parents.add(name)

@@ -32,13 +32,13 @@ export class Inventory {
   }
 
   /** @param pattern a name, with optional ranges and an SSH port: `sw[01:20]:2222` */
-  addHosts(pattern: string, group: string, variables: Variables, line: number): void {
+  addHosts(pattern: string, group: string, variables: Variables, line: number, problem?: string): void {
     const [, name = pattern, port] = /^((?:[^:[\]]|\[[^\]]*\])+):(\d+)$/.exec(pattern) ?? []
     const names = expandRanges(name.replace(/^\[(.*:.*:.*)\]$/, '$1'), MAX_HOSTS - this.hosts.size)
     if (!names)
       this.addHost(pattern, group, variables, line, 'a range of hosts is reversed, malformed or too large')
     for (const expanded of names ?? [])
-      this.addHost(expanded, group, { ...(port && { ansible_port: port }), ...variables }, line)
+      this.addHost(expanded, group, { ...(port && { ansible_port: port }), ...variables }, line, problem)
   }
 
   addHost(name: string, group: string, variables: Variables, line: number, problem?: string): void {
@@ -98,3 +98,7 @@ function expandRanges(pattern: string, limit: number): string[] | undefined {
     tails.map((rest) => head + value + rest),
   )
 }
+
+/** A host with a mistake is still selected by what its text was meant to set. */
+export const guessVariables = (text: string): Variables =>
+  Object.fromEntries(text.split(/\W+/).map((word) => [word, '']))

@@ -148,7 +148,7 @@ export function parseRouterDb(text: string): DeviceList | undefined {
     const [name = '', ...rest] = content
       .trim()
       .split(content.includes(';') && !/^[^;]*:/.test(content) ? ';' : ':')
-    const address = isIP(rest[0] ?? '') ? rest.shift() : name
+    const address = isIP(rest[0] ?? '') ? rest.shift() : isIP(rest[1] ?? '') ? rest.splice(1, 1)[0] : name
     return { line: i + 1, name, address, platform: rest[0] ?? '', state: rest[1] }
   })
   const isValid = rows.every(({ name, platform }) => /^[\w.-]+$/.test(name) && /^[\w-]+$/.test(platform))
@@ -159,5 +159,10 @@ export function parseRouterDb(text: string): DeviceList | undefined {
     !rows.some(({ platform }) => BACKUP_MODEL.test(platform))
   )
     return undefined
-  return toDeviceList(rows.map((row) => toDevice(row.line, row, row.state === 'down')))
+  return toDeviceList(
+    rows.map((row) => ({
+      ...toDevice(row.line, row, row.state === 'down'),
+      ...(row.state && row.state !== 'up' && { settings: [{ name: 'each field after the model' }] }),
+    })),
+  )
 }

@@ -1,9 +1,9 @@
 import { z } from 'zod'
 import { formatEndpoint } from '../../text/net/endpoint.ts'
+import { parseJumpHost } from '../../text/net/jump-host.ts'
 import { namedRecordSchema, SETTING_NAME_PATTERN } from '../settings/named-setting.ts'
 import { DRIVER_NAMES } from './drivers.ts'
 import { isDeviceFingerprint } from './fingerprint.ts'
-import { parseJumpHost } from './jump-host.ts'
 
 export const MAX_DEVICES = 5000
 

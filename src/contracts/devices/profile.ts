@@ -103,8 +103,8 @@ export const profileSchema = mapping({
   cpu: listOf(cpuSchema).exactOptional(),
   memory: listOf(memorySchema).exactOptional(),
   bgp: listOf(bgpSchema).exactOptional(),
-  /** The index starts with the local ifIndex. */
-  neighbors: listOf(mapping({ hostname: column, port: column })).exactOptional(),
+  /** The index starts with the local ifIndex. `enabled` is a scalar that is 1 while the protocol runs. */
+  neighbors: listOf(mapping({ hostname: column, port: column, enabled: optionalColumn })).exactOptional(),
   /** The local ifIndex, for an LLDP table whose index lacks the port. */
   lldp_interface: optionalColumn,
 })

@@ -1,6 +1,6 @@
 /** What the links of a polled device reveal about it. */
 
-import { toListItems } from '../../tables/core/table.ts'
+import { type StoredRow, toListItems } from '../../tables/core/table.ts'
 import { isBondType, linkTable } from '../../tables/link/link.ts'
 import type { NetworkState } from './network-state.ts'
 
@@ -43,3 +43,12 @@ export function findUntaggedUnit(
   const isUntagged = unit?.type === 'vlan' && unit.parent === port && toListItems(unit.vlans).length === 0
   return isUntagged ? `${port}.0` : undefined
 }
+
+/**
+ * True for a neighbor that was heard by a protocol such as CDP, which lacks LLDP's IDs. Other switches may be
+ * between the two, and the peer may not report it.
+ */
+export const isFromOtherProtocol = (
+  snapshot: NetworkState,
+  { hostname, row }: Pick<StoredRow, 'hostname' | 'row'>,
+): boolean => row.peerChassisId === null && row.peerPortId === null && snapshot.isPolled(hostname, 'snmp')

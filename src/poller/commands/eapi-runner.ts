@@ -20,6 +20,10 @@ const ENABLE_RETRY_MS = 20 * 60_000
 const ENABLE_REFUSED =
   'privileged mode required, and `enable` was refused; give the credential its enable secret'
 
+const MAX_ENABLE_REFUSALS = 3
+/** By credential, the times of the refusals since a device last took its secret. */
+const enableRefusals = new WeakMap<PasswordLogin, number[]>()
+
 const responseSchema = z.object({
   result: z.array(z.unknown()).optional(),
   error: z
@@ -39,9 +43,13 @@ export class EapiRunner implements CommandRunner {
   /** Command authorization may deny `enable`, so it precedes only the commands that have asked for it. */
   private readonly privileged = new Set<string>()
   private enableRetryAt = 0
+  private hasEnabled = false
+  private readonly refusals: number[]
 
   constructor(options: TransportOptions, login: PasswordLogin) {
     this.options = options
+    this.refusals = enableRefusals.get(login) ?? []
+    if (login.enable !== undefined) enableRefusals.set(login, this.refusals)
     this.enable = login.enable === undefined ? 'enable' : { cmd: 'enable', input: login.enable }
     this.client = new EapiClient(options, login)
   }
@@ -78,7 +86,8 @@ export class EapiRunner implements CommandRunner {
    */
   private async send(list: readonly ShowCommand[], signal: AbortSignal): Promise<CommandAnswer[] | string> {
     const texts = list.map(({ text }) => text)
-    const mayEnable = performance.now() >= this.enableRetryAt
+    const heldUntil = (this.refusals.at(-MAX_ENABLE_REFUSALS) ?? -Infinity) + ENABLE_RETRY_MS
+    const mayEnable = performance.now() >= Math.max(this.enableRetryAt, this.hasEnabled ? 0 : heldUntil)
     const prefix = mayEnable && texts.some((text) => this.privileged.has(text)) ? [this.enable] : []
     const timeoutMs = Math.max(...list.map(this.options.limits.getTimeoutMs))
     const reply = await this.client
@@ -87,6 +96,10 @@ export class EapiRunner implements CommandRunner {
     if (typeof reply === 'string') return reply
     if (reply.status !== 200) return `eAPI answers with HTTP status ${reply.status}`
     const { result, error } = parseResponse(reply.text)
+    if (prefix.length > 0 && (result ?? error?.data ?? []).length > 1) {
+      this.hasEnabled = true
+      this.refusals.length = 0
+    }
     const toAnswers = (values: readonly unknown[]) => values.map((value, i) => toAnswer(list[i]!, value))
     if (!error)
       return result?.length === prefix.length + list.length
@@ -96,6 +109,8 @@ export class EapiRunner implements CommandRunner {
     const errors = errorsSchema.safeParse(error.data?.at(-1)).data?.errors.join('; ')
     const data = error.data?.slice(prefix.length) ?? []
     if (prefix.length > 0 && data.length === 0) {
+      if (errors === undefined) return quoteDeviceError(this.options, message)
+      if (this.refusals.push(performance.now()) > MAX_ENABLE_REFUSALS) this.refusals.shift()
       this.enableRetryAt = performance.now() + ENABLE_RETRY_MS
       return []
     }

@@ -25,9 +25,10 @@ export async function recordDevice(
       throw signal.aborted ? new Error(`the commands took more than ${MAX_RECORDING_MS / 1000} s`) : error
     })
     .finally(() => runner.close())
-  const password = login.type === 'password' ? login.password : ''
+  const secrets = login.type === 'password' ? [login.password, login.enable ?? ''] : []
+  const searched = secrets.filter(({ length }) => length >= MIN_SEARCHED_PASSWORD_CHARS)
   const maskText = (text: string) =>
-    vendor.maskSecrets(password.length < MIN_SEARCHED_PASSWORD_CHARS ? text : text.replaceAll(password, MASK))
+    vendor.maskSecrets(searched.reduce((masked, secret) => masked.replaceAll(secret, MASK), text))
   const mask = ({ format }: ShowCommand, output: unknown): unknown => {
     if (typeof output !== 'string') return JSON.parse(maskJsonText(JSON.stringify(output), maskText))
     // A note may come before the JSON, or in its place.

@@ -1,8 +1,12 @@
-import type { DeviceDriver } from '../../collect/driver.ts'
+import type { DeviceSession } from '../../collect/driver.ts'
+import type { ProfileSet } from '../../collect/snmp/profiles/profile-set.ts'
 import type { SnmpLogin } from '../../contracts/devices/credential.ts'
+import type { DeviceEndpoint } from '../../contracts/devices/device.ts'
 import { SnmpClient } from './client.ts'
 import { SnmpSession } from './session.ts'
 
-export const snmpDriver: DeviceDriver<SnmpLogin> = {
-  open: (endpoint, login, getProfiles) => new SnmpSession(new SnmpClient(endpoint, login), getProfiles),
+export const snmpDriver = {
+  /** Sends nothing before the first poll. */
+  open: (endpoint: DeviceEndpoint, login: SnmpLogin, getProfiles?: () => ProfileSet): DeviceSession =>
+    new SnmpSession(new SnmpClient(endpoint, login), getProfiles),
 }

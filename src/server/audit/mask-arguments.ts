@@ -1,4 +1,5 @@
 import type { AuditArguments } from '../../contracts/events/audit.ts'
+import { parseJumpHost } from '../../text/net/jump-host.ts'
 import { isJsonObject } from '../../text/parse/json.ts'
 
 const HIDDEN = '(hidden)'
@@ -13,7 +14,7 @@ const PUBLIC_KEYS: ReadonlySet<string> = new Set([
   ...['from', 'to', 'security', 'user', 'recipient', 'id', 'comment'],
   ...['eventId', 'tcaId', 'threshold', 'thresholdType', 'recovery', 'suppressSeconds'],
   ...['channels', 'dropChannels', 'labels', 'keys', 'for', 'interface', 'credential', 'group'],
-  ...['nodes', 'silence', 'expect', 'ignore', 'settle', 'timeout', 'since', 'driver'],
+  ...['nodes', 'silence', 'expect', 'ignore', 'settle', 'timeout', 'since', 'driver', 'jumpCredential'],
   ...['clientId', 'auth', 'administrators', 'operators', 'readers', 'groupsClaim', 'nameClaim', 'lifetimeMs'],
 ])
 
@@ -45,6 +46,8 @@ function listArguments(container: unknown, prefix: string, depth: number): Argum
 function maskValue(key: string, value: unknown): Argument[1] {
   if (typeof value === 'boolean') return value
   if (key === 'issuer' && typeof value === 'string' && ISSUER_PATTERN.test(value)) return value
+  // An invalid one may be `user:password@host`.
+  if (key === 'jump' && typeof value === 'string' && parseJumpHost(value)) return value
   if (!PUBLIC_KEYS.has(key)) return HIDDEN
   if (typeof value === 'number') return value
   const items: unknown[] = Array.isArray(value) ? value : [value]

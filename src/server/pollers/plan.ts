@@ -38,12 +38,15 @@ export function planMoves(
     list.push(device)
   }
   for (const device of orphans) move(device, findAnswered(device) ?? sortShares()[0]!)
-  for (let count = 0; count < MAX_BALANCING_MOVES; count++) {
-    const [smallest, largest] = [sortShares().find(({ isSettled }) => isSettled), shares.at(-1)!]
-    if (!smallest || largest.devices.length - smallest.devices.length <= 1) break
-    const position = largest.devices.findLastIndex((device) => !isSilentAt(device, smallest.server))
-    if (position < 0) break
-    move(largest.devices.splice(position, 1)[0]!, smallest)
-  }
+  const moveOne = () =>
+    [...sortShares()].some((to) =>
+      shares.toReversed().some(({ devices }) => {
+        if (!to.isSettled || devices.length - to.devices.length <= 1) return false
+        const position = devices.findLastIndex((device) => !isSilentAt(device, to.server))
+        if (position >= 0) move(devices.splice(position, 1)[0]!, to)
+        return position >= 0
+      }),
+    )
+  for (let count = 0; count < MAX_BALANCING_MOVES; count++) if (!moveOne()) break
   return moves
 }

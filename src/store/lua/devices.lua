@@ -22,7 +22,7 @@ local function forget_attempts(name, created)
   local key = DATA .. 'login-attempts'
   for _, field in ipairs(call('HKEYS', key)) do
     local owner, version = match(field, '^(.*) (%S+)$')
-    if owner == name and tonumber(version) ~= created then call('HDEL', key, field) end
+    if owner == name and tonumber(match(version, '%d*$')) ~= created then call('HDEL', key, field) end
   end
 end
 

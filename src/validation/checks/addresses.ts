@@ -135,7 +135,8 @@ function areKnownNonPeers(snapshot: NetworkState, ...hostnames: [string, string]
 function mayShareByDesign(snapshot: NetworkState, ...owners: [StoredRow, StoredRow]): boolean {
   if (!owners.some(({ hostname }) => snapshot.isPolled(hostname))) return false
   if (owners.every((owner) => mayBeBehindNat(snapshot, owner))) return true
-  if (owners.some((owner) => isUnplugged(snapshot, owner))) return true
+  if (owners.some((owner) => isUnplugged(snapshot, owner) || isOnHiddenInterface(snapshot, owner)))
+    return true
   if (owners.every((owner) => isMlagPeering(snapshot, owner))) return !areKnownPeers(snapshot, owners)
   if (owners.every((owner) => isKnownGateway(snapshot, owner))) return false
   return owners.every(({ hostname, row }) => {
@@ -144,6 +145,10 @@ function mayShareByDesign(snapshot: NetworkState, ...owners: [StoredRow, StoredR
     return !isCabledPort(link) && !isCabledPort(snapshot.findLink(hostname, link.parent) ?? {})
   })
 }
+
+/** Agents hide their internal interfaces, but not always the addresses on them. */
+const isOnHiddenInterface = (snapshot: NetworkState, { hostname, row }: StoredRow): boolean =>
+  snapshot.isPolled(hostname, 'snmp') && !snapshot.findLink(hostname, row.interface)
 
 /** A factory address stays on a port that nobody has used. */
 const isUnplugged = (snapshot: NetworkState, { hostname, row }: StoredRow): boolean =>

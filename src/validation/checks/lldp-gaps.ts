@@ -2,6 +2,7 @@
 
 import { isRecent } from '../../contracts/protocol/recency.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
+import { isFromOtherProtocol } from '../../network/state/polled-nodes.ts'
 import { trackByHost } from '../../network/state/result-cache.ts'
 import { SAMPLING_LAG_MS } from '../../network/state/sampling.ts'
 import type { Row, StoredRow } from '../../tables/core/table.ts'
@@ -44,6 +45,8 @@ export const oneWayLldpTest: CheckTest = {
           return NOT_PROVIDED
         const peerNeighbors = peer && snapshot.rows(lldpTable, peer.hostname)
         if (!peerNeighbors || hasNeighbor(snapshot, peer.hostname, peer.interface)) return undefined
+        if (peerNeighbors.length > 0 && peerNeighbors.every((one) => isFromOtherProtocol(snapshot, one)))
+          return NOT_PROVIDED
         const [link] = snapshot.findRows(linkTable, peer.hostname, 'interface', peer.interface)
         if (!link || hasNeighbor(snapshot, peer.hostname, link.row.master)) return undefined
         const isNewerThan = (ms: number) =>
@@ -99,7 +102,3 @@ const trackLivePorts = trackByHost((snapshot, hostname) => {
     unheard: neighbors?.length ? ports.filter((port) => !isHeard(port) && isSwitchPort(port)) : [],
   }
 })
-
-/** LLDP always has both IDs. A neighbor without them was heard by CDP, which its peer may not report. */
-const isFromOtherProtocol = (snapshot: NetworkState, { hostname, row }: StoredRow): boolean =>
-  snapshot.isPolled(hostname, 'snmp') && row.peerChassisId === null && row.peerPortId === null

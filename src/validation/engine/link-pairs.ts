@@ -1,6 +1,6 @@
 import { mayDifferByHeaders } from '../../network/state/frame-mtu.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
-import { findUntaggedUnit, mayBeHiddenMember } from '../../network/state/polled-nodes.ts'
+import { findUntaggedUnit, isFromOtherProtocol, mayBeHiddenMember } from '../../network/state/polled-nodes.ts'
 import type { Row, StoredRow, Table } from '../../tables/core/table.ts'
 import { isBondType, linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
@@ -149,6 +149,7 @@ function evaluateLink(
       : unknown(`${peer} reports no ${requiredField} for ${about.peerInterface}`)
   const reason = comparison.findMismatch(local.row, remote.row, snapshot, [hostname, peer])
   if (reason === undefined) return undefined
+  if (isFromOtherProtocol(snapshot, neighbor)) return { undecided: about }
   const mtus = [local.row.mtu, remote.row.mtu] as const
   if (comparison.comparesMtu && mayDifferByHeaders(snapshot, [hostname, peer], mtus))
     return { undecided: about }

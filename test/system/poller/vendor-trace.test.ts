@@ -61,6 +61,7 @@ ansible_ssh_common_args='-o ProxyJump=netq@${through}'
   await waitFor(`add credential bastion ssh-key user other file ${key}`, /Added/)
   const add = `add devices inventory ${inventory} credential fabric jump-credential bastion`
   await waitFor(add, /ansible_port is ignored for eos1(.*unchanged \w+ at){3}/s)
+  await waitFor(`add devices inventory ${inventory} credential fabric dry-run`, /(.*unchanged \w+ at){3}/s)
   await waitFor('del credential bastion', /junos1.*nxos1/)
 
   const inside = site.network.inside(host.address)

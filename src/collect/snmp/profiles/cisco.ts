@@ -80,7 +80,12 @@ export const CISCO_PROFILES: Profiles = {
     bgp: [
       { columns: defineVendorColumns('9.9.187.1.2.5.1', { state: 3, admin: 4, local_as: 8, remote_as: 11 }) },
     ],
-    neighbors: [defineVendorColumns('9.9.23.1.2.1.1', { hostname: 6, port: 7 })],
+    neighbors: [
+      {
+        ...defineVendorColumns('9.9.23.1.2.1.1', { hostname: 6, port: 7 }),
+        enabled: toVendorOid('9.9.23.1.3.1'),
+      },
+    ],
   },
   'cisco-exalink': {
     match: [toVendorOid('43296')],

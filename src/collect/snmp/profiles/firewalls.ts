@@ -18,6 +18,7 @@ const FORTIGATE_TEMPERATURES = [
   't[drs][0-9]*',
   'lm75*',
 ]
+const IS_FORTIGATE_SUPPLY = { oid: FORTIGATE.name, is: ['ps*'], not: ['*fan*', ...FORTIGATE_TEMPERATURES] }
 const ALARM_STATES = { 0: 'ok', 1: 'bad (alarm)' }
 /** Each product has a MIB of its own. */
 const FORTINET_CPU = [
@@ -51,23 +52,27 @@ export const FIREWALL_PROFILES: Profiles = {
         where: [{ oid: FORTIGATE.name, is: ['*fan*'], not: FORTIGATE_TEMPERATURES }],
         states: ALARM_STATES,
       },
-      // A supply that is lost without an alarm may never have been fitted.
       {
         type: 'psu',
         name: FORTIGATE.name,
         state: FORTIGATE.state,
-        where: [
-          { oid: FORTIGATE.name, is: ['ps*', 'rps*'], not: ['*fan*', ...FORTIGATE_TEMPERATURES] },
-          { oid: FORTIGATE.value, not: ['lost'] },
-        ],
+        where: [IS_FORTIGATE_SUPPLY],
         states: ALARM_STATES,
       },
       {
         type: 'psu',
         name: FORTIGATE.name,
-        state: FORTIGATE.state,
-        where: [{ oid: FORTIGATE.value, is: ['lost'] }],
-        states: { 1: 'bad (lost)' },
+        state: FORTIGATE.value,
+        where: [IS_FORTIGATE_SUPPLY],
+        states: { lost: 'bad' },
+      },
+      // An external supply that was never fitted looks like one that has failed.
+      {
+        type: 'psu',
+        name: FORTIGATE.name,
+        state: FORTIGATE.value,
+        where: [{ oid: FORTIGATE.name, is: ['rps*'] }],
+        states: { on: 'ok' },
       },
     ],
     cpu: FORTINET_CPU.map(toFortinetPercent),

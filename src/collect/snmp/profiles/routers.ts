@@ -195,6 +195,15 @@ export const ROUTER_PROFILES: Profiles = {
         value: toVendorOid('14988.1.1.3.11'),
         scale: 0.1,
       },
+      {
+        type: 'psu',
+        fallback: true,
+        label: 'psu1-state',
+        state: toVendorOid('14988.1.1.3.15'),
+        states: { 0: 'bad (failed)', 1: 'ok' },
+      },
+      // A model with one supply may report 0 for the second.
+      { type: 'psu', label: 'psu2-state', state: toVendorOid('14988.1.1.3.16'), states: { 1: 'ok' } },
     ],
     memory: [MAIN_MEMORY],
     lldp_interface: toVendorOid('14988.1.1.11.1.1.8'),

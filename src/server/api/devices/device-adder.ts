@@ -142,15 +142,6 @@ export class DeviceAdder {
     })
     if (Array.isArray(inherited)) return inherited
     const { port = inherited.port ?? standardPort } = parsed
-    const { jump = used.findLast((one) => one.jump)?.jump, jumpCredential = jump && defaultJumpCredential } =
-      entry
-    const jumpFields = parseJumpFields(
-      { jump, jumpCredential },
-      driver,
-      (one) => credentials.get(one)?.login,
-      byName.values(),
-    )
-    if (typeof jumpFields === 'string') return [jumpFields]
     const location = { driver, address: parsed.address, ...(port !== standardPort && { port }) }
     const address = formatDeviceAddress(location)
     const sameAddress = byAddress.get(address)
@@ -158,6 +149,18 @@ export class DeviceAdder {
     if (name !== undefined && agentHosts.has(name)) return [describeAgentName(name)]
     if (sameAddress && sameAddress.name !== name) return [describeUsedAddress(address, sameAddress.name)]
     const previous = byName.get(name ?? '')
+    // A device that is added again keeps its jump host, or its login would go somewhere else.
+    const kept = DRIVERS[driver].transport === 'ssh' ? previous : undefined
+    const named = entry.jump ?? used.findLast((one) => one.jump)?.jump ?? kept?.jump
+    const jump = named === 'none' ? undefined : named
+    const jumpCredential = entry.jumpCredential ?? (jump && (defaultJumpCredential ?? kept?.jumpCredential))
+    const jumpFields = parseJumpFields(
+      { jump, jumpCredential },
+      driver,
+      (one) => credentials.get(one)?.login,
+      byName.values(),
+    )
+    if (typeof jumpFields === 'string') return [jumpFields]
     const given =
       entry.fingerprint === undefined ? undefined : parseDeviceFingerprint(driver, entry.fingerprint)
     if (given && 'problem' in given) return [given.problem]

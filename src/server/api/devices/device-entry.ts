@@ -1,5 +1,4 @@
 import { z } from 'zod'
-import { connectionSettingSchema } from '../../../contracts/devices/connection-setting.ts'
 import type { Login } from '../../../contracts/devices/credential.ts'
 import { DEVICE_NAME_PATTERN } from '../../../contracts/devices/device.ts'
 import {
@@ -8,6 +7,7 @@ import {
   describeLoginMismatch,
   listDriversForLogin,
 } from '../../../contracts/devices/drivers.ts'
+import { safeTextSchema } from '../../../contracts/schemas.ts'
 import { isUnicastAddress } from '../../../platform/net/unicast.ts'
 import { truncatePrintable } from '../../../text/format/table.ts'
 import { parseEndpoint } from '../../../text/net/endpoint.ts'
@@ -15,6 +15,13 @@ import { isDefaultHostname, normalizeHostname } from '../../../text/net/hostname
 import { explainInvalidIp, parseTypedHostIp } from '../../../text/net/typed-address.ts'
 
 const text = z.string().max(1000).optional()
+
+const connectionSettingSchema = z.object({
+  name: safeTextSchema,
+  transport: z.enum(['ssh', 'eapi']).optional(),
+  port: text,
+  jump: text,
+})
 
 /** A device as an operator wrote it, in a command or a file. */
 export const deviceEntrySchema = z.object({

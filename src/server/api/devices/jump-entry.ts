@@ -2,7 +2,7 @@ import type { Login } from '../../../contracts/devices/credential.ts'
 import type { Device } from '../../../contracts/devices/device.ts'
 import { DRIVERS, type DriverName, describeLoginMismatch } from '../../../contracts/devices/drivers.ts'
 import { parseDeviceFingerprint } from '../../../contracts/devices/fingerprint.ts'
-import { formatJumpHost, isSameJumpHost, parseJumpHost } from '../../../contracts/devices/jump-host.ts'
+import { formatJumpHost, isSameJumpHost, parseJumpHost } from '../../../text/net/jump-host.ts'
 
 export type JumpFields = Pick<Device, 'jump' | 'jumpCredential' | 'jumpFingerprint'>
 

@@ -4,7 +4,6 @@ import type { Credential } from '../../../contracts/devices/credential.ts'
 import type { Device } from '../../../contracts/devices/device.ts'
 import { getTransport } from '../../../contracts/devices/drivers.ts'
 import { parseDeviceFingerprint } from '../../../contracts/devices/fingerprint.ts'
-import { formatJumpHost, isSameJumpHost, parseJumpHost } from '../../../contracts/devices/jump-host.ts'
 import {
   deviceRecordingSchema,
   profileReportSchema,
@@ -23,6 +22,7 @@ import { callDaemon } from '../../../platform/net/rpc-client.ts'
 import { parseProfiles, readCredentials, readDevices } from '../../../store/settings/devices.ts'
 import { toSafeJson } from '../../../text/format/json.ts'
 import { normalizeHostname } from '../../../text/net/hostname.ts'
+import { formatJumpHost, isSameJumpHost, parseJumpHost } from '../../../text/net/jump-host.ts'
 import {
   type LocalStoreDeps,
   openLocalStore,

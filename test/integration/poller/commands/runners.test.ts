@@ -362,6 +362,13 @@ describe('privileged mode in eAPI', () => {
     },
   )
 
+  test('is tried with a wrong secret on three devices at most', async () => {
+    const [replay, login] = [await startDevice('s3cond'), { ...REPLAY_LOGIN, enable: 'wrong' }]
+    for (let i = 0; i < 5; i++)
+      expect(await open(replay, { login }).run(B)).toEqual([failed('enable secret')])
+    expect(replay.commands.filter((command) => command === 'enable')).toHaveLength(3)
+  })
+
   test('costs only that command if it is refused, and is not tried at each poll', async () => {
     const replay = await startDevice('s3cond')
     const { run } = open(replay)

@@ -104,6 +104,6 @@ describe('sensors', () => {
     expect((await device.poll('tables')).sensors).toEqual([
       { name: 'RE 0', quantity: 'temperature', value: 41 },
     ])
-    expect(device.pick('sensors', 'type', 'state').join(' ')).toBe('psu,bad fan,ok temp,ok')
+    expect(device.pick('sensors', 'type', 'state').join(' ')).toBe('psu,bad fan,ok')
   })
 })

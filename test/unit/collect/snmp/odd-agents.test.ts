@@ -36,7 +36,9 @@ describe('a healthy device', () => {
 
   it.each([
     ['Switch', 1518, 1500, false],
-    ['Switch', 9022, 9000, false],
+    // MAX_HEADER_BYTES
+    ['Switch', 9054, 9000, false],
+    ['Switch', 9055, 9000, true],
     ['Switch', 1518, 9000, true],
     ['Switch', 1500, 1450, true],
     ['Cisco IOS Software, Version 15.2', 1518, 1500, true],
@@ -71,11 +73,28 @@ describe('a healthy device', () => {
     'Management 1/1',
     'MgmtEth0/RP0/CPU0/0',
     'fxp0',
+    'mgmt-a',
     'Gi1',
   ])('may leave only a management port unplugged: %s', async (name) => {
     expect(
       await fails('interfaces', [system(1), port(1, name, { oper: 2 }), address('10.0.0.1', MASK, 1)]),
     ).toBe(name === 'Gi1')
+  })
+
+  it('may hear a CDP neighbor through another switch', async () => {
+    const cdp = table(`${E}.9.9.23.1.2.1.1`, { 1.1: { 6: text('sw1'), 7: text('p1') } })
+    expect(
+      await fails('mtu', [system(9), port(1, 'p1', { mtu: 9000 }), cdp], [system(9), port(1, 'p1')]),
+    ).toBe(false)
+  })
+
+  it("may have another's address on an interface that it hides", async () => {
+    expect(
+      await fails(
+        'addresses',
+        ...[1, 99].map((index) => [system(1), port(1, 'p1'), address('10.0.0.1', MASK, index)]),
+      ),
+    ).toBe(false)
   })
 
   it('may number the interfaces of its addresses in another way', async () => {

@@ -31,6 +31,11 @@ it('tells a failed part from an empty slot and an unknown state, without walking
   expect(device.reader.requested).not.toContain(`${fans}.7`)
   for (let i = 0; i < 4; i++) await device.poll('tables')
   expect(list()).toContain('fan2,bad')
+  device.reader.delete(`${fans}.7.1`)
+  for (let i = 0; i < 2; i++) await device.poll('tables')
+  device.reader.set(table(fans, { 1: { 7: 2 } }))
+  await device.poll('tables')
+  expect(list()).toContain('fan1,bad')
   device.reader.faults.set(fans, new Error('too slow'))
   await device.poll('tables')
   expect(device.listUnreadable()).toEqual(['sensors'])
@@ -110,6 +115,9 @@ it('takes a CDP neighbor only for a port that hears no LLDP', async () => {
     table('1.0.8802.1.1.2.1.4.1.1', { '0.1.1': { 6: 5, 7: text('swp1'), 9: text('near') } }),
   )
   expect(device.pick('lldp', 'interface', 'peerHostname').join(' ')).toBe('Gi1,near Gi2,core')
+  device.reader.delete('1.0.8802')
+  await device.poll('tables')
+  expect(device.readings.lldp.state).toBe('not-provided')
 })
 
 it('reads the forms of a saved walk', () => {

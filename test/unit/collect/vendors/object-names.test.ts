@@ -10,6 +10,8 @@ it.each([
   'ip nat pool GUEST-PASS prefix-length 24',
   'set policy-options policy-statement pre-auth then accept',
   'monitor session token source Ethernet1',
+  'logging vrf secret host 10.0.0.1',
+  'set protocols bgp group auth neighbor 10.0.0.1',
   'role name AUTH rule 1',
 ])('keeps the name in %s', (line) => {
   for (const vendor of Object.values(VENDORS)) expect(vendor.maskSecrets(line)).toBe(line)
@@ -23,6 +25,7 @@ it.each([
   'ftp user password hunter2',
   'tunnel profile AUTH key hunter2',
   'description vrf AUTH hunter2',
+  'export TOKEN hunter2',
   'license feature hunter2',
   'service unsupported-transceiver lab hunter2',
 ])('masks the secret in %s', (line) => {

@@ -75,6 +75,17 @@ describe('an Ansible inventory', () => {
     expect([settings[0].jump, settings.filter(({ transport }) => !transport).length]).toEqual([jump, ignored])
   })
 
+  it('excludes a range despite a mistake beside it, and needs no pattern to ignore a server', async () => {
+    expect((await parseInventory('[sw]\nsw[1:3]\n[lab]\nsw[2:3] x = 1', 'sw,!lab')).entries).toMatchObject([
+      { name: 'sw1' },
+    ])
+    const list = await parseInventoryDevices(
+      '/nonexistent/hosts',
+      'sw1 netq_credential=a\nweb a = b\nsw2 netq_credential = a',
+    )
+    expect(list.mistakes).toMatchObject([{ line: 3 }])
+  })
+
   it("does not take NETCONF's port for SSH, and names a secret without its value", async () => {
     const [{ settings }] = (
       await parseInventory('[leaf]\nsw1 ansible_port=830 ansible_connection=netconf ansible_password=x')

@@ -42,4 +42,8 @@ test('never balances a device onto a server that it does not answer', () => {
   const reach = new Map(['x', 'y', 'z'].map((name) => [name, { a: 'answered', b: 'silent' }]))
   const both = ['a', 'b'].map((server) => ({ server, isSettled: true }))
   expect([...planMoves(servers, both, reach)]).toEqual([['w', 'b']])
+  expect([...planMoves(servers, [...both, { server: 'c', isSettled: true }], reach)]).toEqual([
+    ['w', 'b'],
+    ['z', 'c'],
+  ])
 })

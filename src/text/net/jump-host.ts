@@ -1,6 +1,7 @@
 import { isIP } from 'node:net'
-import { formatEndpoint, parseEndpoint } from '../../text/net/endpoint.ts'
-import { TRANSPORTS } from './drivers.ts'
+import { formatEndpoint, parseEndpoint } from './endpoint.ts'
+
+const SSH_PORT = 22
 
 export interface JumpAddress {
   /** If absent, that of the credential. */
@@ -12,13 +13,13 @@ export interface JumpAddress {
 /** Parses one hop of OpenSSH's ProxyJump: `[user@]host[:port]`. */
 export function parseJumpHost(text: string): JumpAddress | undefined {
   const [, user, rest = ''] = /^(?:ssh:\/\/)?(?:([\w.@\\-]{1,64})@)?([^@]{1,260})$/.exec(text) ?? []
-  const { host = rest, port = TRANSPORTS.ssh.port } = parseEndpoint(rest) ?? {}
+  const { host = rest, port = SSH_PORT } = parseEndpoint(rest) ?? {}
   const isValid = isIP(host) !== 0 || /^(?![\d.]+$)\w[\w.-]*$/.test(host)
   return isValid ? { user, address: host.toLowerCase(), port } : undefined
 }
 
 export const formatJumpHost = ({ user, address, port }: JumpAddress): string =>
-  `${user ? `${user}@` : ''}${port === TRANSPORTS.ssh.port ? address : formatEndpoint(address, port)}`
+  `${user ? `${user}@` : ''}${port === SSH_PORT ? address : formatEndpoint(address, port)}`
 
 /** True if both name one server, and so one host key. */
 export function isSameJumpHost(...texts: [string | undefined, string | undefined]): boolean {
