@@ -232,7 +232,8 @@ export class L2Forwarder {
     else if (blocker) yield markUntraceable(next, blocker)
     else {
       const learned = this.network.findFdbEntry(hostname, bridge, vlan, frame.mac)
-      if (learned?.origin) yield this.deliverToBridge(bridge, vlan, next)
+      if (learned?.origin)
+        yield this.dropAtMacvlan(bridge, vlan, frame, next) ?? this.deliverToBridge(bridge, vlan, next)
       else if (!learned || (learned.remote && typeof learned.vtep !== 'string'))
         yield* this.flood(bridge, vlan, frame, next, from, learned?.sticky ? learned.egressPort : undefined)
       else yield* this.forwardToLearned(learned, vlan, { ...frame, isGuess: false }, next, from)
@@ -263,6 +264,29 @@ export class L2Forwarder {
       yield markDropped(path, 'sent-back', { hostname, interface: name })
     else if (typeof entry.vtep !== 'string') yield* this.egressPort(name, vlan, frame, path)
     else for (const vtep of entry.vtep.split(' ')) yield* this.tunnel(name, vlan, vtep, frame, path)
+  }
+
+  /** The bridge keeps its local entry for an anycast gateway that is down, and nothing takes the frame. */
+  private dropAtMacvlan(
+    bridge: TraceInterface,
+    vlan: Tag,
+    { mac }: Frame,
+    path: PartialPath,
+  ): TracePath | undefined {
+    const { hostname } = getLastHop(path)
+    const svis = vlan === null ? [] : this.network.findVlanInterfaces(hostname, bridge.name, vlan)
+    const parents = (svis.length > 0 ? svis : [bridge]).filter(({ isUp }) => isUp).map(({ name }) => name)
+    const owner = this.network
+      .links(hostname)
+      .values()
+      .find(
+        (link) =>
+          link.type === 'macvlan' &&
+          !link.isUp &&
+          link.macAddress === mac &&
+          parents.includes(link.parent ?? ''),
+      )
+    return owner && markDropped(path, 'interface-down', { hostname, interface: owner.name })
   }
 
   /** Delivers a frame addressed to the bridge itself to the SVI of its VLAN. */

@@ -8,6 +8,17 @@ it('does not start at the destination when the source is silent', async () => {
   expect((await trace(overlay().silent('server01'), FAR, NEAR)).exit).toBe(2)
 })
 
+it('drops at an anycast gateway that is down, although its SVI is up', async () => {
+  const network = overlay()
+  network.link('leaf01', 'vlan10', { type: 'vlan', parent: 'bridge', vlans: ['10'] })
+  const gateway = network.link('leaf01', 'vlan10-v0', { type: 'macvlan', parent: 'vlan10', state: 'down' })
+  network.learned('leaf01', gateway, 'bridge', { origin: true })
+  network
+    .route('server01', '0.0.0.0/0', ['172.16.10.1: eth1'])
+    .neighbor('server01', 'eth1', '172.16.10.1', gateway)
+  expect((await tracePaths(network, '10.0.0.11', NEAR)).join()).toContain('interface-down(leaf01, vlan10-v0)')
+})
+
 it('drops at an SVI that is down', async () => {
   const network = overlay()
   const gateway = network.link('leaf01', 'vlan10', {
