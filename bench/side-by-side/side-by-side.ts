@@ -161,8 +161,11 @@ async function pickChanges(fabric: FabricNetwork, seed: number, count: number): 
   )
   return Array.from({ length: count }, () => {
     const { node, summary, apply, undo } = chooser.pick()
+    const script = undo
+      .replace('start-frr', '/usr/lib/frr/frrinit.sh restart >/dev/null 2>&1')
+      .replace('restore-ruleset', 'nft flush ruleset')
     // Addresses and routes vanish with their port.
-    const heal = `${undo.replace('start-frr', '/usr/lib/frr/frrinit.sh restart >/dev/null 2>&1')}\ngrep -E '^(addr|route) ' /etc/lab/ip | ip -force -batch -; true`
+    const heal = `${script}\ngrep -E '^(addr|route) ' /etc/lab/ip | ip -force -batch -; true`
     return { name: `${node}: ${summary}`, nodes: [node], begin: `${apply}\ntrue`, heal }
   })
 }
