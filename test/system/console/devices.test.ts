@@ -20,7 +20,11 @@ beforeAll(async () => {
   const refusal = { state: 'login-refused', answered: NOW - HOUR, reason: 'the user is unknown' } as const
   fabric.poll(NOW - HOUR, 'spine02', refusal, [])
   const interfaces = { spine01: buildInterfaceSample(NOW, { [PORT]: { rx_bytes: 15e6 } }) }
-  synthetic.extraSources = { samples: createFakeSamples({ interfaces }) }
+  fabric.poll(NOW - 2 * HOUR, 'leaf01', {}, [])
+  const resources = {
+    leaf01: { time: NOW, data: { cpuPercent: 17, memoryPercent: 42, disks: [], services: [] } },
+  }
+  synthetic.extraSources = { samples: createFakeSamples({ interfaces, resources }) }
   await synthetic.start()
   browser = await openBrowser(join(synthetic.directory, 'browser'))
 })
@@ -46,6 +50,11 @@ it('marks polled devices, with their states and what they do not provide', async
     .first()
     .waitFor()
   expect(await findA11yViolations(page)).toEqual([])
+
+  await page.goto('/node?hostname=leaf01')
+  const resources = page.locator('section', { has: page.getByRole('heading', { name: 'Resources' }) }).last()
+  await expect.poll(() => resources.textContent()).toMatch(/CPU.*17.*Memory.*42/)
+  expect(await resources.textContent()).not.toContain('Disk')
 
   await page.goto('/node?hostname=spine02')
   await page.getByText('Polled device: login refused').waitFor()
