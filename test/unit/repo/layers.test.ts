@@ -107,8 +107,7 @@ const allowedImports: Record<string, readonly string[]> = {
   ],
   'src/console': ['cli', 'http', 'contracts', 'platform', 'text'],
   'src/mcp': ['cli', 'grammar', 'tables', 'contracts', 'platform', 'text'],
-  // `netq test profile` reads a saved walk without a server.
-  'src/cli': ['collect', 'grammar', 'tables', 'contracts', 'http', 'config', 'platform', 'text'],
+  'src/cli': ['grammar', 'tables', 'contracts', 'http', 'config', 'platform', 'text'],
   'src/store': ['contracts', 'tables', 'config', 'platform', 'text'],
   'src/http': ['contracts', 'platform', 'text'],
   'src/config': ['platform', 'text'],
