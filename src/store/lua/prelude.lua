@@ -47,6 +47,7 @@
 | DATA samples:<host>      | HASH   | <kind>...             | the host's latest samples (samples.lua)
 | DATA assignments         | HASH   | <host>                | a polled device's "<epoch> <server>" (pollers.lua)
 | DATA pollers             | HASH   | <server>              | when its poller was last heard
+| DATA reach               | HASH   | <host>                | by server, whether a silent device answered it, as JSON
 | DATA triggers            | HASH   | <host>                | the server that has to poll it because of a trap
 | DATA login-attempts      | HASH   | <credential> <added>  | its running and refused device logins, as JSON
 | DATA totals              | HASH   | hosts                 | the number of hosts
@@ -104,6 +105,7 @@
 | CONTROL validations      | HASH   | <name>                | a scheduled check, as JSON
 | CONTROL thresholds       | HASH   | <name>                | a threshold rule, as JSON
 | CONTROL devices          | HASH   | <host>                | a polled device, as JSON (contracts/devices/device.ts)
+| CONTROL profiles         | HASH   | <name>                | an operator's hardware profile, as JSON
 | CONTROL credentials      | HASH   | <name>                | a device login with its secrets, as JSON
 | CONTROL checks           | HASH   | blueprint             | the expected cabling
 |                          |        | own <ip>              | that server's custom checks

@@ -240,6 +240,7 @@ test('Redis refuses every function except those of ingest', async () => {
       'netq_poller_beat',
       'netq_poller_hello',
       'netq_poller_logins',
+      'netq_poller_reach',
       'netq_push',
       'netq_sample',
       'netq_vouched',
