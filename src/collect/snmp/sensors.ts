@@ -72,8 +72,9 @@ export async function readSensors(
   // A chassis has thousands of voltages, which have no row.
   if (samples.length > MAX_SAMPLES)
     samples.sort((a, b) => Number(a.quantity === 'voltage') - Number(b.quantity === 'voltage'))
+  const leftOut = samples.slice(MAX_SAMPLES).filter(({ quantity }) => quantity !== 'voltage').length
   return {
-    reading: rows.length > 0 ? toReading(sensorsTable, rows) : NOT_PROVIDED,
+    reading: rows.length + leftOut > 0 ? toReading(sensorsTable, rows, leftOut) : NOT_PROVIDED,
     ...(samples.length > 0 && { samples: samples.slice(0, MAX_SAMPLES) }),
   }
 }

@@ -139,3 +139,13 @@ it('reads the forms of a saved walk', () => {
     '1.3',
   ])
 })
+
+it.each([
+  [500, undefined],
+  [501, 1],
+])('is incomplete only if temperatures do not fit: %i', async (count, leftOut) => {
+  const rows = Object.fromEntries(Array.from({ length: count }, (_, i) => [i + 1, { 3: 40, 6: 1 }]))
+  expect((await pollDevice(system(9), table(`${E}.9.9.13.1.3.1`, rows))).readings.sensors.leftOut).toBe(
+    leftOut,
+  )
+})
