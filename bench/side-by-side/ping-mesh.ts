@@ -26,7 +26,7 @@ export async function findPingMesh(fabric: FabricNetwork): Promise<PingPair[]> {
   return pairs.filter((pair) => !lost.includes(pair))
 }
 
-/** The judge of both tools. A server sends packets of full size. */
+/** The ground truth for both tools. A server sends packets of full size. */
 export async function listLostPairs(fabric: FabricNetwork, pairs: readonly PingPair[]): Promise<PingPair[]> {
   const lost = [...Map.groupBy(pairs, ({ from }) => from)].map(async ([from, own]) => {
     const options = from.role === 'server' ? ['--size=1472', '--dontfrag'] : [`--src=${loopback(from)}`]

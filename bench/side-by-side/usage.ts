@@ -23,7 +23,7 @@ function listNeighbors(member: number | string, pattern: RegExp): number[] {
     )
 }
 
-/** Measures both tools while the network is healthy and nobody queries. */
+/** Measures both tools while the network is healthy and no query runs. */
 export async function reportUsage(
   { fabric, stack }: Contest,
   cluster: LabCluster,

@@ -1,5 +1,5 @@
 /**
- * The answers of three made-up switches in a row. Switch N has 10.N.0.2/24 on its first port, towards the
+ * The answers of three fake switches in a row. Switch N has 10.N.0.2/24 on its first port, towards the
  * host 10.1.0.1, and 10.(N+1).0.1/24 on its second.
  */
 

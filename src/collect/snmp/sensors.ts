@@ -23,7 +23,7 @@ import { createNameNumberer, type MaybeValue, toText } from './values.ts'
 const QUANTITIES = { temp: 'temperature', fan: 'fan', psu: 'power' } as const
 /** `absent` is a state that is not known. */
 const STATES_BY_SEVERITY: readonly unknown[] = ['absent', 'ok', 'high', 'crit', 'bad']
-/** So many fit into the store's document of samples. */
+/** Keeps the samples within the store's limit for one document. */
 const MAX_SAMPLES = 500
 const MAX_NAME_LENGTH = 100
 

@@ -56,8 +56,8 @@ export async function parseInventoryDevices(
   const selected = pattern === undefined ? hosts.filter(isNetworkDevice) : selectHosts(hosts, pattern)
   // A name that cannot be read may have been meant to exclude other hosts.
   const unread = pattern?.includes('!') ? hosts.filter(({ name }) => /[^\w.-]/.test(name)) : []
-  const judged = typeof selected === 'string' || selected.length === 0 ? hosts : [...selected, ...unread]
-  const mistakes = [...new Set([...inventory.mistakes, ...judged.flatMap((host) => host.mistakes)])].sort(
+  const checked = typeof selected === 'string' || selected.length === 0 ? hosts : [...selected, ...unread]
+  const mistakes = [...new Set([...inventory.mistakes, ...checked.flatMap((host) => host.mistakes)])].sort(
     (a, b) => (a.line ?? 0) - (b.line ?? 0),
   )
   if (typeof selected !== 'string' && selected.length > 0) {

@@ -122,10 +122,10 @@ function createFarEndLookup(snapshot: NetworkState, hostname: string): FarEndLoo
   return listEnds
 }
 
-/** True only if clagd reports different pairs. Without clagd, another mechanism may pair the nodes. */
-function areKnownNonPeers(snapshot: NetworkState, ...hostnames: [string, string]): boolean {
+/** Undefined unless both report their pair. Without clagd, another mechanism may pair the nodes. */
+function areMlagPeers(snapshot: NetworkState, ...hostnames: [string, string]): boolean | undefined {
   const [first, second] = hostnames.map((hostname) => snapshot.rows(clagTable, hostname)?.[0]?.row.sysMac)
-  return first !== undefined && second !== undefined && first !== second
+  return first === undefined || second === undefined ? undefined : first === second
 }
 
 /**
@@ -137,7 +137,8 @@ function mayShareByDesign(snapshot: NetworkState, ...owners: [StoredRow, StoredR
   if (owners.every((owner) => mayBeBehindNat(snapshot, owner))) return true
   if (owners.some((owner) => isUnplugged(snapshot, owner) || isOnHiddenInterface(snapshot, owner)))
     return true
-  if (owners.every((owner) => isMlagPeering(snapshot, owner))) return !areKnownPeers(snapshot, owners)
+  if (owners.every((owner) => isMlagPeering(snapshot, owner)))
+    return areMlagPeers(snapshot, owners[0].hostname, owners[1].hostname) !== true
   if (owners.every((owner) => isKnownGateway(snapshot, owner))) return false
   return owners.every(({ hostname, row }) => {
     const link = snapshot.findLink(hostname, row.interface) ?? {}
@@ -150,7 +151,7 @@ function mayShareByDesign(snapshot: NetworkState, ...owners: [StoredRow, StoredR
 const isOnHiddenInterface = (snapshot: NetworkState, { hostname, row }: StoredRow): boolean =>
   snapshot.isPolled(hostname, 'snmp') && !snapshot.findLink(hostname, row.interface)
 
-/** A factory address stays on a port that nobody has used. */
+/** A factory address stays on an unused port. */
 const isUnplugged = (snapshot: NetworkState, { hostname, row }: StoredRow): boolean =>
   snapshot.isPolled(hostname) &&
   snapshot.findLink(hostname, row.interface)?.state === 'down' &&
@@ -163,11 +164,6 @@ function isMlagPeering(snapshot: NetworkState, { hostname, row }: StoredRow): bo
   const { peerIp, backupIp } = snapshot.rows(clagTable, hostname)?.[0]?.row ?? {}
   const [subnet, peer] = [row.address, peerIp ?? backupIp].map((text) => parsePrefix(String(text)))
   return Boolean(subnet && peer && containsSubnet(subnet, peer)) && !isManagementPort(String(row.interface))
-}
-
-function areKnownPeers(snapshot: NetworkState, owners: readonly StoredRow[]): boolean {
-  const [first, second] = owners.map(({ hostname }) => snapshot.rows(clagTable, hostname)?.[0]?.row.sysMac)
-  return first !== undefined && first === second
 }
 
 /** Virtual devices have one management address, each behind its own NAT. LLDP would show a real segment. */
@@ -267,7 +263,7 @@ function createDuplicateTest(
         const isAnycast = (owner: Owner) =>
           anycastKey !== undefined &&
           owner.anycastKey === anycastKey &&
-          !(anycastKey === TUNNEL && areKnownNonPeers(snapshot, hostname, owner.hostname))
+          !(anycastKey === TUNNEL && areMlagPeers(snapshot, hostname, owner.hostname) === false)
         const conflicts = (owner: Owner) =>
           owner.hostname !== hostname && !isAnycast(owner) && !isByDesign(self, owner)
         const other = owners

@@ -1,6 +1,7 @@
 /** What every device is asked for after its own profile, and the parts that several makes share. */
 
 import type { BgpSource, Profile, SensorSource } from '../../../contracts/devices/profile.ts'
+import { ENTITY_ENTRY } from '../inventory.ts'
 import { defineColumns, ENTERPRISES, MIB_2 } from '../mib-reader.ts'
 
 /** Returns an OID below `enterprises`. */
@@ -11,7 +12,7 @@ export const defineVendorColumns = <Name extends string>(
   numbers: Record<Name, number>,
 ): Readonly<Record<Name, string>> => defineColumns(toVendorOid(entry), numbers)
 
-export const ENTITY = defineColumns(`${MIB_2}.47.1.1.1.1`, { description: 2, class: 5, name: 7 })
+export const ENTITY = defineColumns(ENTITY_ENTRY, { description: 2, class: 5, name: 7 })
 export const ENTITY_SENSOR = defineColumns(`${MIB_2}.99.1.1.1`, { type: 1, status: 5 })
 export const IS_POWER_SUPPLY = { oid: ENTITY.class, is: ['6'] }
 const IS_FAN = { oid: ENTITY.class, is: ['7'] }
