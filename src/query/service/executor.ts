@@ -4,7 +4,12 @@ import { changeSetting } from '../../contracts/change-gate/storage.ts'
 import { clusterViewSchema } from '../../contracts/cluster/cluster-view-schema.ts'
 import { REPORT_CORRUPT_CHUNK_PATH } from '../../contracts/protocol/history-stats.ts'
 import type { QueryRequest } from '../../contracts/protocol/local-api.ts'
-import { CONTINUOUS_CHECKS_QUERY, EDIT_BASELINE_QUERY, hasLiveModel } from '../../contracts/queries/specs.ts'
+import {
+  CONTINUOUS_CHECKS_QUERY,
+  EDIT_BASELINE_QUERY,
+  hasLiveModel,
+  usesLiveModel,
+} from '../../contracts/queries/specs.ts'
 import type { ApiToken } from '../../contracts/settings/api-token.ts'
 import { suppressionSetting } from '../../contracts/settings/check-suppression.ts'
 import { snapshotSetting } from '../../contracts/settings/named-snapshot.ts'
@@ -142,7 +147,9 @@ export class QueryExecutor {
         cacheKey: this,
         alertMembers: (selection) => this.read((handle) => readCheckMembers(handle, selection)),
       }),
-      ...(!isHistorical && hasLiveModel(request) && { model, lease }),
+      // The topology's cache also reads between queries. It takes no turns, because its model is its own.
+      ...(!isHistorical && hasLiveModel(request) && { model: () => this.liveModel.update() }),
+      ...(!isHistorical && usesLiveModel(request) && { model, lease }),
     }
     try {
       // A task takes its time and reads the agents only after a long poll has ended.
@@ -157,7 +164,7 @@ export class QueryExecutor {
       // this server's clock.
       return await executeQuery(request, sources, isHistorical ? at : Date.now())
     } finally {
-      lease.release()
+      lease.close()
     }
   }
 

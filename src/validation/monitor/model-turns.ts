@@ -35,6 +35,7 @@ export class ModelLease {
   private endTurn: (() => void) | undefined
   private lastTurn: number | undefined
   private takenAt = 0
+  private isClosed = false
 
   constructor(turns: ModelTurns) {
     this.turns = turns
@@ -44,6 +45,10 @@ export class ModelLease {
   async take(): Promise<void> {
     if (this.endTurn) return
     this.endTurn = await this.turns.acquire()
+    if (this.isClosed) {
+      this.release()
+      throw new Error('the query has ended')
+    }
     const { count } = this.turns
     if (this.lastTurn !== undefined && count > this.lastTurn + 1) this.interruptions++
     this.lastTurn = count
@@ -53,6 +58,12 @@ export class ModelLease {
   release(): void {
     this.endTurn?.()
     this.endTurn = undefined
+  }
+
+  /** Refuses further turns: work that outlives its task would keep one forever, and stop the checks. */
+  close(): void {
+    this.isClosed = true
+    this.release()
   }
 
   /** Leaves the model to others during work that does not use it. */

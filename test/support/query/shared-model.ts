@@ -54,7 +54,7 @@ export class SharedModel {
     try {
       return await task(sources as unknown as QueryDataSources)
     } finally {
-      lease.release()
+      lease.close()
     }
   }
 

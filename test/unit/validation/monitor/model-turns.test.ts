@@ -49,3 +49,10 @@ test('a poll runs while a check waits for the history or for SQL', async () => {
   await check(defineTest('slow', { load: poll }))
   expect(events).toEqual(['poll', 'slow 65536'])
 })
+
+test('work that outlives its query does not keep the model from the polls', async () => {
+  const model = new SharedModel(new FakeNetwork().node('leaf01'))
+  const sources = await model.run(async (sources) => sources)
+  await expect(sources.model!()).rejects.toThrow('the query has ended')
+  await model.poll('link', 'leaf01')
+})
