@@ -205,6 +205,8 @@ export class SnapshotLoader {
     this.macs = new Set([...this.macs, ...macs])
     // A frame keeps its destination across a tunnel, so a new node gets its FDB entries in the same pass.
     const fdbHosts = this.macs.size > 0 ? [...new Set([...bridges, ...nodes])] : []
+    // A new node usually routes the packet, and asking for its routes would take another pass.
+    if (this.ips.size > 0) for (const hostname of nodes) routers.add(hostname)
     await this.loadMore(PER_NODE_TABLES, [...nodes])
     const isPolled = (hostname: string) => this.snapshot.isPolled(hostname)
     await this.loadMore(POLLED_LINK_TABLES, [...nodes].filter(isPolled))
