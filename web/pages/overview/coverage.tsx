@@ -7,8 +7,16 @@ import { useQuery } from '../../lib/use-query.ts'
 const BOUND_CODES = ['hosts-bounded', 'prefixes-bounded', 'prefixes-counted', 'baseline-full']
 
 /** Says how much of the network the verdict rests on, and links to the rest. */
-export function Coverage({ nodeCount, isPast }: { readonly nodeCount: number; readonly isPast: boolean }) {
-  const url = buildUrl('/api/v1/endpoints', { summary: 'true' })
+export function Coverage({
+  nodeCount,
+  isPast,
+  isDeferred,
+}: {
+  readonly nodeCount: number
+  readonly isPast: boolean
+  readonly isDeferred: boolean
+}) {
+  const url = isDeferred ? undefined : buildUrl('/api/v1/endpoints', { summary: 'true' })
   const { data, error } = useQuery<EndpointsResponse>(url, getEndpointsIntervalMs(nodeCount), isPast)
   if (error) return <p>The number of verified endpoints is unknown.</p>
   if (!data) return <p>Counting the verified endpoints.</p>

@@ -1,12 +1,10 @@
-import { useLocation } from '../../lib/router.ts'
 import { TopologySummary } from '../topology/topology-summary.tsx'
-import { useTopologySummary } from '../topology/use-topology.ts'
+import type { TopologySummaryPoll } from '../topology/use-topology.ts'
 import { WorstLinks } from '../topology/worst-links.tsx'
 import { OverviewCard } from './overview-card.tsx'
 
 /** Shows the small map and the worst links, from one query. */
-export function LinkCards() {
-  const summary = useTopologySummary(useLocation().around)
+export function LinkCards({ summary }: { readonly summary: TopologySummaryPoll }) {
   return (
     <div class="overview-pair">
       <OverviewCard title="Topology" to="/topology" linkText="Full map">

@@ -22,6 +22,7 @@ import { useQuery } from '../../lib/use-query.ts'
 import { AlertList, describeNoAlerts } from '../alerts/alert-list.tsx'
 import { useAlerts } from '../alerts/use-alerts.tsx'
 import { useClusterStatus } from '../cluster/cluster-status.ts'
+import { useTopologySummary } from '../topology/use-topology.ts'
 import { AgentsCard } from './agents-card.tsx'
 import { ChangesCard } from './changes-card.tsx'
 import { ChecksCard } from './checks-card.tsx'
@@ -53,6 +54,9 @@ export function OverviewPage() {
   const checksUrl = runsChecks ? buildUrl('/api/v1/check-all') : undefined
   const pastChecks = useQuery<CheckAllResponse>(checksUrl, CHECKS_RETRY_INTERVAL_MS, true)
   const cluster = useClusterStatus(CLUSTER_POLL_INTERVAL_MS, CLUSTER_POLL_INTERVAL_MS)
+  const topology = useTopologySummary(around)
+  // Counting the paths of a large network takes a core for seconds, which the map needs first.
+  const isMapLoading = isLarge && !topology.data && !topology.error
   const inputs = { alerts, agents, ...(isPast ? { pastChecks } : { cluster }) }
   const isCurrent = (poll: PollState<AlertsResponse | AgentsResponse>) =>
     !isOutdated(poll) &&
@@ -66,7 +70,7 @@ export function OverviewPage() {
       <VerdictBanner verdict={verdict} poll={worstPoll}>
         {/* The key has the paths counted again when the verdict changes. */}
         {nodeCount > 0 && isCurrent(alerts) && (!isPast || runsChecks) && (
-          <Coverage key={verdict.level} nodeCount={nodeCount} isPast={isPast} />
+          <Coverage key={verdict.level} nodeCount={nodeCount} isPast={isPast} isDeferred={isMapLoading} />
         )}
       </VerdictBanner>
       {/* A packaged server has an agent of its own. */}
@@ -79,7 +83,7 @@ export function OverviewPage() {
       <div class="overview">
         <div>
           <AlertsCard poll={alerts} isPast={isPast} />
-          <LinkCards />
+          <LinkCards summary={topology} />
           <ChangesCard />
         </div>
         <div>
