@@ -10,11 +10,14 @@ import { learnBaseline, withSeededServer } from './seeded-server.ts'
 
 const TARGET_MS = 300
 
-/** A superspine has one link to each pod, so the loss of a spine takes a withdrawal. */
+/**
+ * A superspine has one link to each pod, so the loss of a spine takes a withdrawal. A leaf has a subnet of its
+ * own.
+ */
 const FAILURES = [
   { label: 'show impact of a superspine', hostname: 'super1', args: {}, expected: 'survives' },
   { label: 'show impact of a spine', hostname: 'spine2-1', args: {}, expected: 'reconvergence' },
-  { label: 'show impact of a leaf', hostname: 'leaf2-1', args: {}, expected: 'reconvergence' },
+  { label: 'show impact of a leaf', hostname: 'leaf2-1', args: {}, expected: 'cut' },
   {
     label: 'show impact of an uplink',
     hostname: 'leaf2-1',

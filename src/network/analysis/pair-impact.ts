@@ -3,7 +3,7 @@ import { type FlowEndpoint, getEndpointName } from '../graph/endpoints.ts'
 import type { PacketKind } from '../graph/filter-guards.ts'
 import { type FlowSolver, PING } from '../graph/flow-solver.ts'
 import type { ForwardingGraph } from '../graph/forwarding-graph.ts'
-import type { SourceSet } from '../graph/source-set.ts'
+import { SourceSet } from '../graph/source-set.ts'
 import type { HostGroup } from './agentless-impact.ts'
 import { OUTSIDE } from './cabling-islands.ts'
 import { FATE, isDoubtful } from './failed-graph.ts'
@@ -167,7 +167,7 @@ function* solveEnds(
 ): Generator<void, { sources: End[]; destinations: End[][]; hostIds: number[] }> {
   const { graphs, failure } = context
   const solver = graphs.getSolver(listAssessedEndpoints(context, version), version)
-  const none = new Uint8Array()
+  const [none, all] = [new Uint8Array(), SourceSet.of(solver.sources, () => true)]
   const groups = new Map(context.hostGroups.map((group) => [group.endpoint?.name, group]))
   const ends = solver.sources.map((endpoint, index): End => {
     const isFailed = failure.nodes.has(endpoint.hostname)
@@ -177,9 +177,11 @@ function* solveEnds(
   const destinations = [...Map.groupBy(ends, ({ endpoint }) => endpoint.ip).values()]
   for (const owners of destinations) {
     const graph = graphs.getGraph(owners[0]!.endpoint.ip)
-    const requests = listChanges(context, solver, graph, PING)
+    const routed = solver.selectRouted(graph, owners[0]!.endpoint.vrf)
+    const requests = listChanges(context, solver, graph, PING, routed)
     const replies =
-      solver.replyKind === PING ? requests : listChanges(context, solver, graph, solver.replyKind)
+      solver.replyKind === PING ? requests : listChanges(context, solver, graph, solver.replyKind, routed)
+    if (routed) all.subtract(routed).mark(replies, FATE.dropped)
     for (const owner of owners) Object.assign(owner, { requests, replies })
     for (let i = 0; i < replies.length; i++) {
       if (replies[i] === SAFE) continue

@@ -72,10 +72,10 @@ export function listRoutingPorts({ snapshot, network, ports }: CablingContext, h
   const routed = [...links.values()].filter(
     ({ name }) => names.has(name) || routes.hasGatewayOn(name) || isLink(name),
   )
-  return ports.list(hostname).filter(({ bundle }) =>
-    links
-      .values()
-      .filter(({ name, parent }) => name === bundle || parent === bundle)
-      .some((link) => routed.some((upper) => isBelow(network, hostname, link, upper))),
+  const bundles = new Set(
+    [...links.values()]
+      .filter((link) => routed.some((upper) => isBelow(network, hostname, link, upper)))
+      .flatMap(({ name, parent }) => [name, parent]),
   )
+  return ports.list(hostname).filter(({ bundle }) => bundles.has(bundle))
 }

@@ -2,6 +2,7 @@ import { formatShortList } from '../../text/format/short-list.ts'
 import { containsSubnet, type IpPrefix, parsePrefix } from '../../text/net/ip.ts'
 import { Baseline } from '../expectations/baseline.ts'
 import { toOutsideKey } from '../expectations/baseline-keys.ts'
+import type { VrfPrefix } from '../expectations/route-holdings.ts'
 import { getExampleAddress } from '../expectations/route-paths.ts'
 import type { RoutingTables } from '../forwarding/route-lookup.ts'
 import type { RouteAction, RoutePrefix } from '../forwarding/route-registry.ts'
@@ -105,7 +106,9 @@ class RouteAssessor {
       if (ip === undefined) return
       if (prefix.version === 6 && direct.has(action) && !ipv6.has(action)) ipv6.set(action, follow(action, 6))
       const decision = (prefix.version === 4 ? direct : ipv6).get(action)
-      const change = decision ? this.assessDecision(getState(prefix.version), decision, prefix, ip) : 'lost'
+      const change = decision
+        ? this.assessDecision(getState(prefix.version), decision, { vrf: table, prefix }, ip)
+        : 'lost'
       const name = table === 'default' ? prefix.text : `${prefix.text} vrf ${table}`
       // No routing protocol replaces a static route that a policy rule selects.
       const isPinned =
@@ -137,7 +140,7 @@ class RouteAssessor {
   private assessDecision(
     state: State,
     decision: Decision,
-    prefix: RoutePrefix,
+    { vrf, prefix }: VrfPrefix,
     ip: string,
   ): RouteChange | undefined {
     const { graphs, failed } = this.context
@@ -147,11 +150,11 @@ class RouteAssessor {
     if (after & (FATE.lost | FATE.stranded)) return after & FATE.stranded ? 'cut' : 'lost'
     const mayBeWorse = after & (FATE.dropped | FATE.unknown | FATE.doubtful)
     const isWorse = mayBeWorse && isDoubtful(uniteEnds(graph.listRoutedEnds(decision)), after)
-    return isWorse || this.isFiltered(prefix, ip) ? 'doubtful' : undefined
+    return isWorse || this.isFiltered({ vrf, prefix }, ip) ? 'doubtful' : undefined
   }
 
   /** True if the packets of some source would move to a path on which a filter or a rule drops them. */
-  private isFiltered(prefix: RoutePrefix, ip: string): boolean {
+  private isFiltered({ vrf, prefix }: VrfPrefix, ip: string): boolean {
     const { context } = this
     const { graphs, failure, network } = context
     // The pairs cover the addresses of nodes.
@@ -159,8 +162,8 @@ class RouteAssessor {
     if (!this.filtered.has(prefix)) {
       const { version } = prefix
       this.solvers[version] ??= graphs.getSolver(listAssessedEndpoints(context, version), version)
-      const solver = this.solvers[version]
-      const changes = listChanges(context, solver, graphs.getGraph(ip, !prefix.isHost), PING)
+      const [solver, graph] = [this.solvers[version], graphs.getGraph(ip, !prefix.isHost)]
+      const changes = listChanges(context, solver, graph, PING, solver.selectRouted(graph, vrf))
       const isWorse = (change: number, i: number) =>
         change & CHANGE.doubtful && !failure.nodes.has(solver.sources[i]!.hostname)
       this.filtered.set(prefix, changes.some(isWorse))

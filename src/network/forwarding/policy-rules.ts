@@ -184,6 +184,11 @@ export function listLeadingTables(rules: readonly PolicyRule[], input: RuleInput
   return tables
 }
 
+/** True for a rule that looks up a table or discards, for all packets of a VRF alike. */
+export const isPlainRule = ({ selectors, action, suppressedLength }: PolicyRule): boolean =>
+  selectors.every(({ field }) => field === 'l3mdev') &&
+  (action === 'lookup' ? suppressedLength < 0 : DISCARD_TYPES.includes(action))
+
 const getAction = (outcome: RuleOutcome) => (outcome && 'action' in outcome ? outcome.action : undefined)
 
 function applyAction(rule: PolicyRule, { packet, at, tables }: RuleInput): RuleOutcome {

@@ -1,12 +1,13 @@
 import { getIpVersion, type Packet } from '../forwarding/packet.ts'
 import { toDrop } from '../forwarding/path-outcomes.ts'
-import { selectsOn } from '../forwarding/policy-rules.ts'
+import { isPlainRule, selectsOn } from '../forwarding/policy-rules.ts'
 import type { RouteAction, RoutePrefix } from '../forwarding/route-registry.ts'
 import { toBits, toBounds } from './address-index.ts'
 import {
   type Decision,
   type Destination,
   type Edge,
+  type FlowEnd,
   type GraphNode,
   isGuarded,
   type State,
@@ -25,6 +26,8 @@ interface CompiledState {
   readonly final: Decision
   /** The tables that every packet is looked up in first. */
   readonly leadingTables: readonly string[]
+  /** True if no other table can have a route for a packet. */
+  readonly hasPlainRules: boolean
   readonly dependsOnPacket: boolean
   readonly hasArrivalRules: boolean
   readonly hasDepartureRules: boolean
@@ -103,6 +106,18 @@ export class Decider {
       isHostRoute: isHost,
       isDefaultRoute: length === 0,
     })
+  }
+
+  /** True if a state drops every packet for a destination. Mostly faster than `decide`, which says why. */
+  dropsAll(state: State, destination: Destination): boolean {
+    const [compiled, { ip }] = [this.compile(state), destination]
+    if (compiled.isBlocked || compiled.hasArrivalRules || this.nodes.listOwners(ip).includes(state.node))
+      return false
+    const action = this.nodes.network.routes.registry.actions[this.lookUp(state, compiled, ip) >> 2]
+    if (action?.type === 'unicast') return false
+    if (!action && compiled.hasPlainRules) return true
+    const { kind, edges } = this.decide(state, destination)
+    return kind === 'stop' && (edges[0]!.to as FlowEnd).stop!.verdict === 'dropped'
   }
 
   /** Returns the decision of a unicast route, whether or not the state would select it. */
@@ -233,6 +248,7 @@ export class Decider {
       hasVnis: facts.routedVnis.size > 0 || this.nodes.network.isPolled(node.hostname),
       final: toEndDecision(end, hasArrivalRules || (isReceived && hasHook('input'))),
       leadingTables: router?.listLeadingTables(at, version) ?? [],
+      hasPlainRules: router?.rules[version].every(isPlainRule) === true,
       dependsOnPacket: router !== undefined && selectsOn(router.rules[version], ...PACKET_FIELDS),
       hasArrivalRules,
       hasDepartureRules: hasHook(isReceived ? 'forward' : 'output', 'postrouting', 'egress'),

@@ -112,6 +112,7 @@ export class FlowSolver {
   private readonly none: SourceSet
   private indexes: ReadonlyMap<string, number> | undefined
   private lastOwn: { readonly hostname: string; readonly own: SourceSet } | undefined
+  private byVrf: ReadonlyMap<string, readonly number[]> | undefined
   private byHost: ReadonlyMap<string, readonly number[]> | undefined
 
   /** @param sources all of this IP version */
@@ -142,6 +143,20 @@ export class FlowSolver {
       this.lastOwn = { hostname, own }
     }
     return this.lastOwn.own
+  }
+
+  /**
+   * Leaves out the sources in other VRFs whose own router drops the packets at once. Each would be an end of
+   * its own, in every graph. Returns undefined if there are none.
+   */
+  selectRouted(graph: ForwardingGraph, vrf: string): SourceSet | undefined {
+    this.byVrf ??= Map.groupBy(this.sources.keys(), (i) => this.sources[i]!.vrf)
+    const [{ starts }, dropped] = [this.getGroups(PING), this.createSet()]
+    for (const [name, indexes] of this.byVrf)
+      for (const i of name === vrf ? [] : indexes)
+        if (starts[i]!.slot >= 0 && this.context.decider.dropsAll(starts[i]!, graph.destination))
+          dropped.add(i)
+    return dropped.isEmpty ? undefined : SourceSet.of(this.sources, (_, i) => !dropped.has(i))
   }
 
   /**

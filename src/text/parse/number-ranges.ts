@@ -1,6 +1,7 @@
 /** Returns true if the number is in one of the ranges, each written as `13` or `20-30`. */
 export function isInRanges(ranges: readonly string[], number: number): boolean {
   return ranges.some((text) => {
+    if (!text.includes('-')) return Number(text) === number
     const [first = 0, last = first] = text.split('-').map(Number)
     return first <= number && number <= last
   })

@@ -1,9 +1,13 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { Clos } from '../../../bench/clos.ts'
 import type { Alert, StoredCondition } from '../../../src/contracts/alerts/alert.ts'
+import { findPaths } from '../../../src/network/graph/path-model.ts'
+import { loadReachability } from '../../../src/query/checks/baseline-handler.ts'
 import { MAX_ASSESSMENT_MS } from '../../../src/query/checks/impact-assessment.ts'
 import type { QueryDataSources } from '../../../src/query/core/handler.ts'
 import { executeQuery } from '../../../src/query/service/registry.ts'
-import { HOUR, NOW, show } from '../../support/query/fake-reader.ts'
+import { FakeNetwork } from '../../support/query/fake-network.ts'
+import { agent, HOUR, NOW, show } from '../../support/query/fake-reader.ts'
 import { buildInterfaceSample, createFakeSamples } from '../../support/query/fake-samples.ts'
 import { SharedModel } from '../../support/query/shared-model.ts'
 import { leafSpine } from './trace/helpers.ts'
@@ -182,4 +186,22 @@ describe('beside the polls of the monitor', () => {
     })
     expect(report).toMatchObject({ exit: 2, pairs: [], impact: [{ code: 'not-current' }] })
   })
+})
+
+it("keeps nothing for the routers that have no route to a tenant's host", async () => {
+  const network = new FakeNetwork()
+  for (const [hostname, tables] of new Clos({ leaves: 2, vlans: 1, learnedPerVlan: 1 }).generateTables()) {
+    network.agents.set(hostname, agent(hostname))
+    for (const [table, rows] of tables) for (const row of rows) network.put(table, hostname, row)
+  }
+  const model = new SharedModel(await network.learn())
+  const request = { ...REQUEST, hostname: 'leaf1-1' }
+  const samples = createFakeSamples({})
+  const { body } = await model.run((sources) => executeQuery(request, { ...sources, samples }, NOW))
+  expect(body).toContain('10.100.100.10')
+  const { graphs } = findPaths(await model.run((sources) => loadReachability(sources, NOW)))
+  const state = graphs.nodes.getState({ hostname: 'super1', vrf: 'default' }, 4)
+  const graph = graphs.getGraph('10.100.100.10')
+  expect(graph.findDecision(state)).toBeUndefined()
+  expect(graph.decide(state).kind).toBe('stop')
 })
