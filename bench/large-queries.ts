@@ -135,6 +135,9 @@ async function measureLookups(run: Run, trials: number): Promise<void> {
   })
   const firstLookup = `${INDEXED_QUERIES[0]!.command}, first after a restart`
   report.target(firstLookup, report.quantile(firstLookup, 1), FIRST_LOOKUP_TARGET_MS, 'ms')
+  // A lookup scans until the index is built, and a count waits for it.
+  for (const query of INDEXED_QUERIES.filter(({ request }) => request.args.count && !request.args.vrf))
+    await timeQuery(run, query, ', first after a restart')
   await writer.measure('lookups and counts', report, async () => {
     for (const query of INDEXED_QUERIES) for (let n = 0; n < trials; n++) await timeQuery(run, query)
   })
