@@ -12,19 +12,20 @@ const toLevels = (wordsByLevel: Partial<Record<CellLevel, readonly string[]>>) =
 const STATE_LEVELS = toLevels({
   good: [
     ...['fresh', 'passed', 'established', 'up', 'ok', 'full', 'running', 'forwarding', 'resolved'],
-    ...['sent', 'succeeded', 'delivered'],
+    ...['sent', 'succeeded', 'delivered', 'verified'],
   ],
   warning: [
     ...['waiting', 'warning', 'lossy', 'high', 'absent', 'dormant', 'testing', 'restarting', 'partial'],
     ...['init', 'initializing', 'attempt', 'exstart', 'exchange', 'loading', 'no neighbor'],
     ...['pending', 'acknowledged', 'high warning', 'low warning', 'degraded', 'poller-down'],
+    ...['partly lost', 'reconvergence'],
   ],
   bad: [
     ...['rotten', 'failed', 'down', 'error', 'fail', 'crit', 'bad', 'missing', 'invalid', 'dead', 'dropped'],
     ...['failing', 'fault', 'firing', 'refused', 'denied', 'high alarm', 'low alarm'],
-    ...['unreachable', 'login-refused', 'lost', 'lost outside', 'not listening'],
+    ...['unreachable', 'login-refused', 'lost', 'lost outside', 'not listening', 'cut', 'ongoing'],
   ],
-  unknown: ['unknown', 'unverified'],
+  unknown: ['unknown', 'unverified', 'not verified', 'partly verified'],
   unused: ['shut down', 'shutdown', 'skipped', 'silenced', 'stopped', 'exited', 'gone'],
 })
 const SEVERITY_LEVELS = toLevels({ bad: ['critical', 'error'], warning: ['warning'] })
