@@ -22,7 +22,6 @@ import { useQuery } from '../../lib/use-query.ts'
 import { AlertList, describeNoAlerts } from '../alerts/alert-list.tsx'
 import { useAlerts } from '../alerts/use-alerts.tsx'
 import { useClusterStatus } from '../cluster/cluster-status.ts'
-import { useTopologySummary } from '../topology/use-topology.ts'
 import { AgentsCard } from './agents-card.tsx'
 import { ChangesCard } from './changes-card.tsx'
 import { ChecksCard } from './checks-card.tsx'
@@ -48,15 +47,14 @@ export function OverviewPage() {
   const alerts = useAlerts()
   const agents = useQuery<AgentsResponse>(buildUrl('/api/v1/agents'), AGENTS_POLL_INTERVAL_MS, isPast)
   const [requestedTime, setRequestedTime] = useState<string>()
+  // Counting the paths of a large network takes a core for seconds, which the map needs first.
+  const [hasMap, setHasMap] = useState(false)
   const nodeCount = agents.data?.agents.length ?? 0
   const isLarge = nodeCount > MAX_AGENTS_CHECKED_UNASKED
   const runsChecks = isPast && agents.data !== undefined && (!isLarge || requestedTime === around)
   const checksUrl = runsChecks ? buildUrl('/api/v1/check-all') : undefined
   const pastChecks = useQuery<CheckAllResponse>(checksUrl, CHECKS_RETRY_INTERVAL_MS, true)
   const cluster = useClusterStatus(CLUSTER_POLL_INTERVAL_MS, CLUSTER_POLL_INTERVAL_MS)
-  const topology = useTopologySummary(around)
-  // Counting the paths of a large network takes a core for seconds, which the map needs first.
-  const isMapLoading = isLarge && !topology.data && !topology.error
   const inputs = { alerts, agents, ...(isPast ? { pastChecks } : { cluster }) }
   const isCurrent = (poll: PollState<AlertsResponse | AgentsResponse>) =>
     !isOutdated(poll) &&
@@ -70,7 +68,12 @@ export function OverviewPage() {
       <VerdictBanner verdict={verdict} poll={worstPoll}>
         {/* The key has the paths counted again when the verdict changes. */}
         {nodeCount > 0 && isCurrent(alerts) && (!isPast || runsChecks) && (
-          <Coverage key={verdict.level} nodeCount={nodeCount} isPast={isPast} isDeferred={isMapLoading} />
+          <Coverage
+            key={verdict.level}
+            nodeCount={nodeCount}
+            isPast={isPast}
+            isDeferred={isLarge && !hasMap}
+          />
         )}
       </VerdictBanner>
       {/* A packaged server has an agent of its own. */}
@@ -83,7 +86,7 @@ export function OverviewPage() {
       <div class="overview">
         <div>
           <AlertsCard poll={alerts} isPast={isPast} />
-          <LinkCards summary={topology} />
+          <LinkCards onLoaded={() => setHasMap(true)} />
           <ChangesCard />
         </div>
         <div>
