@@ -1,3 +1,5 @@
+import { once } from 'node:events'
+import { connect } from 'node:net'
 import { join } from 'node:path'
 import type { Browser, Page } from 'playwright-core'
 import type { LabCluster } from '../lab/cluster/cluster.ts'
@@ -67,6 +69,10 @@ async function withConsoles(use: (cluster: LabCluster, browser: Browser) => Prom
 }
 
 async function openConsole(browser: Browser, { address }: LabServer): Promise<Page> {
+  await until('the console listens', async () => {
+    const socket = connect(CONSOLE_PORT, address)
+    return Boolean(await once(socket, 'connect').finally(() => socket.destroy()))
+  })
   const { page } = await openPage(browser, `https://${address}:${CONSOLE_PORT}`)
   page.on('pageerror', (error) => console.error(error))
   await logIn(page, 'root', PASSWORD)
