@@ -1,8 +1,8 @@
 import { isProcessSmall } from './memory.ts'
 import type { QueryWorker } from './worker-client.ts'
 
-/** A large process affords another thread, and few of its tasks end before that one has started. */
-const MAX_SHARING_WAIT_MS = { small: 3000, large: 50 }
+/** A large process affords another thread as soon as that would be faster. */
+const MAX_SHARING_WAIT_MS = { small: 3000, large: 300 }
 
 type PoolWorker = Pick<QueryWorker, 'close' | 'isHeavy'>
 
