@@ -11,8 +11,8 @@ import { learnBaseline, withSeededServer } from './seeded-server.ts'
 const TARGET_MS = 300
 
 /**
- * A superspine has one link to each pod, so the loss of a spine takes a withdrawal. A leaf has a subnet of its
- * own.
+ * A superspine has one link to each pod, so the loss of a spine takes a withdrawal. A leaf has its own
+ * subnet.
  */
 const FAILURES = [
   { label: 'show impact of a superspine', hostname: 'super1', args: {}, expected: 'survives' },

@@ -248,7 +248,7 @@ export class Decider {
       hasVnis: facts.routedVnis.size > 0 || this.nodes.network.isPolled(node.hostname),
       final: toEndDecision(end, hasArrivalRules || (isReceived && hasHook('input'))),
       leadingTables: router?.listLeadingTables(at, version) ?? [],
-      hasPlainRules: router?.rules[version].every(isPlainRule) === true,
+      hasPlainRules: router?.isForwarding(at, version) === true && router.rules[version].every(isPlainRule),
       dependsOnPacket: router !== undefined && selectsOn(router.rules[version], ...PACKET_FIELDS),
       hasArrivalRules,
       hasDepartureRules: hasHook(isReceived ? 'forward' : 'output', 'postrouting', 'egress'),
