@@ -49,10 +49,14 @@ export const PROTOCOL_VERSIONS = {
   watermarks: 17,
   /** Release 0.4.0. `netq apply`, the token scope `configure`, and enrollment tokens that expire. */
   configuration: 18,
+  /** Release 0.5.0. A replica delivers the notifications that the master does not. */
+  redundantPaging: 19,
+  /** Release 0.5.0. A server joins with a one-time token, and the servers enroll their own agents. */
+  serverJoin: 20,
 } as const
 
 /** The protocol version of this build. */
-export const PROTOCOL_VERSION: number = PROTOCOL_VERSIONS.configuration
+export const PROTOCOL_VERSION: number = PROTOCOL_VERSIONS.serverJoin
 
 /**
  * Returns the protocol version of a server, a store or an agent.
