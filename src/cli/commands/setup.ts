@@ -7,6 +7,7 @@ import type { CommandContext, CommandHandler } from '../core/command.ts'
 import { type CommandIo, printResult, readAnswer } from '../core/io.ts'
 import { captureCommand, runSubcommand } from '../core/subcommand.ts'
 import { findCommand } from '../parse/match.ts'
+import { planGrowth } from './setup-growth.ts'
 
 /** Resolves to '' for a question that is skipped. */
 type Ask = (question: string, isSecret?: boolean) => Promise<string>
@@ -65,9 +66,9 @@ async function planSteps(args: QueryArguments, ask: Ask): Promise<string[][]> {
     if (args[flag] || /^y/i.test(await ask(`${question} [y/N]`)))
       steps.push([...command.split(' '), ...confirmation])
   }
-  const servers =
-    args.addresses ?? (await ask('For a cluster, its three addresses, this one first (Enter to skip):'))
-  if (servers) steps.push(['config', 'ts', 'add', 'server', ...String(servers).split(/[\s,]+/)])
+  const growth = await planGrowth(args, ask)
+  // A node's line would bury the instructions for the other servers.
+  if (growth.length > 0) return [...steps, ...growth]
   return [...steps, ['setup', 'node', ...(address ? ['address', address] : [])]]
 }
 
