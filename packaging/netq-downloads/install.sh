@@ -8,6 +8,11 @@ VERSION=@version@
 CHECKSUMS='@checksums@'
 STATE=/var/lib/netq
 WAIT_SECONDS=60
+MIRROR_SECONDS=30
+PROGRESS_SECONDS=10
+# Each is a package, and a program or file that shows that it is installed.
+OPTIONAL='fping:fping lldpd:lldpd nftables:nft logrotate:logrotate rsyslog:rsyslogd sudo:sudo less:less
+bash-completion:/usr/share/bash-completion/bash_completion'
 
 fail() {
 	echo "netq: $*" >&2
@@ -16,6 +21,24 @@ fail() {
 refuse() { fail "$*. Nothing was changed."; }
 has() { command -v "$1" >/dev/null; }
 fetch() { curl --fail --silent --show-error --globoff --insecure --pinnedpubkey "$key" --connect-timeout 10 "$@"; }
+
+# run_logged <command>...: writes the output to `log`, and shows its last line while the command is slow.
+run_logged() {
+	: >log
+	(
+		seconds=0
+		while sleep 1 >/dev/null 2>&1 && kill -0 $$ 2>/dev/null; do
+			seconds=$((seconds + 1))
+			[ $((seconds % PROGRESS_SECONDS)) != 0 ] ||
+				printf '  Still working after %s s. %s\n' $seconds "$(tail -n 1 log | tr -d '\r')"
+		done
+	) &
+	ticker=$!
+	result=0
+	"$@" >>log 2>&1 || result=$?
+	kill $ticker 2>/dev/null || true
+	return $result
+}
 
 # The status of a hung agent still says connected.
 is_reporting() {
@@ -49,6 +72,7 @@ select_package() {
 
 # The reply is `valid` or `invalid`, then a line for each server: its address, or `-`, and its fingerprint.
 check_token() {
+	echo "Checking the token with $address."
 	printf %s "$token" | fetch --max-time 30 --data-binary @- --output reply "$url/enrollment" ||
 		refuse "$address could not check the token. On the server, run: netq status"
 	sed "s/^- /$address /" reply | grep -Ex '[0-9a-f.:]+( [0-9A-F:]{95})?' >servers ||
@@ -72,24 +96,50 @@ install_package() {
 		echo "netq-agent $installed is installed."
 		return
 	fi
-	echo "Installing $package."
-	fetch --speed-time 60 --output "$package" "$url/$package" || refuse "cannot download $package"
+	echo "Downloading $package."
+	run_logged fetch --speed-time 60 --output "$package" "$url/$package" ||
+		refuse "cannot download $package: $(cat log)"
 	echo "$checksum" | sha256sum --check --status || refuse "$package does not match its checksum"
-	unpack >log 2>&1 || fail "the installation failed. Fix this, and run the line again:
+	[ $format != deb ] || download_recommended
+	echo "Installing $package."
+	run_logged unpack || fail "the installation failed. Fix this, and run the line again:
 $(tail -n 15 log)"
 }
 
+# By default, apt retries a mirror that does not answer for minutes.
+APT_OPTIONS='--yes -o DPkg::Lock::Timeout=120 -o Dpkg::Options::=--force-confold
+-o Acquire::Retries=0 -o Acquire::http::Timeout=10'
+
+# Only the download has a deadline, because an interrupted dpkg would need a repair.
+# shellcheck disable=SC2086
+download_recommended() {
+	echo "Asking the package mirror for optional packages, for at most $MIRROR_SECONDS s."
+	# This waits for another apt's lock, which must not count as the mirror's time.
+	run_logged apt-get check $APT_OPTIONS || true
+	recommends=
+	run_logged timeout $MIRROR_SECONDS apt-get install $APT_OPTIONS --download-only "./$package" && return
+	recommends=--no-install-recommends
+	echo 'The mirror did not deliver them. Continuing without.'
+}
+
 unpack() {
+	# shellcheck disable=SC2086
 	case $format in
-	deb)
-		export DEBIAN_FRONTEND=noninteractive
-		set -- --yes --no-remove -o DPkg::Lock::Timeout=120 -o Dpkg::Options::=--force-confold "./$package"
-		# A node may have no mirror for the recommended packages.
-		apt-get install "$@" || apt-get install --no-install-recommends "$@"
-		;;
+	deb) DEBIAN_FRONTEND=noninteractive apt-get install $APT_OPTIONS --no-remove $recommends "./$package" ;;
 	rpm) rpm --upgrade "$package" ;;
 	*) tar -xzf "$package" && sh "netq-agent-$VERSION/install" ;;
 	esac
+}
+
+report_skipped() {
+	skipped=
+	for entry in $OPTIONAL; do
+		has "${entry#*:}" || [ -e "/${entry#*:}" ] || skipped="$skipped ${entry%%:*}"
+	done
+	[ -n "$skipped" ] || return 0
+	echo "Skipped these optional packages, which you can install at any time:$skipped"
+	has fping || echo '  Without fping, this node sends no probes.'
+	has lldpd || echo "  Without lldpd, netq does not know this node's cables."
 }
 
 # pin <user> <file>: the agent and netqd then trust only these servers at their addresses, even at first contact.
@@ -101,6 +151,7 @@ pin() {
 save_token() (umask 077 && echo "$token" >$STATE/agent/token)
 
 enroll() {
+	echo 'Enrolling the agent.'
 	systemctl start netqd.service netq-agent.service
 	pin root $STATE/agent/known_servers
 	pin netqd $STATE/netqd/known_servers
@@ -113,6 +164,7 @@ enroll() {
 }
 
 wait_until_fresh() {
+	echo "Waiting for the agent to report, for at most $WAIT_SECONDS s."
 	deadline=$(($(date +%s) + WAIT_SECONDS))
 	# The server accepts or refuses the first heartbeat just after the agent has connected.
 	until is_reporting && sleep 1 && is_reporting; do
@@ -143,6 +195,7 @@ cd "$directory"
 select_package
 check_token
 install_package
+report_skipped
 if ! $is_enrolled; then
 	enroll
 elif ! is_reporting; then

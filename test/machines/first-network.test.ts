@@ -105,7 +105,7 @@ function defineTests() {
       await scope.getByRole('button', { name: 'Create the install line' }).click()
     await run('tar', 'sudo rm /usr/bin/apt-get')
     const output = await expectSuccess(paste('tar', await page.locator('.steps code').textContent()))
-    expect(output).toMatch(/\.tar\.gz\.\s+tar: Fresh\s*$/)
+    expect(output).toMatch(/Installing \S+\.tar\.gz\..*tar: Fresh\s*$/s)
     await page.getByText('2 nodes reporting.').waitFor()
     await submitSetting(page, 'Channels', 'Add channel', {
       name: 'console',
@@ -178,9 +178,11 @@ function defineTests() {
     writeFileSync(join(set.getMachine('rpm').root, 'fake.spec'), FAKE_BASE_SPEC)
     await run('rpm', 'rpmbuild -bb /fake.spec && sudo rpm -i ~/rpmbuild/RPMS/*/*.rpm')
     for (const name of ['deb', 'rpm']) {
-      expect(await expectSuccess(paste(name))).toMatch(new RegExp(`\\.${name}\\.\\s+${name}: Fresh\\s*$`))
+      expect(await expectSuccess(paste(name))).toMatch(
+        new RegExp(`Installing \\S+\\.${name}\\..*Skipped .* fping.*${name}: Fresh\\s*$`, 's'),
+      )
       const pid = await run(name, 'systemctl show -P MainPID netq-agent')
-      expect(await expectSuccess(paste(name))).toMatch(/is installed\.\s+\w+: Fresh/)
+      expect(await expectSuccess(paste(name))).toMatch(/is installed\..*: Fresh/s)
       expect(await run(name, 'systemctl show -P MainPID netq-agent')).toBe(pid)
       expect(await run(name, 'sudo journalctl --quiet --no-pager')).not.toContain('enrol_')
       expect(await run(name, `netq ${name} show agents`)).toContain('Fresh')
@@ -232,7 +234,7 @@ function defineTests() {
     for (const name of ['deb', 'rpm', 'tar']) {
       const pid = await run(name, `${older}; systemctl show -P MainPID netq-agent`)
       expect(await expectSuccess(paste(name, line.replace(/enrol_\S+/, '')))).toMatch(
-        /^Installing .*: Fresh/s,
+        /^Installing .*: Fresh/ms,
       )
       expect(await run(name, 'netq --version')).toContain(VERSION)
       expect(await run(name, 'systemctl show -P MainPID netq-agent')).not.toBe(pid)
