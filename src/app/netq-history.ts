@@ -2,7 +2,6 @@ import { mkdirSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { requireServiceSecrets } from '../config/secrets.ts'
 import { HistoryImporter } from '../history/backup/import.ts'
-import { COMPACTION_DELAY_MS } from '../history/ingest/compactor.ts'
 import { ChangeLogConsumer } from '../history/ingest/log-consumer.ts'
 import {
   ChunkScrubber,
@@ -90,9 +89,6 @@ export class HistoryDaemon extends Daemon {
     const transfer = withRecovery(async () => {
       const importWaitMs = await importer.step(file)
       if (importWaitMs !== undefined) return importWaitMs
-      // No peer can fill the gap that a clock leaves while it is ahead.
-      if ((file.metadata.readCheckpoint()?.until ?? 0) > Date.now() + COMPACTION_DELAY_MS)
-        return IMPORT_POLL_MS
       if (performance.now() >= backfillDueMs)
         backfillDueMs = (await backfill.step(file, readRetentionCutoff(file, Date.now()))) + performance.now()
       return Math.min(IMPORT_POLL_MS, backfillDueMs - performance.now())

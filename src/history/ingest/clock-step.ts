@@ -1,4 +1,5 @@
 import { type ChangeLogEntry, getEntryTime } from '../../contracts/protocol/batch.ts'
+import type { HistoryGap } from '../../contracts/queries/store-reader.ts'
 import { CLOCK_TOLERANCE_MS, toSettledTime } from '../../platform/clock.ts'
 import type { Logger } from '../../platform/log.ts'
 import { formatAge } from '../../text/format/duration.ts'
@@ -18,6 +19,12 @@ const MAX_RETURN_DELAY_MS = 3_600_000
 const RETURN_TOLERANCE_MS = 15_000
 const MAX_JUMPS = 20
 const GAP_REASON = "the master's clock was wrong"
+
+/**
+ * True for a gap that only puts times in doubt: every change of its period is recorded. Each release words
+ * the stored reason differently.
+ */
+export const isClockGap = ({ why }: HistoryGap): boolean => why.includes('clock')
 
 /** A period in which nothing was recorded: an outage, or a step of the clock. */
 interface Jump {

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { HistoryGap } from '../../contracts/queries/store-reader.ts'
 import { describeError, errorMessage, type Logger } from '../../platform/log.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
+import { isClockGap } from '../ingest/clock-step.ts'
 import { RECORDED_TABLES } from '../ingest/compactor.ts'
 import { pruneHostBefore } from '../maintenance/size-retention.ts'
 import {
@@ -182,7 +183,11 @@ function readPendingTransfer(db: HistoryDb): Transfer | undefined {
   return readMissingRanges(db, 0).some(isSameGap) ? transfer : undefined
 }
 
-/** The time before the history starts counts as a gap from 0. */
+/**
+ * Returns the ranges to fill. The time before the history starts counts as a gap from 0. Each range ends in a
+ * snapshot, before which all entries were compacted, so an imported chunk hides none. That is not true of a
+ * clock's gap, which also holds changes that a peer may have put at other times.
+ */
 function readMissingRanges(db: HistoryDb, oldest: number): MissingRange[] {
   const begin = db.metadata.readStartTime()
   if (begin === undefined) return []
@@ -190,7 +195,8 @@ function readMissingRanges(db: HistoryDb, oldest: number): MissingRange[] {
     .readCorruptRanges()
     .flatMap(({ from, until, ...only }) => (until === OPEN_RANGE_END ? [] : { from, until, why: '', only }))
   const beforeStart = { from: 0, until: begin, why: 'this server was not recording yet' }
-  return [beforeStart, ...db.metadata.readGaps(), ...corrupt].filter(({ until }) => until > oldest)
+  const unrecorded = db.metadata.readGaps().filter((gap) => !isClockGap(gap))
+  return [beforeStart, ...unrecorded, ...corrupt].filter(({ until }) => until > oldest)
 }
 
 /**

@@ -8,6 +8,7 @@ import { forEachTransition } from '../../../src/history/read/change-scan.ts'
 import { PointInTimeReader } from '../../../src/history/read/point-in-time-reader.ts'
 import { HistoryDb } from '../../../src/history/storage/history-db.ts'
 import { createLog } from '../../../src/platform/log.ts'
+import { backfillFrom } from '../../support/history/backfill.ts'
 import { startSteppedStore } from '../../support/stepped-store.ts'
 
 const YEAR_S = 365 * 86_400
@@ -40,9 +41,9 @@ async function startHistory() {
     if ((await reader.health()).past?.gap) return 'doubt'
     return (await reader.rows(['link'], ['leaf01']))[0]![0]?.row.mtu
   }
-  const listChanges = () => {
+  const listChanges = (to = store.trueNow()) => {
     const mtus: number[] = []
-    const range = { from: db.metadata.readStartTime()!, to: store.trueNow() }
+    const range = { from: db.metadata.readStartTime()!, to }
     forEachTransition(db, 'leaf01', ['link'], range, ({ after }) => mtus.push(JSON.parse(after!).mtu))
     return mtus
   }
@@ -100,6 +101,28 @@ test.each([YEAR_S, -YEAR_S])('a server that was down during an error of %i s cat
   expect([await readAt(before), await readAt(after)]).toEqual([1501, 1503])
   expect(listChanges()).toEqual([1501, 1502, 1503])
 })
+
+test.each([21 * 86_400, -3600])(
+  'a peer that saw no step of %i s does not replace the changes before or within it',
+  async (seconds) => {
+    const { db, setClocks, run, change, readAt, listChanges, trueNow } = await startHistory()
+    setClocks(seconds)
+    await change(1502)
+    if (seconds < 0) setClocks(0)
+    await run(4)
+    const gaps = db.metadata.readGaps()
+    const end = db.metadata.readCheckpoint()!.until
+    const peer = new HistoryDb(':memory:')
+    onTestFinished(() => peer.close())
+    peer.metadata.setStartTime(db.metadata.readStartTime()!)
+    peer.metadata.setCheckpoint(db.metadata.readCheckpoint()!)
+    await backfillFrom(db, peer, end)
+    expect(gaps).toHaveLength(1)
+    expect(db.metadata.readGaps()).toEqual(gaps)
+    expect(listChanges(Math.max(end, trueNow()))).toEqual([1501, 1502])
+    expect(await readAt(end)).toBe(1502)
+  },
+)
 
 test('a server that starts long after the clock went ahead follows the correction', async () => {
   const { setClocks, run, change, readAt, listChanges, before, stop, start } = await startHistory()

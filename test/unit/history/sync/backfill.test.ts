@@ -35,6 +35,37 @@ test('restores every missed state and change from a peer', async () => {
   )
 })
 
+test('a gap that is filled in parts keeps every change outside what is still missing', async () => {
+  await fc.assert(
+    fc.asyncProperty(scenario, fc.nat(), async ([steps, a, b, maxBytes], c) => {
+      const [left = 0, back = 0] = [a, b].map((n) => n % (steps.length + 1)).sort((x, y) => x - y)
+      const complete = new HistoryDb(':memory:')
+      const incomplete = new HistoryDb(':memory:')
+      const end = recordSteps(complete, steps).at(-1)![0]
+      complete.metadata.setCheckpoint({ cursor: '0-0', replid: '', restored: '', tables: '', until: end })
+      // History from a backup is transferred however short it is.
+      complete.metadata.setRestoredUntil(end)
+      recordSteps(incomplete, steps, [left, back])
+      const edges = [left, back].map((n) => steps.slice(0, n).reduce((ms, { after }) => ms + after, 1))
+      const middle = c % (end + 1)
+      const expected = readChanges(complete, end)
+      for (const settled of [middle, end]) {
+        await backfillFrom(incomplete, complete, settled, maxBytes)
+        const missing = [
+          { from: 0, until: incomplete.metadata.readStartTime() },
+          ...incomplete.metadata.readGaps(),
+        ]
+        const isKnown = ({ at }) =>
+          ![middle, ...edges].includes(at) && !missing.some(({ from, until }) => at >= from && at <= until)
+        expect(readChanges(incomplete, end).filter(isKnown)).toEqual(expected.filter(isKnown))
+      }
+      expect(incomplete.metadata.readGaps()).toEqual([])
+      for (const db of [complete, incomplete]) db.close()
+    }),
+    { numRuns: countRuns(100) },
+  )
+})
+
 test('restores agent records without overwriting local ones', async () => {
   const [complete, incomplete] = [new HistoryDb(':memory:'), new HistoryDb(':memory:')]
   complete.metadata.setStartTime(0)
