@@ -1,4 +1,5 @@
 import type { AlertingStatus, ClockSteps, TimeShift } from '../../contracts/alerts/alert.ts'
+import type { AlertCheckpoint } from './alert-store.ts'
 
 /** Smaller steps back are left to the tracker, and shorter pauses are no jumps. */
 const TOLERANCE_MS = 5000
@@ -11,11 +12,49 @@ const MAX_RETURN_DELAY_MS = 3_600_000
 /** After a longer step back, a time that is still in the past was taken before the clock went wrong. */
 const LARGE_STEP_MS = 86_400_000
 
-/** The keys of alerts, conditions and outages that hold a time in epoch milliseconds. */
-const TIME_KEYS: ReadonlySet<string> = new Set([
-  ...['since', 'time', 'start', 'end', 'recordedUntil'],
-  ...['detectedAt', 'revisedAt', 'firedAt', 'clearedAt', 'resolvedAt'],
-])
+/** The names of the numeric properties anywhere in `T`. */
+type NumberKey<T> =
+  T extends ReadonlyMap<unknown, infer Item>
+    ? NumberKey<Item>
+    : T extends readonly (infer Item)[]
+      ? NumberKey<Item>
+      : T extends object
+        ? { [Key in keyof T]-?: NonNullable<T[Key]> extends number ? Key : NumberKey<T[Key]> }[keyof T]
+        : never
+
+/**
+ * What each number in the stored alerts and outages is. A `time` is in epoch milliseconds, and follows the
+ * clock. The type checker requires an entry for every such property.
+ */
+const NUMBER_KINDS: Readonly<Record<NumberKey<AlertCheckpoint>, 'time' | 'duration' | 'other'>> = {
+  clearedAt: 'time',
+  detectedAt: 'time',
+  end: 'time',
+  firedAt: 'time',
+  grewAt: 'time',
+  recordedUntil: 'time',
+  resolvedAt: 'time',
+  revisedAt: 'time',
+  since: 'time',
+  start: 'time',
+  time: 'time',
+  forMs: 'duration',
+  holdMs: 'duration',
+  lastingMs: 'duration',
+  longestPauseMs: 'duration',
+  timeoutMs: 'duration',
+  uncertaintyMs: 'duration',
+  count: 'other',
+  lostNodeCount: 'other',
+  nextId: 'other',
+  omitted: 'other',
+  omittedNodes: 'other',
+  returns: 'other',
+}
+
+const TIME_KEYS: ReadonlySet<string> = new Set(
+  Object.entries(NUMBER_KINDS).flatMap(([key, kind]) => (kind === 'time' ? key : [])),
+)
 
 /**
  * Follows the steps of the master's clock. The times of alerts and outages move with a step back, so that no

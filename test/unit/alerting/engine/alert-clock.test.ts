@@ -4,7 +4,7 @@ import { AlertClock, shiftTimes } from '../../../../src/alerting/engine/alert-cl
 const NOW = 1_800_000_000_000
 const YEAR_MS = 365 * 86_400_000
 const toRecord = (start: number, end: number) => ({
-  outages: new Map([['a', { start: { time: start, uncertaintyMs: 500 }, end: { time: end } }]]),
+  outages: new Map([['a', { start: { time: start, uncertaintyMs: 500 }, end: { time: end }, grewAt: end }]]),
   gaps: new Map([['b', { start, end }]]),
   recordedUntil: end,
 })
