@@ -2,6 +2,7 @@ import { PROTOCOL_VERSIONS } from '../../src/contracts/protocol/version.ts'
 
 /** The releases that the rolling upgrade starts from, newest first. `readAccess` is that of a new cluster. */
 export const RELEASES = [
+  { version: '0.4.0', commit: '0b80cb52', protocol: PROTOCOL_VERSIONS.configuration, readAccess: 'enrolled' },
   { version: '0.3.0', commit: '3c1eb129', protocol: PROTOCOL_VERSIONS.logins, readAccess: 'enrolled' },
   { version: '0.2.0', commit: '857b161c', protocol: PROTOCOL_VERSIONS.alerts, readAccess: 'enrolled' },
   {

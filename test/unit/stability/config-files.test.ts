@@ -13,6 +13,7 @@ const STATE_FILES = {
   '0.1.0': ['var/lib/netq/agent/agent.json'],
   '0.2.0': ['var/lib/netq/agent/agent.json', 'var/lib/netq/node-identity'],
   '0.3.0': ['var/lib/netq/agent/agent.json', 'var/lib/netq/node-identity'],
+  '0.4.0': ['var/lib/netq/agent/agent.json', 'var/lib/netq/node-identity'],
 }
 type Release = keyof typeof STATE_FILES
 
@@ -34,6 +35,7 @@ const DIFFERENCES: Record<Release, Record<string, string>> = {
     'notifier/password-tag-unsafe.yml': "Ansible's tag and the quotes were misread as part of the password",
   },
   '0.3.0': {},
+  '0.4.0': {},
 }
 
 const parsers = {
@@ -63,6 +65,7 @@ describe.each([
   ['0.1.0', '0.2.0'],
   ['0.2.0', '0.1.0'],
   ['0.3.0', '0.2.0'],
+  ['0.4.0', '0.3.0'],
 ] as const)('after an upgrade from %s', (release, otherRelease) => {
   const [recorded, other] = [readRecording(release), readRecording(otherRelease)]
   const differences = DIFFERENCES[release]

@@ -50,6 +50,7 @@ const CONFLICTS: Record<string, readonly Conflict[]> = {
   ],
   '0.2.0': [{ words: 'isis rip tunnel vrrp wireguard', lines: DIFF_TABLE_POSITION }],
   '0.3.0': [],
+  '0.4.0': [],
 }
 
 function listPrefixes(keywords: string): string {

@@ -76,6 +76,7 @@ const DIFFERENCES: Record<string, Differences> = {
     },
   },
   '0.3.0': { ...WITHOUT_AGENT, ...UNCABLED_HOST },
+  '0.4.0': {},
 }
 
 const runner = {

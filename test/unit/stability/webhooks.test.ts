@@ -56,6 +56,7 @@ const DIFFERENCES: Record<string, Record<string, Difference>> = {
     },
   },
   '0.3.0': {},
+  '0.4.0': {},
 }
 
 function readRecorded(version: string): Record<string, WebhookRequest[]> {
