@@ -24,6 +24,7 @@ import { applyBaselineEdit } from '../../store/settings/baseline.ts'
 import { LossFeed, type LossUpdate, NO_LOSS_UPDATE } from '../outages/loss-feed.ts'
 import { BaselineWriter } from './baseline-writer.ts'
 import { CheckConditions } from './check-conditions.ts'
+import { ResultAges } from './result-ages.ts'
 
 /** A search for a cause may be ahead of a poll. */
 const QUERY_TIMEOUT_MS = 1000 * MAX_POLL_SECONDS + 10_000
@@ -71,6 +72,7 @@ export class CheckSource implements ConditionSource {
   private readonly heldReports = new Map<string, TestReport>()
   private role: 'replica' | 'promoted' | 'master' = 'replica'
   private results: readonly ContinuousCheckResult[] = []
+  private ages = new ResultAges()
   private wiring = NO_WIRING
   private problem: string | undefined
   /** Starting at 0 makes every test run. */
@@ -80,7 +82,7 @@ export class CheckSource implements ConditionSource {
   private retryAt = 0
   private pollStartedAt: number | undefined
   private watermark = 0
-  /** When every test last had a result. */
+  /** When every test last had a complete result, and those that a page waits for were current. */
   private completedAt = performance.now()
 
   constructor(io: CheckSourceIo, log: Logger) {
@@ -112,6 +114,7 @@ export class CheckSource implements ConditionSource {
     this.conditions = new CheckConditions([])
     this.losses = new LossFeed()
     this.results = []
+    this.ages = new ResultAges()
     this.problem = undefined
   }
 
@@ -125,12 +128,14 @@ export class CheckSource implements ConditionSource {
 
   getProblem(): string | undefined {
     const delay = this.isLate() ? `the checks have given no result for over ${STALE_MS / 1000} s` : undefined
-    return this.problem ?? delay ?? this.baseline.problem ?? this.conditions.describePartialTests()
+    const lostCoverage =
+      this.conditions.describePartialTests() ?? this.ages.describeStaleTests(performance.now())
+    return this.problem ?? delay ?? this.baseline.problem ?? lostCoverage
   }
 
   /** Returns the latest result of each check that applies to the network. */
   listResults(): ContinuousCheckResult[] {
-    return [...this.results]
+    return this.ages.withdrawPasses(this.results, performance.now())
   }
 
   getWiring(): Wiring {
@@ -152,8 +157,10 @@ export class CheckSource implements ConditionSource {
     return this.pollStartedAt !== undefined && performance.now() - this.pollStartedAt > STALE_MS
   }
 
+  /** Returns the checks that have no result, or one that is too old to pass. */
   listPendingChecks(): string[] {
-    return this.conditions.listPendingChecks()
+    const outdated = this.ages.listOutdatedChecks(performance.now())
+    return [...new Set([...this.conditions.listPendingChecks(), ...outdated])]
   }
 
   /** Returns the change that `explain` ranks first for these failures, if any. Never rejects. */
@@ -212,9 +219,13 @@ export class CheckSource implements ConditionSource {
       const ids = new Set(progress.tests.map(({ id }) => id))
       for (const report of progress.reports) this.heldReports.set(report.id, report)
       for (const id of this.heldReports.keys()) if (!ids.has(id)) this.heldReports.delete(id)
+      this.ages.update(progress, performance.now())
       if (isMaster) await this.adopt(progress)
       this.startupMs = progress.hasMore ? this.startupMs + performance.now() - startedAt : 0
-      if (isMaster || this.heldReports.size === ids.size) this.completedAt = performance.now()
+      const isComplete = [...ids].every(
+        (id) => this.heldReports.has(id) && !this.heldReports.get(id)!.isPartial,
+      )
+      if (isMaster || isComplete) this.completedAt = this.ages.findOldestAwaited(performance.now())
       if (progress.hasMore || this.role === 'promoted') return 0
       if (this.problem !== undefined) this.log.info('continuous checks: recovered')
       this.problem = undefined
@@ -226,6 +237,7 @@ export class CheckSource implements ConditionSource {
       this.conditions.invalidate()
       this.heldReports.clear()
       this.results = []
+      this.ages = new ResultAges()
       this.sequence = 0
       const wastedMs = this.startupMs + performance.now() - startedAt
       this.startupMs = 0

@@ -163,7 +163,7 @@ export interface ContinuousCheckResult
 export interface AlertingStatus {
   readonly time: number
   readonly checks: readonly ContinuousCheckResult[]
-  /** The checks that have yet to run, as after a failover. They are missing from `checks`. */
+  /** The checks that have yet to run, as after a failover, or that are behind the changes. None passes. */
   readonly pendingChecks?: readonly string[]
   /** The reasons that a source of conditions cannot evaluate. */
   readonly problems: readonly string[]

@@ -32,14 +32,22 @@ export interface TestReport {
   readonly missed?: readonly DatedLosses[]
 }
 
+export interface ListedTest {
+  readonly id: string
+  readonly check: string
+  readonly test: string
+  /** No page waits for a slow test. */
+  readonly isSlow?: boolean
+}
+
 export interface CheckProgress {
   /** All current tests. Those of a deleted blueprint or custom check are absent. */
-  readonly tests: readonly { readonly id: string; readonly check: string; readonly test: string }[]
+  readonly tests: readonly ListedTest[]
   /** The tests that ran in this call. */
   readonly reports: readonly TestReport[]
   /** The tests that have changes to see. The latest report of any other still holds. */
   readonly behind?: readonly string[]
-  /** The time of the poll, if no test is left that a page should wait for. */
+  /** The tests that a page waits for have seen every change up to this time. Absent while more are due. */
   readonly watermark?: number
   /** The checks that apply to the network, once all their tests have run. */
   readonly results: readonly ContinuousCheckResult[]

@@ -207,7 +207,7 @@ function listBlockers(inputs: VerdictInputs, warnings: readonly ApiNote[]): stri
   } else if (!current) add('alerts-not-evaluated', 'Alerts and checks are not being evaluated.')
   else if (problems.length > 0) add('alerts-incomplete', `The evaluation is incomplete: ${problems[0]}`)
   else if (pendingChecks.length > 0)
-    sentences.push(`Checks without a result yet: ${pendingChecks.join(', ')}.`)
+    sentences.push(`Checks without a current result: ${pendingChecks.join(', ')}.`)
   if (!selectCheckResults(inputs)?.length && sentences.length === 0)
     sentences.push('No check has a result yet.')
   return sentences

@@ -182,7 +182,9 @@ function formatEmptyList(loaded: LoadedAlerts, hasWarnings: boolean, at: number)
     return `${text}Alerts are not fully evaluated, so the state of the network is unknown.\n`
   const status = loaded.live?.status
   if (!status || hasWarnings) return text
-  const undecided = status.checks.filter(({ unknown }) => unknown > 0).map(({ check }) => toPrintable(check))
+  const undecided = status.checks
+    .filter(({ unknown, verdict }) => unknown > 0 || verdict === 'unknown')
+    .map(({ check }) => toPrintable(check))
   const caveat = undecided.length > 0 ? ` Checks with unknown results: ${undecided.join(', ')}` : ''
   return `${text}Alerts were last evaluated ${formatAge(at - status.time)} ago.${caveat}\n`
 }

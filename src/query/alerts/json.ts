@@ -104,7 +104,7 @@ export const ALERTS_SCHEMA: ResultSchema = {
           problems: createArraySchema(stringSchema),
           pendingChecks: {
             ...createArraySchema(stringSchema),
-            description: 'the checks that have yet to run',
+            description: 'the checks that have yet to run, or are behind the changes',
           },
           checks: createArraySchema(
             createObjectSchema({

@@ -185,9 +185,14 @@ export class CheckMonitor {
     const pathTestIds = [...this.tests].flatMap(([testId, entry]) => (findsLosses(entry) ? testId : []))
     const coverage = this.paths.takeCoverage(pathTestIds, at)
     return {
-      tests: [...this.tests].map(([id, { name, test }]) => ({ id, check: name, test: test.name })),
+      tests: [...this.tests].map(([id, { name, test }]) => ({
+        id,
+        check: name,
+        test: test.name,
+        isSlow: this.schedule.isSlow(id),
+      })),
       reports,
-      ...(!hasQuick && { watermark: at }),
+      ...(!hasQuick && { watermark: at - this.schedule.measureLagMs(now) }),
       behind: this.schedule.listBehind(),
       results,
       ...(baselineEdit && { baselineEdit }),

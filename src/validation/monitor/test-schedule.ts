@@ -1,4 +1,4 @@
-import { OUTAGE_WAIT_MS } from '../../contracts/alerts/timing.ts'
+import { OUTAGE_WAIT_MS, REFRESH_MS, STEP_MS } from '../../contracts/alerts/timing.ts'
 
 /**
  * - `local` and `paths` tests compute only what a change touches.
@@ -20,6 +20,11 @@ const INCREMENTAL_SHARES = { local: 0.1, paths: 0.2, deferred: 0.03 }
 const SHARES = { cause: 0.005, quick: 0.01, slow: 0.01 }
 /** The work that a budget may save up for an outage. */
 const MAX_SAVED_MS = { incremental: 10_000, cause: 15_000, other: 4000 }
+/**
+ * Pages wait for the tests that are not slow, so a spent budget delays their look at a change by at most
+ * this. A large fault spends it, and that is when a second fault is likely.
+ */
+const MAX_WAIT_MS = { incremental: 2 * STEP_MS, quick: REFRESH_MS }
 /** A run that missed its deadline has filled caches, so the next one gets further. */
 const MAX_IMMEDIATE_RETRIES = 3
 /** Added to each cost when ranking, since the cost of a very cheap test is mostly noise. */
@@ -32,9 +37,12 @@ const isCostly = (kind: TestKind) => kind !== 'local' && kind !== 'global'
 class CpuBudget {
   private readonly share: number
   private readonly maxSavedMs: number
+  private readonly maxWaitMs: number
   private balanceMs: number
 
-  constructor(share: number, maxSavedMs = MAX_SAVED_MS.other) {
+  /** @param maxWaitMs after this long, urgent work starts whatever the balance is */
+  constructor(share: number, maxSavedMs = MAX_SAVED_MS.other, maxWaitMs = Infinity) {
+    this.maxWaitMs = maxWaitMs
     this.share = share
     this.maxSavedMs = maxSavedMs
     this.balanceMs = maxSavedMs
@@ -48,13 +56,22 @@ class CpuBudget {
   }
 
   spend(costMs: number): void {
-    this.balanceMs -= costMs
+    // Urgent work would otherwise run up a debt that outlasts its storm by hours.
+    const maxDebtMs = this.maxWaitMs === Infinity ? Infinity : this.maxSavedMs
+    this.balanceMs = Math.max(this.balanceMs - costMs, -maxDebtMs)
+  }
+
+  admitsUrgent(waitedMs: number): boolean {
+    return waitedMs >= this.maxWaitMs
   }
 
   get isAvailable(): boolean {
     return this.balanceMs > 0
   }
 }
+
+const createIncrementalBudget = (share: number): CpuBudget =>
+  new CpuBudget(share, MAX_SAVED_MS.incremental, MAX_WAIT_MS.incremental)
 
 /** What a run of a test showed about when to run it again. */
 export interface TestRun {
@@ -80,8 +97,8 @@ interface ScheduledTest {
   /** May be in the future. */
   dueAt: number
   changedAt: number
-  /** True if its data has changed since its last run. */
-  isBehind: boolean
+  /** Set if its data has changed since its last run: the time up to which its result holds. */
+  behindSince: number | undefined
 }
 
 /**
@@ -91,13 +108,15 @@ interface ScheduledTest {
  */
 export class TestSchedule {
   private readonly tests = new Map<string, ScheduledTest>()
-  private readonly local = new CpuBudget(INCREMENTAL_SHARES.local, MAX_SAVED_MS.incremental)
-  private readonly quick = new CpuBudget(SHARES.quick)
-  private readonly paths = new CpuBudget(INCREMENTAL_SHARES.paths, MAX_SAVED_MS.incremental)
+  private readonly local = createIncrementalBudget(INCREMENTAL_SHARES.local)
+  private readonly quick = new CpuBudget(SHARES.quick, MAX_SAVED_MS.other, MAX_WAIT_MS.quick)
+  private readonly paths = createIncrementalBudget(INCREMENTAL_SHARES.paths)
   private readonly deferred = new CpuBudget(INCREMENTAL_SHARES.deferred, MAX_SAVED_MS.incremental)
   private readonly slow = new CpuBudget(SHARES.slow)
   private readonly causes = new CpuBudget(SHARES.cause, MAX_SAVED_MS.cause)
   private refilledAt: number | undefined
+  /** When the changes were last looked for. Those of the next look are younger. */
+  private followedAt: number | undefined
 
   setTests(tests: ReadonlyMap<string, TestKind>, now: number): void {
     for (const id of this.tests.keys()) if (!tests.has(id)) this.tests.delete(id)
@@ -110,7 +129,7 @@ export class TestSchedule {
           isWarm: false,
           dueAt: now,
           changedAt: now,
-          isBehind: true,
+          behindSince: now,
         })
   }
 
@@ -119,12 +138,26 @@ export class TestSchedule {
       if (inputs !== 'all' && ![...(test.inputs ?? [])].some((input) => inputs.has(input))) continue
       test.dueAt = Math.min(test.dueAt, now + (test.kind === 'deferred' ? 2 * OUTAGE_WAIT_MS : 0))
       test.changedAt = now
-      test.isBehind = true
+      test.behindSince ??= this.followedAt ?? now
     }
+    this.followedAt = now
   }
 
   listBehind(): string[] {
-    return [...this.tests].flatMap(([id, { isBehind }]) => (isBehind ? id : []))
+    return [...this.tests].flatMap(([id, { behindSince }]) => (behindSince === undefined ? [] : id))
+  }
+
+  /** Returns the age of the oldest change that a test has yet to see, if pages wait for that test. */
+  measureLagMs(now: number): number {
+    const lags = [...this.tests].map(([id, { behindSince = now }]) =>
+      this.isSlow(id) ? 0 : now - behindSince,
+    )
+    return Math.max(0, ...lags)
+  }
+
+  /** A slow test gets a poll of its own, and no page waits for it. */
+  isSlow(id: string): boolean {
+    return this.tests.get(id)!.kind === 'deferred' || this.findBudget(id) === this.slow
   }
 
   /** Ends the wait of a deferred test that has a change to see. */
@@ -138,10 +171,11 @@ export class TestSchedule {
   findNext(speed: 'quick' | 'slow', now: number): string | undefined {
     this.refill(now)
     let best: { id: string; rank: number } | undefined
-    for (const [id, { kind, costMs, isWarm, dueAt }] of this.tests) {
-      const isSlow = kind === 'deferred' || this.findBudget(id) === this.slow
-      if (dueAt > now || isSlow !== (speed === 'slow')) continue
-      if (isWarm && !this.findBudget(id).isAvailable) continue
+    for (const [id, { costMs, isWarm, dueAt, behindSince }] of this.tests) {
+      if (dueAt > now || this.isSlow(id) !== (speed === 'slow')) continue
+      const budget = this.findBudget(id)
+      const isOverdue = behindSince !== undefined && budget.admitsUrgent(now - dueAt)
+      if (isWarm && !budget.isAvailable && !isOverdue) continue
       const rank = (now - dueAt + 1) / (costMs + MIN_COST_MS)
       if (!best || rank > best.rank) best = { id, rank }
     }
@@ -171,7 +205,7 @@ export class TestSchedule {
       dueAt,
       partialRuns,
       isWarm: test.isWarm || !isRetried,
-      isBehind: false,
+      behindSince: undefined,
     })
   }
 

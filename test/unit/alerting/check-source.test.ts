@@ -69,3 +69,63 @@ test('a replica is cold until every test has a result, and again when netqd stop
   expect(await poll(60)).toBeUndefined()
   expect(await poll(90)).toBe(40)
 })
+
+/** A source whose netqd is a fake with a test of paths and a slow test, both of which have passed. */
+function createPolledSource() {
+  const clock = vi.spyOn(performance, 'now').mockReturnValue(0)
+  onTestFinished(() => clock.mockRestore())
+  const query = vi.fn()
+  const startLoop = vi.fn()
+  const source = new CheckSource(
+    { query, startLoop, applyBaselineEdit: vi.fn() },
+    createLog('notifier', 'error'),
+  )
+  const tests = [
+    { id: 'paths', check: 'reachability', test: 'Forwarding Paths' },
+    { id: 'slow', check: 'redundancy', test: 'Nodes', isSlow: true },
+  ]
+  const results = tests.map(({ check }) => ({ check, verdict: 'passed' }))
+  const poll = async (seconds, { ran = [], behind = [], isPartial = false }) => {
+    clock.mockReturnValue(1000 * seconds)
+    const reports = ran.map((id) => ({ id, conditions: [], unknownHosts: [], undecided: [], isPartial }))
+    query.mockResolvedValue({ tests, reports, behind, results })
+    await startLoop.mock.calls[0][0](new AbortController().signal)
+  }
+  const listVerdicts = () => source.listResults().map(({ verdict }) => verdict)
+  return { source, clock, poll, listVerdicts }
+}
+
+test('a check that stays behind the changes does not pass, and becomes a problem', async () => {
+  const { source, poll, listVerdicts } = createPolledSource()
+  source.start([])
+  await poll(0, { ran: ['paths', 'slow'] })
+  await poll(11, { behind: ['slow'] })
+  expect(listVerdicts()).toEqual(['passed', 'unknown'])
+  expect(source.listPendingChecks()).toEqual(['redundancy'])
+  expect(source.getProblem()).toBeUndefined()
+  await poll(31, { behind: ['slow'] })
+  expect(source.getProblem()).toMatch(/over 30 s behind the changes: redundancy: Nodes$/)
+  await poll(32, { ran: ['slow'] })
+  expect([listVerdicts(), source.getProblem()]).toEqual([['passed', 'passed'], undefined])
+})
+
+test('no check passes while netqd is busy with one poll', async () => {
+  const { source, clock, poll, listVerdicts } = createPolledSource()
+  source.start([])
+  await poll(0, { ran: ['paths', 'slow'] })
+  clock.mockReturnValue(11_000)
+  expect(listVerdicts()).toEqual(['unknown', 'unknown'])
+})
+
+test('a replica is cold while a result is partial, or a test that pages wait for is behind', async () => {
+  const { source, poll } = createPolledSource()
+  source.standBy(0)
+  await poll(0, { ran: ['paths', 'slow'] })
+  await poll(40, { behind: ['slow'] })
+  expect(source.getColdSeconds()).toBeUndefined()
+  await poll(80, { behind: ['paths'] })
+  expect(source.getColdSeconds()).toBe(40)
+  await poll(81, { ran: ['paths'] })
+  await poll(120, { ran: ['paths'], isPartial: true })
+  expect(source.getColdSeconds()).toBe(39)
+})

@@ -63,7 +63,7 @@ test.each<[string, Partial<VerdictInputs>, string]>([
   ['unknown', withEvaluation({ current: false }), 'not being evaluated'],
   ['unknown', { alerts: pollAlerts({ evaluation: null }) }, 'not being evaluated'],
   ['unknown', withEvaluation({ checks: [] }), 'No check has a result'],
-  ['unknown', withEvaluation({ pendingChecks: ['reachability'] }), 'without a result yet: reachability'],
+  ['unknown', withEvaluation({ pendingChecks: ['reachability'] }), 'without a current result: reachability'],
   ['unknown', withEvaluation({ problems: ['cannot run the checks'] }), 'cannot run the checks'],
   ['unknown', withNote('stale'), 'Note stale.'],
   ['unknown', withNote('no-writes'), 'Note no-writes.'],

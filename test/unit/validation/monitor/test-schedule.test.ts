@@ -52,7 +52,7 @@ test('keeps the tests that start over within their budget, favors cheap ones and
   expect(measureShare(costs, starts)).toBeGreaterThan(0.025)
   expect(measureShare(costs, starts)).toBeLessThan(0.03)
   expect(findLongestGap(starts.cheap!)).toBeLessThan(6000)
-  expect(findLongestGap(starts.medium!)).toBeLessThan(20_000)
+  expect(findLongestGap(starts.medium!)).toBeLessThan(8000)
   expect(findLongestGap(starts.slow!)).toBeLessThan(400_000)
 })
 
@@ -61,12 +61,30 @@ test('lets no other test delay an incremental one by more than its own run', () 
   expect(Math.max(findLongestGap(starts.local!), findLongestGap(starts.paths!))).toBeLessThan(2300)
 })
 
-test('follows the paths immediately through an outage, and slows down in a storm that does not end', () => {
+test('follows the paths immediately through an outage, and pauses only briefly in a storm that does not end', () => {
   const costs = { paths: 1500 }
   const starts = simulate(costs)
   expect(starts.paths!.slice(0, 8)).toEqual([0, 1, 2, 3, 4, 5, 6, 7].map((n) => 2500 * n))
-  expect(measureShare(costs, starts)).toBeCloseTo(0.2, 2)
-  expect(findLongestGap(starts.paths!)).toBeLessThan(9000)
+  expect(findLongestGap(starts.paths!)).toBe(3500)
+})
+
+test('keeps the paths within their share in a storm of small changes', () => {
+  const costs = { paths: 400 }
+  expect(measureShare(costs, simulate(costs))).toBeCloseTo(0.2, 2)
+})
+
+test('a second fault waits MAX_WAIT_MS after a large one has spent the budget, and holds the watermark', () => {
+  const schedule = new TestSchedule()
+  const run = { costMs: 10_000, inputs: INPUTS, refreshMs: HOUR_MS, settleMs: undefined }
+  schedule.setTests(new Map([['paths', 'paths']]), 0)
+  for (const now of [0, 10_000, 20_000]) schedule.recordRun('paths', run, now)
+  schedule.markChanged(new Set(), 29_500)
+  schedule.markChanged(INPUTS, 30_000)
+  expect(schedule.findNext('quick', 30_000)).toBeUndefined()
+  expect(schedule.measureLagMs(30_000)).toBe(500)
+  expect(schedule.findNext('quick', 31_000)).toBe('paths')
+  schedule.recordRun('paths', run, 31_000)
+  expect(schedule.measureLagMs(41_000)).toBe(0)
 })
 
 test('gives a slow test the time that the quick ones do not use', () => {
