@@ -16,6 +16,7 @@ import {
 import { serverStatuses, stripVolatileFacts } from '../contracts/messages/server-status.ts'
 import { OUTAGE_SERIES } from '../contracts/outages/outage.ts'
 import type { ClusterView } from '../contracts/protocol/local-api.ts'
+import { isMissingTool } from '../contracts/protocol/missing-tools.ts'
 import { isRecent } from '../contracts/protocol/recency.ts'
 import type { AgentRecord, StoreHealth } from '../contracts/queries/store-reader.ts'
 import { PENDING_AGENT_ACTIVE_MS, type PendingAgent } from '../contracts/settings/enrollment.ts'
@@ -187,8 +188,12 @@ export class StatusChangeObserver {
       this.readableSince.delete(tableKey)
       return [{ host, key, row: { state: 'readable' } }]
     })
-    // The failure reason can change with every poll, so report each table only once.
-    return [...failures.filter(({ host, key }) => !isReported(host, key)), ...recoveries]
+    // The failure reason can change with every poll, so report each table only once. A missing tool is no
+    // error, and must not hide one that follows it.
+    const isNew = ({ host, key, row }: (typeof failures)[number]) =>
+      !isReported(host, key) ||
+      (isMissingTool(parseObservedRow(observed, `agent\t${host}\t${key}`)?.why) && !isMissingTool(row.why))
+    return [...failures.filter(isNew), ...recoveries]
   }
 
   private getStableServerRows({ servers }: ClusterView): { server: string; row: object }[] {

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { attempt } from '../../attempt.ts'
+import { FPING_NOT_INSTALLED, FPING_TOO_OLD } from '../../contracts/protocol/missing-tools.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { type SpawnedProcess, spawnProcess } from '../../platform/native/spawn.ts'
 import { toVrfDevice } from '../../platform/native/vrf.ts'
@@ -16,7 +17,6 @@ const MIN_MAJOR_VERSION = 5
 const VERSION_TIMEOUT_MS = 10_000
 const KILL_WAIT_MS = 2000
 const MAX_LINE_CHARS = 1000
-const NOT_INSTALLED = 'fping is not installed (apt-get install fping)'
 
 /** A line of the summary of `-Q`: the target, requests sent and answered, and the minimum RTT. */
 const SUMMARY_LINE = /^(\S+) +: xmt\/rcv\/%loss = (\d+)\/(\d+)\/\d+%(?:, min\/avg\/max = ([\d.]+))?/
@@ -49,9 +49,9 @@ type ResultListener = (target: string, rttMs: number | undefined) => void
 /** Returns why fping cannot be used, or undefined if it can. */
 export async function findFpingProblem(signal: AbortSignal): Promise<string | undefined> {
   const result = await execCommand({ argv: ['fping', '-v'] }, VERSION_TIMEOUT_MS, signal)
-  if (result.kind !== 'output') return result.kind === 'absent' ? NOT_INSTALLED : result.message
+  if (result.kind !== 'output') return result.kind === 'absent' ? FPING_NOT_INSTALLED : result.message
   const major = Number(/Version (\d+)/.exec(result.text)?.[1])
-  return major >= MIN_MAJOR_VERSION ? undefined : `fping ${MIN_MAJOR_VERSION}.0 or later is required`
+  return major >= MIN_MAJOR_VERSION ? undefined : FPING_TOO_OLD
 }
 
 export function buildFpingCommand(job: FpingJob): string[] {
@@ -144,7 +144,7 @@ export class FpingProcess {
 
   private async run(job: FpingJob, onResult: ResultListener): Promise<string> {
     const child = await spawnProcess(buildFpingCommand(job), commandEnvironment())
-    if (!child) return NOT_INSTALLED
+    if (!child) return FPING_NOT_INSTALLED
     this.child = child
     if (this.isStopped) void this.stop()
     let [partial, lastMessage] = ['', '']

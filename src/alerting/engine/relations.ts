@@ -1,6 +1,11 @@
 import { isIPv6 } from 'node:net'
 import type { AlertCondition } from '../../contracts/alerts/condition.ts'
-import { type Diagnosis, type FaultKind, LOGIN_OBJECT } from '../../contracts/alerts/diagnosis.ts'
+import {
+  type Diagnosis,
+  type FaultKind,
+  LOGIN_OBJECT,
+  MISSING_TOOL_OBJECT,
+} from '../../contracts/alerts/diagnosis.ts'
 import type { CutFinder } from './cuts.ts'
 import { formatEdge } from './network-graph.ts'
 import { getDiagnosis, selectSmallerEnd } from './tracked-condition.ts'
@@ -61,6 +66,7 @@ function nameObjects(facts: Facts): string[] {
   const { kind, hostname, name, object, session, protocol = name, shutPort, gap, cutBy } = facts
   const ports = listPorts(facts)
   if (gap) return [`gap ${gap.target} ${cutBy ?? (gap.nodes.length === 1 ? gap.nodes[0] : '')}`]
+  if (object === MISSING_TOOL_OBJECT) return [`${object} ${facts.title}`]
   switch (kind) {
     case 'node-down':
     case 'silent':
@@ -313,6 +319,7 @@ const RULES: Readonly<Record<FaultKind, (facts: Facts, cuts: CutFinder) => Relat
   },
   other: ({ source, name, hostname, object, signatures = [], isSentAsEvent }) => {
     if (object === LOGIN_OBJECT) return { bursts: [object] }
+    if (object === MISSING_TOOL_OBJECT) return {}
     if (isSentAsEvent) return { bursts: [`cluster ${name}`] }
     const family = source === 'threshold' ? `threshold ${name}` : (CHECK_BY_EVENT_TYPE[name] ?? name)
     return {

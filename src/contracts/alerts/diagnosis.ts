@@ -188,6 +188,9 @@ export function diagnoseDaemon(name: string, object = name): Diagnosis {
 /** The object of a refused login. Such a device is running, so it explains no other failure. */
 export const LOGIN_OBJECT = 'login'
 
+/** The object of a missing optional tool. It is one object for all nodes, so that they share one alert. */
+export const MISSING_TOOL_OBJECT = 'missing tool'
+
 export function diagnoseDeviceFailure(hostname: string, state: 'unreachable' | 'login-refused'): Diagnosis {
   return state === 'unreachable'
     ? { kind: 'silent', isUnreachable: true }

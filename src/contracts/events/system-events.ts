@@ -12,6 +12,7 @@ import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { parseMasterChangeCause } from '../messages/failover-causes.ts'
 import { decodeStatusCode, type ServerStatus, toStatusSeverity } from '../messages/server-status.ts'
 import { BASELINE_SERIES } from '../protocol/baseline.ts'
+import { isMissingTool } from '../protocol/missing-tools.ts'
 import type { ValidationResult, ValidationStatus } from '../settings/scheduled-validation.ts'
 import { LOGIN_KEY, POLLERS_KEY, toLoginEvent, toPollerEvent, toReachabilityEvent } from './device-events.ts'
 
@@ -152,9 +153,13 @@ function toCollectionEvent({ hostname, key, before, after }: KeyedRowChange): Ev
   const buildEvent = createEventBuilder('Agent', `AGENT: ${truncatePrintable(hostname)}`, table)
   const wasUnreadable = formatFieldForEvent(before, 'state') === 'unreadable'
   const isUnreadable = formatFieldForEvent(after, 'state') === 'unreadable'
-  if (wasUnreadable === isUnreadable) return undefined
+  const lacksTool = isMissingTool(after?.why)
+  const hasGotTool = isUnreadable && isMissingTool(before?.why) && !lacksTool
+  if (wasUnreadable === isUnreadable && !hasGotTool) return undefined
   if (isUnreadable) {
     const text = `${table} cannot be read${formatDetail(after, 'why')}`
+    // `check coverage` raises one warning for all nodes that lack the tool.
+    if (lacksTool) return buildEvent('INFO', text)
     return buildEvent('ERROR', `${text}; the data shown for this table is stale`)
   }
   if (!after) return buildEvent('INFO', `whether ${table} can be read is not watched any more`, true)

@@ -1,5 +1,7 @@
+import { MISSING_TOOL_OBJECT } from '../../contracts/alerts/diagnosis.ts'
 import { AWAITING_FIRST_POLL } from '../../contracts/devices/poll-status.ts'
 import { queryWarnings } from '../../contracts/messages/query-warnings.ts'
+import { describeMissingTool } from '../../contracts/protocol/missing-tools.ts'
 import { checkSpecs } from '../../contracts/queries/check-specs.ts'
 import { getTableTitle, queryableTables } from '../../tables/index.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
@@ -50,6 +52,14 @@ const deviceListing: CheckListing = {
   },
 }
 
+function diagnoseMissingTool(table: string, reason: string): Pick<TestFinding, 'listParts'> {
+  const title = describeMissingTool(reason)
+  if (title === undefined) return {}
+  // The subject is not the table's alone, so that a later failure of the table is a condition of its own.
+  const subject = `${table} ${MISSING_TOOL_OBJECT}`
+  return { listParts: () => [{ subject, diagnosis: { kind: 'other', object: MISSING_TOOL_OBJECT, title } }] }
+}
+
 /** Reports blind spots of the other checks: silent agents, unreadable tables, neighbors without agents. */
 export const monitoringCoverageCheck: CheckDefinition = {
   line: checkSpecs.coverage,
@@ -84,7 +94,7 @@ export const monitoringCoverageCheck: CheckDefinition = {
         if (!isFresh && snapshot.isPolled(hostname)) return { checked: 0, findings }
         for (const { table, reason, since } of snapshot.listUnreadableTables(hostname)) {
           const problem = reason === AWAITING_FIRST_POLL ? { unknown: reason } : `cannot be read: ${reason}`
-          findings.push({ ...toFinding(problem, { table }), since })
+          findings.push({ ...toFinding(problem, { table }), since, ...diagnoseMissingTool(table, reason) })
         }
         for (const [table, rows] of Object.entries(snapshot.getOmittedRows(hostname))) {
           const gap = `${pluralize(rows, 'row')} not collected`

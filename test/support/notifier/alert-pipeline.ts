@@ -38,6 +38,9 @@ export class AlertPipeline {
   readonly accepted = new Set<string>()
   /** The tables whose changes the agents report. */
   tables = TABLES
+  /** Checks to run beside the usual ones, from the next `failOver` on. */
+  furtherChecks = []
+  private readonly infoByAgent = new Map<string, object>()
   /** The intent. */
   rules = []
   /** The polled devices, each with the time until its links and sessions are read. Its tables take longer. */
@@ -103,6 +106,13 @@ export class AlertPipeline {
     return this
   }
 
+  /** Overrides what an agent reports in its heartbeats. */
+  setAgentInfo(host: string, info: object): this {
+    this.infoByAgent.set(host, info)
+    this.isChanged = true
+    return this
+  }
+
   /** A new master has only what was stored. */
   failOver(): this {
     const { nextId, ...maps } = this.tracker.getState()
@@ -121,7 +131,10 @@ export class AlertPipeline {
       while (position < this.log.length) onEntry(this.log[position++])
       return true
     })
-    this.monitor = new CheckMonitor(CHECKS, live, { now: () => this.now, cost: () => 0 })
+    this.monitor = new CheckMonitor([...CHECKS, ...this.furtherChecks], live, {
+      now: () => this.now,
+      cost: () => 0,
+    })
     this.graph = new NetworkGraph(NO_WIRING)
     this.isChanged = true
     return this
@@ -136,7 +149,11 @@ export class AlertPipeline {
         const dated = { seen: this.deadSince.get(host) ?? this.now }
         const record = this.pollDelaysMs.has(host)
           ? this.pollDevice(host)
-          : agent(host, this.isDated ? dated : isRotten ? { seen: NOW - HOUR } : {})
+          : agent(
+              host,
+              this.isDated ? dated : isRotten ? { seen: NOW - HOUR } : {},
+              this.infoByAgent.get(host),
+            )
         this.isChanged ||= record.seen !== seen || record.info.device?.state !== info.device?.state
         this.network.agents.set(host, record)
       }

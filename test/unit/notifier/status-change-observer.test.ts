@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { changeToEvent } from '../../../src/contracts/events/events.ts'
 import { decodeServerStatus } from '../../../src/contracts/messages/server-status.ts'
 import type { ClusterView } from '../../../src/contracts/protocol/local-api.ts'
+import { FPING_TOO_OLD } from '../../../src/contracts/protocol/missing-tools.ts'
 import { evaluateLiveness } from '../../../src/network/state/agent-liveness.ts'
 import { listUnreadableTables } from '../../../src/network/state/unreadable-tables.ts'
 import {
@@ -146,6 +147,10 @@ describe('StatusChangeObserver', () => {
     expect(of(agent('leaf01'))).toEqual(['unreadable bgp gone'])
     expect(of(hung(60))).toHaveLength(1)
     expect(of()).toEqual(['unreadable bgp gone'])
+    // A failure replaces a missing tool, but a missing tool does not replace a failure.
+    const reasons = [FPING_TOO_OLD, FPING_TOO_OLD, 'fping was killed', FPING_TOO_OLD]
+    expect(reasons.map((why) => of(hung(60, why, 0, 'probe')).length)).toEqual([1, 0, 1, 0])
+    expect(of()).toEqual(['unreadable probe gone'])
     expect(of(hung(60, 'no', 0, 'made-up'))).toEqual([])
     expect(of({ ...hung(60), seen: NOW - 95 * SECOND })).toEqual([])
   })

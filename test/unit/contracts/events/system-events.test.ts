@@ -1,6 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { clusterChangeToEvent, toAgentEvent } from '../../../../src/contracts/events/system-events.ts'
+import { FPING_TOO_OLD } from '../../../../src/contracts/protocol/missing-tools.ts'
 import type { EventDraft, Row } from '../../../../src/tables/core/table.ts'
 import { countRuns } from '../../../support/thorough.ts'
 
@@ -81,12 +82,15 @@ describe('limit events', () => {
 
 describe('collection failure events', () => {
   const unreadable = { state: 'unreadable', why: 'vtysh timed out after 10 s' }
+  const lacksTool = { state: 'unreadable', why: FPING_TOO_OLD }
   const error =
     'ERROR AGENT: ts01: bgp cannot be read: vtysh timed out after 10 s; the data shown for this table is stale'
   it.each<Case>([
     ['a table fails for the first time', undefined, unreadable, error],
     ['a table fails again', { state: 'readable' }, unreadable, error],
     ['only the cause changes', unreadable, { ...unreadable, why: 'killed' }, undefined],
+    ['a tool is missing', undefined, lacksTool, `INFO AGENT: ts01: bgp cannot be read: ${FPING_TOO_OLD}`],
+    ['a table fails once it has its tool', lacksTool, unreadable, error],
     ['a table recovers', unreadable, { state: 'readable' }, 'INFO AGENT: ts01: bgp can be read again (over)'],
     [
       'the agent stops reporting collection health',
