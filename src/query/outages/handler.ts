@@ -55,12 +55,16 @@ export const outagesHandler = defineQuery(
       id === undefined ? await loadRange(params, sources, at) : await loadOne(id, sources, at)
     const health = await sources.store.health()
     const isTruncated = args.count !== true && Math.max(found.outages.length, found.gaps.length) > MAX_RECORDS
+    // The time before the installation is unknown, but nothing is missing from the record.
+    const { recordedSince } = found
+    const recordedFrom = Math.max(range.from, recordedSince ?? 0)
+    const lapses = found.gaps
+      .filter(({ end = Infinity }) => recordedSince === undefined || end > recordedSince)
+      .map((gap) => ({ ...gap, start: Math.max(gap.start, recordedFrom) }))
     const warnings = [
       ...buildReplicaWarnings(health, at),
       ...found.warnings,
-      ...(found.gaps.length > 0
-        ? [queryWarnings.create('outages-unknown', { count: found.gaps.length })]
-        : []),
+      ...(lapses.length > 0 ? [queryWarnings.create('outages-unknown', { count: lapses.length })] : []),
       ...(isTruncated ? [queryWarnings.create('outages-cut', { count: MAX_RECORDS })] : []),
     ]
     const outages = found.outages.slice(0, MAX_RECORDS).map((outage) => toOutageJson(outage, at))
@@ -73,15 +77,26 @@ export const outagesHandler = defineQuery(
         ...(args.count === true ? { count } : { outages, unknown, ...(changes && { changes }) }),
         from: range.from / 1000,
         until: range.to / 1000,
+        recordedSince: recordedSince === undefined ? null : recordedSince / 1000,
         recordedUntil: found.recordedUntil === undefined ? null : found.recordedUntil / 1000,
       }
       return { json: buildResultJson(content, { isTruncated }, warnings, { health, at }), warnings }
     }
+    const beginning =
+      recordedSince === undefined
+        ? []
+        : [
+            `The record begins at ${formatIsoSeconds(recordedSince)}, with this installation. Earlier times are unknown.\n`,
+          ]
     if (args.count === true) return { text: `Count of matching outages records: ${count}\n`, warnings }
-    const recorded = { from: range.from, to: Math.min(range.to, found.recordedUntil ?? 0) }
+    const listed = lapses.slice(0, MAX_RECORDS).map(toGapJson)
+    const recorded = { from: recordedFrom, to: Math.min(range.to, found.recordedUntil ?? 0) }
     const blocks = changes
-      ? formatIncident(outages[0]!, changes, unknown, isMarkdown)
-      : formatList(outages, unknown, warnings.length === 0 ? recorded : undefined, isMarkdown)
+      ? formatIncident(outages[0]!, changes, listed, isMarkdown)
+      : [
+          ...formatList(outages, listed, warnings.length === 0 ? recorded : undefined, isMarkdown),
+          ...beginning,
+        ]
     if (isMarkdown && warnings.length > 0)
       blocks.push(
         formatMarkdownHeading(2, 'Warnings'),
@@ -142,10 +157,24 @@ async function loadOne(id: string, sources: QueryDataSources, at: number): Promi
   const outage = report.outages.find((one) => one.id === id)
   if (!outage) {
     const warnings = [queryWarnings.create('unknown-outage', { id: toPrintable(id).slice(0, 20) })]
-    return { ...report, outages: [], gaps: [], range: { from: at, to: at }, warnings }
+    return {
+      ...report,
+      outages: [],
+      gaps: [],
+      recordedSince: undefined,
+      range: { from: at, to: at },
+      warnings,
+    }
   }
   const range = { from: outage.start.time, to: outage.end?.time ?? at }
-  return { ...report, outages: [outage], gaps: selectGaps(report.gaps, range, at), range, warnings: [] }
+  return {
+    ...report,
+    outages: [outage],
+    gaps: selectGaps(report.gaps, range, at),
+    recordedSince: undefined,
+    range,
+    warnings: [],
+  }
 }
 
 /** @param recorded the range, if nothing casts doubt on it */

@@ -68,6 +68,7 @@ export const OUTAGES_SCHEMA: ResultSchema = {
   extraFields: {
     from: timestampSchema,
     until: timestampSchema,
+    recordedSince: nullableTimestampSchema,
     recordedUntil: nullableTimestampSchema,
     unknown: createListSchema(
       {

@@ -19,6 +19,8 @@ import type { QueryDataSources } from '../core/handler.ts'
 const NOTICE_MS = 3000
 /** The store still has every row that ended this recently, unless there were over a hundred. */
 const HISTORY_LAG_MS = 60_000
+/** A new cluster starts to record outages within this time of the start of its history. */
+const FIRST_RECORD_MS = 600_000
 
 export interface OutageReport {
   /** Those that overlap the range, newest first. */
@@ -27,6 +29,8 @@ export interface OutageReport {
   readonly gaps: readonly RecordingGap[]
   /** Usually a few seconds ago. An outage that began later may be missing. */
   readonly recordedUntil: number | undefined
+  /** When the record began, if netq was installed within the range. `gaps` has the time before it. */
+  readonly recordedSince: number | undefined
 }
 
 export async function readOutages(
@@ -68,7 +72,24 @@ export async function readOutages(
       gap.isUnverified ? { ...gap, reason: 'unverified' } : gap,
     ),
     recordedUntil,
+    recordedSince: findInstallation(gaps, { from, to }),
   }
+}
+
+/**
+ * The first record ends a gap that starts at 0. It is no new installation if the history is much older, as
+ * after a restore or an upgrade from a release that recorded no outages.
+ */
+function findInstallation(gaps: readonly RecordingGap[], { from, to }: HistoryRange): number | undefined {
+  const findEnd = (reason: RecordingGap['reason']) =>
+    gaps.find((gap) => gap.reason === reason && gap.start === 0)?.end
+  const firstRecord = findEnd('not-recorded')
+  const historyStart = findEnd('no-history') ?? 0
+  if (firstRecord === undefined || firstRecord <= from || historyStart <= from) return undefined
+  if (historyStart < firstRecord - FIRST_RECORD_MS || historyStart > firstRecord + HISTORY_LAG_MS)
+    return undefined
+  const start = Math.max(firstRecord, historyStart)
+  return start < to ? start : undefined
 }
 
 /** A loss that a timer revealed began while the timer ran, and most likely with its cause. */

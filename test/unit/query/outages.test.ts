@@ -110,6 +110,35 @@ describe('a time is unknown, and never called complete,', () => {
   })
 })
 
+describe('the time before the installation', () => {
+  const FIRST_RECORD = NOW - 48 * HOUR + 20_000
+  const addFirstRecord = (end) => archive('outage-gap first', { start: 0, end, reason: 'not-recorded' }, end)
+
+  test('is unknown, but raises no warning', async () => {
+    addFirstRecord(FIRST_RECORD)
+    expect(await query(between('3d', 'now'))).toMatchObject({
+      warnings: [],
+      body: expect.stringMatching(/complete from 2026-11-21T15:00:20Z .*\n\n.* Earlier times are unknown/),
+    })
+    expect(await queryJson(between('3d', 'now'))).toMatchObject({
+      recordedSince: FIRST_RECORD / 1000,
+      unknown: [{ code: 'not-recorded' }],
+    })
+  })
+
+  test('hides no later gap, and no range that lies entirely before it', async () => {
+    addFirstRecord(FIRST_RECORD)
+    archive('outage-gap a', { start: START - HOUR, end: START, reason: 'not-recorded' }, START)
+    for (const range of [between('3d', 'now'), between('4d', '3d')])
+      expect((await query(range)).warnings).toMatchObject([{ code: 'outages-unknown', facts: { count: 1 } }])
+  })
+
+  test('is not the time before an upgrade that began the record', async () => {
+    addFirstRecord(START)
+    expect((await query(between('3d', 'now'))).warnings).toMatchObject([{ code: 'outages-unknown' }])
+  })
+})
+
 test.each([
   [START - 40_000, 40],
   [0, null],
