@@ -7,6 +7,7 @@ import { EXIT_STATUS } from '../../contracts/messages/exit-status.ts'
 import { resolvePaths } from '../../platform/paths.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { toSafeJson } from '../../text/format/json.ts'
+import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import { formatTable, toPrintable } from '../../text/format/table.ts'
 import { parseJsonObject } from '../../text/parse/json.ts'
 import type { CommandContext, CommandHandler } from '../core/command.ts'
@@ -32,15 +33,20 @@ async function fetchJson<T>(
   return { error: { message: String(data?.sentence ?? err).trim() }, ageMs: 0 }
 }
 
+interface SecurityReport {
+  readonly findings: readonly { readonly status: string }[]
+}
+
 /** Prints the verdict of the console's overview, the worst alerts, and the health of the servers. */
 export const printStatus: CommandHandler = async (args, context) => {
   const isServer = context.targets.servers.some(({ root }) =>
     existsSync(dirname(resolvePaths(root).ctsAuthSocket)),
   )
-  const [alerts, agents, cluster] = await Promise.all([
+  const [alerts, agents, cluster, security] = await Promise.all([
     fetchJson<AlertsResponse>('show alerts', 'alerts', context),
     fetchJson<AgentsResponse>('show agents', 'agents', context),
     isServer ? fetchJson<ClusterHealth>('config ts check', 'state', context) : undefined,
+    isServer ? fetchJson<SecurityReport>('config ts show security', 'findings', context) : undefined,
   ])
   const verdict = evaluateNetwork({ alerts, agents, cluster })
   const error = alerts.error ?? agents.error
@@ -50,9 +56,10 @@ export const printStatus: CommandHandler = async (args, context) => {
     EXIT_BY_LEVEL[network.level],
     cluster ? (cluster.data?.exit ?? EXIT_STATUS.indeterminate) : 0,
   )
+  const weakSettings = security?.data?.findings.filter(({ status }) => status === 'weak').length ?? null
   if (args.json) {
     await context.io.out(
-      `${toSafeJson({ network, alerts: open, servers: cluster?.data ?? null, exit }, 4)}\n`,
+      `${toSafeJson({ network, alerts: open, servers: cluster?.data ?? null, weakSettings, exit }, 4)}\n`,
     )
     return exit
   }
@@ -71,6 +78,10 @@ export const printStatus: CommandHandler = async (args, context) => {
       reasons ?? [cluster?.error?.message ?? 'On a node, run: netq check cluster'],
     ),
   ]
+  if (weakSettings)
+    blocks.push(
+      `Security: ${pluralize(weakSettings, 'weak setting')}. For the fixes, run: netq config ts show security\n`,
+    )
   await context.io.out(blocks.join('\n'))
   return exit
 }

@@ -23,6 +23,7 @@ export interface AgentsResponse extends NotedResponse {
     readonly status: 'Fresh' | 'Waiting' | 'Rotten'
     /** The last heartbeat, in epoch seconds. */
     readonly lastChanged: number | null
+    readonly lacksTimeDaemon?: boolean
     readonly device?: { readonly state: DeviceState }
   }[]
 }
@@ -75,7 +76,14 @@ export function evaluateNetwork(inputs: VerdictInputs): NetworkVerdict {
   const devices = agents.data?.agents.filter(({ device }) => device) ?? []
   const listDevices = (state: DeviceState) =>
     devices.flatMap(({ hostname, device }) => (device!.state === state ? hostname : []))
-  const [failed, undecided] = [listChecks('failed'), listChecks('unknown')]
+  const failed = listChecks('failed')
+  const unknownClocks = checks.find(({ check }) => check === 'ntp')?.unknown ?? 0
+  const withoutTimeDaemon =
+    agents.data?.agents.flatMap((one) => (one.lacksTimeDaemon ? one.hostname : [])) ?? []
+  const notSetUp = unknownClocks > 0 ? describeMissingTimeDaemons(withoutTimeDaemon) : []
+  const isExplained = (check: string) =>
+    check === 'ntp' && notSetUp.length > 0 && unknownClocks <= withoutTimeDaemon.length
+  const undecided = listChecks('unknown').filter((check) => !isExplained(check))
   const [rotten, waiting] = [listAgents('Rotten'), listAgents('Waiting')]
   const findings = [
     ...describeAlerts(open),
@@ -108,7 +116,7 @@ export function evaluateNetwork(inputs: VerdictInputs): NetworkVerdict {
     warnings.filter((warning) => !gaps.includes(warning)),
   )
   const isModelOnly = alerts.data.probesOn === false
-  const doubts = [...blockers, ...gaps.map(({ sentence }) => sentence)]
+  const doubts = [...blockers, ...gaps.map(({ sentence }) => sentence), ...notSetUp]
   const [has, is, need] = pastChecks ? ['had', 'was', 'needed'] : ['has', 'is', 'need']
   const toVerdict = (level: NetworkVerdict['level'], headline: string) => ({
     level,
@@ -128,7 +136,7 @@ export function evaluateNetwork(inputs: VerdictInputs): NetworkVerdict {
   if (blockers.length > 0) return toVerdict('unknown', 'Network status unknown')
   if (inNetwork.length > 0) return toVerdict('warning', `The network ${has} warnings`)
   if (open.length > 0) return toVerdict('warning', `The telemetry servers ${need} attention`)
-  if (findings.length + gaps.length > 0)
+  if (findings.length + gaps.length + notSetUp.length > 0)
     return toVerdict('unknown', 'No faults found, but results are incomplete')
   // A check passes beside ports that a healthy network can leave unverified.
   const unverified = checks.flatMap((one) => (one.unknown > 0 ? one.check : []))
@@ -170,8 +178,19 @@ function describeAlerts(open: readonly ApiAlert[]): string[] {
 
 function describeNames(names: readonly string[], noun: string, state: string): string[] {
   if (names.length === 0) return []
+  return [`${pluralize(names.length, noun)} ${state}: ${formatNames(names)}`]
+}
+
+function describeMissingTimeDaemons(hostnames: readonly string[]): string[] {
+  if (hostnames.length === 0) return []
+  return [
+    `Not set up: no time daemon runs on ${formatNames(hostnames)}. Install one there: apt-get install chrony`,
+  ]
+}
+
+function formatNames(names: readonly string[]): string {
   const more = names.length > MAX_NAMES ? ` and ${names.length - MAX_NAMES} more` : ''
-  return [`${pluralize(names.length, noun)} ${state}: ${names.slice(0, MAX_NAMES).join(', ')}${more}`]
+  return `${names.slice(0, MAX_NAMES).join(', ')}${more}`
 }
 
 /** The findings name these agents and devices already. What devices lack is not counted as verified. */

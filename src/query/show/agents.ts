@@ -30,6 +30,7 @@ import {
 } from '../core/collection-warnings.ts'
 import { createHostFilter, defineQuery, readSelectedHosts, renderResultTable } from '../core/handler.ts'
 import {
+  booleanSchema,
   createEnumSchema,
   labelsSchema,
   nullableNumberSchema,
@@ -39,6 +40,7 @@ import {
   stringSchema,
 } from '../core/json-schema.ts'
 import { defineColumns, toHeaders, withFormat } from '../core/result-columns.ts'
+import { readHostsWithoutTimeDaemon } from './missing-time-daemons.ts'
 
 const COLUMNS = defineColumns({
   hostname: 'Hostname',
@@ -61,6 +63,7 @@ const AGENTS_SCHEMA = {
     status: createEnumSchema('Fresh', 'Waiting', 'Rotten'),
     reason: stringSchema,
     ntpSync: createEnumSchema('yes', 'no', 'unknown'),
+    lacksTimeDaemon: { ...booleanSchema, description: 'Only with a node on which no time daemon is set up' },
     version: stringSchema,
     protocol: nullableNumberSchema,
     sysUptime: uptimeSchema,
@@ -119,12 +122,22 @@ export const agentsHandler = defineQuery(
       ...buildQuotaWarnings(agents, health, at),
     ]
     const pendingByHost = new Map(pendingAgents.map((pending) => [pending.hostname, pending]))
+    const withoutTimeDaemon = await readHostsWithoutTimeDaemon(
+      store,
+      params.args.json ? agents : [],
+      health,
+      at,
+    )
     const resultTable = {
       name: 'agents',
       count: agents.length,
       headers: toHeaders(COLUMNS),
       cells: () => agents.map((agent) => formatAgentRow(agent, health, at)),
-      records: () => agents.map((agent) => toAgentJson(agent, pendingByHost.get(agent.hostname), health, at)),
+      records: () =>
+        agents.map((agent) => ({
+          ...toAgentJson(agent, pendingByHost.get(agent.hostname), health, at),
+          ...(withoutTimeDaemon.has(agent.hostname) && { lacksTimeDaemon: true }),
+        })),
     }
     return renderResultTable(resultTable, params, warnings, { health, at })
   },

@@ -11,6 +11,12 @@ it('marks the VRRP states that fail the check as problems', () => {
     expect(findProblemLevel({ vrid: 7, state })).toBeUndefined()
 })
 
+it('does not mark an agent as a problem for a time daemon that was never set up', () => {
+  const agent = { status: 'Fresh', ntpSync: 'unknown' }
+  expect(findProblemLevel({ ...agent, lacksTimeDaemon: true })).toBeUndefined()
+  expect(findProblemLevel(agent)).toBe('unknown')
+})
+
 it('counts every endpoint, flow and impact that is not known to work as a problem', () => {
   const states = [...ENDPOINT_STATES, ...FLOW_STATES, ...IMPACT_RESULTS]
   const unmarked = states.filter((state) => !findProblemLevel({ state }))

@@ -48,6 +48,20 @@ test.each([
   })
 })
 
+test.each([
+  [6, []],
+  [7, ['1 check with unknown results: ntp']],
+])('six nodes without a time daemon are one line, beside %i unknown clocks', (unknown, findings) => {
+  const { data } = pollAgents(...Array(7).fill('Fresh'))
+  const agents = data.agents.map((agent, i) => ({ ...agent, lacksTimeDaemon: i < 6 }))
+  const checks = [{ ...toResult('ntp', 'unknown'), unknown }]
+  expect(evaluate({ ...withEvaluation({ checks }), agents: { data: { agents }, ageMs: 0 } })).toMatchObject({
+    level: 'unknown',
+    findings,
+    doubts: [expect.stringMatching(/^Not set up: .* leaf04 and 2 more\. .* install chrony$/)],
+  })
+})
+
 test.each<[string, Partial<VerdictInputs>, string]>([
   ['bad', withAlert({}), '1 alert firing'],
   ['bad', withAlert({ state: 'acknowledged' }), '1 alert firing (1 acknowledged)'],

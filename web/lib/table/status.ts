@@ -70,6 +70,7 @@ export function findLevel(row: ApiRow, field: string): CellLevel | undefined {
   if (field === 'severity' && (row.state === 'resolved' || 'thresholdType' in row)) return undefined
   // Unlike a stopped service, a stopped VRRP router always fails its check.
   if (value === 'stopped' && 'vrid' in row) return 'bad'
+  if (field === 'ntpSync' && row.lacksTimeDaemon === true) return 'unused'
   // An OSPF interface lists the states of all its neighbors.
   const found = String(value)
     .toLowerCase()
