@@ -26,10 +26,14 @@ export interface AdminAction {
   readonly fields?: Readonly<Record<string, ActionField>>
   /** Builds the command line, without `netq`. */
   toWords(values: FieldValues): readonly string[]
+  /** A command that must succeed before that one runs. */
+  readonly firstWords?: readonly string[]
   /** The command supports a preview, which the user must see before applying it. */
   readonly hasPreview?: true
   /** Styles the submit button as a warning. */
   readonly isDestructive?: true
+  /** Returns true for a step of the preview that advises against the action. */
+  isObjection?(step: AdminActionStep): boolean
 }
 
 interface ActionRun {
@@ -55,7 +59,7 @@ interface ActionFormProps {
 
 /** The form for one action: its fields, an optional preview, the progress steps and the outcome. */
 export function AdminActionForm({ action, onClose, onDone }: ActionFormProps) {
-  const { title, description, fields = {}, hasPreview = false, isDestructive } = action
+  const { title, description, fields = {}, firstWords, hasPreview = false, isDestructive } = action
   const heading = useRef<HTMLHeadingElement>(null)
   const [values, setValues] = useState<FieldValues>(() =>
     Object.fromEntries(Object.entries(fields).map(([name, { value = '' }]) => [name, value])),
@@ -66,12 +70,16 @@ export function AdminActionForm({ action, onClose, onDone }: ActionFormProps) {
     setRun({ isPreview, steps: [] })
     const addStep = (step: AdminActionStep) =>
       setRun((previous) => previous && { ...previous, steps: appendStep(previous.steps, step) })
-    const { outcome } = await runAdminAction({ words, preview: isPreview }, addStep).catch(
-      (error: Error): AdminActionResult => {
-        addStep({ code: 'unanswered', facts: {}, sentence: error.message })
-        return { outcome: 'unknown' }
-      },
-    )
+    const runCommands = async (): Promise<AdminActionResult> => {
+      const first =
+        firstWords && !isPreview && (await runAdminAction({ words: firstWords, preview: false }, addStep))
+      if (first && first.outcome !== 'succeeded') return first
+      return runAdminAction({ words, preview: isPreview }, addStep)
+    }
+    const { outcome } = await runCommands().catch((error: Error): AdminActionResult => {
+      addStep({ code: 'unanswered', facts: {}, sentence: error.message })
+      return { outcome: 'unknown' }
+    })
     setRun((previous) => previous && { ...previous, outcome })
     if (outcome === 'succeeded' && !isPreview) onDone?.()
   }
@@ -84,6 +92,7 @@ export function AdminActionForm({ action, onClose, onDone }: ActionFormProps) {
   const isPreviewed = run?.outcome === 'previewed'
   const isFinished = run !== undefined && !run.isPreview && !isBusy
   const needsPreview = hasPreview && !isPreviewed
+  const hasObjection = isPreviewed && run.steps.some((step) => action.isObjection?.(step))
   const badge = run?.outcome && OUTCOME_BADGES[run.outcome]
   return (
     <section class="action-form" aria-label={title}>
@@ -114,6 +123,7 @@ export function AdminActionForm({ action, onClose, onDone }: ActionFormProps) {
             }}
           />
         ))}
+        {firstWords && <code>netq {joinShellWords(firstWords)}</code>}
         <code>netq {joinShellWords(words)}</code>
         {run && (
           <ol class="steps" aria-live="polite" aria-busy={isBusy}>
@@ -125,8 +135,11 @@ export function AdminActionForm({ action, onClose, onDone }: ActionFormProps) {
         {isBusy && <p class="muted busy">{run.isPreview ? 'Preparing the preview' : 'Running'}</p>}
         {badge && <StatusBadge level={badge[0]}>{badge[1]}</StatusBadge>}
         {!isBusy && !isFinished && (
-          <button type="submit" class={isDestructive && isPreviewed ? 'primary destructive' : 'primary'}>
-            {needsPreview ? 'Preview' : title}
+          <button
+            type="submit"
+            class={(isDestructive && isPreviewed) || hasObjection ? 'primary destructive' : 'primary'}
+          >
+            {needsPreview ? 'Preview' : hasObjection ? `${title} anyway` : title}
           </button>
         )}
       </form>

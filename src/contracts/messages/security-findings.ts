@@ -8,6 +8,7 @@ import {
   textListSchema,
 } from '../schemas.ts'
 import { type CatalogValue, defineCatalog, defineMessage, fixedMessage } from './catalog.ts'
+import { FIXED_BY_HARDEN } from './hardening.ts'
 
 const servers = { servers: nameListSchema }
 /** The first few hostnames, and the number of hosts omitted. */
@@ -163,13 +164,6 @@ const REMEDIES: Readonly<
   'servers-unchecked': ['unknown', 'netq config ts show server'],
   'settings-unreadable': ['unknown', 'netq config ts show server config'],
 }
-
-const FIXED_BY_HARDEN: readonly SecurityFinding['code'][] = [
-  'open-read-access',
-  'open-enrollment',
-  'open-store-access',
-  'clear-text-permitted',
-]
 
 export function toSecurityFindingJson(finding: SecurityFinding): object {
   const [status, fix] = REMEDIES[finding.code]

@@ -1,17 +1,20 @@
 import type { ComponentChildren } from 'preact'
-import { useState } from 'preact/hooks'
+import { useEffect, useState } from 'preact/hooks'
 import type { AgentsResponse } from '../../../src/contracts/alerts/network-verdict.ts'
+import { FIXED_BY_HARDEN, mayLockOut } from '../../../src/contracts/messages/hardening.ts'
 import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
 import { type AdminAction, AdminActionForm } from '../../components/action-form.tsx'
-import { PageLink } from '../../components/common.tsx'
+import { PageLink, StatusBadge } from '../../components/common.tsx'
 import { usePolling } from '../../lib/api.ts'
 import { listObjects, readField } from './form-model.ts'
+import { useSecurityFindings } from './use-security-findings.ts'
 
 const POLL_INTERVAL_MS = 3000
 
 const ADD_NODES: AdminAction = {
   title: 'Create the install line',
-  description: 'Paste it on each node. It installs the agent and enrolls it, with a token that lasts a day.',
+  description:
+    'Paste the line on each node. It installs the agent and enrolls it, with a token that lasts a day.',
   fields: {
     address: {
       label: 'Address of this server',
@@ -22,7 +25,18 @@ const ADD_NODES: AdminAction = {
   },
   toWords: ({ address }) => ['setup', 'node', ...(address ? ['address', address] : [])],
 }
-const HARDEN: AdminAction = { title: 'Harden', toWords: () => ['config', 'ts', 'harden'], hasPreview: true }
+const CLOSE_ENROLLMENT_AND_ADD_NODES: AdminAction = {
+  ...ADD_NODES,
+  description: `Enrollment is open to any host, so this first closes it. ${ADD_NODES.description}`,
+  firstWords: ['set', 'enrollment', 'token'],
+}
+const HARDEN: AdminAction = {
+  title: 'Harden',
+  description: 'Closes enrollment, and requires TLS and a login from every agent.',
+  toWords: () => ['config', 'ts', 'harden'],
+  hasPreview: true,
+  isObjection: mayLockOut,
+}
 
 interface SetupStepsProps {
   readonly configuration: Readonly<Record<string, unknown>>
@@ -34,6 +48,18 @@ export function SetupSteps({ configuration, onChange }: SetupStepsProps) {
   const [action, setAction] = useState<AdminAction>()
   const { data, error } = usePolling<AgentsResponse>('/api/v1/agents', POLL_INTERVAL_MS, 5 * POLL_INTERVAL_MS)
   const fresh = error ? undefined : data?.agents.filter(({ status }) => status === 'Fresh').length
+  const [revision, setRevision] = useState(0)
+  const findings = useSecurityFindings(revision)
+  const isEnrollmentOpen = findings?.includes('open-enrollment') === true
+  const isHardened = findings?.every((code) => !FIXED_BY_HARDEN.includes(code))
+  // A server that was never set up begins with the first step.
+  useEffect(() => {
+    if (isEnrollmentOpen) setAction((open) => open ?? HARDEN)
+  }, [isEnrollmentOpen])
+  const reload = () => {
+    setRevision((last) => last + 1)
+    onChange()
+  }
   const toButton = (one: AdminAction) => (
     <button type="button" onClick={() => setAction(one)}>
       {one.title}
@@ -54,25 +80,25 @@ export function SetupSteps({ configuration, onChange }: SetupStepsProps) {
           key={action.title}
           action={action}
           onClose={() => setAction(undefined)}
-          onDone={onChange}
+          onDone={reload}
         />
       )}
       <ol class="settings-list">
-        <Step title="1. Add nodes" text={fresh === undefined ? '' : `${pluralize(fresh, 'node')} reporting.`}>
+        <Step title="1. Harden" text="Admit only your own nodes, each with TLS and a login.">
+          {isHardened ? <StatusBadge level="good">Hardened</StatusBadge> : toButton(HARDEN)}
+        </Step>
+        <Step title="2. Add nodes" text={fresh === undefined ? '' : `${pluralize(fresh, 'node')} reporting.`}>
           <PageLink to="/settings/devices">Devices without an agent</PageLink>
-          {toButton(ADD_NODES)}
+          {toButton(isEnrollmentOpen ? CLOSE_ENROLLMENT_AND_ADD_NODES : ADD_NODES)}
         </Step>
         <Step
-          title="2. Add a channel and test it"
+          title="3. Add a channel and test it"
           text={`Alerts go to ${pluralize(listObjects(configuration.channels).length, 'channel')}.`}
         >
           <PageLink to="/settings/channels">Add a channel</PageLink>
         </Step>
-        {toSwitch('probes', '3. Probe', 'Agents ping their gateways and each other.')}
-        {toSwitch('flow-learning', '4. Learn flows', 'Agents report which TCP services are in use.')}
-        <Step title="5. Harden" text="Require TLS and a login from every agent.">
-          {toButton(HARDEN)}
-        </Step>
+        {toSwitch('probes', '4. Probe', 'Agents ping their gateways and each other.')}
+        {toSwitch('flow-learning', '5. Learn flows', 'Agents report which TCP services are in use.')}
         <Step title="6. Grow to three servers" text="Any one of them can then fail.">
           <PageLink to="/cluster">Form a cluster</PageLink>
         </Step>
