@@ -227,7 +227,7 @@ const shellCommands: readonly CliCommand[] = [
     usage:
       'setup [address <ip>] [slack <slack-url>|pagerduty <integration-key>|alertmanager <alertmanager-url>|webhook <url> secret <secret>] [probes] [flows] [harden] [servers <addresses>] [yes]',
     summary:
-      'Set up a new server: a tested channel, probes, flows, hardening, a cluster and nodes. With `yes`, it asks nothing',
+      'Set up a new server: hardening, a tested channel, probes, flows, a cluster and nodes. With `yes`, it asks nothing',
     values: {
       ip: 'address at which the nodes reach this server',
       'slack-url': 'URL of an incoming webhook',

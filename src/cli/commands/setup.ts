@@ -1,100 +1,111 @@
-/** `netq setup`: asks what its flags leave open, and then runs the ordinary commands. */
+/** `netq setup`: asks what its flags leave open, and runs the ordinary commands for each answer at once. */
 
+import { isIP } from 'node:net'
 import { EXIT_STATUS, UserError } from '../../contracts/messages/exit-status.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
-import { parseJsonObject } from '../../text/parse/json.ts'
 import type { CommandContext, CommandHandler } from '../core/command.ts'
-import { type CommandIo, printResult, readAnswer } from '../core/io.ts'
-import { captureCommand, runSubcommand } from '../core/subcommand.ts'
+import { printResult } from '../core/io.ts'
+import { runSubcommand } from '../core/subcommand.ts'
 import { findCommand } from '../parse/match.ts'
+import { planChannel, requireValidChannelFlags } from './setup-channel.ts'
 import { planGrowth } from './setup-growth.ts'
+import { Questioner } from './setup-questions.ts'
+import { planSecurity } from './setup-security.ts'
 
-/** Resolves to '' for a question that is skipped. */
-type Ask = (question: string, isSecret?: boolean) => Promise<string>
+/** Resolves to the command lines of a step, without `netq`. */
+type StepPlanner = (
+  args: QueryArguments,
+  questioner: Questioner,
+  context: CommandContext,
+) => Promise<string[][]>
 
-/** By type: the keyword of `add channel`, the argument of `setup`, and the question for each value. */
-const CHANNEL_VALUES: ReadonlyMap<string, readonly (readonly [string, string, string])[]> = new Map([
-  ['slack', [['webhook', 'slack-url', 'URL of the incoming webhook']]],
-  ['pagerduty', [['api-integration-key', 'integration-key', 'Integration key']]],
-  ['alertmanager', [['url', 'alertmanager-url', 'URL']]],
-  [
-    'webhook',
-    [
-      ['url', 'url', 'URL'],
-      ['secret', 'secret', 'Signing secret, of 16 or more characters'],
-    ],
-  ],
-])
-
-const SWITCHES = [
-  ['probes', 'Let the agents ping their gateways and each other?', 'set probes on'],
-  ['flows', 'Let the agents report which TCP services are in use?', 'set flow-learning on'],
-  ['harden', 'Require TLS and a login from every agent?', 'config ts harden'],
-] as const
-
-function createAsker(args: QueryArguments, io: CommandIo): Ask {
-  if (args.yes || !process.stdin.isTTY) return async () => ''
-  return async (question, isSecret) => {
-    const answer = isSecret ? (await io.readSecrets!([`${question}: `]))[0] : await readAnswer(`${question} `)
-    if (answer === undefined) throw new UserError('setup was canceled. Nothing was changed.')
-    return answer.trim()
-  }
+function createSwitchPlanner(flag: string, setting: string, question: string): StepPlanner {
+  return async (args, questioner) =>
+    args[flag] || (await questioner.confirm(question, false)) ? [['set', setting, 'on']] : []
 }
 
-async function planChannel(args: QueryArguments, ask: Ask): Promise<string[][]> {
-  const types = [...CHANNEL_VALUES.keys()]
-  const type =
-    types.find((one) => args[CHANNEL_VALUES.get(one)![0]![1]]) ??
-    (await ask(`Send pages to (${types.join(', ')}, or Enter to skip):`)).toLowerCase()
-  if (type === '') return []
-  const values = CHANNEL_VALUES.get(type)
-  if (!values) return planChannel(args, ask)
-  const words = ['add', 'channel', type, `${type}-1`]
-  for (const [keyword, name, question] of values)
-    words.push(keyword, String(args[name] ?? (await ask(question, true))))
-  return [words, ['test', 'channel', words[3]!]]
-}
-
-async function planSteps(args: QueryArguments, ask: Ask): Promise<string[][]> {
-  const address = String(
-    args.ip ?? (await ask("This server's IP address for the nodes (Enter to detect it):")),
-  )
-  const steps = await planChannel(args, ask)
-  for (const [flag, question, command] of SWITCHES) {
-    // Hardening lists whom it would lock out, and asks again.
-    const confirmation = flag === 'harden' && args.harden ? ['yes'] : []
-    if (args[flag] || /^y/i.test(await ask(`${question} [y/N]`)))
-      steps.push([...command.split(' '), ...confirmation])
-  }
-  const growth = await planGrowth(args, ask)
+/** Ends with the instructions for the other servers, or else with the line for the nodes. */
+const planLastStep: StepPlanner = async (args, questioner) => {
+  const growth = await planGrowth(args, (question) => questioner.ask(question))
   // A node's line would bury the instructions for the other servers.
-  if (growth.length > 0) return [...steps, ...growth]
-  return [...steps, ['setup', 'node', ...(address ? ['address', address] : [])]]
+  if (growth.length > 0) return growth
+  const address =
+    args.ip ??
+    (await questioner.ask("This server's IP address for the nodes (Enter to detect it):", {
+      findProblem: (answer) =>
+        answer === '' || isIP(answer) ? undefined : 'Answer with an IPv4 or IPv6 address, such as 10.0.0.5.',
+    }))
+  return [['setup', 'node', ...(address ? ['address', String(address)] : [])]]
 }
 
-/** Throws unless the server responds. */
-async function isEnrollmentOpen(context: CommandContext): Promise<boolean> {
-  const { status, out } = await captureCommand(['show', 'enrollment', 'json'], context)
-  const reply = parseJsonObject(out)
-  if (status !== 0) throw new Error(`${reply?.sentence}\nNothing was changed.`)
-  return reply?.enrolment === 'open'
+/** Security comes first, so that no later failure leaves the server open with a channel's secret in it. */
+const STEPS: readonly StepPlanner[] = [
+  planSecurity,
+  planChannel,
+  createSwitchPlanner('probes', 'probes', 'Let the agents ping their gateways and each other?'),
+  createSwitchPlanner('flows', 'flow-learning', 'Let the agents report which TCP services are in use?'),
+  planLastStep,
+]
+
+/** The further words of a channel may be secrets. */
+const formatCommand = (words: readonly string[]): string =>
+  `netq ${words.slice(0, words[1] === 'channel' ? 4 : undefined).join(' ')}`
+
+function findSyntaxProblem(lines: readonly string[][], { commands }: CommandContext): string | undefined {
+  const invalid = lines.find((words) => 'problem' in findCommand(commands, words))
+  return invalid && `an answer does not fit \`${formatCommand(invalid)}\``
+}
+
+/** Throws UserError for a flag that only a later step would refuse. */
+async function requireValidFlags(args: QueryArguments, context: CommandContext): Promise<void> {
+  requireValidChannelFlags(args)
+  const silent = new Questioner(context.io, false)
+  const lines = [...(await planChannel(args, silent)), ...(await planLastStep(args, silent, context))]
+  const problem = findSyntaxProblem(lines, context)
+  if (problem !== undefined) throw new UserError(`${problem}. Nothing was changed.`)
+}
+
+/** Stops at the first command that fails, and resolves to its exit status. */
+async function runCommands(lines: readonly string[][], context: CommandContext): Promise<number> {
+  const { io } = context
+  const problem = findSyntaxProblem(lines, context)
+  if (problem !== undefined) {
+    await io.err(`netq: ${problem}.\n`)
+    return EXIT_STATUS.negative
+  }
+  for (const words of lines) {
+    await io.out(`\n$ ${formatCommand(words)}\n`)
+    const status = await runSubcommand(words, context)
+    if (status !== EXIT_STATUS.success) return status
+  }
+  if (lines.length > 0 && io.isTerminal) await io.out('\n')
+  return EXIT_STATUS.success
+}
+
+/** If the commands for a typed answer fail, offers to ask the questions of this step again. */
+async function runStep(
+  plan: StepPlanner,
+  args: QueryArguments,
+  questioner: Questioner,
+  context: CommandContext,
+): Promise<number> {
+  for (;;) {
+    const answersBefore = questioner.answerCount
+    const status = await runCommands(await plan(args, questioner, context), context)
+    if (status === EXIT_STATUS.success || questioner.answerCount === answersBefore) return status
+    if (!(await questioner.confirm('\nThis step failed. Answer it again?', true))) return status
+  }
 }
 
 export const runSetup: CommandHandler = async (args, context) => {
-  const { io, commands } = context
-  const closing = (await isEnrollmentOpen(context)) ? [['set', 'enrollment', 'token']] : []
-  const steps = [...closing, ...(await planSteps(args, createAsker(args, io)))]
-  // The other words may be secrets.
-  const toName = (words: readonly string[]) =>
-    `netq ${words.slice(0, words[1] === 'channel' ? 4 : undefined).join(' ')}`
-  const invalid = steps.find((words) => 'problem' in findCommand(commands, words))
-  if (invalid) throw new UserError(`an answer does not fit \`${toName(invalid)}\`. Nothing was changed.`)
-  for (const words of steps) {
-    await io.out(`\n$ ${toName(words)}\n`)
-    const status = await runSubcommand(words, context)
+  const { io } = context
+  await requireValidFlags(args, context)
+  const questioner = new Questioner(io, !args.yes && process.stdin.isTTY === true)
+  for (const plan of STEPS) {
+    const status = await runStep(plan, args, questioner, context)
     if (status === EXIT_STATUS.success) continue
     await io.err('\nSetup has stopped. The earlier steps are in effect, and it is safe to run it again.\n')
     return status
   }
-  return printResult(io, '\nThen run: netq status\n')
+  return printResult(io, `${io.isTerminal ? '' : '\n'}Then run: netq status\n`)
 }

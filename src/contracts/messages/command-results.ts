@@ -58,6 +58,9 @@ export const commandResults = defineCatalog({
       `Paste this line on each node. It installs or upgrades the agent from ${f.address}. Its token, ${f.name}, enrolls nodes until ${f.until}.`,
   ),
   'install-line': defineMessage({ line: safeTextSchema }, (f) => f.line),
+  'enrollment-still-open': fixedMessage(
+    'WARNING: enrollment is open, so any host that reaches this server can enroll without a token. To close it, run: netq set enrollment token',
+  ),
   'agent-revoked': defineMessage(
     { hostnames: textListSchema },
     (f) =>

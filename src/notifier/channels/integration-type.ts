@@ -2,6 +2,7 @@ import type { z } from 'zod'
 import { strictMappingSchema } from '../../config/yaml-validation.ts'
 import type { Logger } from '../../platform/log.ts'
 import type { ProxyEnvironment } from '../../platform/net/proxy.ts'
+import { isHttpUrl } from '../../text/net/http-url.ts'
 import { caSchema } from './ca.ts'
 import { type Channel, SEVERITIES, type Severity } from './types.ts'
 
@@ -97,9 +98,4 @@ export function httpUrlSchema(zod: typeof z, key: string) {
   return singleLineTextSchema(zod, key).refine(isHttpUrl, {
     error: `\`${key}\` must be an https:// or http:// URL without a username or password`,
   })
-}
-
-function isHttpUrl(address: string): boolean {
-  const url = URL.parse(address)
-  return url !== null && /^https?:$/.test(url.protocol) && url.username === '' && url.password === ''
 }

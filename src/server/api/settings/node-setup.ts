@@ -7,7 +7,7 @@ import { commandResults } from '../../../contracts/messages/command-results.ts'
 import { validateRequest } from '../../../contracts/messages/error-http.ts'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import { CONSOLE_PORT } from '../../../contracts/protocol/console-api.ts'
-import type { JsonFlagRequest } from '../../../contracts/protocol/local-api.ts'
+import { type JsonFlagRequest, WARNING_HEADER } from '../../../contracts/protocol/local-api.ts'
 import {
   DOWNLOAD_PATH,
   INSTALL_LINE_PATH,
@@ -20,6 +20,7 @@ import type { EnrollmentToken } from '../../../contracts/settings/named-setting.
 import { isInContainer } from '../../../platform/daemon/container.ts'
 import { readFileIfExists, readIfRegularFile } from '../../../platform/files.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
+import { readEnrollmentSettings } from '../../../store/settings/read.ts'
 import { hashEnrollmentToken } from '../../../store/settings/tokens.ts'
 import { formatEndpoint } from '../../../text/net/endpoint.ts'
 import { formatIsoSeconds } from '../../../text/parse/time.ts'
@@ -56,6 +57,7 @@ export function registerNodeSetupRoutes(server: FastifyInstance, deps: NodeSetup
     if (!script?.includes(`\nVERSION=${VERSION}\n`)) throw new ApiError(apiErrors.create('no-downloads'))
     // An older master would let the token work forever.
     await requireProtocol(deps, PROTOCOL_VERSIONS.configuration)
+    const { choice: enrollment } = await readEnrollmentSettings(await openLocalStore(deps))
     const [key, created] = [readConsoleKeyPin(deps.paths), Date.now()]
     const [name, until] = [`setup-${randomBytes(3).toString('hex')}`, created + forMs]
     const token = await createEnrollmentToken(deps, {
@@ -74,6 +76,10 @@ export function registerNodeSetupRoutes(server: FastifyInstance, deps: NodeSetup
     ]
     const facts = { name, address, until: formatIsoSeconds(until) }
     const line = commandResults.create('install-line', { line: `(${steps.join(' && ')})` })
+    if (enrollment === 'open') {
+      const warning = commandResults.format(commandResults.create('enrollment-still-open'))
+      reply.header(WARNING_HEADER, encodeURIComponent(warning))
+    }
     return replyWithCommandResults(reply, body, commandResults.create('install-line-made', facts), line)
   })
   server.post<{ Body: { readonly token?: unknown } }>(

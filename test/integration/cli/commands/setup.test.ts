@@ -1,0 +1,129 @@
+import { join } from 'node:path'
+import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from 'vitest'
+import { EXIT_LINE_PREFIX } from '../../../../src/contracts/protocol/local-api.ts'
+import { resolvePaths } from '../../../../src/platform/paths.ts'
+import { FakeDaemon } from '../../../support/cli/daemon.ts'
+import { TestCheckout } from '../../../support/cli/program.ts'
+import { PseudoTerminal } from '../../../support/cli/terminal.ts'
+import { until } from '../../../support/until.ts'
+
+const SECRET = 'sixteen-characters'
+const URL = 'https://noc.example.net/netq'
+
+let checkout: TestCheckout
+let ctsAuth: FakeDaemon
+let dryRunCodes: string[]
+let failedTestCount: number
+let weaknesses: string[]
+
+/** Returns the text and the exit status of a fake cts-auth. */
+function respond(path: string, body): [string, number] {
+  if (path === '/v1/enrolment/show') return ['{"enrolment":"open"}', 0]
+  if (path === '/v1/check') return ['{"state":"in order","exit":0,"reasons":[]}', 0]
+  if (path === '/v1/security/show')
+    return [JSON.stringify({ findings: weaknesses.map((status) => ({ status })) }), 0]
+  if (body.dryRun)
+    return [dryRunCodes.map((code) => JSON.stringify({ code, sentence: `Step ${code}.` })).join('\n'), 0]
+  return path === '/v1/notifier/test' && failedTestCount-- > 0 ? ['The test failed.', 1] : ['Done.', 0]
+}
+
+beforeAll(() => {
+  checkout = TestCheckout.create()
+})
+afterAll(() => checkout.remove())
+beforeEach(async () => {
+  dryRunCodes = ['harden-plan', 'enrollment-lockout', 'no-lockouts-found', 'harden-dry-run']
+  failedTestCount = 0
+  ctsAuth = await FakeDaemon.listen(resolvePaths(checkout.root).ctsAuthSocket, ({ path, body }, response) => {
+    const [text, exit] = respond(path, body)
+    response.end(`${text}\n${EXIT_LINE_PREFIX}${exit}\n`)
+  })
+})
+afterEach(() => ctsAuth.close())
+
+const listCommands = (output: string) => output.match(/(?<=^\$ netq ).*/gm)
+
+/** Runs `netq setup` on a terminal, and types each answer once its prompt has appeared. */
+async function converse(...dialog: [prompt: string, answer: string][]) {
+  const env = { ...process.env, NETQ_ROOT: checkout.root, NETQ_DEMO: '' }
+  const terminal = new PseudoTerminal(`${join(checkout.directory, 'bin/netq')} setup`, env, {
+    columns: 200,
+    rows: 24,
+  })
+  let position = 0
+  for (const [prompt, answer] of dialog) {
+    await until(`setup asks ${prompt}`, () => {
+      if (!terminal.output.includes(prompt, position)) throw new Error(terminal.output)
+      return true
+    })
+    position = terminal.output.length
+    terminal.type(`${answer}\n`)
+  }
+  return { status: await terminal.exited, output: terminal.output }
+}
+
+it('hardens first by default, and repeats only the question or the step that failed', async () => {
+  failedTestCount = 1
+  const { status, output } = await converse(
+    ['login? [Y/n]', ''],
+    ['Enter to skip):', 'pigeon'],
+    ['Enter to skip):', 'webhook'],
+    ['URL:', 'noc.example.net'],
+    ['URL:', URL],
+    ['(not shown):', 'short'],
+    ['(not shown):', SECRET],
+    ['again? [Y/n]', ''],
+    ['Enter to skip):', 'slack'],
+    ['not shown):', `https://hooks.example.net/${SECRET}`],
+    ['each other? [y/N]', 'maybe'],
+    ['each other? [y/N]', 'y'],
+    ['in use? [y/N]', ''],
+    ['Enter to skip):', ''],
+    ['detect it):', '10.0.0'],
+    ['detect it):', '10.0.0.5'],
+  )
+  expect(listCommands(output)).toEqual([
+    'set enrollment token',
+    'config ts harden yes',
+    'add channel webhook webhook-1',
+    'test channel webhook-1',
+    'add channel slack slack-1',
+    'test channel slack-1',
+    'set probes on',
+    'setup node address 10.0.0.5',
+  ])
+  expect([status, output.includes(URL), output.includes(SECRET)]).toEqual([0, true, false])
+})
+
+it.each(['agents-without-tls', 'readers-unknown'])('does not harden by default after %s', async (code) => {
+  dryRunCodes.splice(2, 0, code)
+  const { status, output } = await converse(['login? [y/N]', ''], ['Enter to skip):', '\x04'])
+  expect(output).toMatch(new RegExp(`Step ${code}\\..*canceled`, 's'))
+  expect([status, listCommands(output)]).toEqual([1, ['set enrollment token']])
+})
+
+it('without a terminal, hardens only with the flag, and then before a test that fails', async () => {
+  expect(listCommands((await checkout.run(['setup'])).out)).toEqual(['set enrollment token', 'setup node'])
+  failedTestCount = 1
+  const { status, out } = await checkout.run(['setup', 'slack', URL, 'probes', 'harden'])
+  expect([status, listCommands(out)]).toEqual([
+    1,
+    ['set enrollment token', 'config ts harden yes', 'add channel slack slack-1', 'test channel slack-1'],
+  ])
+})
+
+it('refuses an invalid flag before it changes anything', async () => {
+  const { status, err } = await checkout.run(['setup', 'webhook', URL, 'secret', 'short', 'harden', 'yes'])
+  expect([status, ctsAuth.requests]).toEqual([1, []])
+  expect(err).toMatch(/16 or more characters\. Nothing was changed/)
+})
+
+it('netq status has one line while a setting is weak, and the same exit status', async () => {
+  weaknesses = ['unknown']
+  const strong = await checkout.run(['status'])
+  weaknesses = ['weak', 'unknown', 'weak']
+  expect(await checkout.run(['status'])).toEqual({
+    ...strong,
+    out: `${strong.out}\nSecurity: 2 weak settings. For the fixes, run: netq config ts show security\n`,
+  })
+})
