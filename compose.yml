@@ -21,6 +21,7 @@ services:
       # A cluster needs the address of this host.
       NETQ_ADDRESS: ${NETQ_ADDRESS:-}
       NETQ_BIND_ADDRESS: 0.0.0.0
+    # Docker publishes these past the host's firewall, and any host can enroll until you run `netq setup`.
     ports:
       - "6379-6380:6379-6380"
       - "26379-26380:26379-26380"
