@@ -79,7 +79,8 @@ export const printHelp: CommandHandler = async (args, { io, commands }) => {
   // Fall back to the summaries, for users who know the task but not the command name.
   const found = byUsage.length > 0 ? byUsage : search(({ summary }) => summary)
   if (found.length > 0) return printCommands(found, io)
-  await io.err(`netq: no command matches ${JSON.stringify(args.keywords)}. Run: netq help list\n`)
+  const subject = mayContainSecret(args.keywords.split(' ')) ? 'these words' : JSON.stringify(args.keywords)
+  await io.err(`netq: no command matches ${subject}. Run: netq help list\n`)
   return EXIT_STATUS.negative
 }
 

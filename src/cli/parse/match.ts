@@ -21,9 +21,14 @@ import {
   toCanonicalArgs,
   toCanonicalCommand,
 } from './aliases.ts'
-import { listObjectReadings, toObjectForm } from './object-forms.ts'
+import { addsChannel, listObjectReadings, toObjectForm } from './object-forms.ts'
 import { adviseOnOtherTool } from './other-tools.ts'
-import { hasSiteToken, mayContainSecret } from './secret-words.ts'
+import {
+  hasSiteToken,
+  mayContainChannelSecret,
+  mayContainCredential,
+  mayContainSecret,
+} from './secret-words.ts'
 import { measureCommandEditDistance, suggestOmittedWords, suggestWord } from './suggest.ts'
 import { listVendorReadings } from './vendor-spellings.ts'
 
@@ -85,24 +90,34 @@ function diagnoseReading(commands: Commands, words: Words): UsageProblem {
   const reading = selectReading(commands, words)
   const found = diagnoseUnknown(selectSpelling(commands, reading), reading)
   if (words[0] === 'config') return found
-  return { ...found, problem: found.problem.replace(/(?<=`)config ts [^`]*/g, toObjectForm) }
+  const problem = found.problem.replace(quoteWordsForError(reading), () => quoteWordsForError(words))
+  return { ...found, problem: problem.replace(/(?<=`)config ts [^`]*/g, toObjectForm) }
 }
 
 /** Locates the mistake by the number of its word. */
 function diagnoseWithoutQuoting(commands: Commands, words: Words): UsageProblem {
+  const findMatches = (count: number) =>
+    findPartialMatches(commands, selectReading(commands, words.slice(0, count)), () => true)
   let valid = words.length
-  while (valid > 0 && findPartialMatches(commands, words.slice(0, valid), () => true).length === 0) valid--
+  while (valid > 0 && findMatches(valid).length === 0) valid--
   const { matching, next } = findCommandContinuations(commands, words.slice(0, valid))
   const mistake =
     valid === words.length ? 'the command is incomplete' : `word ${valid + 1} after netq is not valid`
   const expected = valid > 1 && next.length > 0 ? `: expected ${joinAlternatives(next)}` : ''
-  const isCredentialCommand = ({ usage }: CliCommand) => usage.startsWith('add credential ')
+  const isCredential = mayContainCredential(words)
+  const isRelated = ({ usage }: CliCommand) =>
+    isCredential
+      ? usage.startsWith('add credential ')
+      : valid < 3 && mayContainChannelSecret(words) && addsChannel(usage)
   const related = new Set([
     ...(matching.length < MAX_USAGE_LINES ? matching : []),
-    ...commands.filter(isCredentialCommand),
+    ...commands.filter(isRelated),
   ])
+  const advice = isCredential
+    ? ' If a secret starts with a dash or is a keyword, omit it and netq asks for it.'
+    : ''
   return {
-    problem: `${mistake}${expected}. The words are not repeated, because one may be a secret. If a secret starts with a dash or is a keyword, omit it and netq asks for it.`,
+    problem: `${mistake}${expected}. The words are not repeated, because one may be a secret.${advice}`,
     usage: [...related].flatMap(formatUsageLines).slice(0, MAX_USAGE_LINES),
   }
 }

@@ -16,11 +16,16 @@ const VERBS: ReadonlyMap<string, Words> = new Map(
   }),
 )
 
+export const CHANNEL_TYPES: Words = ['slack', 'pagerduty', 'webhook', 'email', 'alertmanager']
+
+export const addsChannel = (usage: string): boolean =>
+  CHANNEL_TYPES.some((type) => usage.split(' ', 5).join(' ') === toChannelCommand(type))
+
+const toChannelCommand = (type: string): string => `config ts add notifier ${type}`
+
 /** The forms that help shows, where they are more than the command without `config ts`. */
 const RENAMED: readonly (readonly [form: string, command: string])[] = [
-  ...['slack', 'pagerduty', 'webhook', 'email', 'alertmanager'].map(
-    (type) => [`add channel ${type}`, `config ts add notifier ${type}`] as const,
-  ),
+  ...CHANNEL_TYPES.map((type) => [`add channel ${type}`, toChannelCommand(type)] as const),
   ['add filter', 'config ts add notifier filter'],
   ['test channel', 'config ts notifier test'],
   ['show channels', 'config ts show notifier'],
