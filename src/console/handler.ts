@@ -19,6 +19,7 @@ import { DOWNLOAD_PATH } from '../contracts/protocol/node-setup.ts'
 import { APPLY_PATH, EXPORT_PATH } from '../contracts/settings/configuration.ts'
 import { ClientRateLimit } from '../http/client-rate-limit.ts'
 import { getRemoteAddress } from '../http/connection-limiter.ts'
+import { requireShallowJson } from '../http/json-depth.ts'
 import { sendReply, toErrorReply } from '../http/reply.ts'
 import { isUnexpectedError, reportUnexpectedError } from '../http/unexpected-error.ts'
 import { errorMessage, type Logger } from '../platform/log.ts'
@@ -187,7 +188,7 @@ class ConsoleHandler {
   private async configure(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const login = await this.requireSession(request, response)
     if (!login) return
-    const body = parseJsonObject((await readBodyText(request, MAX_OBJECT_BYTES)) ?? '') ?? {}
+    const body = await readJsonBody(request, MAX_OBJECT_BYTES)
     const caller = { session: login.session, address: getClientAddress(request) }
     return sendReply(response, await relayToCtsAuth(this.deps.paths, APPLY_PATH, body, caller))
   }
@@ -256,7 +257,7 @@ class ConsoleHandler {
   private async startSso(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const address = getClientAddress(request)
     if (!this.ssoStartRate.tryTake(address, performance.now())) return sendRateLimited(response, SSO_RATE)
-    const { origin, returnTo } = await readSsoBody(request)
+    const { origin, returnTo } = await readJsonBody(request, MAX_SSO_BYTES)
     const result = await this.deps.sessions.startSso({ origin, returnTo }, address)
     if (!result.ok) return this.refuseSso(response, address, result.why)
     const maxAge = `Max-Age=${SSO_LOGIN_TIMEOUT_MS / 1000}`
@@ -272,7 +273,7 @@ class ConsoleHandler {
   private async finishSso(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const address = getClientAddress(request)
     if (!this.ssoFinishRate.tryTake(address, performance.now())) return sendRateLimited(response, SSO_RATE)
-    const { query } = await readSsoBody(request)
+    const { query } = await readJsonBody(request, MAX_SSO_BYTES)
     const pending = getCookie(request, SSO_COOKIE)
     const result = await this.deps.sessions.finishSso({ pending, query }, address)
     // The cookie stays after a failure: it may belong to a later login in another tab.
@@ -339,8 +340,8 @@ function parseLogin(text = ''): LoginRequest | LoginAnswerRequest {
   return { user: '', password: '' }
 }
 
-const readSsoBody = async (request: IncomingMessage) =>
-  parseJsonObject((await readBodyText(request, MAX_SSO_BYTES)) ?? '') ?? {}
+const readJsonBody = async (request: IncomingMessage, maxBytes: number) =>
+  requireShallowJson(parseJsonObject((await readBodyText(request, maxBytes)) ?? '') ?? {})
 
 function sendRateLimited(response: ServerResponse, { perSecond }: typeof LOGIN_RATE): void {
   const retryAfterS = String(1 / perSecond)

@@ -1,6 +1,7 @@
 import type { IncomingMessage } from 'node:http'
 import { MAX_CONFIGURATION_BYTES } from '../../contracts/settings/configuration.ts'
 import { getRemoteAddress } from '../../http/connection-limiter.ts'
+import { requireShallowJson } from '../../http/json-depth.ts'
 import { HttpError, type HttpReply } from '../../http/reply.ts'
 import { readBodyText } from '../../platform/net/body.ts'
 import { requestUnixSocket } from '../../platform/net/unix-http-client.ts'
@@ -19,11 +20,12 @@ export async function forwardChange(
   { path, change, extraTimeMs = 0 }: { path: string; change: object; extraTimeMs?: number },
 ): Promise<HttpReply> {
   const caller = { token: readBearerToken(incoming)!, address: getRemoteAddress(incoming.socket) }
+  const request = JSON.stringify({ ...requireShallowJson(change), ...caller })
   try {
     const response = await requestUnixSocket(ctsAuthSocket, {
       path,
       headers: { 'content-type': 'application/json' },
-      body: JSON.stringify({ ...change, ...caller }),
+      body: request,
       idleTimeoutMs: FORWARD_TIMEOUT_MS + extraTimeMs,
     })
     const body = `${await readBodyText(response.body, MAX_RESPONSE_BYTES)}\n`
