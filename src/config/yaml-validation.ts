@@ -1,8 +1,10 @@
 import type { Document } from 'yaml'
 import type { z } from 'zod'
+import { truncatePrintable } from '../text/format/table.ts'
 import { normalizeSpaces } from './text-decoding.ts'
-import { loadYaml, type YamlProblem } from './yaml/library.ts'
+import { loadYaml, type YamlProblem, yaml } from './yaml/library.ts'
 import { parseYamlSyntax, type YamlSyntax } from './yaml/parser.ts'
+import { mayBeSecret } from './yaml/secret-keys.ts'
 import { findIgnoredTags } from './yaml/tags.ts'
 import { YamlValueReader } from './yaml/values.ts'
 
@@ -111,7 +113,7 @@ export function createConfigIssue(
   keys: readonly PropertyKey[],
   message: string,
 ): ConfigIssue {
-  return createIssueAtOffset(file, findKeyOffset(file.document, keys), message)
+  return createIssueAtOffset(file, locateKey(file.document, keys).offset, message)
 }
 
 /**
@@ -120,9 +122,27 @@ export function createConfigIssue(
 export function toConfigIssues(issue: z.core.$ZodIssue, file: ParsedYamlFile): ConfigIssue[] {
   if (issue.code !== 'unrecognized_keys') return [createConfigIssue(file, issue.path, issue.message)]
   return issue.keys.map((key) =>
-    createConfigIssue(file, [...issue.path, key], `unknown key \`${key}\` (${issue.message})`),
+    createConfigIssue(file, [...issue.path, key], describeUnknownKey(issue, key, file)),
   )
 }
+
+/**
+ * Names an unknown key, unless it may be part of a secret.
+ * @param path of its mapping in the file
+ */
+export function describeUnknownKey(
+  { path, message }: Pick<z.core.$ZodIssue, 'path' | 'message'>,
+  key: string,
+  { document }: ParsedYamlFile,
+): string {
+  const mapping = locateKey(document, path).node
+  const validKeys = message.replace(VALID_KEYS_PREFIX, '').split(', ')
+  if (!mayBeSecret(yaml.isMap(mapping) ? mapping : undefined, key, validKeys))
+    return `unknown key \`${truncatePrintable(key)}\` (${message})`
+  return `unknown key, which is not repeated because it may be part of a secret (${message}). Put a value with a comma in quotes, and a space after each key's colon`
+}
+
+const VALID_KEYS_PREFIX = 'valid keys: '
 
 /** Schema of a mapping that allows only these keys. `typeMessage` is the error for a non-mapping. */
 export function strictMappingSchema<Shape extends z.core.$ZodLooseShape>(
@@ -131,15 +151,18 @@ export function strictMappingSchema<Shape extends z.core.$ZodLooseShape>(
   typeMessage: string,
   listedKeys: readonly string[] = Object.keys(shape),
 ): z.ZodObject<Shape, z.core.$strict> {
-  const known = `valid keys: ${listedKeys.join(', ')}`
+  const known = `${VALID_KEYS_PREFIX}${listedKeys.join(', ')}`
   return strictObject(shape, { error: ({ code }) => (code === 'unrecognized_keys' ? known : typeMessage) })
 }
 
 /** The parts of a YAML node or mapping entry that locate a key. */
 type YamlNode = { range?: number[]; items?: YamlNode[]; key?: YamlNode; value?: unknown }
 
-/** Returns the source offset of a key or list entry. A missing key is located at its parent. */
-function findKeyOffset(document: Document.Parsed, path: readonly PropertyKey[]): number {
+/** Returns the offset and the value of a key or list entry. A missing key is located at its parent. */
+function locateKey(
+  document: Document.Parsed,
+  path: readonly PropertyKey[],
+): { offset: number; node: unknown } {
   let node = document.contents as YamlNode | null | undefined
   let offset = node?.range?.[0] ?? 0
   for (const key of path) {
@@ -148,7 +171,7 @@ function findKeyOffset(document: Document.Parsed, path: readonly PropertyKey[]):
     offset = (isIndex ? item : item?.key)?.range?.[0] ?? offset
     node = isIndex ? item : (item?.value as YamlNode | undefined)
   }
-  return offset
+  return { offset, node }
 }
 
 /** Names a character of the line that looks like ASCII or like nothing, because it is the likely cause. */

@@ -3,6 +3,7 @@ import { succeeds } from '../../attempt.ts'
 import { normalizeLineEnds, normalizeSpaces } from '../text-decoding.ts'
 import { type YamlProblem, yaml } from './library.ts'
 import { quoteAmbiguousText } from './quoting.ts'
+import { omitQuotedInput } from './secret-keys.ts'
 
 export interface YamlSyntax {
   /** The text that was parsed. It has the lines of the file, with plain spaces and added quotes. */
@@ -13,7 +14,7 @@ export interface YamlSyntax {
 
 /**
  * Parses the single document of a file.
- * @param options `mayQuoteInput`: include the library's own messages, which can repeat a secret
+ * @param options `mayQuoteInput`: include the library's own messages, without the input that they repeat
  */
 export function parseYamlSyntax(
   text: string,
@@ -62,7 +63,7 @@ function explainErrors(errors: readonly YAMLError[], source: string, mayQuoteInp
   const byLine = Map.groupBy(errors, ({ pos }) => source.lastIndexOf('\n', pos[0] - 1) + 1)
   return [...byLine].map(([lineStart, [error]]) => {
     const advice = suggestFix(error!, source.slice(lineStart).split('\n', 1)[0]!)
-    const detail = mayQuoteInput ? ` (${error!.message})` : ''
+    const detail = mayQuoteInput ? ` (${omitQuotedInput(error!.message)})` : ''
     return { offset: error!.pos[0], message: `not valid YAML${detail}: ${advice}` }
   })
 }

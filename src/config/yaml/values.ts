@@ -2,6 +2,7 @@ import type { Document, Node, Scalar, YAMLMap } from 'yaml'
 import type { z } from 'zod'
 import { parseBooleanWord } from '../../text/parse/boolean-word.ts'
 import { type YamlProblem, yaml } from './library.ts'
+import { isMisspelledAnchor } from './secret-keys.ts'
 import { describeIgnoredTag, splitLeadingTag } from './tags.ts'
 
 type Schema = z.core.$ZodType
@@ -63,8 +64,10 @@ export class YamlValueReader {
     if (++this.expansions === MAX_ALIAS_EXPANSIONS)
       this.report(node, 'too many aliases, or an alias that contains itself: write the values out')
     if (this.expansions >= MAX_ALIAS_EXPANSIONS) return null
-    const advice = `no anchor &${node.source} is defined above: correct the name, or quote the value`
-    return node.resolve(this.document) ?? this.report(node, advice)
+    const target = node.resolve(this.document)
+    if (target) return target
+    const name = isMisspelledAnchor(this.document, node.source) ? `&${node.source}` : 'of this name'
+    return this.report(node, `no anchor ${name} is defined above: correct the name, or quote the value`)
   }
 
   private readMapping(node: YAMLMap, accepted: readonly Definition[]): Record<string, unknown> {

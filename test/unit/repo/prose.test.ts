@@ -138,6 +138,7 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
   'src/network/filtering/iptables-parser.ts': { why: 'iptables-save', literals: ['*'] },
   'src/network/filtering/ruleset.ts': { why: 'nft and iptables-save', literals: ['*'] },
   'src/config/yaml/quoting.ts': { why: 'YAML syntax', literals: ['*'] },
+  'src/config/yaml/secret-keys.ts': { why: 'configuration keys, and the YAML library', literals: ['*'] },
   'src/config/yaml/tags.ts': { why: 'YAML syntax', literals: ['*'] },
   'src/grammar/late-keywords.ts': { why: 'usage lines', literals: ['*'] },
   'src/notifier/config/parse.ts': { why: "a value in NetQ's netq.yml", literals: ['/^debug$/i'] },
