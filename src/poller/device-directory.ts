@@ -2,16 +2,20 @@ import type { z } from 'zod'
 import { BUILT_IN_PROFILES, ProfileSet } from '../collect/snmp/profiles/profile-set.ts'
 import { credentialSchema, type Login } from '../contracts/devices/credential.ts'
 import { type DeviceEndpoint, deviceSchema } from '../contracts/devices/device.ts'
+import { toHeldDevice } from '../contracts/devices/device-hold.ts'
+import { describeHold } from '../contracts/devices/held-device.ts'
 import type { DeviceAssignment } from '../contracts/devices/poll-status.ts'
 import type { StoreHandle } from '../store/client/local-connection.ts'
 import { readAssignments } from '../store/read/pollers.ts'
-import { parseProfiles } from '../store/settings/devices.ts'
+import { parseProfiles, readDeviceAndCredentialTexts } from '../store/settings/devices.ts'
 
 export interface AssignedDevice {
   readonly name: string
   readonly endpoint: DeviceEndpoint
-  /** Undefined if the credential is missing, as after a restore, or of a later release. */
+  /** Undefined if the device is held, or its credential is of a later release or missing after a restore. */
   readonly login: Login | undefined
+  /** Set if the device is held: the reason, with the command that accepts it. */
+  readonly hold?: string
   /** Differs between credentials, and when one is added again. */
   readonly credentialId: string
   readonly jumpLogin?: Login | undefined
@@ -53,28 +57,28 @@ export class DeviceDirectory {
   /** Omits the devices that are not assigned yet. */
   async read(store: StoreHandle): Promise<AssignedDevice[]> {
     const { redis, keys } = store
-    const [deviceTexts, credentialTexts, profileTexts, assignments] = await Promise.all([
-      redis.hvals(keys.devices),
-      redis.hvals(keys.credentials),
+    const [texts, profileTexts, assignments] = await Promise.all([
+      readDeviceAndCredentialTexts(store),
       redis.hvals(keys.profiles),
       readAssignments(store),
     ])
     const profileText = profileTexts.sort().join()
     if (profileText !== this.profileText) this.profiles = new ProfileSet(parseProfiles(profileTexts))
     this.profileText = profileText
-    const credentials = new Map(this.credentials.parse(credentialTexts).map((one) => [one.name, one]))
-    return this.devices.parse(deviceTexts).flatMap((device) => {
+    const credentials = new Map(this.credentials.parse(texts.credentials).map((one) => [one.name, one]))
+    return this.devices.parse(texts.devices).flatMap((device) => {
       const [assignment, credential] = [assignments.get(device.name), credentials.get(device.credential)]
       if (!assignment) return []
       const jump = credentials.get(device.jumpCredential ?? device.credential)
       return {
         name: device.name,
         endpoint: device,
-        login: credential?.login,
+        login: device.isHeld ? undefined : credential?.login,
+        ...(device.isHeld && { hold: describeHold(toHeldDevice(device)) }),
         credentialId: `${device.credential} ${credential?.created}`,
         // With one count, a login at the jump host would clear the refusals of the devices.
         ...(device.jump && {
-          jumpLogin: jump?.login,
+          jumpLogin: device.isHeld ? undefined : jump?.login,
           jumpCredentialId: `${jump?.name} jump-${jump?.created}`,
         }),
         configured: Math.max(device.created, credential?.created ?? 0, jump?.created ?? 0),

@@ -1,4 +1,9 @@
-import { type DeviceSession, DeviceUnreachableError, LoginRefusedError } from '../collect/driver.ts'
+import {
+  type DeviceSession,
+  DeviceUnreachableError,
+  LoginRefusedError,
+  LoginWithheldError,
+} from '../collect/driver.ts'
 import type { ProfileSet } from '../collect/snmp/profiles/profile-set.ts'
 import { VENDORS } from '../collect/vendors/index.ts'
 import type { Vendor } from '../collect/vendors/vendor.ts'
@@ -22,6 +27,8 @@ import { snmpDriver } from './snmp/snmp-driver.ts'
 interface DeviceAccess {
   readonly endpoint: DeviceEndpoint
   readonly login: Login | undefined
+  /** Why the device is held, in which case it has no login. */
+  readonly hold?: string
   /** Absent until the device has been added. */
   readonly name?: string | undefined
   /** Devices with the same one are throttled together. An operator's own attempt has none. */
@@ -71,6 +78,7 @@ export class DeviceDrivers {
   openRunner(device: DeviceAccess): { vendor: Vendor; runner: CommandRunner } {
     const { endpoint, login, name, credentialId, standing, onFirstUse } = device
     const { driver, address, port = getTransport(driver).port, fingerprint } = endpoint
+    if (device.hold !== undefined) throw new LoginWithheldError(device.hold)
     if (!login) throw new LoginRefusedError('its credential is missing')
     const mismatch = describeLoginMismatch(driver, login.type)
     if (mismatch) throw new LoginRefusedError(mismatch)

@@ -1,7 +1,10 @@
+import { realpathSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
+import { attempt } from '../../attempt.ts'
 import { INSTALL_LINE_PATH } from '../../contracts/protocol/node-setup.ts'
 import {
   APPLY_PATH,
+  type ApplyRequest,
   EXPORT_PATH,
   MAX_CONFIGURATION_BYTES,
   SECRET_REFERENCE_PATTERN,
@@ -12,16 +15,24 @@ import { readKeyFile } from '../core/key-files.ts'
 import { readUpload } from './cluster-settings.ts'
 
 /** Reads the secrets with the user's own rights. A variable that is not set leaves the stored secret. */
-function resolveReferences(text: string, directory: string): [string, string][] {
+function resolveReferences(text: string, directory: string): Pick<ApplyRequest, 'secrets' | 'paths'> {
+  const secrets = new Map<string, string>()
+  const paths = new Map<string, string>()
   const references = text.replace(/(^|\s)#.*/g, '').matchAll(SECRET_REFERENCE_PATTERN)
-  return [...references].flatMap(([reference, source, name = '']) => {
-    // The line break that ends a file of one line is no part of the secret.
-    const secret =
-      source === 'env'
-        ? process.env[name]
-        : readKeyFile(resolve(directory, name)).replace(/^(.*)\r?\n$/, '$1')
-    return secret === undefined ? [] : [[reference, secret]]
-  })
+  for (const [reference, source, name = ''] of references) {
+    if (secrets.has(reference)) continue
+    if (source === 'file') {
+      const path = resolve(directory, name)
+      // The line break that ends a file of one line is no part of the secret.
+      secrets.set(reference, readKeyFile(path).replace(/^(.*)\r?\n$/, '$1'))
+      // A link with a harmless name may lead to any file. A pipe has no real path.
+      paths.set(
+        reference,
+        attempt(() => realpathSync(path), path),
+      )
+    } else if (Object.hasOwn(process.env, name)) secrets.set(reference, process.env[name]!)
+  }
+  return { secrets: [...secrets], paths: [...paths] }
 }
 
 export const configurationCommands: AdminCommandSpecs = {
@@ -51,7 +62,7 @@ export const configurationCommands: AdminCommandSpecs = {
       const upload = readUpload(String(file), MAX_CONFIGURATION_BYTES, 'Apply one section at a time.')
       return {
         ...upload,
-        secrets: resolveReferences(String(upload.text), dirname(String(file))),
+        ...resolveReferences(String(upload.text), dirname(String(file))),
         dryRun,
         prune,
       }

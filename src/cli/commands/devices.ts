@@ -185,6 +185,12 @@ export const deviceCommands: AdminCommandSpecs = {
       return parseInventoryDevices(String(file), text, pattern === undefined ? undefined : String(pattern))
     }),
   },
+  'accept device <device-name>': {
+    summary: 'Trust the address that an API token gave a device, so that the device is not held',
+    values: { 'device-name': DEVICE_HELP },
+    path: '/v1/devices/accept',
+    body: (args) => ({ name: args['device-name'] }),
+  },
   'accept device <device-name> <device-fingerprint>': {
     summary: "Trust a device's new certificate or SSH host key, in place of the pinned one",
     values: { 'device-name': DEVICE_HELP, 'device-fingerprint': FINGERPRINT_HELP },

@@ -37,6 +37,8 @@ export const deviceSchema = namedRecordSchema.extend({
   credential: z.string().regex(SETTING_NAME_PATTERN),
   /** If absent, the jump host gets the device's credential. */
   jumpCredential: z.string().regex(SETTING_NAME_PATTERN).optional(),
+  /** No login is sent until an administrator accepts the device. See device-hold.ts. */
+  isHeld: z.literal(true).optional(),
 })
 export type Device = z.infer<typeof deviceSchema>
 

@@ -2,6 +2,7 @@ import { z } from 'zod'
 import { toSafeJson } from '../../text/format/json.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
+import { formatHoldNotice } from '../devices/held-device.ts'
 import {
   numberFactSchema,
   optionalField,
@@ -422,6 +423,12 @@ export const commandResults = defineCatalog({
   'device-accepted': defineMessage(
     { ...named, identity: safeTextSchema },
     (f) => `Pinned the ${f.identity} of ${f.name}. To see its state: netq ${f.name} show devices`,
+  ),
+  'device-held': defineMessage({ ...named, address: safeTextSchema }, formatHoldNotice),
+  'device-released': defineMessage(
+    { ...named, address: safeTextSchema },
+    (f) =>
+      `Accepted the device ${f.name} at ${f.address}. It gets its credential, also after a replacement. To see its state: netq ${f.name} show devices`,
   ),
   'jump-host-accepted': defineMessage(
     { address: safeTextSchema },

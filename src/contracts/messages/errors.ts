@@ -91,6 +91,11 @@ const badRequest = {
     { problem: safeTextSchema },
     (f) => `Cannot accept the fingerprint: ${f.problem}. Nothing was changed.`,
   ),
+  'device-not-held': defineMessage(
+    { name: safeTextSchema },
+    (f) =>
+      `The device ${f.name} is not held. Nothing was changed. To trust its new certificate or host key: netq accept device ${f.name} <fingerprint>`,
+  ),
   'host-missing': fixedMessage('No hostname was given. Nothing was changed.'),
   'bad-agent-fingerprint': defineMessage(
     { fingerprint: safeTextSchema },

@@ -161,7 +161,8 @@ export const queryWarnings = defineCatalog({
   ),
   'audit-expired': defineMessage(
     { time: timestamp },
-    (f) => `Audit entries from before ${f.time} were deleted because of the limit history-days.`,
+    (f) =>
+      `Audit entries from before ${f.time} were deleted because of the limits history-days and audit-days.`,
   ),
   'audit-full': defineMessage(
     { category: safeNameSchema, time: timestamp },

@@ -16,7 +16,7 @@ export const deviceEditSchema = z.discriminatedUnion('do', [
   z.object({ do: z.enum(['del-credential', 'del-device']), name: z.string().max(253) }),
 ])
 
-/** store/lua/devices.lua explains the outcomes. `others` names the devices that are in the way. */
+/** store/lua/devices.lua explains the outcomes. `others` names the devices that are in the way or held. */
 export const deviceEditResultSchema = z.object({
   outcome: z.enum([
     ...['ADDED', 'UPDATED', 'DELETED', 'UNKNOWN', 'FULL'],

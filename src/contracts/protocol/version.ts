@@ -53,10 +53,12 @@ export const PROTOCOL_VERSIONS = {
   redundantPaging: 19,
   /** Release 0.5.0. A server joins with a one-time token, and the servers enroll their own agents. */
   serverJoin: 20,
+  /** Release 0.5.0. The limit `audit-days`, and devices that are held for an administrator. */
+  tokenGuards: 21,
 } as const
 
 /** The protocol version of this build. */
-export const PROTOCOL_VERSION: number = PROTOCOL_VERSIONS.serverJoin
+export const PROTOCOL_VERSION: number = PROTOCOL_VERSIONS.tokenGuards
 
 /**
  * Returns the protocol version of a server, a store or an agent.

@@ -1,7 +1,8 @@
 /** The requests and results of `netq export` and `netq apply`. The CLI loads this file, so it has no zod. */
 
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
-import { truncatePrintable } from '../../text/format/table.ts'
+import { toPrintable, truncatePrintable } from '../../text/format/table.ts'
+import type { HeldDevice } from '../devices/held-device.ts'
 
 export const EXPORT_PATH = '/v1/configuration/show'
 export const APPLY_PATH = '/v1/configuration/apply'
@@ -22,6 +23,8 @@ export interface ApplyRequest {
   readonly text?: string | undefined
   /** The references that the caller has resolved. The audit log hides every item of a list of pairs. */
   readonly secrets?: readonly (readonly [reference: string, secret: string])[] | undefined
+  /** Where the file references led, after symbolic links. */
+  readonly paths?: readonly (readonly [reference: string, path: string])[] | undefined
   readonly prune?: boolean | undefined
   /** `add` refuses a name that exists. */
   readonly do?: 'add' | 'set' | 'delete' | undefined
@@ -43,9 +46,21 @@ export interface ObjectChange {
   }[]
 }
 
+/** A file or a variable that the caller has read for a reference. */
+export interface SecretSource {
+  readonly kind: 'file' | 'variable'
+  /** The absolute path of a file, or the name of a variable. */
+  readonly name: string
+  /** The objects that get it, each as its section and name. */
+  readonly objects: readonly string[]
+}
+
 export interface ApplyResult {
   readonly dryRun: boolean
   readonly changes: readonly ObjectChange[]
+  readonly sources: readonly SecretSource[]
+  /** The devices that are held for an administrator. A warning describes each. */
+  readonly held: readonly HeldDevice[]
   readonly warnings: readonly string[]
 }
 
@@ -62,11 +77,16 @@ function formatChange({ action, section, name, fields }: ObjectChange): string {
   return `${SIGNS[action]} ${section} ${formatValue(name)}${lines.join('')}`
 }
 
-export function formatApplyResult({ dryRun, changes, warnings }: ApplyResult): string {
+/** A path is never cut, because its end says what the file is. */
+const formatSource = ({ kind, name, objects }: SecretSource): string =>
+  toPrintable(`Read the ${kind} ${name}${objects.length > 0 ? ` for ${objects.join(', ')}` : ''}.`)
+
+export function formatApplyResult({ dryRun, changes, sources, warnings }: ApplyResult): string {
   const count = pluralize(changes.length, 'change')
   const outcome = dryRun ? `Dry run: ${count}. Nothing was changed.` : `Applied ${count}.`
   const lines = [
     ...changes.map(formatChange),
+    ...sources.map(formatSource),
     ...warnings,
     changes.length > 0 ? outcome : 'Nothing to change.',
   ]

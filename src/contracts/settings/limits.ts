@@ -20,6 +20,11 @@ export const LIMIT_DEFINITIONS = {
   'past-days': { amount: 30, of: 'all', unit: '' },
   /** The size of the history. It is also capped at a third of the disk, which is usually less. */
   'past-gigabytes': { amount: 3000, of: 'all', unit: '' },
+  /**
+   * The audit log's retention if `past-days` is shorter. It is stored with the log (store/lua/limits.lua), so
+   * that no configuration file or restore can lower it.
+   */
+  'audit-days': { amount: 30, of: 'all', unit: '' },
 } as const
 
 export type LimitName = keyof typeof LIMIT_DEFINITIONS

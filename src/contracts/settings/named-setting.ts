@@ -14,6 +14,9 @@ export interface NamedSettingRecord {
   readonly by: string
 }
 
+/** Starts the `by` of a record that an API token has written: `token ci on 10.0.0.5`. */
+export const TOKEN_AUTHOR_PREFIX = 'token '
+
 export const namedRecordSchema = z.object({
   name: z.string().regex(SETTING_NAME_PATTERN),
   created: z.number(),

@@ -237,9 +237,20 @@ function buildConfigurationPaths(): object {
     name: stringSchema,
     fields: { type: 'array', items: field },
   })
+  const source = createObjectSchema({
+    kind: createEnumSchema('file', 'variable'),
+    name: stringSchema,
+    objects: { type: 'array', items: stringSchema },
+  })
   const result = createObjectSchema({
     dryRun: { type: 'boolean' },
     changes: { type: 'array', items: change },
+    sources: { type: 'array', items: source, description: 'empty, because only the CLI resolves references' },
+    held: {
+      type: 'array',
+      items: createObjectSchema({ name: stringSchema, address: stringSchema }),
+      description: 'the devices that are not polled until an administrator runs `netq accept device`',
+    },
     warnings: { type: 'array', items: stringSchema },
   })
   const toFlag = (name: string) => ({ name, in: 'query', schema: { type: 'boolean' } })

@@ -1,5 +1,7 @@
 import { type Device, formatDeviceAddress } from '../../contracts/devices/device.ts'
-import { DEVICE_STATE_LABELS, DEVICE_STATES } from '../../contracts/devices/device-state.ts'
+import { toHeldDevice } from '../../contracts/devices/device-hold.ts'
+import { DEVICE_STATE_LABELS } from '../../contracts/devices/device-state.ts'
+import { describeHold } from '../../contracts/devices/held-device.ts'
 import { builtinQueries } from '../../contracts/queries/specs.ts'
 import type { AgentRecord, StoreHealth } from '../../contracts/queries/store-reader.ts'
 import { correctClockSkew, evaluateDevice, getLastContact } from '../../network/state/agent-liveness.ts'
@@ -30,12 +32,15 @@ const COLUMNS = defineColumns({
   reason: 'Reason',
 })
 
+/** Elsewhere a held device is `login-refused`, like any device whose login the poller withholds. */
+const STATE_LABELS = { ...DEVICE_STATE_LABELS, held: 'held' } as const
+
 const FIELDS = {
   hostname: stringSchema,
   address: { ...stringSchema, description: "with the port, unless it is the driver's standard one" },
   driver: stringSchema,
   credential: { ...stringSchema, description: 'the name of the credential' },
-  state: createEnumSchema(...DEVICE_STATES),
+  state: createEnumSchema(...Object.keys(STATE_LABELS)),
   since: nullableTimestampSchema,
   poller: { ...nullableStringSchema, description: 'the server that polled the device last' },
   lastAnswer: nullableTimestampSchema,
@@ -57,7 +62,7 @@ export const devicesHandler = defineQuery(
       seconds === null ? '-' : `${formatAge(Math.max(0, at - 1000 * seconds))} ago`
     const cells = () =>
       records.map(({ hostname, address, driver, state, since, poller, lastAnswer, reason }) => [
-        ...[hostname, address, driver, DEVICE_STATE_LABELS[state], formatTime(since)],
+        ...[hostname, address, driver, STATE_LABELS[state], formatTime(since)],
         ...[poller ?? '-', formatTime(lastAnswer), reason ?? '-'],
       ])
     const warnings = [
@@ -80,7 +85,7 @@ function toRecord(device: Device, node: AgentRecord | undefined, health: StoreHe
   const pendingSince = Math.max(device.created, (status?.isPending && lastAnswer) || 0)
   const otherSince = { pending: pendingSince, 'poller-down': node?.seen }[state as string]
   const since = isReported ? correctClockSkew(status.since, node) : otherSince
-  return {
+  const record = {
     hostname: device.name,
     address: formatDeviceAddress(device),
     driver: device.driver,
@@ -91,4 +96,8 @@ function toRecord(device: Device, node: AgentRecord | undefined, health: StoreHe
     lastAnswer: lastAnswer ? lastAnswer / 1000 : null,
     reason: isReported ? (status.reason ?? null) : state === 'pending' ? null : liveness.reason,
   }
+  if (!device.isHeld) return record
+  // The record decides, because the poller may be down or may not have reported yet.
+  const heldSince = state === 'login-refused' ? record.since : null
+  return { ...record, state: 'held' as const, since: heldSince, reason: describeHold(toHeldDevice(device)) }
 }

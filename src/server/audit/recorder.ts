@@ -12,6 +12,8 @@ const MAX_NAME_CHARS = 100
 const MAX_VALUE_CHARS = 256
 /** With the limits above, an entry stays below MAX_AUDIT_ENTRY_CHARS even if every character is escaped. */
 const MAX_ARGUMENTS = 20
+/** For the one long value of an entry of `recordLists`. The entry still fits in a syslog datagram. */
+export const MAX_LIST_CHARS = 1200
 
 export interface AuditRecorderDeps {
   /** This server's address. */
@@ -73,6 +75,24 @@ export class AuditRecorder {
     }
   }
 
+  /**
+   * Records one entry for each set of arguments, of which one value may have MAX_LIST_CHARS. It waits briefly
+   * for replication after each batch, so that a long series does not overflow the spool. Never rejects.
+   */
+  async recordLists(event: AuditEvent, series: readonly AuditArguments[]): Promise<void> {
+    const time = Date.now()
+    for (let start = 0; start < series.length; start += MAX_AUDIT_BATCH_ENTRIES) {
+      for (const args of series.slice(start, start + MAX_AUDIT_BATCH_ENTRIES))
+        this.append(
+          { ...event, arguments: { ...event.arguments, ...args } },
+          randomUUID(),
+          time,
+          MAX_LIST_CHARS,
+        )
+      await this.delivery.deliver()
+    }
+  }
+
   /** Delivers the spooled entries, and returns the pause in ms. */
   async poll(): Promise<number> {
     this.denials.flushIfDue(performance.now())
@@ -90,7 +110,12 @@ export class AuditRecorder {
     this.denials.flush()
   }
 
-  private append(event: UnstampedEntry, id: string = randomUUID(), time = Date.now()): AuditEntry {
+  private append(
+    event: UnstampedEntry,
+    id: string = randomUUID(),
+    time = Date.now(),
+    maxValueChars = MAX_VALUE_CHARS,
+  ): AuditEntry {
     const { user, runAs, source, address, action, result, code, count = 1 } = event
     const entry = {
       id,
@@ -101,7 +126,7 @@ export class AuditRecorder {
       source,
       address: address && clip(address),
       action: clip(action),
-      arguments: clipArguments(event.arguments),
+      arguments: clipArguments(event.arguments ?? {}, maxValueChars),
       result,
       code: code && clip(code),
       count,
@@ -114,11 +139,11 @@ export class AuditRecorder {
 const clip = (text: string, maxChars = MAX_NAME_CHARS) =>
   toPrintable(text.length > maxChars ? `${text.slice(0, maxChars - 3)}...` : text).toWellFormed()
 
-function clipArguments(args: AuditArguments = {}): AuditArguments {
+function clipArguments(args: AuditArguments, maxValueChars: number): AuditArguments {
   const all = Object.entries(args)
   const kept = all
     .slice(0, MAX_ARGUMENTS)
-    .map(([name, value]) => [clip(name), typeof value === 'string' ? clip(value, MAX_VALUE_CHARS) : value])
+    .map(([name, value]) => [clip(name), typeof value === 'string' ? clip(value, maxValueChars) : value])
   if (all.length > kept.length) kept.push(['omittedArguments', all.length - kept.length])
   return Object.fromEntries(kept)
 }

@@ -2,18 +2,19 @@ import { AUDIT_CATEGORIES, type AuditCategory } from '../../contracts/events/aud
 import { parseEntryTime } from '../../contracts/protocol/entry-id.ts'
 import { resolveLimits } from '../../contracts/settings/limits.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
-import { readAuditPage } from '../../store/read/audit-log.ts'
+import { readAuditPage, readLimitsWithAuditDays } from '../../store/read/audit-log.ts'
 import { readSettledTime } from '../../store/read/store-clock.ts'
 
 const DAY_MS = 86_400_000
 const LEADING_PAGE_ENTRIES = 100
 export const AUDIT_RETENTION_INTERVAL_MS = 60_000
 
-/** Deletes up to an hour of the entries that are older than the history's retention. Master only. */
+/** Deletes up to an hour of the entries older than both `history-days` and `audit-days`. Master only. */
 export async function expireAuditEntries(store: StoreHandle, localNow: number): Promise<void> {
   const { redis, keys } = store
   const now = await readSettledTime(store, localNow)
-  const days = resolveLimits(await redis.hgetall(keys.limits))['past-days']
+  const limits = resolveLimits(await readLimitsWithAuditDays(store))
+  const days = Math.max(limits['past-days'], limits['audit-days'])
   const cutoff = now - days * DAY_MS
   if (cutoff <= 0) return
   for (const category of AUDIT_CATEGORIES) await expireLeadingEntries(store, category, cutoff, now)

@@ -17,6 +17,7 @@ import type { Logger } from '../../platform/log.ts'
 import type { PeerCredentials } from '../../platform/native/ffi.ts'
 import { maskArguments } from '../audit/mask-arguments.ts'
 import type { AuditRecorder, CommandOutcome } from '../audit/recorder.ts'
+import { noteAuditActor } from '../audit/request-actor.ts'
 import { observeResponse } from '../audit/response-outcome.ts'
 import type { CallerResolver } from './caller-resolver.ts'
 
@@ -232,6 +233,7 @@ export function requireAdminForWrites(
       })
       throw error
     }
+    noteAuditActor(request, actor)
     if (mayChangeState(request, path)) running.set(request, await audit.begin(event))
   })
   api.addHook('onSend', async (request, reply, payload) => {

@@ -9,8 +9,10 @@ import {
   listUsedCredentials,
   MAX_DEVICES,
 } from '../../contracts/devices/device.ts'
+import { toHeldDevice } from '../../contracts/devices/device-hold.ts'
 import { DRIVER_NAMES, describeLoginMismatch, getTransport } from '../../contracts/devices/drivers.ts'
 import { parseDeviceFingerprint } from '../../contracts/devices/fingerprint.ts'
+import type { HeldDevice } from '../../contracts/devices/held-device.ts'
 import { findLoginType, LOGIN_TYPES } from '../../contracts/devices/login-types.ts'
 import { parseLogin, readLoginValue } from '../../contracts/devices/parse-login.ts'
 import type { FunctionCall } from '../../contracts/protocol/configuration-edit.ts'
@@ -19,6 +21,7 @@ import type { NamedSettingRecord } from '../../contracts/settings/named-setting.
 import { formatShortList } from '../../text/format/short-list.ts'
 import { chooseDriver, describeAgentName, parseDeviceEntry } from '../api/devices/device-entry.ts'
 import { type JumpFields, parseJumpFields } from '../api/devices/jump-entry.ts'
+import { type Custody, decideCustody } from './device-holds.ts'
 import { describeChoice, describeText, objectNameSchema } from './field-schemas.ts'
 import {
   mapObjects,
@@ -93,7 +96,8 @@ export const credentialsSection: Section<CredentialEntry> = {
   // A weaker protocol exposes a secret too.
   getDestination: (entry) => [entry.type, entry.auth_protocol, entry.privacy_protocol],
   listWarnings(context) {
-    const names = formatShortList(listUnlistedReceivers(context))
+    const held = new Set(listHeldDevices(context).map(({ name }) => name))
+    const names = formatShortList(listUnlistedReceivers(context).filter((name) => !held.has(name)))
     return names ? [`These devices get a changed credential: ${names}.`] : []
   },
   write: writeDevices,
@@ -224,7 +228,25 @@ export const devicesSection: Section<Entry> = {
   write: writeDevices,
 }
 
-function writeDevices({ stored, after, listChanged, by, now }: PlanContext): FunctionCall[] {
+/** Lists the devices whose record a request writes: those that it changes, and those that it holds. */
+function planDevices(context: PlanContext): (Omit<Device, 'created' | 'driver'> & Custody)[] {
+  const stored = parseRecords<Device>(context.stored.devices)
+  const changed = new Set(context.listChanged(devicesSection))
+  const replaced = new Set(context.listChanged(credentialsSection))
+  return [...context.after(devicesSection)].flatMap(([name, entry]) => {
+    const custody = decideCustody(stored.get(name), toStored(entry), replaced, context)
+    return changed.has(name) || custody.isSecretWithheld ? { name, ...toStored(entry), ...custody } : []
+  })
+}
+
+/** Lists the held devices among those that a request changes, or whose credential it replaces. */
+export const listHeldDevices = (context: PlanContext): HeldDevice[] =>
+  planDevices(context)
+    .filter(({ isHeld }) => isHeld)
+    .map(toHeldDevice)
+
+function writeDevices(context: PlanContext): FunctionCall[] {
+  const { stored, after, listChanged, by, now } = context
   // Pollers notice a change by a later time, and the servers' clocks may differ.
   const created = [stored.credentials, stored.devices]
     .flatMap((hash) => [...parseRecords<NamedSettingRecord>(hash).values()])
@@ -237,13 +259,14 @@ function writeDevices({ stored, after, listChanged, by, now }: PlanContext): Fun
       'netq_put_credential',
       JSON.stringify({ name, created, by, login: toLogin(entry) }),
       `${2 * MAX_CREDENTIALS}`,
+      'planned',
     ]
   })
-  const devices = listChanged(devicesSection).map((name): FunctionCall => {
-    const entry = after(devicesSection).get(name)
-    return entry
-      ? toRecordCall('devices', name, { name, created: created + 1, by, ...toStored(entry) })
-      : ['netq_del_device', name]
-  })
-  return [...credentials, ...devices]
+  const devices = planDevices(context).map(({ isSecretWithheld: _, ...device }) =>
+    toRecordCall('devices', device.name, { ...device, created: created + 1 }),
+  )
+  const deletions = listChanged(devicesSection)
+    .filter((name) => !after(devicesSection).has(name))
+    .map((name): FunctionCall => ['netq_del_device', name])
+  return [...credentials, ...devices, ...deletions]
 }

@@ -6,8 +6,16 @@ import type { Objects, Section } from './section.ts'
 const toText = (value: unknown): string | null =>
   typeof value === 'string' ? value : (JSON.stringify(value) ?? null)
 
-/** Compares the objects of a section. A field is hidden if it is a secret on either side. */
-export function listObjectChanges(section: Section, before: Objects, after: Objects): ObjectChange[] {
+/**
+ * Compares the objects of a section. A field is hidden if it is a secret on either side.
+ * @param isResolved true for a field that a reference has filled, which is hidden whatever it holds
+ */
+export function listObjectChanges(
+  section: Section,
+  before: Objects,
+  after: Objects,
+  isResolved: (name: string, key: string) => boolean,
+): ObjectChange[] {
   const listShared = (objects: Objects) =>
     section.isOrdered ? [...objects.keys()].filter((name) => before.has(name) && after.has(name)) : []
   const [oldOrder, newOrder] = [listShared(before), listShared(after)]
@@ -19,7 +27,9 @@ export function listObjectChanges(section: Section, before: Objects, after: Obje
     const fields = Object.keys({ ...next, ...old })
       .filter((key) => !isDeepStrictEqual(old[key], next[key]) && !(key === 'name' && isList(section)))
       .map((key) => {
-        const isSecret = values.some((value) => value !== undefined && section.isSecret?.(key, value))
+        const isSecret =
+          isResolved(name, key) ||
+          values.some((value) => value !== undefined && section.isSecret?.(key, value))
         const show = (value: unknown) => toText(isSecret && value !== undefined ? '(hidden)' : value)
         return { key, before: show(old[key]), after: show(next[key]) }
       })

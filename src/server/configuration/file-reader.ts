@@ -4,6 +4,7 @@ import {
   ConfigError,
   type ConfigIssue,
   createConfigIssue,
+  describeUnknownKey,
   formatIssue,
   type ParsedYamlFile,
   parseYamlFile,
@@ -15,6 +16,7 @@ import {
   type ApplyRequest,
   isSecretReference,
   SECRET_REFERENCE_PATTERN,
+  type SecretSource,
 } from '../../contracts/settings/configuration.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import { isJsonObject } from '../../text/parse/json.ts'
@@ -22,6 +24,8 @@ import { documentSchema, isList, replaceSecrets, SECTIONS, toFields, versionSche
 import { InvalidObjectError, type PlanContext, refuse, type Section } from './section.ts'
 
 const MAX_REPORTED_ISSUES = 100
+/** What a shell or a template would have replaced: `$NAME`, `$(command)`, `{{ name }}`, `%NAME%`. */
+const PLACEHOLDER_PATTERN = /^(\$[A-Za-z_]\w*|\$\(.+\)|%\w+%)$|\$\{\w+\}|\{\{[^{}]+\}\}|\/\$[A-Z_]{2}/
 
 /** Reads the objects of a request, and collects their mistakes with the line of each. */
 export class ConfigurationReader {
@@ -31,8 +35,13 @@ export class ConfigurationReader {
   private readonly request: ApplyRequest
   private readonly secrets: ReadonlyMap<string, string>
   private readonly issues: ConfigIssue[] = []
+  private readonly placeholderWarnings: string[] = []
   /** By section and name. */
   private readonly listed = new Map<string, { readonly path: PropertyKey[]; hasSecrets: boolean }>()
+  /** The objects that got the value of each reference. */
+  private readonly receivers = new Map<string, Set<string>>()
+  /** The section, name and key of each field that got the value of a reference. */
+  private readonly resolvedFields = new Set<string>()
 
   private constructor(file: ParsedYamlFile, request: ApplyRequest) {
     this.file = file
@@ -53,7 +62,24 @@ export class ConfigurationReader {
   }
 
   get warnings(): string[] {
-    return this.file.warnings.map(formatIssue)
+    return [...this.file.warnings.map(formatIssue), ...this.placeholderWarnings]
+  }
+
+  /** Lists all that the caller has read, even if no object got it. */
+  listSources(): SecretSource[] {
+    const paths = new Map(this.request.paths)
+    return [...this.secrets.keys()].filter(isSecretReference).map((reference) => {
+      const [, source, name = ''] = [...reference.matchAll(SECRET_REFERENCE_PATTERN)][0]!
+      return {
+        kind: source === 'file' ? 'file' : 'variable',
+        name: paths.get(reference) ?? name,
+        objects: [...(this.receivers.get(reference) ?? [])],
+      }
+    })
+  }
+
+  isResolved(section: Section, name: string, key: string): boolean {
+    return this.resolvedFields.has(`${section.key} ${name} ${key}`)
   }
 
   isListed({ key }: Section, name: string): boolean {
@@ -105,15 +131,50 @@ export class ConfigurationReader {
     if (this.issues.length > 0) throw new ConfigError(this.issues)
   }
 
+  /** Returns the keys that lead to a listed object in the file. */
+  private locate({ key }: Section, name: string): PropertyKey[] {
+    return [key, ...this.listed.get(`${key} ${name}`)!.path]
+  }
+
+  private reportIssue(section: Section, name: string, issue: z.core.$ZodIssue): void {
+    const inner = issue.path.slice(1)
+    const key = issue.code === 'unrecognized_keys' ? issue.keys[0] : undefined
+    const describeKey = (path: PropertyKey[]) => describeUnknownKey({ ...issue, path }, key!, this.file)
+    if (key !== undefined && issue.path.length > 0)
+      this.report(section, name, describeKey([...this.locate(section, name), ...inner]), [...inner, key])
+    // Here the name itself is the unknown key, and may be the rest of the secret before it.
+    else if (key !== undefined && section.isSecret)
+      this.report(section, '', describeKey([section.key]), [key])
+    else this.report(section, name, describeIssue(issue, section), inner)
+  }
+
+  private warnOfPlaceholder(section: Section, name: string, key: string): void {
+    const message = `${section.key} ${truncatePrintable(name)}: ${key ? `\`${key}\`` : 'its value'} looks like a variable or a template, but is stored as written. To read a variable, write \${env:NAME}`
+    const issue = createConfigIssue(this.file, [...this.locate(section, name), key], message)
+    this.placeholderWarnings.push(
+      `Warning: ${this.request.text === undefined ? message : formatIssue(issue)}`,
+    )
+  }
+
+  private resolve(reference: string, object: string, key: string): string | undefined {
+    this.receivers.set(reference, (this.receivers.get(reference) ?? new Set<string>()).add(object))
+    this.resolvedFields.add(`${object} ${key}`)
+    return this.secrets.get(reference)
+  }
+
   private async readObject(section: Section, name: string, written: unknown, context: PlanContext) {
     const stored = context.before(section).get(name)
     const plain = JSON.stringify(replaceSecrets(section, written, () => ''))
     if (plain.match(SECRET_REFERENCE_PATTERN))
       refuse('only a secret can be a reference. Write the value itself')
     const value = replaceSecrets(section, written, (key, text) => {
-      if (typeof text !== 'string' || !text.startsWith('${')) return text
+      if (typeof text !== 'string') return text
+      if (!text.startsWith('${')) {
+        if (PLACEHOLDER_PATTERN.test(text)) this.warnOfPlaceholder(section, name, key)
+        return text
+      }
       if (!isSecretReference(text)) refuse(`write a reference as \${env:NAME} or \${file:PATH}`)
-      if (this.secrets.has(text)) return this.secrets.get(text)
+      if (this.secrets.has(text)) return this.resolve(text, `${section.key} ${name}`, key)
       this.listed.get(`${section.key} ${name}`)!.hasSecrets = false
       this.keptReferences.add(text)
       return toFields(stored)[key] ?? refuse(`${text} is not set, and no such secret is stored`)
@@ -123,10 +184,7 @@ export class ConfigurationReader {
     if (name === '__proto__' || Object.hasOwn(toFields(value), '__proto__'))
       refuse('__proto__ is no valid name')
     const { error } = section.schema.safeParse(isList(section) ? [value] : { [name]: value })
-    for (const issue of error?.issues ?? []) {
-      const unknown = issue.code === 'unrecognized_keys' ? issue.keys.slice(0, 1) : []
-      this.report(section, name, describeIssue(issue, section), [...issue.path, ...unknown].slice(1))
-    }
+    for (const issue of error?.issues ?? []) this.reportIssue(section, name, issue)
     return error ? undefined : (section.normalize?.(value, name, context) ?? value)
   }
 }
@@ -134,7 +192,8 @@ export class ConfigurationReader {
 function describeIssue(issue: z.core.$ZodIssue, { schema }: Section): string {
   if (issue.code === 'invalid_key') return issue.issues[0]!.message
   if (issue.code !== 'unrecognized_keys') return issue.message
-  if (issue.path.length > 0) return `unknown key \`${truncatePrintable(issue.keys[0]!)}\` (${issue.message})`
+  if (issue.keys.includes('audit-days'))
+    return 'a file cannot hold this limit. As an administrator, run: netq set limit audit-days <days>'
   // The limits of single tables are too many to list.
   const names = Object.keys((schema as z.ZodObject).shape).filter((name) => !name.includes(':'))
   return `unknown name (valid names: ${names.join(', ')})`

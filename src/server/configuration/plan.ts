@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from 'node:util'
 import { ConfigError } from '../../config/yaml-validation.ts'
+import { formatHoldNotice } from '../../contracts/devices/held-device.ts'
 import type { ConfigurationEdit, FunctionCall } from '../../contracts/protocol/configuration-edit.ts'
 import type { ApplyRequest, ApplyResult, ObjectChange } from '../../contracts/settings/configuration.ts'
 import { listGuards } from '../../store/settings/configuration.ts'
-import { formatShortList } from '../../text/format/short-list.ts'
-import { devicesSection } from './device-sections.ts'
+import { devicesSection, listHeldDevices } from './device-sections.ts'
 import { listObjectChanges } from './differences.ts'
 import { listSecretFields, SECTIONS } from './document.ts'
 import { ConfigurationReader } from './file-reader.ts'
@@ -50,7 +50,7 @@ export async function planConfiguration(
     if (objects.size > Math.max(stored.size, section.maxObjects ?? Infinity))
       reader.report(section, '', `there can be at most ${section.maxObjects}`)
     after.set(section, objects)
-    changes.set(section, listObjectChanges(section, stored, objects))
+    changes.set(section, listObjectChanges(section, stored, objects, reader.isResolved.bind(reader, section)))
   }
   reader.requireValid()
   for (const section of SECTIONS) {
@@ -60,13 +60,15 @@ export async function planConfiguration(
   }
   reader.requireValid()
   const changed = SECTIONS.filter((section) => context.listChanged(section).length > 0)
-  const kept = formatShortList([...reader.keptReferences])
+  const kept = [...reader.keptReferences].join(', ')
+  const held = listHeldDevices(context)
   const warnings = [
     ...reader.warnings,
     ...changed.flatMap((section) => section.listWarnings?.(context) ?? []),
     ...(kept && request.text !== undefined
       ? [`The stored secrets stay where these are not set: ${kept}.`]
       : []),
+    ...held.map(formatHoldNotice),
   ]
   const calls = await listCalls(changed, context)
   const newDevices = changes
@@ -74,7 +76,7 @@ export async function planConfiguration(
     ?.flatMap(({ action, name }) => (action === 'add' ? name : []))
   const { dryRun = false } = request
   return {
-    result: { dryRun, changes: [...changes.values()].flat(), warnings },
+    result: { dryRun, changes: [...changes.values()].flat(), sources: reader.listSources(), held, warnings },
     edit: {
       guards: listGuards(inputs.stored),
       newDevices: (!dryRun && newDevices) || [],

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { FastifyInstance } from 'fastify'
 import { z } from 'zod'
+import type { AuditActor } from '../../contracts/events/audit.ts'
 import { validateRequest } from '../../contracts/messages/error-http.ts'
 import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
 import type { JsonFlagRequest } from '../../contracts/protocol/local-api.ts'
@@ -24,7 +25,9 @@ import { requireProtocol } from '../api/core/require-protocol.ts'
 import { requireTokenScope, runTokenChange } from '../api/core/token-change.ts'
 import type { SettingsDeps } from '../api/settings/named-settings.ts'
 import { parseInWorker, rejectMistakes } from '../api/settings/parse-worker.ts'
+import { APPLIED_CHANGE_ACTION, describeAppliedChanges } from '../audit/applied-changes.ts'
 import type { AuditRecorder } from '../audit/recorder.ts'
+import { getAuditActor } from '../audit/request-actor.ts'
 import type { ConfigurationPlan } from './plan.ts'
 import type { PlanInputs } from './section.ts'
 import type { ConfigurationTask } from './tasks.ts'
@@ -45,6 +48,10 @@ const applySchema: z.ZodType<ApplyRequest> = z.union([
     text: z.string(),
     secrets: z
       .array(z.tuple([z.string(), z.string()]))
+      .max(MAX_SECRETS)
+      .optional(),
+    paths: z
+      .array(z.tuple([z.string(), z.string().max(4096)]))
       .max(MAX_SECRETS)
       .optional(),
     prune: z.boolean().optional(),
@@ -74,9 +81,9 @@ export function registerConfigurationRoutes(server: FastifyInstance, deps: Confi
   const options = { bodyLimit: 2 * MAX_CONFIGURATION_BYTES }
   // In a queue, this server's requests do not conflict with each other.
   let queue: Promise<unknown> = Promise.resolve()
-  const apply = (request: ApplyRequest, user: string, isAdministrator: boolean) => {
+  const apply = (request: ApplyRequest, user: string, actor: AuditActor, isAdministrator: boolean) => {
     const result = queue.then(() =>
-      applyRequest(deps, request, { by: `${user} on ${deps.self}`, isAdministrator }),
+      applyRequest(deps, request, { by: `${user} on ${deps.self}`, isAdministrator }, actor),
     )
     queue = result.catch(() => {})
     return result
@@ -89,16 +96,17 @@ export function registerConfigurationRoutes(server: FastifyInstance, deps: Confi
     const text = () => (format === 'yaml' ? result.text : `${toSafeJson(result, 2)}\n`)
     return replyFromLocalStore(deps, reply, undefined, { json: () => result, text })
   })
-  server.post<{ Body: JsonFlagRequest }>(APPLY_PATH, options, async ({ body, raw }, reply) => {
+  server.post<{ Body: JsonFlagRequest }>(APPLY_PATH, options, async (call, reply) => {
+    const { body, raw } = call
     const request = validateRequest(applySchema, body, 'invalid configuration')
-    const result = await apply(request, deps.resolveUser(raw), true)
+    const result = await apply(request, deps.resolveUser(raw), getAuditActor(call), true)
     return body.json ? result : reply.type('text/plain').send(formatApplyResult(result))
   })
   server.post(TOKEN_CONFIGURATION_PATH, options, async ({ body }) => {
     const { request, schema, ...caller } = validateRequest(tokenCallSchema, body, 'invalid configuration')
     if (request)
-      return runTokenChange(deps, 'configure', { ...caller, action: 'netq apply', request }, (user) =>
-        apply(request, user, false),
+      return runTokenChange(deps, 'configure', { ...caller, action: 'netq apply', request }, (user, actor) =>
+        apply(request, user, actor, false),
       )
     await requireTokenScope(deps, 'configure', caller.token)
     return runTask({ stored: await readInitialized(deps), format: schema ? 'schema' : 'json' })
@@ -117,13 +125,17 @@ async function applyRequest(
   deps: ConfigurationDeps,
   request: ApplyRequest,
   author: Pick<PlanInputs, 'by' | 'isAdministrator'>,
+  actor: AuditActor,
 ): Promise<ApplyResult> {
   await requireProtocol(deps, PROTOCOL_VERSIONS.configuration)
   for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
     const agentHosts = [...(await readAgentHosts(await openLocalStore(deps)))]
     const inputs = { ...author, stored: await readInitialized(deps), agentHosts, now: Date.now() }
-    const { result, edit } = await runTask<ConfigurationPlan>({ request, inputs })
-    if ((await writeSetting(deps, 'configuration', edit)).outcome === 'OK') {
+    const plan = await runTask<ConfigurationPlan>({ request, inputs })
+    // An older poller would not hold them.
+    if (plan.result.held.length > 0) await requireProtocol(deps, PROTOCOL_VERSIONS.tokenGuards)
+    if (await commitPlan(deps, plan, actor)) {
+      const { result, edit } = plan
       const changes = result.changes.map(({ action, section, name }) => `${action} ${section} ${name}`)
       if (edit.calls.length > 0) deps.log.info(`configured by ${author.by}: ${formatShortList(changes)}`)
       return result
@@ -131,4 +143,27 @@ async function applyRequest(
     await sleep(Math.random() * MAX_RETRY_DELAY_MS)
   }
   throw new ApiError(apiErrors.create('configuration-outdated'))
+}
+
+/** Stores a plan and audits its changes. Returns false, with nothing stored, if the plan is outdated. */
+async function commitPlan(
+  deps: ConfigurationDeps,
+  { result, edit }: ConfigurationPlan,
+  actor: AuditActor,
+): Promise<boolean> {
+  const recordChanges = (outcome: 'succeeded' | 'unknown') =>
+    deps.audit.recordLists(
+      { ...actor, action: APPLIED_CHANGE_ACTION, result: outcome },
+      describeAppliedChanges(result.dryRun ? [] : result.changes),
+    )
+  try {
+    if ((await writeSetting(deps, 'configuration', edit)).outcome !== 'OK') return false
+  } catch (error) {
+    // The master may have stored a change that it could not confirm.
+    if (!(error instanceof ApiError && error.reason.code === 'nobody-to-keep-it'))
+      await recordChanges('unknown')
+    throw error
+  }
+  await recordChanges('succeeded')
+  return true
 }

@@ -1,9 +1,10 @@
 import { z } from 'zod'
-import { CONFIGURABLE_SETTINGS } from '../../contracts/protocol/configuration-edit.ts'
+import { CONFIGURABLE_SETTINGS, type FunctionCall } from '../../contracts/protocol/configuration-edit.ts'
 import {
   historyTableNames,
   LIMIT_DEFINITIONS,
   type LimitEdit,
+  type LimitName,
   limitNames,
   MAX_LIMIT_VALUE,
   PER_TABLE_LIMITS,
@@ -12,7 +13,7 @@ import {
 } from '../../contracts/settings/limits.ts'
 import type { ScalarSetting } from '../../contracts/settings/scalar-setting.ts'
 import { describeChoice } from './field-schemas.ts'
-import type { Section } from './section.ts'
+import type { Objects, PlanContext, Section } from './section.ts'
 
 const describeSetting = ({ commands }: ScalarSetting): string =>
   'set' in commands ? commands.set : Object.values(commands.byValue)[0]!.summary
@@ -41,12 +42,35 @@ export const settingsSection: Section<string> = {
 }
 
 const LIMITS: readonly LimitEdit[] = [
-  ...limitNames.map((name) => ({ name })),
+  // An API token may apply a file, and must not shorten the record of what it did.
+  ...limitNames.filter((name) => name !== 'audit-days').map((name) => ({ name })),
   ...PER_TABLE_LIMITS.flatMap((name) => historyTableNames.map((table) => ({ name, table }))),
 ]
 const toLimitKey = (limit: LimitEdit): string => toLimitCliName(toLimitHashField(limit))
 const AMOUNT_RULE = `a limit must be a whole number from 1 to ${MAX_LIMIT_VALUE}`
 const amountSchema = z.int(AMOUNT_RULE).min(1, AMOUNT_RULE).max(MAX_LIMIT_VALUE, AMOUNT_RULE)
+
+/** A table without a limit of its own is bound by the global one. */
+const resolveAmount = (amounts: Objects<number>, limit: LimitEdit): number =>
+  amounts.get(toLimitKey(limit)) ??
+  amounts.get(toLimitKey({ name: limit.name })) ??
+  LIMIT_DEFINITIONS[limit.name].amount
+
+const HISTORY_UNITS: Partial<Record<LimitName, string>> = { 'past-days': 'days', 'past-gigabytes': 'GB' }
+
+function listShortenedHistory({ before, after, listChanged }: PlanContext): string[] {
+  return LIMITS.filter((limit) => listChanged(limitsSection).includes(toLimitKey(limit))).flatMap((limit) => {
+    const unit = HISTORY_UNITS[limit.name]
+    const previous = resolveAmount(before(limitsSection), limit)
+    const next = resolveAmount(after(limitsSection), limit)
+    if (unit === undefined || next >= previous) return []
+    const subject = limit.table === undefined ? 'the history' : `the history of the table ${limit.table}`
+    const warning = `Warning: this shortens ${subject} from ${previous} to ${next} ${unit}, and what is beyond that is deleted.`
+    return toLimitKey(limit) === 'history-days'
+      ? `${warning} The audit log is still kept for the limit audit-days.`
+      : warning
+  })
+}
 
 export const limitsSection: Section<number> = {
   key: 'limits',
@@ -67,10 +91,20 @@ export const limitsSection: Section<number> = {
         Number(limits[toLimitHashField(limit)]),
       ]),
     ),
-  write: ({ after, listChanged }) =>
-    LIMITS.filter((limit) => listChanged(limitsSection).includes(toLimitKey(limit))).map((limit) => [
+  listWarnings: listShortenedHistory,
+  write: writeLimits,
+}
+
+function writeLimits({ before, after, listChanged }: PlanContext): FunctionCall[] {
+  const calls = LIMITS.filter((limit) => listChanged(limitsSection).includes(toLimitKey(limit))).map(
+    (limit): FunctionCall => [
       'netq_limit',
       toLimitHashField(limit),
       String(after(limitsSection).get(toLimitKey(limit)) ?? ''),
-    ]),
+    ],
+  )
+  const days = resolveAmount(before(limitsSection), { name: 'past-days' })
+  if (resolveAmount(after(limitsSection), { name: 'past-days' }) >= days) return calls
+  // Stores audit-days unless it exists. netq_limit does that too, but not in the library of release 0.4.0.
+  return [['netq_token', 'audit-state', 'replace', 'min-days', String(days), ''], ...calls]
 }

@@ -1,6 +1,8 @@
 import type { Redis } from 'ioredis'
 import { MAX_DOCUMENT_BYTES } from '../../contracts/protocol/samples.ts'
 import { PROTOCOL_VERSION } from '../../contracts/protocol/version.ts'
+import { LIMIT_DEFINITIONS } from '../../contracts/settings/limits.ts'
+import { TOKEN_AUTHOR_PREFIX } from '../../contracts/settings/named-setting.ts'
 import {
   isChoiceAlwaysMarked,
   listRestoreItems,
@@ -20,6 +22,7 @@ import clock from '../lua/clock.lua'
 import cluster from '../lua/cluster.lua'
 import configuration from '../lua/configuration.lua'
 import decommission from '../lua/decommission.lua'
+import deviceHolds from '../lua/device-holds.lua'
 import devices from '../lua/devices.lua'
 import enrollment from '../lua/enrollment.lua'
 import labels from '../lua/labels.lua'
@@ -47,7 +50,8 @@ const toBlock = (source: string) => `do\n${source}\nend`
 const LUA_MODULES = [
   ...[prelude, clock, logins, admission, limits, agents, samples, batchParse, tableState],
   toBlock([lostChanges, batch].join('\n')),
-  ...[toBlock(cluster), migrateHostnames, audit, toBlock(`${restoreSettings}\n${restore}`), notifier],
+  ...[toBlock(cluster), migrateHostnames, toBlock(audit), deviceHolds],
+  ...[toBlock(`${restoreSettings}\n${restore}`), notifier],
   toBlock([baseline, labels, decommission, rename].join('\n')),
   ...[alerts, settings, devices, configuration, enrollment, loginRequests, probes, pollers].map(toBlock),
 ]
@@ -73,6 +77,8 @@ export function buildLuaLibrary(prefix: string): string {
     .replaceAll('@PREFIX@', prefix)
     .replace('@PROTOCOL@', String(PROTOCOL_VERSION))
     .replace('@CLOCK_SETTLE_MS@', String(CLOCK_SETTLE_MS))
+    .replace('@HISTORY_DAYS@', String(LIMIT_DEFINITIONS['past-days'].amount))
+    .replace('@TOKEN_AUTHOR@', TOKEN_AUTHOR_PREFIX)
     .replace('@FORMAT@', STORE_FORMAT_VERSION)
     .replace('@EVENTS@', eventTables.join(', '))
     .replace('@DOCUMENT_BYTES@', documentLimits.join(', '))

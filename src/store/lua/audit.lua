@@ -59,25 +59,6 @@ local function set_audit_state(_, args)
   return 'OK'
 end
 
--- Called before a restore swaps the keys. The existing log is never replaced. If the backup has entries that
--- it lacks, as on a rebuilt cluster, the existing entries are appended to those of the backup.
-local function merge_staged_audit()
-  local expired = tonumber(call('HGET', AUDIT_STATE, 'expired') or 0)
-  for _, staged in ipairs(call('KEYS', STAGED .. 'c:audit:*')) do
-    local stream = '@PREFIX@' .. sub(staged, #STAGED + 1)
-    local newest = call('XREVRANGE', staged, '+', '-', 'COUNT', 1)[1]
-    local known = newest and call('XRANGE', stream, newest[1], newest[1])[1]
-    local newest_ms = newest and tonumber(match(newest[1], '^%d+'))
-    if newest and newest_ms >= expired and not (known and known[2][2] == newest[2][2]) then
-      for _, entry in ipairs(call('XRANGE', stream, '-', '+')) do
-        local is_later = tonumber(match(entry[1], '^%d+')) > newest_ms
-        call('XADD', staged, is_later and entry[1] or int(newest_ms) .. '-*', 'e', entry[2][2])
-      end
-      call('RENAME', staged, stream)
-    end
-  end
-end
-
 register_for_servers('netq_audit', append_audit, 'allow-oom')
 register_for_servers('netq_audit_expire', expire_audit, 'allow-oom')
 register_for_servers('netq_audit_state', set_audit_state, 'allow-oom')

@@ -1,5 +1,5 @@
 -- Devices without an agent, and their credentials. Called by cts-auth on the master. Each function returns
--- a list: the outcome, then the names of the devices that are in the way.
+-- a list: the outcome, then the names of the devices that are in the way or held.
 
 local DEVICES, CREDENTIALS = CONTROL .. 'devices', CONTROL .. 'credentials'
 
@@ -26,21 +26,35 @@ local function forget_attempts(name, created)
   end
 end
 
--- netq_put_credential record max-records
--- Returns ADDED, UPDATED or FULL.
+local function find_users(credential)
+  local users = find_devices('credential', credential)
+  for _, device in ipairs(find_devices('jumpCredential', credential)) do
+    if device.credential ~= credential then users[#users + 1] = device end
+  end
+  return users
+end
+
+-- netq_put_credential record max-records [planned]
+-- Returns ADDED, UPDATED or FULL, and the devices that use the credential and are now held. With `planned`,
+-- the caller holds them itself.
 local function put_credential(_, args)
   local credential = decode(args[1])
   forget_attempts(credential.name, credential.created)
-  return { put_record(CREDENTIALS, credential.name, args[1], args[2]) }
+  local is_new_login = not is_same_login(call('HGET', CREDENTIALS, credential.name), args[1])
+  local reply = { put_record(CREDENTIALS, credential.name, args[1], args[2]) }
+  if args[3] or reply[1] == 'FULL' then return reply end
+  for _, device in ipairs(find_users(credential.name)) do
+    if is_new_login then hold_token_device(DEVICES, device) end
+    if device.isHeld then reply[#reply + 1] = device.name end
+  end
+  return reply
 end
 
 -- netq_del_credential name [unused]
 -- Returns DELETED, UNKNOWN or USED. With `unused`, the caller has searched the devices.
 local function delete_credential(_, args)
   local reply = { 'USED' }
-  for _, field in ipairs(args[2] and {} or { 'credential', 'jumpCredential' }) do
-    for _, device in ipairs(find_devices(field, args[1])) do reply[#reply + 1] = device.name end
-  end
+  for _, device in ipairs(args[2] and {} or find_users(args[1])) do reply[#reply + 1] = device.name end
   if #reply > 1 then return reply end
   forget_attempts(args[1])
   return { call('HDEL', CREDENTIALS, args[1]) == 1 and 'DELETED' or 'UNKNOWN' }

@@ -264,11 +264,24 @@ local function tend(_, args)
   return reply
 end
 
+-- `control` is the prefix of the current or of the staged control keys.
+local function read_history_days(control)
+  return tonumber(call('HGET', control .. 'limits', 'past-days') or @HISTORY_DAYS@)
+end
+
+-- Until the limit audit-days is stored, it equals the history's retention. Whatever changes that retention
+-- calls this afterward with the previous one, so that a shorter history never shortens the audit log.
+local function keep_audit_days(days)
+  if days > read_history_days(CONTROL) then call('HSETNX', CONTROL .. 'audit-state', 'min-days', int(days)) end
+end
+
 -- netq_limit name amount
 -- Overrides a limit. An empty amount restores the default.
 local function set_limit(_, args)
+  local history_days = read_history_days(CONTROL)
   if args[2] == '' then call('HDEL', CONTROL .. 'limits', args[1])
   else call('HSET', CONTROL .. 'limits', args[1], args[2]) end
+  keep_audit_days(history_days)
   return 'OK'
 end
 

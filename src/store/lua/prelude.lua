@@ -91,6 +91,7 @@
 | CONTROL audit-senders    | HASH   | <run of a cts-auth>   | "<last sequence number> <time>"
 | CONTROL audit-state      | HASH   | syslog problem        | forwarding (store/read/audit-log.ts)
 |                          |        | cursor:<category>     | the last entry that was forwarded
+|                          |        | min-days              | the limit audit-days
 |                          |        | expired               | entries before this time were deleted as too old
 |                          |        | full:<category>       | entries before this time were deleted to make room
 | CONTROL settings         | HASH   | version text          | the notifier's sections of netq.yml

@@ -48,7 +48,7 @@ local function advance_alert_ids(id)
 end
 
 -- The backup's devices must not take the hostname of a current agent. If they are adopted by a cluster that
--- keeps its own credentials, they bring theirs.
+-- keeps its own credentials, they bring theirs, and a token's device is held if it would get another secret.
 local function prepare_devices(replaces_settings)
   local needs_credentials = not replaces_settings and call('EXISTS', CONTROL .. 'devices') == 0
     and call('EXISTS', CONTROL .. 'credentials') == 1
@@ -62,6 +62,9 @@ local function prepare_devices(replaces_settings)
       for _, credential in ipairs({ device.credential, device.jumpCredential }) do
         local record = call('HGET', STAGED .. 'c:credentials', credential)
         if record then call('HSETNX', CONTROL .. 'credentials', credential, record) end
+        if not is_same_login(record, call('HGET', CONTROL .. 'credentials', credential)) then
+          hold_token_device(devices, device)
+        end
       end
     end
   end
@@ -109,6 +112,25 @@ local function reconcile_revocations()
   end
 end
 
+-- The existing audit log is never replaced. If the backup has entries that it lacks, as on a rebuilt cluster,
+-- the existing entries are appended to those of the backup.
+local function merge_staged_audit()
+  local expired = tonumber(call('HGET', CONTROL .. 'audit-state', 'expired') or 0)
+  for _, staged in ipairs(call('KEYS', STAGED .. 'c:audit:*')) do
+    local stream = '@PREFIX@' .. sub(staged, #STAGED + 1)
+    local newest = call('XREVRANGE', staged, '+', '-', 'COUNT', 1)[1]
+    local known = newest and call('XRANGE', stream, newest[1], newest[1])[1]
+    local newest_ms = newest and tonumber(match(newest[1], '^%d+'))
+    if newest and newest_ms >= expired and not (known and known[2][2] == newest[2][2]) then
+      for _, entry in ipairs(call('XRANGE', stream, '-', '+')) do
+        local is_later = tonumber(match(entry[1], '^%d+')) > newest_ms
+        call('XADD', staged, is_later and entry[1] or int(newest_ms) .. '-*', 'e', entry[2][2])
+      end
+      call('RENAME', staged, stream)
+    end
+  end
+end
+
 -- Replaces the agents' data and the servers' observations with the staged keys, and treats every other key by
 -- its rule. The owners of currently known hosts stay. Counters and log IDs never move backward. A drill
 -- begins in the same call that brings its settings, so nothing can act on them first.
@@ -120,6 +142,8 @@ local function swap(id, name)
   local applied = tonumber(call('GET', DATA .. 'applied') or 0)
   local hosts, owners = call('SMEMBERS', DATA .. 'hosts'), call('HGETALL', OWNERS)
   local rules = index_rules()
+  local saved_audit_days = call('HGET', STAGED .. 'c:audit-state', 'min-days') or read_history_days(STAGED .. 'c:')
+  local audit_days = max(read_history_days(CONTROL), tonumber(saved_audit_days))
   prepare_devices(mode ~= 'data')
   reset_usage()
   for _, key in ipairs(call('KEYS', DATA .. '*')) do
@@ -138,6 +162,7 @@ local function swap(id, name)
     target = '@PREFIX@' .. target
     if is_dropped or call('EXISTS', target) == 1 then call('UNLINK', key) else call('RENAME', key, target) end
   end
+  keep_audit_days(audit_days)
   if mode == 'drill' then
     call('HSET', cluster, 'drill', '1')
     call('UNLINK', DATA .. 'assignments')

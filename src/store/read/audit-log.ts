@@ -1,5 +1,6 @@
 import { AUDIT_CATEGORIES, type AuditCategory, type AuditEntry } from '../../contracts/events/audit.ts'
 import type { AuditSyslog } from '../../contracts/protocol/audit.ts'
+import { type LimitOverrides, resolveLimits } from '../../contracts/settings/limits.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 
 const PAGE_ENTRIES = 1000
@@ -30,6 +31,14 @@ export async function readAuditState({ redis, keys }: StoreHandle): Promise<Audi
     expiredUntil: Number(fields.expired ?? 0),
     displacedUntil: byCategory((category) => Number(fields[`full:${category}`] ?? 0)),
   }
+}
+
+/** Reads the limits that are set, with `audit-days`. Until that one is stored, it equals `past-days`. */
+export async function readLimitsWithAuditDays({ redis, keys }: StoreHandle): Promise<LimitOverrides> {
+  // In this order, a history that is shortened in between is read with the minimum that this stored.
+  const overrides = await redis.hgetall(keys.limits)
+  const minDays = await redis.hget(keys.auditState, 'min-days')
+  return { ...overrides, 'audit-days': minDays ?? String(resolveLimits(overrides)['past-days']) }
 }
 
 export interface StoredAuditEntry {

@@ -15,6 +15,32 @@ export const readDevices = async ({ redis, keys }: StoreHandle): Promise<Device[
 export const readCredentials = async ({ redis, keys }: StoreHandle): Promise<Credential[]> =>
   parseRecords(await redis.hvals(keys.credentials))
 
+/**
+ * Reads the records of both hashes as they were at one moment, because an older device with a newer secret
+ * could get one that is not meant for it, and the reverse too. The poller's user may not use MULTI.
+ */
+export async function readDeviceAndCredentialTexts({
+  redis,
+  keys,
+}: StoreHandle): Promise<{ devices: string[]; credentials: string[] }> {
+  for (;;) {
+    const [earlier, devices, credentials] = await Promise.all([
+      redis.hvals(keys.credentials),
+      redis.hvals(keys.devices),
+      redis.hvals(keys.credentials),
+    ])
+    if (earlier.sort().join() === credentials.sort().join()) return { devices, credentials }
+  }
+}
+
+/** Like readDevices and readCredentials, for a caller that sends a secret to a stored address. */
+export async function readDevicesWithCredentials(
+  store: StoreHandle,
+): Promise<{ devices: Device[]; credentials: Credential[] }> {
+  const { devices, credentials } = await readDeviceAndCredentialTexts(store)
+  return { devices: parseRecords(devices), credentials: parseRecords(credentials) }
+}
+
 /** Reads the names that no device can have. */
 export async function readAgentHosts({ redis, keys }: StoreHandle): Promise<Set<string>> {
   const [hosts, owners] = await Promise.all([redis.smembers(keys.hosts), redis.hgetall(keys.owners)])

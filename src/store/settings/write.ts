@@ -12,7 +12,7 @@ import type {
   SettingKind,
   SettingWriteResult,
 } from '../../contracts/protocol/setting-writes.ts'
-import { toLimitHashField } from '../../contracts/settings/limits.ts'
+import { LIMIT_DEFINITIONS, toLimitHashField } from '../../contracts/settings/limits.ts'
 import type { NamedSettingRecord } from '../../contracts/settings/named-setting.ts'
 import { type NamedSettingEdit, STORED_SETTINGS } from '../../contracts/settings/registry.ts'
 import { decodeScalarValue, type ScalarSetting } from '../../contracts/settings/scalar-setting.ts'
@@ -116,7 +116,12 @@ const writers: Writers<Exclude<SettingKind, ScalarSettingName> | 'enrollment'> =
   },
   limit: {
     noun: () => 'limits',
-    write: (call, edit) => call('netq_limit', toLimitHashField(edit), edit.amount ?? '').then(() => ({})),
+    async write(call, edit) {
+      if (edit.name === 'audit-days')
+        await call('netq_audit_state', 'min-days', edit.amount ?? LIMIT_DEFINITIONS[edit.name].amount)
+      else await call('netq_limit', toLimitHashField(edit), edit.amount ?? '')
+      return {}
+    },
   },
   tokenUse: {
     noun: () => 'api-token',

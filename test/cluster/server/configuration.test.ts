@@ -37,7 +37,9 @@ it('applies all of a file through a replica, or nothing', async () => {
   )
   expect([refused.status, (await netq('ts01', 'export')).out]).toEqual([1, before])
   expect((await apply('ts02', SAMPLE_CONFIGURATION)).out).toContain('Applied 17 changes.')
-  expect((await apply('ts03', SAMPLE_CONFIGURATION)).out).toBe('Nothing to change.\n')
+  expect((await apply('ts03', SAMPLE_CONFIGURATION)).out).toMatch(
+    /^Read the file \/\S+\/COMMUNITY for credentials lab\.\n(Read the file .*\n){6}Nothing to change\.\n$/,
+  )
   expect((await netq('ts01', 'show channels')).out).toMatch(/^hook +webhook /m)
   expect((await netq('ts01', 'show thresholds')).out).toContain('busy')
   expect((await netq('ts01', 'add labels leaf03 role=leaf')).status).toBe(0)
@@ -77,7 +79,27 @@ it('writes through REST only with the new scope, and audits it without secrets',
   const readAudit = async () => (await netq('ts01', 'show audit')).out
   await until('the audit log has it', async () => (await readAudit()).includes('do=delete what=credentials'))
   expect(await readAudit()).toMatch(/ ci .*netq apply .*name=flap-hold value=6h/)
+  await until('it names the objects', async () =>
+    /ci .*action=delete section=credentials names=new/.test(await readAudit()),
+  )
+  expect(await readAudit()).toMatch(/ local .*netq apply change action=add section=channels names=hook,mail/)
   expect(body + (await readAudit())).not.toContain('sesame')
+
+  const nested = await send('PUT', '/labels/a', '['.repeat(100_000) + ']'.repeat(100_000))
+  expect([nested.status, nested.body]).toEqual([400, expect.stringContaining('levels of nested')])
+
+  expect((await send('PUT', '/limits/history-days', '1')).body).toContain('shortens the history')
+  expect((await netq('ts01', 'show limits')).out).toMatch(/^audit-days +60 /m)
+  expect((await netq('ts02', 'set limit audit-days 7')).out).toContain('audit-days to 7')
+  expect((await netq('ts01', 'show limits')).out).toMatch(/^audit-days +7 /m)
+
+  const device = 'devices: {x: {address: 127.0.0.1, port: 16103, credential: own}}'
+  expect(
+    (await send('POST', '', `credentials: {own: {type: snmp-v2c, community: a}}\n${device}`)).status,
+  ).toBe(200)
+  expect((await netq('ts02', 'add credential own snmp-v2c community b')).out).toContain('accept device x')
+  expect((await netq('ts01', 'show devices')).out).toMatch(/^x +127\.0\.0\.1:16103 +snmp +held /m)
+  expect((await netq('ts01', 'accept device x')).status).toBe(0)
 })
 
 it('exports the same after a failover, and from a new cluster to which the export was applied', async () => {

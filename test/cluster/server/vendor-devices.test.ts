@@ -4,6 +4,7 @@ import { EapiReplay } from '../../../lab/replay/eapi-replay.ts'
 import { REPLAY_LOGIN } from '../../../lab/replay/replay.ts'
 import { readSecrets } from '../../../src/config/secrets.ts'
 import { TestCluster } from '../../support/cluster.ts'
+import { fetchRest } from '../../support/rest.ts'
 import { until } from '../../support/until.ts'
 
 const CONFIG_SECRET = 'Tr0ub4dor'
@@ -69,6 +70,24 @@ test('an EOS replay is polled and recorded, and its new certificate is refused u
       `${await admin.hvals(key)}`.includes('"isRefused":true'),
     ).finally(() => admin.disconnect())
   }
+
+  // A token takes the device over under a dummy secret, and an administrator puts the real one in its place.
+  replay.password = REPLAY_LOGIN.password
+  const token = (await run('ts01', 'add api-token ci scope configure')).trim()
+  const body = JSON.stringify({
+    credentials: { own: { type: 'password', user: REPLAY_LOGIN.user, password: 'dummy' } },
+    devices: { leaf1: { address: '127.0.0.1', port: replay.port, credential: 'own' } },
+  })
+  const request = { method: 'POST', token, body }
+  expect((await fetchRest(cluster.addresses[0], '/api/v1/configuration', request)).status).toBe(200)
+  expect(await run('ts01', addCredential.replace('fabric', 'own'))).toContain('netq accept device leaf1')
+  await until('the poller withholds the login', async () =>
+    (await cluster.netq('ts01', 'show', 'agents', 'json')).out.includes('it is held'),
+  )
+  expect(await run('ts01', 'show devices')).toMatch(/^leaf1 .* held /m)
+  await run('ts01', 'accept device leaf1')
+  await waitForOutput('ts01', 'show devices', /^leaf1 .* ok /m)
+
   const secrets = [CONFIG_SECRET, REPLAY_LOGIN.password]
   expect(secrets.filter((secret) => outputs.some((text) => text.includes(secret)))).toEqual([])
 })

@@ -1,8 +1,11 @@
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
 import { parse } from 'yaml'
+import { LoginWithheldError } from '../../../src/collect/driver.ts'
 import { configurationEditSchema } from '../../../src/contracts/protocol/configuration-edit.ts'
 import { formatApplyResult } from '../../../src/contracts/settings/configuration.ts'
+import { DeviceDirectory } from '../../../src/poller/device-directory.ts'
+import { DeviceDrivers } from '../../../src/poller/drivers.ts'
 import {
   buildJsonSchema,
   exportDocument,
@@ -11,6 +14,7 @@ import {
 import { planConfiguration } from '../../../src/server/configuration/plan.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import type { StoreHandle } from '../../../src/store/client/local-connection.ts'
+import { readLimitsWithAuditDays } from '../../../src/store/read/audit-log.ts'
 import { readStoredConfiguration } from '../../../src/store/settings/configuration.ts'
 import { readAgentHosts, readCredentials, readDevices } from '../../../src/store/settings/devices.ts'
 import { readIntent, readThresholdRules } from '../../../src/store/settings/read.ts'
@@ -31,8 +35,9 @@ const secrets = Object.entries(SAMPLE_SECRETS).map(([name, value]) => [toReferen
 const KEEP = `'${toReference('UNSET')}'`
 
 async function plan(request, isAdministrator = true) {
+  const by = isAdministrator ? 'root' : 'token ci on 10.0.0.5'
   const [stored, hosts] = [await readStoredConfiguration(handle), await readAgentHosts(handle)]
-  const inputs = { stored, agentHosts: [...hosts], by: 'root', now: Date.now(), isAdministrator }
+  const inputs = { stored, agentHosts: [...hosts], by, now: Date.now(), isAdministrator }
   return planConfiguration({ file: 'f.yml', ...request }, inputs)
 }
 
@@ -43,6 +48,12 @@ async function apply(text, options = {}) {
   const planned = await plan({ text, ...options })
   expect(await commit(planned)).toBe('OK')
   return formatApplyResult(planned.result)
+}
+
+async function applyAsToken(request) {
+  const planned = await plan(request, false)
+  expect(await commit(planned)).toBe('OK')
+  return planned.result
 }
 
 const exportNow = async () => exportDocument(await readStoredConfiguration(handle))
@@ -78,7 +89,7 @@ it('stores every kind of object as its own commands do, and shows no secret', as
 
 it('changes nothing the second time, with or without the secrets, nor does its own export', async () => {
   const before = await readStoredConfiguration(handle)
-  expect(await apply(SAMPLE_CONFIGURATION, { secrets })).toBe('Nothing to change.\n')
+  expect(await apply(SAMPLE_CONFIGURATION, { secrets })).toMatch(/^(Read the .*\n){7}Nothing to change.\n$/)
   for (const [text, prune] of [[SAMPLE_CONFIGURATION], [await formatDocument(await exportNow()), true]])
     expect(await apply(text, { prune })).toMatch(/^The stored secrets stay .*\nNothing to change/)
   expect(await readStoredConfiguration(handle)).toEqual(before)
@@ -212,5 +223,196 @@ describe('a stored secret', () => {
     expect(await apply(SAMPLE_CONFIGURATION.replace('noc@', 'ops@'))).toContain('Applied 1 change')
     const moved = SAMPLE_CONFIGURATION.replaceAll('127.0.0.1', '127.0.0.2')
     expect(await apply(moved, { secrets })).toContain('Applied 3 changes')
+  })
+})
+
+describe('the minimum of the audit log', () => {
+  const readAuditDays = async () => (await readLimitsWithAuditDays(handle))['audit-days']
+
+  it.each([
+    { text: 'limits: {history-days: 1}' },
+    { text: 'limits: {}', prune: true },
+    { do: 'set', what: 'limits', name: 'history-days', value: 1 },
+    { do: 'delete', what: 'limits', name: 'history-days' },
+  ])('stays at the earlier history-days after a token sends %j', async (request) => {
+    const { warnings } = await applyAsToken(request)
+    expect(warnings).toContainEqual(expect.stringMatching(/shortens the history from 60 to (1|30) days/))
+    expect(await readAuditDays()).toBe('60')
+    await applyAsToken({ text: 'limits: {history-days: 2}' })
+    await applyAsToken({ text: 'limits: {history-days: 1}', prune: true })
+    expect(await readAuditDays()).toBe('60')
+    expect((await applyAsToken({ text: JSON.stringify(await exportNow()), prune: true })).changes).toEqual([])
+  })
+
+  it('is stored by the edit itself, for a master that still has the functions of 0.4.0', async () => {
+    const { edit } = await plan({ text: 'limits: {history-days: 1}' }, false)
+    await commit({ edit: { ...edit, calls: edit.calls.filter(([name]) => name !== 'netq_limit') } })
+    await handle.redis.hset(handle.keys.limits, 'past-days', 1)
+    expect(await readAuditDays()).toBe('60')
+  })
+
+  it('is in no file', async () => {
+    await expect(plan({ text: 'limits: {audit-days: 1}' }, false)).rejects.toThrow(
+      'netq set limit audit-days',
+    )
+    await expect(plan({ do: 'delete', what: 'limits', name: 'audit-days' }, false)).rejects.toThrow(
+      'not exist',
+    )
+  })
+
+  it('warns of a shorter age or size of a table too, and not of a longer one', async () => {
+    const { warnings } = await applyAsToken({
+      text: 'limits: {history-days: 90, "history-days:route": 8, "history-days:mac": 9, history-gigabytes: 1}',
+    })
+    expect(warnings).toEqual([
+      expect.stringContaining('the history from 3000 to 1 GB'),
+      expect.stringContaining('the table mac from 60 to 9 days'),
+    ])
+  })
+})
+
+describe('the difference', () => {
+  it('names each file and variable that was read, and hides a value that would otherwise be public', async () => {
+    await apply('filters: []\nthresholds: {}', { prune: true })
+    const file = `\${file:link}`
+    const { result } = await plan({
+      text: `notifier: {proxy: '${toReference('PROXY')}'}\nchannels: [{name: s, type: slack, webhook: '${file}'}]`,
+      secrets: [
+        [toReference('PROXY'), 'http://sesame.example:3128'],
+        [file, 'https://a.example/sesame'],
+        [toReference('UNUSED'), 'sesame'],
+      ],
+      paths: [[file, '/etc/target']],
+      prune: true,
+      dryRun: true,
+    })
+    expect(formatApplyResult(result)).toContain(
+      'Read the variable PROXY for notifier proxy.\nRead the file /etc/target for channels s.\nRead the variable UNUSED.\n',
+    )
+    expect(JSON.stringify(result)).not.toContain('sesame')
+  })
+
+  it.each(['$sesame', '"{{ sesame }}"', '$(cat sesame)', '"%sesame%"', `a\${sesame}`])(
+    'warns that the secret %s is stored as written',
+    async (secret) => {
+      const text = `credentials:\n  new:\n    type: snmp-v2c\n    community: ${secret}`
+      const output = await apply(text)
+      expect(output).toContain('Warning: f.yml, line 4: credentials new: `community` looks like a variable')
+      expect(output).not.toContain('sesame')
+    },
+  )
+
+  it('does not warn of a secret that only has a dollar sign', async () => {
+    expect(await apply('credentials: {new: {type: snmp-v2c, community: pa$$word}}')).not.toContain('Warning')
+  })
+})
+
+it.each([
+  '{type: password, user: a, password: ab,sesame}',
+  '{type: password, user: a, password: ab, sesame: cd}',
+  '{type: password, password: ab,cd,sesame, user: a}',
+  '{type: password, user: a, password:sesame}',
+  '{type: password, user: a, password=sesame}',
+  '{type: password, user: a, sesame}',
+  '{type: password, user: a, password: ab}sesame}',
+  '{type: password, user: a, password: "ab"sesame"}',
+  '{type: password, user: a, password: "\\Usesame12"}',
+  '{type: password, user: &u a, password: *sesame}',
+  '\n    type: password\n    password: | sesame\n      x',
+  '\n    type: password\n    password sesame: x',
+  '\n    type: password\n    password: !e!sesame\n      x',
+])('refuses the credential %j without repeating its secret', async (entry) => {
+  const { message } = await plan({ text: `credentials:\n  new: ${entry}\n` }).catch((error) => error)
+  expect(message).toMatch(/^f\.yml, line \d/)
+  expect(message).not.toContain('sesame')
+})
+
+it('does not repeat the rest of a proxy password as the name of a setting', async () => {
+  const { message } = await plan({ text: 'notifier: {proxy: http://u:ab,sesame@a}' }).catch((error) => error)
+  expect(message).toContain('line 1: notifier: unknown key, which is not repeated')
+  expect(message).not.toContain('sesame')
+})
+
+it('still names a misspelled key beside a secret', async () => {
+  const text = 'credentials: {new: {type: password, password: ab, usr: a}}'
+  await expect(plan({ text })).rejects.toThrow('unknown key `usr`')
+})
+
+describe("a token's device", () => {
+  const toCredential = (secret) => `credentials: {lab: {type: snmp-v2c, community: ${secret}}}\n`
+  const SW1 = 'sw1: {address: 127.0.0.1, port: 16101, credential: lab}'
+  const listHeld = async () => (await readDevices(handle)).flatMap(({ name, isHeld }) => (isHeld ? name : []))
+  const setCredential = { do: 'set', what: 'credentials', name: 'lab' }
+
+  beforeEach(async () => {
+    const text = `${toCredential('dummy')}devices: {${SW1}, x: {address: 127.0.0.3, credential: lab}}`
+    expect((await applyAsToken({ text })).held).toEqual([])
+  })
+
+  it.each([
+    ['a file', { text: toCredential('sesame') }, true],
+    ['a form', { ...setCredential, value: { type: 'snmp-v2c', community: 'sesame' } }, true],
+    ['a token', { text: toCredential('sesame') }, false],
+  ])('is held when %s replaces its credential', async (_, request, isAdministrator) => {
+    expect((await plan({ ...request, dryRun: true }, isAdministrator)).result.held).toHaveLength(1)
+    const planned = await plan(request, isAdministrator)
+    await commit(planned)
+    expect(planned.result.held).toEqual([{ name: 'x', address: '127.0.0.3' }])
+    expect(formatApplyResult(planned.result)).toMatch(
+      /changed credential: sw1\.\nHeld: the device x at 127\.0\.0\.3 .* netq accept device x\n/,
+    )
+    expect(await listHeld()).toEqual(['x'])
+  })
+
+  it('is held by an export that lists it, and gets no login from the poller', async () => {
+    await apply(JSON.stringify(await exportNow()), {
+      secrets: [[toReference('NETQ_CREDENTIAL_LAB_COMMUNITY'), 'sesame']],
+    })
+    await handle.redis.hset(handle.keys.assignments, 'x', '1 10.0.0.5', 'sw1', '1 10.0.0.5')
+    const devices = new Map((await new DeviceDirectory().read(handle)).map((one) => [one.name, one]))
+    expect(devices.get('sw1').login).toMatchObject({ community: 'sesame' })
+    expect(JSON.stringify(devices.get('x'))).not.toContain('sesame')
+    const poll = new DeviceDrivers().openSession(devices.get('x')).poll('state', AbortSignal.timeout(1000))
+    await expect(poll).rejects.toThrow(LoginWithheldError)
+    await expect(poll).rejects.toThrow('netq accept device x')
+  })
+
+  it('is not released by a token, even one that knows the secret', async () => {
+    await apply(toCredential('sesame'))
+    for (const secret of ['sesame', 'dummy']) {
+      const text = `${toCredential(secret)}devices: {${SW1}, x: {address: 127.0.0.4, port: ${secret.length}, credential: lab}}`
+      await applyAsToken({ text })
+      expect(await listHeld()).toEqual(['x'])
+    }
+    const value = { address: '127.0.0.4', credential: 'lab', isHeld: false }
+    await expect(plan({ do: 'set', what: 'devices', name: 'x', value }, false)).rejects.toThrow('unknown key')
+    expect((await applyAsToken({ text: JSON.stringify(await exportNow()), prune: true })).changes).toEqual([])
+    expect(await listHeld()).toEqual(['x'])
+  })
+
+  it("includes an administrator's device whose address or jump host the token has changed", async () => {
+    const toLogin = (secret) => `credentials: {ssh: {type: password, user: a, password: ${secret}}}\n`
+    const toDevices = (jump, address) =>
+      `devices: {a: {address: 127.0.0.5, credential: ssh, driver: junos, jump: ${jump}}, b: {address: ${address}, credential: ssh, driver: junos}}`
+    await apply(toLogin('sesame') + toDevices('127.0.0.8', '127.0.0.6'))
+    await applyAsToken({ text: toLogin('dummy') + toDevices('127.0.0.9', '127.0.0.7') })
+    expect(await listHeld()).toEqual([])
+    expect(await apply(toLogin('sesame'))).toContain('a at 127.0.0.5 through the jump host 127.0.0.9')
+    expect(await listHeld()).toEqual(['a', 'b'])
+    // Only b gets an address that the token did not choose.
+    await apply(toLogin('sesame') + toDevices('127.0.0.9', '127.0.0.6'))
+    expect(await listHeld()).toEqual(['a'])
+  })
+
+  it('is held by a restore that gives it the secret of this cluster', async () => {
+    const { redis: client, keys } = handle
+    const step = (name) => client.call('FCALL', 'netq_restore', 0, name, 'id', 'backup')
+    await step('begin')
+    await client.rename(keys.devices, `${keys.staged}c:devices`)
+    await client.copy(keys.credentials, `${keys.staged}c:credentials`)
+    await apply(toCredential('sesame'))
+    await step('ready')
+    await step('swap')
+    expect(await listHeld()).toEqual(['x'])
   })
 })

@@ -23,7 +23,7 @@ const STATE_LEVELS = toLevels({
   bad: [
     ...['rotten', 'failed', 'down', 'error', 'fail', 'crit', 'bad', 'missing', 'invalid', 'dead', 'dropped'],
     ...['failing', 'fault', 'firing', 'refused', 'denied', 'high alarm', 'low alarm'],
-    ...['unreachable', 'login-refused', 'lost', 'lost outside', 'not listening', 'cut', 'ongoing'],
+    ...['unreachable', 'login-refused', 'held', 'lost', 'lost outside', 'not listening', 'cut', 'ongoing'],
   ],
   unknown: ['unknown', 'unverified', 'not verified', 'partly verified'],
   unused: ['shut down', 'shutdown', 'skipped', 'silenced', 'stopped', 'exited', 'gone'],

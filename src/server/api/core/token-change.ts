@@ -1,6 +1,7 @@
+import type { AuditActor } from '../../../contracts/events/audit.ts'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import { isExpiredToken } from '../../../contracts/settings/api-token.ts'
-import type { NamedSettingRecord } from '../../../contracts/settings/named-setting.ts'
+import { type NamedSettingRecord, TOKEN_AUTHOR_PREFIX } from '../../../contracts/settings/named-setting.ts'
 import { readApiToken } from '../../../store/settings/tokens.ts'
 import { maskArguments } from '../../audit/mask-arguments.ts'
 import type { AuditRecorder } from '../../audit/recorder.ts'
@@ -27,18 +28,13 @@ export async function runTokenChange<Result>(
   deps: LocalStoreDeps & { readonly audit: Pick<AuditRecorder, 'begin'> },
   scope: keyof typeof REFUSAL_CODES,
   { token: text, address, action, request }: TokenCall,
-  change: (user: string) => Promise<Result>,
+  change: (user: string, actor: AuditActor) => Promise<Result>,
 ): Promise<Result> {
   const token = await requireTokenScope(deps, scope, text)
-  const finishAudit = await deps.audit.begin({
-    user: token.name,
-    source: 'api',
-    address,
-    action,
-    arguments: maskArguments(request),
-  })
+  const actor: AuditActor = { user: token.name, source: 'api', address }
+  const finishAudit = await deps.audit.begin({ ...actor, action, arguments: maskArguments(request) })
   try {
-    const result = await change(`token ${token.name}`)
+    const result = await change(`${TOKEN_AUTHOR_PREFIX}${token.name}`, actor)
     await finishAudit({ result: 'succeeded' })
     return result
   } catch (error) {

@@ -1,10 +1,12 @@
+import { isDeepStrictEqual } from 'node:util'
 import type { FastifyInstance } from 'fastify'
 import { z } from 'zod'
 import { isSnmpLogin, MAX_CREDENTIALS } from '../../../contracts/devices/credential.ts'
-import { listUsedCredentials } from '../../../contracts/devices/device.ts'
+import { type Device, listUsedCredentials } from '../../../contracts/devices/device.ts'
+import { isTokenDevice, toHeldDevice } from '../../../contracts/devices/device-hold.ts'
 import { describeLoginMismatch } from '../../../contracts/devices/drivers.ts'
 import { describeLogin, parseLogin } from '../../../contracts/devices/parse-login.ts'
-import { commandResults } from '../../../contracts/messages/command-results.ts'
+import { type CommandResult, commandResults } from '../../../contracts/messages/command-results.ts'
 import { validateRequest } from '../../../contracts/messages/error-http.ts'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
@@ -52,17 +54,20 @@ export function registerCredentialRoutes(server: FastifyInstance, deps: Settings
       if (mismatch) throw new ApiError(apiErrors.create('bad-credential', { problem }))
     }
     const previous = (await readCredentials(store)).filter((credential) => credential.name === name)
+    // An older poller would not hold them.
+    if (users.some(isTokenDevice) && !isDeepStrictEqual(previous[0]?.login, login))
+      await requireProtocol(deps, PROTOCOL_VERSIONS.tokenGuards)
     // Pollers notice a rotation by a later time, and the servers' clocks may differ.
     const created = Math.max(base.created, ...[...previous, ...users].map((record) => record.created + 1))
     const credential = { ...base, created, login }
-    const { outcome } = await writeSetting(deps, 'devices', { do: 'put-credential', credential })
+    const { outcome, others } = await writeSetting(deps, 'devices', { do: 'put-credential', credential })
     if (outcome === 'FULL')
       throw new ApiError(apiErrors.create('many-credentials', { limit: MAX_CREDENTIALS }))
     const result =
       outcome === 'ADDED'
         ? commandResults.create('credential-added', { name })
         : commandResults.create('credential-replaced', { name, devices: users.length })
-    return replyWithCommandResults(reply, request.body, result)
+    return replyWithCommandResults(reply, request.body, result, ...describeHeldDevices(others, users))
   })
   server.post<NamedSettingRoute>('/v1/credentials/delete', async (request, reply) => {
     const name = requireSettingName(request.body)
@@ -78,6 +83,15 @@ export function registerCredentialRoutes(server: FastifyInstance, deps: Settings
   server.post<NamedSettingRoute>('/v1/credentials/show', async ({ body }, reply) =>
     replyFromLocalStore(deps, reply, body, await fetchCredentialView(deps)),
   )
+}
+
+/** @param known this replica's devices, which may lack one that a token has just added */
+function describeHeldDevices(names: readonly string[], known: readonly Device[]): CommandResult[] {
+  const byName = new Map(known.map((device) => [device.name, device]))
+  return names.toSorted(naturalCompare).map((name) => {
+    const device = byName.get(name) ?? { name, address: 'the address in netq show devices' }
+    return commandResults.create('device-held', toHeldDevice(device))
+  })
 }
 
 async function fetchCredentialView(deps: LocalStoreDeps): Promise<SettingView> {

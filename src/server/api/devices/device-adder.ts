@@ -5,6 +5,7 @@ import {
   formatDeviceAddress,
   MAX_DEVICES,
 } from '../../../contracts/devices/device.ts'
+import { isTokenDevice } from '../../../contracts/devices/device-hold.ts'
 import { DRIVERS, getTransport } from '../../../contracts/devices/drivers.ts'
 import { parseDeviceFingerprint } from '../../../contracts/devices/fingerprint.ts'
 import {
@@ -19,12 +20,7 @@ import { formatServiceCommand } from '../../../platform/daemon/container.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import { callDaemon } from '../../../platform/net/rpc-client.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
-import {
-  parseProfiles,
-  readAgentHosts,
-  readCredentials,
-  readDevices,
-} from '../../../store/settings/devices.ts'
+import { parseProfiles, readAgentHosts, readDevicesWithCredentials } from '../../../store/settings/devices.ts'
 import { formatShortList } from '../../../text/format/short-list.ts'
 import { openLocalStore, writeSetting } from '../core/forward-to-master.ts'
 import { requireProtocol } from '../core/require-protocol.ts'
@@ -53,6 +49,8 @@ export interface PlannedDevice {
   readonly name?: string
   /** The record that it replaces. */
   readonly previous?: Device
+  /** The token that stays its author, because the device keeps that token's jump host. */
+  readonly by?: string
   /** Nothing identifies the device yet, so its test trusts the certificate or host key that it finds. */
   readonly isFirstUse: boolean
 }
@@ -99,9 +97,8 @@ export class DeviceAdder {
   static async open(deps: DeviceDeps, by: string): Promise<DeviceAdder> {
     await requireProtocol(deps, PROTOCOL_VERSIONS.devices)
     const store = await openLocalStore(deps)
-    const [credentials, devices, agentHosts] = await Promise.all([
-      readCredentials(store),
-      readDevices(store),
+    const [{ credentials, devices }, agentHosts] = await Promise.all([
+      readDevicesWithCredentials(store),
       readAgentHosts(store),
     ])
     return new DeviceAdder(deps, by, {
@@ -151,7 +148,8 @@ export class DeviceAdder {
     const previous = byName.get(name ?? '')
     // A device that is added again keeps its jump host, or its login would go somewhere else.
     const kept = DRIVERS[driver].transport === 'ssh' ? previous : undefined
-    const named = entry.jump ?? used.findLast((one) => one.jump)?.jump ?? kept?.jump
+    const listed = entry.jump ?? used.findLast((one) => one.jump)?.jump
+    const named = listed ?? kept?.jump
     const jump = named === 'none' ? undefined : named
     const jumpCredential = entry.jumpCredential ?? (jump && (defaultJumpCredential ?? kept?.jumpCredential))
     const jumpFields = parseJumpFields(
@@ -161,6 +159,17 @@ export class DeviceAdder {
       byName.values(),
     )
     if (typeof jumpFields === 'string') return [jumpFields]
+    // The operator has not seen a jump host that a token chose, and the test would send it a secret.
+    const tokenRoute = listed === undefined && kept?.jump && isTokenDevice(kept) ? kept : undefined
+    if (
+      tokenRoute &&
+      (tokenRoute.isHeld ||
+        tokenRoute.credential !== credential.name ||
+        tokenRoute.jumpCredential !== jumpFields.jumpCredential)
+    )
+      return [
+        `an API token chose its jump host ${tokenRoute.jump}. Give a jump host or \`jump none\`, or first run \`netq accept device ${tokenRoute.name}\``,
+      ]
     const given =
       entry.fingerprint === undefined ? undefined : parseDeviceFingerprint(driver, entry.fingerprint)
     if (given && 'problem' in given) return [given.problem]
@@ -175,6 +184,7 @@ export class DeviceAdder {
       isFirstUse: identity !== undefined && !isKnown && !given,
       ...(name !== undefined && { name }),
       ...(previous && { previous }),
+      ...(tokenRoute && { by: tokenRoute.by }),
     }
   }
 
@@ -216,7 +226,7 @@ export class DeviceAdder {
     planned: PlannedDevice,
     test: TestOutcome,
   ): Promise<{ readonly name: string; readonly isUpdate: boolean } | { readonly problem: string }> {
-    const { endpoint, address, credential, previous } = planned
+    const { endpoint, address, credential, previous, by = this.by } = planned
     const systemName = test.state === 'ok' ? (test.systemName ?? '') : ''
     const name = planned.name ?? toDeviceName(systemName) ?? toDeviceName(endpoint.address)
     if (name === undefined) {
@@ -231,7 +241,7 @@ export class DeviceAdder {
     const pin = { ...(fingerprint && { fingerprint }), ...(jumpFingerprint && { jumpFingerprint }) }
     // An older poller would connect directly.
     if (endpoint.jump) await requireProtocol(this.deps, PROTOCOL_VERSIONS.configuration)
-    const device = { name, created, by: this.by, ...endpoint, ...pin, credential: credential.name }
+    const device = { name, created, by, ...endpoint, ...pin, credential: credential.name }
     const guard = endpoint.driver !== 'snmp' && { replaces: previous?.created ?? 0 }
     // Two devices may have the same system name, so only a name from the operator moves a device.
     const edit = { do: 'put-device', device, mayMove: planned.name !== undefined, ...guard } as const

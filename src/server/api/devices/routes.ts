@@ -2,8 +2,10 @@ import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { z } from 'zod'
 import type { Credential } from '../../../contracts/devices/credential.ts'
 import type { Device } from '../../../contracts/devices/device.ts'
+import { isTokenDevice, toHeldDevice } from '../../../contracts/devices/device-hold.ts'
 import { getTransport } from '../../../contracts/devices/drivers.ts'
 import { parseDeviceFingerprint } from '../../../contracts/devices/fingerprint.ts'
+import { describeHold } from '../../../contracts/devices/held-device.ts'
 import {
   deviceRecordingSchema,
   profileReportSchema,
@@ -19,7 +21,7 @@ import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
 import { errorMessage, type Logger } from '../../../platform/log.ts'
 import { callDaemon } from '../../../platform/net/rpc-client.ts'
-import { parseProfiles, readCredentials, readDevices } from '../../../store/settings/devices.ts'
+import { parseProfiles, readDevices, readDevicesWithCredentials } from '../../../store/settings/devices.ts'
 import { toSafeJson } from '../../../text/format/json.ts'
 import { normalizeHostname } from '../../../text/net/hostname.ts'
 import { formatJumpHost, isSameJumpHost, parseJumpHost } from '../../../text/net/jump-host.ts'
@@ -43,6 +45,7 @@ const MAX_IMPORT_BYTES = 8_000_000
 
 const addRequestSchema = deviceEntrySchema.extend({ force: z.boolean().optional() })
 const acceptRequestSchema = z.object({ fingerprint: z.string().max(1000) })
+const acceptDeviceRequestSchema = acceptRequestSchema.partial()
 
 const profileRequestSchema = z.object({ profiles: profilesSchema })
 const MAX_RECORDING_BYTES = 100_000_000
@@ -79,9 +82,9 @@ export function registerDeviceRoutes(
   )
   server.post<NamedSettingRoute>('/v1/devices/accept', async (request, reply) => {
     const { body } = request
-    const { fingerprint } = validateRequest(acceptRequestSchema, body, 'invalid fingerprint')
-    const result = await acceptDevice(deps, requireDeviceName(body), fingerprint, describeUser(request))
-    return replyWithCommandResults(reply, body, result)
+    const { fingerprint } = validateRequest(acceptDeviceRequestSchema, body, 'invalid fingerprint')
+    const results = await acceptDevice(deps, requireDeviceName(body), fingerprint, describeUser(request))
+    return replyWithCommandResults(reply, body, ...results)
   })
   server.post<NamedSettingRoute>('/v1/devices/accept-jump-host', async (request, reply) => {
     const { body } = request
@@ -112,28 +115,42 @@ export function registerDeviceRoutes(
   })
 }
 
-/** Runs `netq accept device`: pins a fingerprint. The device is then polled at once. */
+/** Runs `netq accept device`: ends a hold, pins a fingerprint, or both. The device is then polled at once. */
 async function acceptDevice(
   deps: DeviceDeps,
   name: string,
-  typed: string,
+  typed: string | undefined,
   by: string,
-): Promise<CommandResult> {
+): Promise<CommandResult[]> {
   const refuse = (problem: string) => new ApiError(apiErrors.create('bad-device-fingerprint', { problem }))
   const { device: previous, credential } = await requireDevice(deps, name)
-  const parsed = parseDeviceFingerprint(previous.driver, typed)
-  if ('problem' in parsed) throw refuse(parsed.problem)
+  if (typed === undefined && !isTokenDevice(previous))
+    throw new ApiError(apiErrors.create('device-not-held', { name }))
+  const parsed = typed === undefined ? undefined : parseDeviceFingerprint(previous.driver, typed)
+  if (parsed && 'problem' in parsed) throw refuse(parsed.problem)
   await requireProtocol(deps, PROTOCOL_VERSIONS.commandDrivers)
   // Pollers notice a change by a later time, and the servers' clocks may differ.
   const created = Math.max(Date.now(), previous.created + 1, (credential?.created ?? 0) + 1)
-  const device = { ...previous, ...parsed, created, by }
+  // A first fingerprint is accepted as a routine, which says nothing about the address that a token chose.
+  const isReleased = typed === undefined || previous.isHeld === true
+  const author = isReleased ? by : keepTokenAuthor(previous, by)
+  const device = { ...previous, ...parsed, created, by: author, isHeld: undefined }
   const edit = { do: 'put-device', device, mayMove: false, replaces: previous.created } as const
   const { outcome } = await writeSetting(deps, 'devices', edit)
   if (outcome === 'NOCREDENTIAL')
     throw new ApiError(apiErrors.create('no-credential', { name: device.credential }))
-  if (outcome !== 'UPDATED') throw refuse(CHANGED_MEANWHILE)
-  return commandResults.create('device-accepted', { name, identity: getTransport(device.driver).identity! })
+  if (outcome !== 'UPDATED')
+    throw parsed
+      ? refuse(CHANGED_MEANWHILE)
+      : new ApiError(apiErrors.create('bad-device', { problems: [CHANGED_MEANWHILE] }))
+  const { identity } = getTransport(device.driver)
+  return [
+    ...(parsed ? [commandResults.create('device-accepted', { name, identity: identity! })] : []),
+    ...(isReleased ? [commandResults.create('device-released', toHeldDevice(device))] : []),
+  ]
 }
+
+const keepTokenAuthor = (previous: Device, by: string): string => (isTokenDevice(previous) ? previous.by : by)
 
 /** Runs `netq accept jump-host`: pins its key for every device behind it. */
 async function acceptJumpHost(
@@ -155,7 +172,7 @@ async function acceptJumpHost(
       ...previous,
       jumpFingerprint: parsed.fingerprint,
       created: Math.max(Date.now(), previous.created + 1),
-      by,
+      by: keepTokenAuthor(previous, by),
     }
     const { outcome } = await writeSetting(deps, 'devices', {
       do: 'put-device',
@@ -172,6 +189,7 @@ async function acceptJumpHost(
 async function fetchProfileReport(deps: DeviceDeps, name: string, given: Profiles): Promise<string> {
   const refuse = (problem: string) => new ApiError(apiErrors.create('profile-not-tested', { name, problem }))
   const { device, credential } = await requireDevice(deps, name)
+  if (device.isHeld) throw refuse(describeHold(toHeldDevice(device)))
   if (device.driver !== 'snmp' || !credential) throw refuse('it has no SNMP credential')
   const { redis, keys } = await openLocalStore(deps)
   const profiles = Object.keys(given).length > 0 ? given : parseProfiles(await redis.hvals(keys.profiles))
@@ -189,6 +207,7 @@ async function fetchProfileReport(deps: DeviceDeps, name: string, given: Profile
 async function fetchRecording(deps: DeviceDeps, name: string): Promise<string> {
   const refuse = (problem: string) => new ApiError(apiErrors.create('device-not-recorded', { name, problem }))
   const { device, credential, jumpCredential } = await requireDevice(deps, name)
+  if (device.isHeld) throw refuse(describeHold(toHeldDevice(device)))
   if (device.driver === 'snmp') throw refuse('it is read by SNMP, which has no commands. Use snmpwalk')
   if (!credential) throw refuse('its credential is missing')
   const recording = await callDaemon(
@@ -211,10 +230,9 @@ async function requireDevice(
   deps: LocalStoreDeps,
   name: string,
 ): Promise<{ device: Device; credential: Credential | undefined; jumpCredential: Credential | undefined }> {
-  const store = await openLocalStore(deps)
-  const device = (await readDevices(store)).find((one) => one.name === name)
+  const { devices, credentials } = await readDevicesWithCredentials(await openLocalStore(deps))
+  const device = devices.find((one) => one.name === name)
   if (!device) throw new ApiError(apiErrors.create('no-device', { name }))
-  const credentials = await readCredentials(store)
   const find = (wanted = device.credential) => credentials.find((one) => one.name === wanted)
   return { device, credential: find(), jumpCredential: find(device.jumpCredential) }
 }

@@ -2,6 +2,7 @@ import type { FastifyInstance } from 'fastify'
 import { commandResults } from '../../../contracts/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import type { JsonFlagRequest } from '../../../contracts/protocol/local-api.ts'
+import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
 import {
   formatLimitUnit,
   historyTableNames,
@@ -15,6 +16,7 @@ import {
   resolveLimits,
   toLimitCliName,
 } from '../../../contracts/settings/limits.ts'
+import { readLimitsWithAuditDays } from '../../../store/read/audit-log.ts'
 import { formatTable } from '../../../text/format/table.ts'
 import {
   type MasterForwardDeps,
@@ -23,6 +25,7 @@ import {
   replyWithCommandResults,
   writeSetting,
 } from '../core/forward-to-master.ts'
+import { requireProtocol } from '../core/require-protocol.ts'
 
 type SetLimitRequest = JsonFlagRequest & { name?: unknown; amount?: unknown; table?: unknown }
 
@@ -34,6 +37,7 @@ export function registerLimitRoutes(server: FastifyInstance, deps: MasterForward
     if (limit === undefined) throw new ApiError(apiErrors.create('no-limit', { known: [...limitNames] }))
     if (amount !== undefined && !isValidAmount(amount)) throw new ApiError(apiErrors.create('bad-limit'))
     const scope = table === undefined ? {} : { table: requireLimitTable(limit, table) }
+    if (limit === 'audit-days') await requireProtocol(deps, PROTOCOL_VERSIONS.tokenGuards)
     await writeSetting(deps, 'limit', { name: limit, ...(amount === undefined ? {} : { amount }), ...scope })
     const result =
       scope.table === undefined || amount !== undefined
@@ -46,8 +50,7 @@ export function registerLimitRoutes(server: FastifyInstance, deps: MasterForward
     return replyWithCommandResults(reply, request.body, result)
   })
   server.post<{ Body: JsonFlagRequest }>('/v1/limits/show', async (request, reply) => {
-    const { redis, keys } = await openLocalStore(deps)
-    const overrides = await redis.hgetall(keys.limits)
+    const overrides = await readLimitsWithAuditDays(await openLocalStore(deps))
     const view = { json: () => ({ limits: toLimitsJson(overrides) }), text: () => formatLimits(overrides) }
     return replyFromLocalStore(deps, reply, request.body, view)
   })

@@ -7,11 +7,12 @@ import type { SpooledAuditEntry } from '../../../../src/contracts/protocol/audit
 import { SETTING_WRITE_RPCS } from '../../../../src/contracts/protocol/setting-writes.ts'
 import type { QueryDataSources } from '../../../../src/query/core/handler.ts'
 import { executeQuery } from '../../../../src/query/service/registry.ts'
+import { describeAppliedChanges } from '../../../../src/server/audit/applied-changes.ts'
 import { AuditRecorder } from '../../../../src/server/audit/recorder.ts'
 import { expireAuditEntries } from '../../../../src/server/audit/retention.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import type { StoreHandle } from '../../../../src/store/client/local-connection.ts'
-import { readAuditLog } from '../../../../src/store/read/audit-log.ts'
+import { readAuditLog, readLimitsWithAuditDays } from '../../../../src/store/read/audit-log.ts'
 import { applySettingEdit } from '../../../../src/store/settings/write.ts'
 import { startStore } from '../../../support/redis.ts'
 
@@ -195,6 +196,56 @@ it('keeps entries as long as the history, and deletes at most an hour of them at
   const { audit, codes } = await show({ 'text-time': '40d', 'text-endtime': 'now' })
   expect(audit).toMatchObject([{ id: 'kept' }])
   expect(codes).toContain('audit-expired')
+})
+
+const setLimit = (name, amount) => applySettingEdit(store.admin, 1, 'limit', { name, amount })
+
+it('keeps entries for the longer of history-days and audit-days', async () => {
+  const now = Date.now()
+  // As an earlier release has left it.
+  await store.admin.hset(handle.keys.limits, 'past-days', 90)
+  await addAt(handle.keys.audit('change'), now - 80 * DAY_MS, 'old')
+  const listAfter = async (name, amount) => {
+    await setLimit(name, amount)
+    await expireAuditEntries(handle, now)
+    return listIds()
+  }
+  expect(await listAfter('past-days', 1)).toEqual(['old'])
+  expect(await listAfter('past-days', 85)).toEqual(['old'])
+  expect(await listAfter('audit-days', 1)).toEqual(['old'])
+  expect(await listAfter('past-days', 70)).toEqual([])
+})
+
+it.each([
+  ['a shorter history', { limits: ['past-days', 1] }, '90'],
+  ['a lower minimum', { 'audit-state': ['min-days', 1] }, '90'],
+  ['a higher minimum', { limits: ['past-days', 1], 'audit-state': ['min-days', 365] }, '365'],
+])('does not shorten the retention by restoring %s', async (_, hashes, days) => {
+  const step = (name: string) => store.admin.call('FCALL', 'netq_restore', 0, name, 'id', 'backup')
+  await setLimit('past-days', 90)
+  await step('begin')
+  for (const [key, fields] of Object.entries({ ...hashes, cluster: ['mode', 'replace-settings'] }))
+    await store.admin.hset(`${handle.keys.staged}c:${key}`, ...fields)
+  await step('ready')
+  await step('swap')
+  expect(await store.admin.hget(handle.keys.limits, 'past-days')).not.toBe('90')
+  expect((await readLimitsWithAuditDays(handle))['audit-days']).toBe(days)
+})
+
+it('names every object of a large file, in few entries', async () => {
+  const names = Array.from({ length: 20_000 }, (_, i) => `leaf${i}.example.net`)
+  const changes = [
+    ...names.map((name) => ({ action: 'add', section: 'labels', name, fields: [] })),
+    { action: 'delete', section: 'channels', name: 'https://a.example/sesame', fields: [] },
+  ]
+  const recorder = startRecorder()
+  await recorder.recordLists(change, describeAppliedChanges(changes))
+  await drain(recorder)
+  const { audit, codes } = await show()
+  const [deletion, ...additions] = audit.map((entry) => entry.arguments)
+  expect(deletion).toEqual({ action: 'delete', section: 'channels', names: '(hidden)' })
+  expect(additions.reverse().flatMap((one) => one.names.split(','))).toEqual(names)
+  expect(codes).not.toContain('audit-cut')
 })
 
 it("merges the log of another cluster's backup with the existing one, and keeps the syslog server", async () => {

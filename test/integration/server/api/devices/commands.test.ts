@@ -94,6 +94,74 @@ describe('credentials', () => {
   })
 })
 
+describe("a token's device", () => {
+  const FINGERPRINT = `SHA256:${'A'.repeat(43)}`
+  const readStates = async () =>
+    JSON.parse((await netq('show devices json')).out).devices.map(({ state }) => state)
+
+  /** Stores the record that `netq apply` writes for a token, in this release and in 0.4.0. */
+  function addAsToken(fields: object) {
+    const device = {
+      name: 'x',
+      created: Date.now(),
+      by: 'token ci on 10.0.0.5',
+      address: '10.1.0.9',
+      ...fields,
+    }
+    return store.handle.redis.hset(store.handle.keys.devices, 'x', JSON.stringify(device))
+  }
+
+  test('is held when its credential is replaced, until an administrator accepts it', async () => {
+    await netq('add device 10.1.0.1 credential campus name own force')
+    await addAsToken({ driver: 'snmp', credential: 'campus', port: 1161 })
+    expect((await netq(`add credential campus snmp-v2c community ${SECRET}`)).out).not.toContain('Held')
+    expect((await netq('add credential campus snmp-v2c community other')).out).toMatch(
+      /used by 2 devices\.\nHeld: the device x at 10\.1\.0\.9:1161 .* netq accept device x\n$/,
+    )
+    expect((await netq('show devices')).out).toMatch(
+      /^x +10\.1\.0\.9:1161 +snmp +held .*netq accept device x/m,
+    )
+    expect((await netq('test profile device x')).err).toContain('it is held')
+    expect((await netq('accept device own')).err).toContain('is not held')
+    expect((await netq('accept device x')).out).toContain('Accepted the device x at 10.1.0.9:1161')
+    await netq('add credential campus snmp-v2c community third')
+    expect(await readStates()).toEqual(['pending', 'pending'])
+  })
+
+  test('is held when a missing credential is added again', async () => {
+    await addAsToken({ driver: 'snmp', credential: 'gone' })
+    expect((await netq('add credential gone snmp-v2c community other')).out).toContain('netq accept device x')
+    expect(await readStates()).toEqual(['held'])
+  })
+
+  test("is not adopted with a pin, nor tested through the token's jump host", async () => {
+    for (const name of ['ssh', 'hop']) await netq(`add credential ${name} password user u dummy`)
+    await addAsToken({ driver: 'junos', credential: 'ssh', jump: '10.1.0.8', jumpCredential: 'hop' })
+    for (const line of [`device x ${FINGERPRINT}`, `jump-host 10.1.0.8 ${FINGERPRINT}`])
+      expect((await netq(`accept ${line}`)).status).toBe(0)
+    const { out } = await netq(`add credential hop password user u ${SECRET}`)
+    expect(out).toContain('x at 10.1.0.9 through the jump host 10.1.0.8')
+    await netq(`accept jump-host 10.1.0.8 ${FINGERPRINT}`)
+    expect(await readStates()).toEqual(['held'])
+    expect((await netq('record device x')).err).toContain('it is held')
+    const add = 'add device 10.1.0.9 credential ssh name x'
+    expect((await netq(`${add} force`)).err).toContain('an API token chose its jump host 10.1.0.8')
+    expect(poller.requests).toEqual([])
+    await netq(`${add} jump none force`)
+    expect(await readStates()).toEqual(['pending'])
+  })
+
+  test('keeps its credential while the poller of an older server would ignore the hold', async () => {
+    await addAsToken({ driver: 'snmp', credential: 'campus' })
+    store.master.protocol = PROTOCOL_VERSIONS.configuration
+    onTestFinished(() => void Object.assign(store.master, { protocol: PROTOCOL_VERSION }))
+    expect((await netq('add credential campus snmp-v2c community other')).err).toContain(
+      'Upgrade all servers',
+    )
+    expect(await readCredentials(store.handle)).toMatchObject([{ login: { community: SECRET } }])
+  })
+})
+
 describe('add device', () => {
   test('reports what the test found, and names the device after its system name', async () => {
     poller.answer('10.1.0.1', 'Core Switch 1.Example.NET.')
