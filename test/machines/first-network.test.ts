@@ -100,13 +100,16 @@ function defineTests() {
     onTestFinished(() => browser.close())
     const { page } = await openPage(browser, 'https://10.0.0.5:9443')
     await logIn(page, 'cumulus', SECRET)
+    expect((await type('server', 'sudo netq setup node')).err).toContain('WARNING: enrollment is open')
     await page.getByRole('link', { name: 'Set up netq' }).click()
+    await page.locator('form').getByRole('button', { name: 'Harden', exact: true }).waitFor()
     for (const scope of [page, page.locator('form')])
       await scope.getByRole('button', { name: 'Create the install line' }).click()
     await run('tar', 'sudo rm /usr/bin/apt-get')
     const output = await expectSuccess(paste('tar', await page.locator('.steps code').textContent()))
     expect(output).toMatch(/Installing \S+\.tar\.gz\..*tar: Fresh\s*$/s)
     await page.getByText('2 nodes reporting.').waitFor()
+    expect(await type('server', 'sudo netq setup node')).toMatchObject({ status: 0, err: '' })
     await submitSetting(page, 'Channels', 'Add channel', {
       name: 'console',
       type: 'webhook',
@@ -117,34 +120,46 @@ function defineTests() {
   })
 
   it('netq setup asks its questions on a terminal, and prints the line unbroken', async () => {
-    const answers = ['', 'webhook', receiver.url, SECRET, 'n', 'y', 'n', '']
-    const prompts = [
-      'detect it',
-      'Enter to skip',
-      'URL:',
-      'characters:',
-      'each other',
-      'in use',
-      'every agent',
-      'one first',
+    const dialog = [
+      ['and a login', ''],
+      ['Send pages', 'webhook'],
+      ['URL:', receiver.url],
+      ['not shown', 'short'],
+      ['must have', SECRET],
+      ['each other', 'n'],
+      ['in use', 'y'],
+      ['one first', ''],
+      ['detect it', ''],
     ]
-    const typist = answers.map(
-      (answer, i) => `until grep -qs '${prompts[i]}' screen; do sleep 0.1; done; echo '${answer}'`,
+    // A secret that is typed before its prompt would be echoed.
+    const typist = dialog.map(
+      ([prompt, answer]) =>
+        `until grep -qs '${prompt}' screen; do sleep 0.1; done; sleep 0.5; echo '${answer}'`,
     )
-    const wait = "until grep -q 'Then run\\|stopped' screen; do sleep 0.1; done"
+    const wait = "until grep -q 'Then run\\|stopped\\|it again' screen; do sleep 0.1; done"
     const script = `cd; (${[...typist, wait].join('; ')}) | script -qfec 'stty cols 80; sudo netq setup' screen`
     const output = await expectSuccess(paste('server', script))
     expect(findLine(output)).toMatch(/ 10\.0\.0\.5 \$k\)$/)
     expect(output).not.toContain(SECRET)
     await receiver.waitForEvent('the test arrives', /TEST/)
     expect(await run('server', 'netq show enrollment; netq show flow-learning')).toMatch(/\(token\).*is on/s)
+    expect(await run('server', 'netq show store-access json')).toContain('"enrolled"')
+  })
+
+  it('the new network has one line for its missing time daemon, and no incomplete past', async () => {
+    await until('netq status names the remedy', async () => {
+      const { out, status } = await type('server', 'netq status')
+      expect(out).toMatch(/^No faults found.*\n +Not set up: .* server, tar\. .*chrony\n\n/)
+      expect([status, out]).toEqual([2, expect.stringMatching(/^Security: \d weak settings/m)])
+      return true
+    })
+    expect(await run('server', 'netq show outages')).toContain('The record begins at')
   })
 
   it('and runs again with flags alone', async () => {
     line = findLine(
-      await run('server', `sudo netq setup webhook ${receiver.url} secret '${SECRET}' harden yes`),
+      await run('server', `sudo netq setup webhook ${receiver.url} secret '${SECRET}' probes harden yes`),
     )
-    expect(await run('server', 'netq show store-access json')).toContain('"enrolled"')
     const files = readdirSync(join(set.getMachine('server').root, DOWNLOADS))
     expect(files.filter((name) => /_(amd|arm)64\.(deb|rpm|tar\.gz)$/.test(name))).toHaveLength(6)
   })
@@ -239,6 +254,22 @@ function defineTests() {
       expect(await run(name, 'netq --version')).toContain(VERSION)
       expect(await run(name, 'systemctl show -P MainPID netq-agent')).not.toBe(pid)
     }
+  })
+
+  it('four nodes without fping, which came one after the other, have sent one warning', async () => {
+    await receiver.waitForEvent('the warning arrives', /fping/)
+    const sent = receiver.events.filter(({ message }) => message.includes('fping'))
+    expect(sent.map(({ severity }) => severity)).toEqual(['WARNING'])
+  })
+
+  it('a node without a token waits for approval by the hardened server', async () => {
+    const reset = 'systemctl stop netq-agent && rm -r /var/lib/netq/agent/* && hostname late'
+    await run('deb', `sudo sh -c '${reset} && echo late >/etc/hostname'`)
+    await run('deb', 'sudo netq config add server 10.0.0.5 && sudo netq config restart agent')
+    await until('it asks', async () => /^late +enrollment/m.test(await run('server', 'netq show enrollment')))
+    expect(await run('server', 'netq show agents')).not.toMatch(/^late /m)
+    await run('server', 'sudo netq accept agent late yes')
+    await until('it reports', async () => /^late +Fresh/m.test(await run('server', 'netq show agents')))
   })
 
   it("the RPM's runtime and native module run against glibc 2.28", () => {
