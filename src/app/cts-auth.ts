@@ -1,3 +1,4 @@
+import { PROTOCOL_VERSIONS } from '../contracts/protocol/version.ts'
 import { Daemon, startLoop } from '../platform/daemon/daemon.ts'
 import { openLocalStore } from '../server/api/core/forward-to-master.ts'
 import { editLogins } from '../server/api/security/agent-logins.ts'
@@ -5,9 +6,11 @@ import type { AuditRecorder } from '../server/audit/recorder.ts'
 import { encryptSafetyCopies, readBackupRecipients } from '../server/backup/encryption.ts'
 import { removeOrphanedTempFiles } from '../server/backup/temp-redis.ts'
 import { BackupMonitor } from '../server/backup/trigger-and-monitor.ts'
+import { collectReports, findMasterReport } from '../server/control/decide/cluster-facts.ts'
 import { SearchingAgentDetector } from '../server/health/searching-agents.ts'
 import { grantRenames } from '../server/hosts/renames.ts'
 import { AclSynchronizer } from '../server/logins/acl-synchronizer.ts'
+import { ReplacedServerSilencer } from '../server/logins/replaced-server.ts'
 import { tendServerAgents } from '../server/logins/server-agents.ts'
 import { HttpsCertificateManager } from '../server/pki/https-certificate-manager.ts'
 import { DeviceAssigner } from '../server/pollers/assigner.ts'
@@ -20,7 +23,7 @@ import { type ControlLoop, createControlLoop, startControlLoop } from './cts-aut
 import { createHealthSources, serveHealth } from './cts-auth/health.ts'
 import { type ClusterDaemonDeps, listCertificateNames, loadLocalServer } from './cts-auth/local-server.ts'
 import { isolateMisplacedServer, startAddressChangeCheck } from './cts-auth/misplaced-server.ts'
-import { createNotifierSettings } from './cts-auth/notifier.ts'
+import { createNotifierSettings, type NotifierSettings } from './cts-auth/notifier.ts'
 import { servePeers } from './cts-auth/peer-server.ts'
 import { createRateLimits, startPolicing } from './cts-auth/rate-limits.ts'
 import { createConsoleSessions } from './cts-auth/sessions.ts'
@@ -73,7 +76,7 @@ export class ClusterDaemon extends Daemon<ClusterDaemonDeps> {
     startBackupLoops(deps, control, backups)
     startLoop(deps, 'custom check sync', () => customChecks.poll())
     startAgentLoops(deps, control)
-    startLoginLoops(deps, control, audit)
+    startLoginLoops(deps, control, audit, notifier)
     startPolicing(deps, limits)
     await startControlLoop(deps, control)
     await deps.systemd.ready()
@@ -141,19 +144,33 @@ function startBackupLoops(
   )
 }
 
-/** Starts the loops that enforce the store-access setting. */
-function startLoginLoops(deps: ClusterDaemonDeps, control: ControlLoop, audit: AuditRecorder): void {
-  const { self, identity, local, controller } = control
+/** Starts the loops that enforce the store-access setting, and enroll this server's agent. */
+function startLoginLoops(
+  deps: ClusterDaemonDeps,
+  control: ControlLoop,
+  audit: AuditRecorder,
+  notifier: NotifierSettings,
+): void {
+  const { self, identity, local, controller, observer } = control
   const synchronizer = new AclSynchronizer({
     openAdmin: () => local.redisWithLongTimeout(),
     secrets: () => controller.secrets,
   })
   startLoop(deps, 'Redis users', () => synchronizer.poll())
+  const silencer = new ReplacedServerSilencer((host, server) =>
+    notifier.changeWindows.openForReplacedServer(host, server),
+  )
+  const canMasterEnroll = () => {
+    const master = observer.last && findMasterReport([...collectReports(observer.last.view).values()])
+    return (master?.protocol ?? 0) >= PROTOCOL_VERSIONS.serverJoin
+  }
   startLoop(deps, "servers' agents", () =>
     tendServerAgents({
       paths: deps.paths,
       self,
       fingerprint: identity.fingerprint,
+      silencer,
+      canMasterEnroll,
       openStore: () => openLocalStore(control),
       write: (edit) => editLogins(control, edit),
       audit: (event) => audit.record(event),

@@ -7,6 +7,9 @@ import { requireSilenceLimit } from './silence-api.ts'
 /** The name of a silence is used again, so the comment identifies the one of a change. */
 const toComment = ({ name }: PlannedChange) => `until netq change end ${name}`
 
+/** Leaves the operator time to shut the machine down, and to decommission its host. */
+const REPLACED_SERVER_SILENCE_MS = 3_600_000
+
 /** Keeps one silence per planned change. */
 export class ChangeWindowEditor {
   private readonly deps: NotifierApiDeps
@@ -25,6 +28,16 @@ export class ChangeWindowEditor {
         Date.now(),
         settledNow,
       )
+      requireSilenceLimit(sections)
+    })
+  }
+
+  async openForReplacedServer(host: string, server: string): Promise<void> {
+    const rule = buildNodeRule(host, undefined, await this.deps.local.reader().agents())
+    const comment = `server ${server} was replaced; to remove its host: netq decommission ${host}`
+    const until = Date.now() + REPLACED_SERVER_SILENCE_MS
+    await editSettings(this.deps, (sections, _, settledNow) => {
+      appendSilence(sections, { rule, until, comment, by: 'netq' }, Date.now(), settledNow)
       requireSilenceLimit(sections)
     })
   }

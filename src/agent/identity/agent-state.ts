@@ -10,6 +10,7 @@ import { type AgentCredentials, logIn } from '../../store/ingest/session.ts'
 import { isDefaultHostname } from '../../text/net/hostname.ts'
 import { parseJsonObject } from '../../text/parse/json.ts'
 import { AgentSecret } from './agent-secret.ts'
+import { readMemberState } from './local-membership.ts'
 import { deriveAgentId, readInstanceId, readMachineId } from './machine-id.ts'
 import { NodeIdentityPublisher } from './node-identity.ts'
 
@@ -31,6 +32,8 @@ const stateSchema = z.looseObject({
 
 /** With the accepted name, this is as many as the store considers. */
 const MAX_TRIED_NAMES = 3
+/** A server enrolls its agent within this time of joining, unless it has much data to copy. */
+const JOINING_MS = 60_000
 
 interface AgentStateOptions {
   readonly paths: InstallPaths
@@ -48,6 +51,7 @@ export class PersistentAgentState {
   private readonly options: AgentStateOptions
   private readonly nodeIdentity: NodeIdentityPublisher
   private stored: z.infer<typeof stateSchema>
+  private joinedAt = Number.NEGATIVE_INFINITY
 
   /** Loads the state file, or creates it. State that was cloned from another machine gets a new identity. */
   constructor(options: AgentStateOptions) {
@@ -139,6 +143,29 @@ export class PersistentAgentState {
     if (nextSecret === undefined) return
     this.secret.replace(nextSecret)
     this.credentials()
+  }
+
+  /**
+   * Adopts the cluster that the telemetry server on this machine has joined, if the agent reports to that
+   * server or to another member. The local Redis is then a replica, which would not tell it the list.
+   */
+  followLocalServer(): void {
+    const [configured = '', ...others] = this.configuredServers
+    const member = others.length === 0 ? readMemberState(this.options.paths) : undefined
+    if (!member?.desired.formed || member.desired.clusterId === this.stored.cluster) return
+    const { order, clusterId } = member.desired
+    if (!['127.0.0.1', '::1', ...order].includes(configured)) return
+    const pins = Object.entries(member.pins).filter(([address]) => order.includes(address))
+    this.certificates.applyClusterPins(new Map(pins))
+    this.options.log.info(`this server has joined a cluster: ${order.join(' ')}`)
+    this.stored = { ...this.stored, learned: order, cluster: clusterId }
+    this.joinedAt = performance.now()
+    this.save()
+  }
+
+  /** True while the local server is about to enroll this agent. */
+  get isJoining(): boolean {
+    return performance.now() - this.joinedAt < JOINING_MS
   }
 
   /** Adopts the server list and certificates that a store reports. Throws for a foreign cluster. */

@@ -53,6 +53,7 @@ export class MasterSearch {
     }
     while (!signal.aborted) {
       const startedAt = performance.now()
+      state.followLocalServer()
       const master = (await this.attempt(this.finder, true)) ?? (await this.findNewClusterMaster())
       this.foundAt = performance.now()
       if (master) {

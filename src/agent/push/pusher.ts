@@ -182,7 +182,7 @@ export class Pusher {
     if (error instanceof HostnameConflictError) {
       const details = error instanceof ApprovalRequiredError ? { asks: true as const } : {}
       this.status.report('refused', message, tried, details)
-      return HOSTNAME_CONFLICT_RETRY_MS
+      return this.deps.state.isJoining ? MAX_RETRY_DELAY_MS : HOSTNAME_CONFLICT_RETRY_MS
     }
     if (error instanceof RetryLaterError) {
       this.status.report('refused', message, tried)

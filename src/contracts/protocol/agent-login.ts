@@ -42,6 +42,15 @@ export const loginEditSchema = z.discriminatedUnion('do', [
     secret: sha1Schema,
     token: sha1Schema.or(z.literal('-')),
   }),
+  // Gives a hostname to a member's own agent, if `owner` still has it.
+  z.object({
+    do: z.literal('enroll-server'),
+    host: z.string().regex(/^[a-z\d][\w.-]{0,252}$/),
+    server: ipSchema,
+    fingerprint: z.string().regex(FINGERPRINT_PATTERN),
+    secret: sha1Schema,
+    owner: z.string().max(40),
+  }),
   z.object({ do: z.literal('revoke-server'), fingerprint: z.string().regex(FINGERPRINT_PATTERN) }),
 ])
 
@@ -52,4 +61,6 @@ export const loginEditResultSchema = z.object({
   revoked: optionalField(z.array(z.string().max(253))),
   /** The hosts that were revoked when their server left, and are admitted again now that it is back. */
   readmitted: optionalField(z.array(z.string().max(253))),
+  /** True if a member's agent has got a hostname that it did not have. */
+  isEnrolled: optionalField(z.boolean()),
 })

@@ -52,7 +52,7 @@ export function listRestoreItems(): RestoreItem[] {
     ...declare('fill', 'probe assignments', 'c:probes'),
     ...declare('fill', 'agent revocations', 'c:revoked'),
     ...declare('fill', "records of the servers' agents", 'c:server-agents'),
-    ...declare('keep', 'servers and roles', 'c:cluster', 'c:roles'),
+    ...declare('keep', 'servers and roles', 'c:cluster', 'c:roles', 'c:server-hosts'),
     ...declare('keep', 'failover history', 'c:events'),
     ...declare('keep', 'alerts and outages', 'c:alerting', 'c:alert-conditions'),
     ...declare('keep', 'delivery progress', 'c:cursors', 'c:audit-senders'),

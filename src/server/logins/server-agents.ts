@@ -1,40 +1,43 @@
-import { hash } from 'node:crypto'
-import type { AuditEvent } from '../../contracts/events/audit.ts'
-import type { LoginEdit, LoginEditResult } from '../../contracts/protocol/agent-login.ts'
-import { readIfRegularFile } from '../../platform/files.ts'
-import type { InstallPaths } from '../../platform/paths.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { parseCertificatePins } from '../../store/ingest/cluster-info.ts'
 import { formatServerAgent, readStoreAccess } from '../../store/settings/logins.ts'
+import { enrollOwnAgent, hashFile, type OwnAgentDeps } from './own-agent.ts'
+import type { ReplacedServerSilencer } from './replaced-server.ts'
 
 const POLL_INTERVAL_MS = 1000
 
-interface ServerAgentDeps {
-  readonly paths: Pick<InstallPaths, 'agentSecret' | 'agentToken'>
-  /** This server's address, and the fingerprint of its identity. */
-  readonly self: string
-  readonly fingerprint: string
+interface ServerAgentDeps extends OwnAgentDeps {
+  readonly silencer: ReplacedServerSilencer
+  /** False while the master runs a release that cannot enroll a server's agent. */
+  canMasterEnroll(): boolean
   openStore(): Promise<StoreHandle>
-  write(edit: LoginEdit): Promise<LoginEditResult>
-  audit(event: AuditEvent): void
 }
 
-/**
- * A server runs an agent too, whose secret would give a former member a login. So each server records its
- * agent's credentials, and the master revokes those of a server that has left. Returns the next delay in ms.
- */
+type Observation = Awaited<ReturnType<typeof observe>>
+
+/** Lets the agents that run on the servers join and leave with them. Returns the next delay in ms. */
 export async function tendServerAgents(deps: ServerAgentDeps): Promise<number> {
   // The control loop reports an outage of Redis.
   const observed = await observe(deps).catch(() => undefined)
   if (!observed) return POLL_INTERVAL_MS
+  const { store, members, isListed, isMaster, requiresLogins } = observed
+  if (requiresLogins) await tendLogins(deps, observed)
+  if (isListed && members.length > 1 && deps.canMasterEnroll()) await enrollOwnAgent(deps, store, observed)
+  await deps.silencer.update(store, observed, isMaster)
+  return POLL_INTERVAL_MS
+}
+
+/**
+ * The secret of a server's agent would give a former member a login. So each server records its agent's
+ * credentials, and the master revokes those of a server that has left.
+ */
+async function tendLogins(deps: ServerAgentDeps, observed: Observation): Promise<void> {
   const { self: server, fingerprint, paths } = deps
-  const { records, members, pins, isMaster, isLinked } = observed
+  const { records, hasLeft, isListed, isMaster } = observed
   const audit = (action: string, args: Record<string, string>) =>
     deps.audit({ user: 'netq', source: 'system', result: 'succeeded', action, arguments: args })
-  // A server that is joining waits until the store lists it, so that no master takes it for a former member.
-  const hasLeft = (ip: string, theirs: string) => !members.includes(ip) || (pins.get(ip) ?? theirs) !== theirs
   const [secret, token = '-'] = [paths.agentSecret, paths.agentToken].map(hashFile)
-  if (secret && (isMaster || isLinked) && !hasLeft(server, fingerprint)) {
+  if (secret && isListed) {
     const agent = { server, secret, token }
     if (records[fingerprint] !== formatServerAgent(agent)) {
       const { readmitted = [] } = await deps.write({ do: 'record-server', fingerprint, ...agent })
@@ -48,17 +51,11 @@ export async function tendServerAgents(deps: ServerAgentDeps): Promise<number> {
     const { revoked = [] } = await deps.write({ do: 'revoke-server', fingerprint: theirs })
     audit('agent revocation', { formerMember, hostnames: revoked.join(' ') })
   }
-  return POLL_INTERVAL_MS
 }
 
-function hashFile(path: string): string | undefined {
-  const text = readIfRegularFile(path)?.trim()
-  return text ? hash('sha1', text) : undefined
-}
-
-async function observe({ openStore, self }: ServerAgentDeps) {
+async function observe({ openStore, self, fingerprint }: ServerAgentDeps) {
   const store = await openStore()
-  if ((await readStoreAccess(store)) !== 'enrolled') return undefined
+  const requiresLogins = (await readStoreAccess(store)) === 'enrolled'
   const { redis, keys } = store
   // The records are read first: the list that follows is at least as new.
   const [records, [servers, certificates], [role, , , link]] = await Promise.all([
@@ -68,5 +65,9 @@ async function observe({ openStore, self }: ServerAgentDeps) {
   ])
   const members = servers ? servers.split(' ') : [self]
   const pins = parseCertificatePins(certificates ?? '')
-  return { records, members, pins, isMaster: role === 'master', isLinked: link === 'connected' }
+  const hasLeft = (ip: string, theirs: string) => !members.includes(ip) || (pins.get(ip) ?? theirs) !== theirs
+  const isMaster = role === 'master'
+  // A server that is joining waits until the store lists it, so that no master takes it for a former member.
+  const isListed = (isMaster || link === 'connected') && !hasLeft(self, fingerprint)
+  return { store, requiresLogins, records, members, hasLeft, isMaster, isListed }
 }

@@ -68,6 +68,8 @@ export function buildStoreKeys(prefix: string) {
     enrolment: `${prefix}c:enrolment`,
     enrolmentTokens: `${prefix}c:enrolment-tokens`,
     serverAgents: `${prefix}c:server-agents`,
+    serverHosts: `${prefix}c:server-hosts`,
+    departed: `${prefix}c:departed`,
     /** During a restore, the backup's keys are staged under this prefix. */
     staged: `${prefix}r:`,
   }

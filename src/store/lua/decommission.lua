@@ -22,6 +22,12 @@ local function remove_host(args, force, revokes)
   call('SREM', DATA .. 'hosts', host)
   revoke_login(host, revokes and call('HGET', OWNERS, host))
   call('HDEL', OWNERS, host)
+  -- A member's record keeps it from enrolling its agent again. A former member may, if it returns.
+  local server = match(call('HGET', CONTROL .. 'server-hosts', host) or '', '^%S+')
+  local members = ' ' .. (call('HGET', CONTROL .. 'cluster', 'servers') or '') .. ' '
+  if server and not string.find(members, ' ' .. server .. ' ', 1, true) then
+    call('HDEL', CONTROL .. 'server-hosts', host)
+  end
   remove_pending(host)
   reset_usage(host)
   log_changes(host, fields[3] or '0', '0', int(now), 'X\tdecommissioned')

@@ -55,6 +55,23 @@ local function record_server_agent(_, args)
   return hosts
 end
 
+-- netq_enroll_server host digest record owner
+-- Gives a hostname to the agent of a member, if `owner` still has it ('' for nobody), and records that.
+-- Returns 1 if the owner has changed.
+local function enroll_server_agent(_, args)
+  local host, digest, owner = args[1], args[2], args[4]
+  if (call('HGET', OWNERS, host) or '') ~= owner then return 0 end
+  call('HSET', CONTROL .. 'server-hosts', host, args[3])
+  if owner == digest then return 0 end
+  set_login(host, nil)
+  call('HSET', OWNERS, host, digest)
+  call('HDEL', agent_key(host), 'session')
+  call('HDEL', DEPARTED, host)
+  -- A former member has returned with its agent.
+  if call('HGET', REVOKED, host) == digest then call('HDEL', REVOKED, host) end
+  return 1
+end
+
 -- netq_revoke_server fingerprint
 -- Revokes what was on the disk of a former member, and returns the revoked hosts.
 local function revoke_server(_, args)
@@ -70,4 +87,5 @@ end
 register_for_servers('netq_login', grant_login, 'allow-oom')
 register_for_servers('netq_revoke', revoke, 'allow-oom')
 register_for_servers('netq_server_agent', record_server_agent, 'allow-oom')
+register_for_servers('netq_enroll_server', enroll_server_agent, 'allow-oom')
 register_for_servers('netq_revoke_server', revoke_server, 'allow-oom')

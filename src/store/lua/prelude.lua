@@ -118,6 +118,7 @@
 | CONTROL revoked          | HASH   | <host>                | the owner that was revoked or decommissioned
 | CONTROL departed         | HASH   | <host>                | revoked with its server: "<fingerprint> <SHA-1>"
 | CONTROL server-agents    | HASH   | <fingerprint>         | "<ip> <its agent's SHA-1> <its token's SHA-1>"
+| CONTROL server-hosts     | HASH   | <host>                | a server's agent: "<ip> <fingerprint> <SHA-1>"
 | CONTROL enrolment-tokens | HASH   | <SHA-1 of a token>    | an enrollment token's metadata, as JSON
 ]]
 local DATA = '@PREFIX@d:'

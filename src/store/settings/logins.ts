@@ -1,3 +1,4 @@
+import { formatServerHost } from '../../contracts/cluster/server-host.ts'
 import type { LoginEdit, LoginEditResult } from '../../contracts/protocol/agent-login.ts'
 import { storeAccessSetting } from '../../contracts/settings/scalar-settings.ts'
 import type { StoreAccessMode } from '../../contracts/settings/store-access.ts'
@@ -65,6 +66,16 @@ export async function writeLoginEdit(
       return {
         readmitted: (await call('netq_server_agent', edit.fingerprint, formatServerAgent(edit))) as string[],
       }
+    case 'enroll-server': {
+      const reply = await call(
+        'netq_enroll_server',
+        edit.host,
+        edit.secret,
+        formatServerHost(edit),
+        edit.owner,
+      )
+      return { isEnrolled: reply === 1 }
+    }
     case 'revoke-server':
       return { revoked: (await call('netq_revoke_server', edit.fingerprint)) as string[] }
   }

@@ -37,7 +37,7 @@ const allowedImports: Record<string, readonly string[]> = {
   'src/server/redis': ['store', 'contracts', 'config', 'platform', 'text'],
   'src/server/probes': ['store', 'contracts', 'tables', 'text'],
   'src/server/pollers': ['store', 'contracts', 'platform', 'text'],
-  'src/server/logins': ['server/redis', 'store', 'contracts', 'config', 'platform'],
+  'src/server/logins': ['server/redis', 'store', 'contracts', 'config', 'platform', 'text'],
   'src/server/hosts': ['network/graph', 'network/expectations', 'store', 'contracts'],
   'src/server/audit': ['notifier', 'store', 'contracts', 'config', 'platform', 'text'],
   'src/server/auth': ['server/audit', 'contracts', 'platform', 'text'],
