@@ -157,7 +157,7 @@ export class Notifier {
       await this.checkWriteOutage(seen ?? undefined, local ?? undefined)
     }
     const [view, { store, reader, health, master }] = [await viewCall, await localRead]
-    this.ownConsoleUrl = formatOwnConsoleUrl(view.self)
+    this.ownConsoleUrl = formatOwnConsoleUrl(view.reachableAt ?? view.self)
     this.writeStatus(master)
     if (getWriteOutageReason(view) !== undefined) return
     await this.pendingRecords.flush((records) =>
@@ -166,7 +166,8 @@ export class Notifier {
     if (!master) return
     const observed = await store.readObservations()
     const [current, asking, pollers] = await Promise.all([readAgents(), reader.asking(), store.readPollers()])
-    const snapshot = { agents: current, asking, pollers, health, view, now: Date.now() }
+    const serverHosts = await store.readServerHosts()
+    const snapshot = { agents: current, asking, pollers, serverHosts, health, view, now: Date.now() }
     await store.writeObservations(this.observer.findChanges(snapshot, observed))
   }
 

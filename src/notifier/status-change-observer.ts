@@ -2,7 +2,9 @@ import {
   computeFreeSpaceFractions,
   LOW_FREE_SPACE_FRACTION,
 } from '../contracts/cluster/cluster-view-schema.ts'
+import type { ServerHost } from '../contracts/cluster/server-host.ts'
 import { AWAITING_FIRST_POLL, POLLER_TIMEOUT_MS } from '../contracts/devices/poll-status.ts'
+import { SERVER_LIST_KEY, type ServerListRow } from '../contracts/events/server-list-events.ts'
 import {
   LIMIT_REACHED_KEY,
   LOST_CHANGES_KEY,
@@ -13,7 +15,7 @@ import {
   type QuotaViolation,
   quotaReasons,
 } from '../contracts/messages/quota-reasons.ts'
-import { serverStatuses, stripVolatileFacts } from '../contracts/messages/server-status.ts'
+import { type ServerStatus, serverStatuses, stripVolatileFacts } from '../contracts/messages/server-status.ts'
 import { OUTAGE_SERIES } from '../contracts/outages/outage.ts'
 import type { ClusterView } from '../contracts/protocol/local-api.ts'
 import { isMissingTool } from '../contracts/protocol/missing-tools.ts'
@@ -23,6 +25,7 @@ import { PENDING_AGENT_ACTIVE_MS, type PendingAgent } from '../contracts/setting
 import type { PollerRecord } from '../store/read/pollers.ts'
 import { findTable } from '../tables/index.ts'
 import { observeDevice, PollerObserver } from './device-observer.ts'
+import { ServerChange } from './server-change.ts'
 import type { ObservedStatusRow } from './store/notifier-store.ts'
 
 /** Returns an agent's status, such as Fresh or Rotten. See network/state/agent-liveness.ts. */
@@ -48,12 +51,15 @@ export interface ObservedClusterState {
   readonly view: ClusterView
   /** Undefined if there are no devices. */
   readonly pollers?: readonly PollerRecord[] | undefined
+  /** The agents of the members, and of former ones. */
+  readonly serverHosts?: readonly ServerHost[]
   readonly now: number
 }
 
 /** Rows as JSON, keyed by `<table>\t<host>\t<key>`. */
 type StoredRows = Readonly<Record<string, string>>
 type ObservedRow = Readonly<Record<string, unknown>>
+type ServerRow = { readonly status: string; readonly code: ServerStatus['code']; readonly role: string }
 type AgentObservation = Omit<ObservedStatusRow, 'table'>
 
 /** Low memory or disk space recovers only above this free ratio, to prevent flapping. */
@@ -92,6 +98,8 @@ export class StatusChangeObserver {
       desired.set(`${table}\t${host}\t${key}`, { table, host, key, row })
     const getRow = (table: string, host: string, key: string) =>
       parseObservedRow(observed, `${table}\t${host}\t${key}`)
+    const serverRows = this.getStableServerRows(snapshot.view)
+    const change = followServerChange(snapshot, observed, serverRows)
     // Just after a write outage, every poller counts as alive.
     const isSettled = snapshot.health.markerTime - snapshot.health.writableSince > POLLER_TIMEOUT_MS
     const polled = isSettled
@@ -107,7 +115,8 @@ export class StatusChangeObserver {
     }
     for (const { table, host, key, row } of polled) put(table, host, key, row)
     for (const { hostname, limited, losses } of snapshot.agents) {
-      if (losses) put('agent', hostname, LOST_CHANGES_KEY, losses.at(-1))
+      if (losses)
+        put('agent', hostname, LOST_CHANGES_KEY, markLoss(losses.at(-1), hostname, snapshot, change))
       const previous = parseObservedRow(observed, `agent\t${hostname}\t${LIMIT_REACHED_KEY}`)
       const row = toLimitRow(limited, snapshot.now, previous)
       if (row) put('agent', hostname, LIMIT_REACHED_KEY, row)
@@ -115,8 +124,11 @@ export class StatusChangeObserver {
     for (const entry of this.findCollectionChanges(snapshot, observed))
       put('agent', entry.host, entry.key, entry.row)
     const known = (host: string, key: string) => getRow('cluster', host, key)
-    for (const row of this.getStableServerRows(snapshot.view))
-      put('cluster', row.server, `server ${row.server}`, row.row)
+    for (const { server, row } of serverRows) {
+      const key = `server ${server}`
+      put('cluster', server, key, { ...row, ...change.markStatus(server, row.code, known(server, key)) })
+    }
+    if (change.row) put('cluster', CLUSTER_PSEUDO_HOST, SERVER_LIST_KEY, change.row)
     for (const { server, room } of snapshot.view.servers) {
       if (!room) continue
       const { memory, disk } = computeFreeSpaceFractions(room)
@@ -128,14 +140,15 @@ export class StatusChangeObserver {
       if (held && (before || held.length > 0))
         put('cluster', server, `held ${server}`, toHostListRow('held', held, before))
     }
-    for (const { key, hosts } of groupPendingAgents(snapshot))
+    for (const { key, hosts } of groupPendingAgents(snapshot, change))
       put('cluster', CLUSTER_PSEUDO_HOST, key, toHostListRow('asked', hosts, known(CLUSTER_PSEUDO_HOST, key)))
     const { lastChange } = snapshot.view
     // Do not rewrite a recorded master change: its write gap becomes inexact once the log is trimmed.
     if (lastChange && known(CLUSTER_PSEUDO_HOST, 'master')?.at !== lastChange.time) {
       const { time, to, why, gap, exact, stopped } = lastChange
       const writeGap = gap === undefined ? {} : { gapMs: gap, exact, stopped }
-      put('cluster', CLUSTER_PSEUDO_HOST, 'master', { master: to, why, gapMs: null, ...writeGap, at: time })
+      const row = { master: to, why, gapMs: null, ...writeGap, at: time }
+      put('cluster', CLUSTER_PSEUDO_HOST, 'master', change.isReplacing ? { ...row, planned: true } : row)
     }
     const isChanged = ({ table, host, key, row }: ObservedStatusRow) =>
       (observed[`${table}\t${host}\t${key}`] ?? '') !== (row ? JSON.stringify(row) : '')
@@ -196,7 +209,7 @@ export class StatusChangeObserver {
     return [...failures.filter(isNew), ...recoveries]
   }
 
-  private getStableServerRows({ servers }: ClusterView): { server: string; row: object }[] {
+  private getStableServerRows({ servers }: ClusterView): { server: string; row: ServerRow }[] {
     const rows = servers.map(({ server, status, role }) => ({
       server,
       row: { status: serverStatuses.format(stripVolatileFacts(status)), code: status.code, role },
@@ -223,15 +236,46 @@ export class StatusChangeObserver {
   }
 }
 
-/** Splits the agents pending approval into those that claim a known hostname and those with a new one. */
-function groupPendingAgents({
-  asking,
-  agents,
-  now,
-}: ObservedClusterState): { key: string; hosts: string[] }[] {
+function followServerChange(
+  { view, now }: ObservedClusterState,
+  observed: StoredRows,
+  serverRows: readonly { readonly server: string; readonly row: ServerRow }[],
+): ServerChange {
+  const row = parseObservedRow(observed, `cluster\t${CLUSTER_PSEUDO_HOST}\t${SERVER_LIST_KEY}`)
+  const known = Object.keys(observed).flatMap(
+    (field) => /^cluster\t\S+\tserver (\S+)$/.exec(field)?.[1] ?? [],
+  )
+  const healthy = serverRows.filter(({ row }) => row.code === 'ok').map(({ server }) => server)
+  return new ServerChange(view, now, { row: row as ServerListRow | undefined, known }, healthy)
+}
+
+/** What a new member's agent had sent to its own store is archived with that store, as announced. */
+function markLoss(
+  loss: object | undefined,
+  hostname: string,
+  { serverHosts = [] }: ObservedClusterState,
+  change: ServerChange,
+): object | undefined {
+  const isNewMember = serverHosts.some(({ host, server }) => host === hostname && change.isNewMember(server))
+  return loss && isNewMember ? { ...loss, planned: true } : loss
+}
+
+/**
+ * Splits the agents pending approval into those that claim a known hostname and those with a new one. It
+ * omits the agent of a server that is about to enroll it, or that has left the cluster.
+ */
+function groupPendingAgents(
+  { asking, agents, serverHosts = [], view, now }: ObservedClusterState,
+  change: ServerChange,
+): { key: string; hosts: string[] }[] {
   const known = new Set(agents.map(({ hostname }) => hostname))
+  const former = serverHosts.filter((one) => !view.servers.some(({ server }) => server === one.server))
   const recent = asking
     .filter((entry) => isRecent(entry.asked, now, PENDING_AGENT_ACTIVE_MS))
+    .filter(({ address = '' }) => !change.isNewMember(address))
+    .filter(
+      ({ hostname, digest }) => !former.some(({ host, secret }) => host === hostname && secret === digest),
+    )
     .map(({ hostname }) => hostname)
   return [
     { key: 'names', hosts: recent.filter((host) => known.has(host)) },

@@ -63,6 +63,10 @@ export const clusterViewSchema = z.object({
   formed: z.boolean(),
   servers: z.array(server).max(10),
   lastChange: optionalField(masterChange),
+  /** The server list of a pending change. */
+  proposed: optionalField(z.array(shortText).max(10)),
+  /** Only from a standalone server without an address of its own: where others reach it, if known. */
+  reachableAt: optionalField(shortText),
   /** Only from a misplaced server, which lists no servers: true if a member accepts writes. */
   acceptsWrites: optionalField(z.boolean()),
 })

@@ -55,9 +55,10 @@ function toEventDraft(table: string, change: KeyedRowChange): EventDraft | undef
 
 /** @param time in epoch milliseconds */
 export function draftToEvent(hostname: string, time: number, draft: EventDraft): EventWithoutId {
-  const { type, severity, message, about, recovers } = draft
+  const { type, severity, message, about, recovers, isPlanned } = draft
   const subject = `${type} ${hostname} ${about}`
-  return { time, hostname, type, severity, message, subject, recovers: recovers === true }
+  const event = { time, hostname, type, severity, message, subject, recovers: recovers === true }
+  return isPlanned ? { ...event, isPlanned } : event
 }
 
 export function parseLoggedRow(json: string | undefined): Row | undefined {

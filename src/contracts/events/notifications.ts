@@ -36,6 +36,8 @@ export interface Event {
   readonly alert?: AlertDetails
   /** Set for a problem that has no recovery, such as a flood or a gap in the notifications. */
   readonly isOneTime?: true
+  /** Set for a step of a planned change of the servers, which goes to syslog only. */
+  readonly isPlanned?: true
 }
 
 /** Returns true for an event that no recovery follows. */
@@ -85,5 +87,5 @@ export interface DeliveryRecord {
   /** The number of delivery attempts. */
   readonly tries: number
   readonly problem?: string
-  readonly event: Omit<Event, 'alert' | 'isOneTime'>
+  readonly event: Omit<Event, 'alert' | 'isOneTime' | 'isPlanned'>
 }

@@ -15,6 +15,7 @@ import { BASELINE_SERIES } from '../protocol/baseline.ts'
 import { isMissingTool } from '../protocol/missing-tools.ts'
 import type { ValidationResult, ValidationStatus } from '../settings/scheduled-validation.ts'
 import { LOGIN_KEY, POLLERS_KEY, toLoginEvent, toPollerEvent, toReachabilityEvent } from './device-events.ts'
+import { SERVER_LIST_KEY, toServerListEvent } from './server-list-events.ts'
 
 /*
  * Derives events from the `agent` and `cluster` tables, which the servers write themselves. Except for the
@@ -51,6 +52,9 @@ function toValidationEvent(key: string, { before, after }: TableChange): EventDr
     return buildEvent('INFO', `passed again: ${checked} checked`, true)
   return buildEvent('INFO', 'is not scheduled any more; its last result was a failure', true)
 }
+
+/** A step of a planned change is recorded. The change as a whole has one notification. */
+const asPlanned = (draft: EventDraft): EventDraft => ({ ...draft, severity: 'INFO', isPlanned: true })
 
 const isAlerting = (row: Row | undefined) => typeof row?.since === 'number' && row.quiet !== true
 
@@ -134,7 +138,11 @@ function toLossEvent({ hostname, key, before, after }: KeyedRowChange): EventDra
   const text = `changes were lost between ${formatIsoSeconds(from)} and ${formatIsoSeconds(reportedAt)}`
   // A decommissioned host that returns has lost nothing but what the operator removed.
   const severity = after?.isNewHost ? 'INFO' : 'WARNING'
-  return buildEvent(severity, `${text}${formatDetail(after, 'reason')}; the agent resends its current state`)
+  const event = buildEvent(
+    severity,
+    `${text}${formatDetail(after, 'reason')}; the agent resends its current state`,
+  )
+  return after?.planned ? asPlanned(event) : event
 }
 
 function toLimitEvent({ hostname, before, after }: KeyedRowChange): EventDraft | undefined {
@@ -172,7 +180,8 @@ function toCollectionEvent({ hostname, key, before, after }: KeyedRowChange): Ev
  * | key | row |
  * |---|---|
  * | `master` | {master, why, gapMs (or null), exact, stopped}; see text/format/failover-write-gap.ts |
- * | `server <ip>` | {status, code, role}; see messages/server-status.ts |
+ * | `server <ip>` | {status, code, role, planned, plannedSince}; see messages/server-status.ts |
+ * | `list` | ServerListRow (server-list-events.ts) |
  * | `writes` | {taken: boolean, reason, since: ms since the epoch} |
  * | `names`, `enrolment` | {state: 'asked' or 'quiet', detail}: pending agents with known and new hostnames |
  * | `memory <ip>`, `disk <ip>` | {state: 'ok' or 'low', detail} |
@@ -187,6 +196,7 @@ export function clusterChangeToEvent(change: KeyedRowChange): EventDraft | undef
   const buildEvent = createEventBuilder('Cluster', 'CLUSTER', key)
   if (kind === 'master') return toMasterEvent(buildEvent, change)
   if (kind === 'server') return toServerEvent(buildEvent, ip, change)
+  if (kind === SERVER_LIST_KEY) return toServerListEvent(buildEvent, change)
   if (kind === 'writes') return toWritesEvent(buildEvent, change)
   if (kind === 'memory' || kind === 'disk') return toFreeSpaceEvent(buildEvent, kind, ip, change)
   if (kind === POLLERS_KEY || kind === 'poller') return toPollerEvent(buildEvent, ip || undefined, change)
@@ -205,8 +215,12 @@ function toMasterEvent(buildEvent: EventBuilder, { before, after }: TableChange)
   const gapSuffix = formatGapSuffix(after)
   const causeSuffix = cause ? ` (${cause})` : ''
   if (from === undefined) return buildEvent('INFO', `${to} is the master${causeSuffix}`)
-  if (parseMasterChangeCause(cause) === 'switchover')
-    return buildEvent('INFO', `switchover: the master changed from ${from} to ${to}${gapSuffix}`)
+  if (parseMasterChangeCause(cause) === 'address')
+    return asPlanned(buildEvent('INFO', `the master changed from ${from} to ${to}${causeSuffix}`))
+  if (parseMasterChangeCause(cause) === 'switchover') {
+    const event = buildEvent('INFO', `switchover: the master changed from ${from} to ${to}${gapSuffix}`)
+    return after?.planned ? asPlanned(event) : event
+  }
   const details = `${causeSuffix}${gapSuffix}; agents resend unacknowledged changes`
   if (from === to) return buildEvent('WARNING', `${to} is the master again${details}`)
   const advice = parseMasterChangeCause(cause) === 'failover' ? `; investigate why ${from} failed` : ''
@@ -236,12 +250,23 @@ function toServerEvent(buildEvent: EventBuilder, ip: string, { before, after }: 
   // Name a failing server by the role that it had, and a recovered server by the role that it has now.
   const role = formatFieldForEvent(level === 0 ? after : before, 'role') ?? 'unknown'
   const server = `${role === 'unknown' ? 'server' : role} ${ip}`
-  if (!after) return buildEvent('INFO', `${server} left the cluster; it was ${from}`, previousLevel > 0)
-  if (level === 0 && previousLevel > 0)
-    return buildEvent('INFO', `${server}: status changed from ${from} to ok`, true)
+  const reportedLevel = before?.planned ? 0 : previousLevel
+  if (!after || level === 0) {
+    if (after && previousLevel === 0) return undefined
+    const text = after
+      ? `${server}: status changed from ${from} to ok`
+      : `${server} left the cluster; it was ${from}`
+    return reportedLevel > 0 ? buildEvent('INFO', text, true) : asPlanned(buildEvent('INFO', text))
+  }
+  if (level === undefined) return undefined
+  const to = formatFieldForEvent(after, 'status')
+  const isSame = from === to
+  const text = isSame
+    ? `${server}: status is still ${to}, so a planned change has not finished`
+    : `${server}: status changed from ${from} to ${to}`
+  if (after.planned) return isSame ? undefined : asPlanned(buildEvent('INFO', text))
   // A bad status may change often, as a sync percentage does. Report it only when its level gets worse.
-  if (level === undefined || level <= previousLevel) return undefined
-  const text = `${server}: status changed from ${from} to ${formatFieldForEvent(after, 'status')}`
+  if (level <= reportedLevel) return undefined
   if (level === 1) return buildEvent('WARNING', text)
   if (CRITICAL_IMPACTS[code]) return buildEvent('CRITICAL', `${text}: ${CRITICAL_IMPACTS[code]}`)
   return buildEvent('ERROR', `${text}; ${describeImpact(role, formatFieldForEvent(after, 'role'))}`)

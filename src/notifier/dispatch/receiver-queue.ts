@@ -390,7 +390,7 @@ export class ReceiverQueue {
   }
 
   private toRecord(
-    { event: { alert: _, isOneTime: __, ...event }, filter }: Notification,
+    { event: { alert: _, isOneTime: __, isPlanned: ___, ...event }, filter }: Notification,
     outcome: DeliveryRecord['outcome'],
     tries: number,
     problem?: string,

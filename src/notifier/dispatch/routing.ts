@@ -47,6 +47,7 @@ export function routeEvent(
     const isReplaced = prefersAlerts && isReplacedByAlert(event, filter)
     for (const name of listFilterReceivers(filter, settings)) {
       if (routes.has(name) || getUnmetSeverity(event, name, settings)) continue
+      if (event.isPlanned && settings.integrations.some((entry) => entry.name === name)) continue
       if (isReplaced && !needsCoveredEvent(event, name, settings)) continue
       routes.set(name, { filter: filter.name, ...route, ...(isReplaced && { isCoveredByAlert: true }) })
     }

@@ -1,6 +1,7 @@
 import type { Redis } from 'ioredis'
 import { requireServiceSecrets } from '../../config/secrets.ts'
 import { STALE_MS } from '../../contracts/alerts/timing.ts'
+import { parseServerHosts, type ServerHost } from '../../contracts/cluster/server-host.ts'
 import type { DeliveryRecord } from '../../contracts/events/notifications.ts'
 import { type ChangeLogEntry, parseLogEntry, type RawStreamEntry } from '../../contracts/protocol/batch.ts'
 import { isEntryBefore, parseEntryTime } from '../../contracts/protocol/entry-id.ts'
@@ -164,6 +165,10 @@ export class NotifierStore {
   /** Returns the stored observations, keyed by `<table>\t<host>\t<key>`. */
   async readObservations(): Promise<Record<string, string>> {
     return this.redis.hgetall(this.keys.observed)
+  }
+
+  async readServerHosts(): Promise<ServerHost[]> {
+    return parseServerHosts(await this.redis.hgetall(this.keys.serverHosts))
   }
 
   /** Returns undefined if there are no devices. */

@@ -161,6 +161,8 @@ export interface EventDraft {
   readonly about: string
   /** Set if the event resolves an earlier problem. */
   readonly recovers?: true
+  /** Set for a step of a planned change, which goes to syslog only. */
+  readonly isPlanned?: true
 }
 
 /**

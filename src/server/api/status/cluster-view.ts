@@ -18,6 +18,7 @@ export async function fetchClusterView(
   const readLastChange = async () =>
     localReport.redis ? readLastMasterChange(await local.redis(), prefix) : undefined
   const lastChange = await readLastChange().catch(() => undefined)
+  const proposed = reports.find(({ proposal }) => proposal && !proposal.cancelled)?.proposal?.order
   return {
     self,
     formed: localReport.desired?.formed === true,
@@ -43,6 +44,7 @@ export async function fetchClusterView(
       }
     }),
     ...(lastChange ? { lastChange } : {}),
+    ...(proposed ? { proposed } : {}),
   }
 }
 

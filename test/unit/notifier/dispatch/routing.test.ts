@@ -38,6 +38,7 @@ describe('routeEvent', () => {
       { severity: 'CRITICAL' },
       ['syslog by default', 'chat by default', 'pd by default'],
     ],
+    ['routes a step of a planned change to syslog only', [rest], { isPlanned: true }, ['syslog by default']],
     ['routes to syslog only if the output is empty', ['name: quiet', rest], bgp, ['syslog by quiet']],
     [
       'routes to syslog only if it is the named output',
