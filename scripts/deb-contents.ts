@@ -196,17 +196,21 @@ export function stageDownloads(
   { root, version }: Pick<Build, 'root' | 'version'>,
 ): void {
   const { downloads } = resolvePaths('/')
-  const checksums = files.map((file) => {
-    const [{ base }, content] = [parse(file), readFileSync(file)]
-    put(staging, join(downloads, base), content)
-    return `${createHash('sha256').update(content).digest('hex')}  ${base}`
-  })
-  const script = readFileSync(join(root, 'packaging/netq-downloads/install.sh'), 'utf8')
-  put(
-    staging,
-    join(downloads, 'install.sh'),
-    script.replace('@version@', version).replace('@checksums@', checksums.join('\n')),
-  )
+  const checksums: string[] = []
+  const serve = (name: string, content: string | Uint8Array) => {
+    put(staging, join(downloads, name), content)
+    checksums.push(`${createHash('sha256').update(content).digest('hex')}  ${name}`)
+  }
+  const readSource = (name: string) => readFileSync(join(root, 'packaging/netq-downloads', name), 'utf8')
+  // A script has the checksums of the files before it.
+  const serveScript = (name: string) =>
+    serve(name, readSource(name).replace('@version@', version).replace('@checksums@', checksums.join('\n')))
+  for (const file of files) serve(parse(file).base, readFileSync(file))
+  serveScript('install.sh')
+  // With this, join.sh builds the package again on a new server.
+  const control = readSource('control').replace('@version@', toDebianVersion(version))
+  serve('control', control.replace('Installed-Size: @size@\n', ''))
+  serveScript('join.sh')
   put(staging, 'usr/share/doc/netq-downloads/copyright', readFileSync(join(root, 'packaging/copyright')))
 }
 

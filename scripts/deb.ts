@@ -1,7 +1,8 @@
 /**
  * `npm run deb [-- --arch amd64|arm64]` builds dist/deb/netq-agent_<version>_<arch>.deb and
  * netq-ts_<version>_<arch>.deb from the bundles. The build is reproducible. With `--downloads` it adds
- * the agent as an RPM and a tarball, and netq-downloads with all of them for both architectures.
+ * the agent as an RPM and a tarball, and netq-downloads with all of them for both architectures, and with
+ * netq-ts.
  */
 
 import { spawnSync } from 'node:child_process'
@@ -67,9 +68,10 @@ async function main(args: string[]): Promise<void> {
             cache: join(root, 'dist/.npm'),
           }),
         )
+        if (hasDownloads) downloads.push(file)
         if (!hasDownloads || name !== 'netq-agent') continue
         await step(`Building the RPM and the tarball for ${arch}`, () => {
-          downloads.push(file, ...buildPortablePackages(build, file.replace(/\.deb$/, '')))
+          downloads.push(...buildPortablePackages(build, file.replace(/\.deb$/, '')))
         })
       }
     }

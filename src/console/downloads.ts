@@ -2,9 +2,11 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { TOKEN_CHECK_PATH, type TokenCheck } from '../contracts/protocol/node-setup.ts'
+import { JOIN_ENDPOINT, JOIN_TOKEN_PATH, type JoinGrant } from '../contracts/protocol/server-join.ts'
 import { ClientRateLimit } from '../http/client-rate-limit.ts'
 import { getRemoteAddress } from '../http/connection-limiter.ts'
 import { sendReply } from '../http/reply.ts'
+import { errorMessage } from '../platform/log.ts'
 import { readBodyText } from '../platform/net/body.ts'
 import type { InstallPaths } from '../platform/paths.ts'
 import { callCtsAuth } from './auth-client.ts'
@@ -12,10 +14,13 @@ import { openIfPresent } from './manual.ts'
 
 const FILE_NAME_PATTERN = /^\w[\w.-]{0,99}$/
 const MAX_TOKEN_BYTES = 200
+const MAX_JOIN_BYTES = 600
+/** cts-auth connects to the new server and to the members, of which one may be down. */
+const JOIN_TIMEOUT_MS = 30_000
 /** A line makes three requests, and many nodes may share an address. */
 const REQUEST_RATE = { burst: 150, perSecond: 3 }
 
-/** Serves what the install line fetches. It needs no session: the packages are the same everywhere. */
+/** Serves what the pasted lines fetch. It needs no session: the packages are the same everywhere. */
 export class DownloadHandler {
   private readonly paths: InstallPaths
   private readonly rate = new ClientRateLimit(REQUEST_RATE.burst, REQUEST_RATE.perSecond)
@@ -31,6 +36,7 @@ export class DownloadHandler {
       return sendText(429, 'Too many requests from this address.')
     if (request.method === 'POST' && name === 'enrollment')
       return sendText(200, await this.checkToken(request))
+    if (request.method === 'POST' && name === JOIN_ENDPOINT) return sendText(200, await this.join(request))
     const isValid = request.method === 'GET' && FILE_NAME_PATTERN.test(name)
     const file = isValid ? await openIfPresent(join(this.paths.downloads, name)) : undefined
     if (!file) return sendText(404, 'No such file.')
@@ -42,6 +48,23 @@ export class DownloadHandler {
       await pipeline(file.createReadStream({ autoClose: false }), response)
     } finally {
       await file.close()
+    }
+  }
+
+  /** The request is `<token> <hostname> <agent> [<fingerprint>]`. A refusal is the reply's only line. */
+  private async join(request: IncomingMessage): Promise<string> {
+    const text = (await readBodyText(request, MAX_JOIN_BYTES)) ?? ''
+    const [token, hostname, agent, fingerprint] = text.trim().split(' ')
+    try {
+      const body = { token, hostname, agent, fingerprint }
+      const options = { timeoutMs: JOIN_TIMEOUT_MS }
+      const { servers } = await callCtsAuth<JoinGrant>(this.paths, JOIN_TOKEN_PATH, body, options)
+      return [
+        'valid',
+        ...servers.map(({ address, fingerprint = '' }) => `${address} ${fingerprint}`.trim()),
+      ].join('\n')
+    } catch (error) {
+      return errorMessage(error)
     }
   }
 

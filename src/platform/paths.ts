@@ -20,6 +20,10 @@ export function resolvePaths(root: string) {
     identityCertificate: under('etc/cts/identity.crt'),
     /** Random text that tells this server's agent from that of the server it was cloned from. */
     cloneId: under('etc/cts/clone-id'),
+    /** The address that setup was given for a standalone server, for the links in notifications. */
+    reachableAddress: under('var/lib/cts/reachable-address'),
+    /** The unused tokens of join lines. They outlast a restart of cts-auth, but not of the machine. */
+    joinTokens: under('run/cts/join-tokens.json'),
     /** Recovery copies, used to repair corrupt originals. */
     clusterStateCopy: under('var/lib/cts/cluster.json'),
     identityCopy: under('var/lib/cts/identity.pem'),

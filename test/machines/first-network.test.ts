@@ -161,7 +161,9 @@ function defineTests() {
       await run('server', `sudo netq setup webhook ${receiver.url} secret '${SECRET}' probes harden yes`),
     )
     const files = readdirSync(join(set.getMachine('server').root, DOWNLOADS))
-    expect(files.filter((name) => /_(amd|arm)64\.(deb|rpm|tar\.gz)$/.test(name))).toHaveLength(6)
+    expect(files.filter((name) => /^netq-agent_.*_(amd|arm)64\.(deb|rpm|tar\.gz)$/.test(name))).toHaveLength(
+      6,
+    )
   })
 
   it('no daemon can write the served files', async () => {

@@ -9,6 +9,7 @@ import { listenOnGroupSocket, listenOnPublicSocket } from '../../platform/net/un
 import { readCheckCoverage } from '../../query/checks/custom/coverage.ts'
 import { CustomCheckLoader } from '../../query/checks/custom/loader.ts'
 import { registerChangeGateRoutes } from '../../server/api/change-gate/routes.ts'
+import { registerJoinRoutes } from '../../server/api/cluster/join-server.ts'
 import { registerRenewIdentityRoute } from '../../server/api/cluster/renew-identity.ts'
 import { writeSetting } from '../../server/api/core/forward-to-master.ts'
 import { registerDeviceRoutes } from '../../server/api/devices/routes.ts'
@@ -103,6 +104,7 @@ export async function serveAdminApi(
   const workers = registerSettingsRoutes(api, deps, subsystems, callers)
   registerCertificateRoutes(api, { paths, httpsCertificates })
   limits.throttled.registerRoute(api)
+  registerJoinRoutes(api, { ...control, paths, audit })
   registerRenewIdentityRoute(api, { ...control, paths, log, restart: deps.restart })
   const misplacement = control.state.findMisplacement(control.self)
   if (misplacement) answerAsMisplaced(api, misplacement, control)

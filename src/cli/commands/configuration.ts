@@ -2,6 +2,7 @@ import { realpathSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { attempt } from '../../attempt.ts'
 import { INSTALL_LINE_PATH } from '../../contracts/protocol/node-setup.ts'
+import { JOIN_LINE_PATH } from '../../contracts/protocol/server-join.ts'
 import {
   APPLY_PATH,
   type ApplyRequest,
@@ -44,6 +45,27 @@ export const configurationCommands: AdminCommandSpecs = {
     },
     path: INSTALL_LINE_PATH,
     body: ({ ip, span }) => ({ address: ip, forMs: span && parseDuration(String(span)) }),
+  },
+  'setup join <address>... [expires <span>]': {
+    displayUsage: [
+      'setup join <ip-master> <ip-replica> <ip-replica> [expires <span>]',
+      'setup join <ip-reinstalled> [expires <span>]',
+    ],
+    summary:
+      'Grow to three servers or replace one, and print the line that installs and joins each new server',
+    values: {
+      address: {
+        description: 'the new server list, or one server of the present one',
+        completeFrom: 'servers',
+      },
+      span: 'lifetime of the lines (default and maximum: 1h)',
+    },
+    examples: ['netq setup join 10.0.0.5 10.0.0.6 10.0.0.7'],
+    path: JOIN_LINE_PATH,
+    body: ({ address, span }) => ({
+      addresses: String(address).split(' '),
+      forMs: span && parseDuration(String(span)),
+    }),
   },
   'export [schema]': {
     summary:

@@ -44,6 +44,7 @@ export const noMasterMessage = (action: string) =>
   )
 
 const badRequest = {
+  'join-line-too-long': fixedMessage('A join line lasts at most 1h. Nothing was changed.'),
   /** `problem` is the parser's own message. */
   malformed: defineMessage({ problem: safeTextSchema }, (f) => f.problem),
   'addresses-missing': fixedMessage('No server addresses were given. Nothing was changed.'),
@@ -331,6 +332,9 @@ const unauthorized = {
 }
 
 const forbidden = {
+  'join-token-invalid': fixedMessage(
+    'This line has expired, was used, or was replaced by a newer one. Nothing was changed. For a new line, run on a server of the cluster: netq setup join <address of this machine>',
+  ),
   'audit-restricted': fixedMessage(
     'Only administrators may read the audit log. Run the command on a telemetry server as root or a member of the netq group, or request /api/v1/audit with an API token that has the scope audit.',
   ),
@@ -623,6 +627,43 @@ const conflicts = {
   ),
   'configuration-outdated': fixedMessage(
     'The configuration is being changed on another server, or this server lags behind the master. Nothing was changed. Try again, on the master.',
+  ),
+  'join-not-listed': defineMessage(
+    { server: safeTextSchema },
+    (f) =>
+      `${f.server} is not in the server list. Nothing was changed. To add it, name all three servers: netq setup join <ip-master> <ip-replica> <ip-replica>`,
+  ),
+  'join-not-needed': defineMessage(
+    { server: safeTextSchema },
+    (f) => `${f.server} has joined already. Nothing was changed. To see it: netq config ts show server`,
+  ),
+  'join-as-first': defineMessage(
+    { server: safeTextSchema },
+    (f) =>
+      `${f.server} is first in the server list, where an empty server cannot join. Nothing was changed. First enter the list with the master first: netq config ts add server`,
+  ),
+  'join-withdrawn': fixedMessage(
+    'The server list that this line was made for is no longer pending. Nothing was changed. To start again, run on a server of the cluster: netq setup join <ip-master> <ip-replica> <ip-replica>',
+  ),
+  'join-default-hostname': defineMessage(
+    { hostname: safeTextSchema },
+    (f) =>
+      `This machine has the default hostname ${f.hostname}, which its agent cannot own. Nothing was changed. Give it a name, and run the line again.`,
+  ),
+  'join-hostname-taken': defineMessage(
+    { hostname: safeTextSchema },
+    (f) =>
+      `The hostname ${f.hostname} belongs to another node. Nothing was changed. Rename this machine or decommission that node, and run the line again.`,
+  ),
+  'join-other-machine': defineMessage(
+    { server: safeTextSchema },
+    (f) =>
+      `This line is for ${f.server}, and another machine answers at that address. This server has not joined, and the line is still valid.`,
+  ),
+  'join-unverified': defineMessage(
+    { server: safeTextSchema, problem: safeTextSchema },
+    (f) =>
+      `The cluster cannot verify ${f.server} on port 9001, so this server has not joined, and the line is still valid. ${f.problem}`,
   ),
   'no-downloads': fixedMessage(
     'This server has no agent packages of its version. Nothing was changed. Install netq-downloads, which this builds: npm run deb -- --downloads',

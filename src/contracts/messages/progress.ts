@@ -92,6 +92,18 @@ export const progressSteps = defineCatalog({
     { ...server, why: unreachableReasons.schema },
     (f) => `${f.server}: ${unreachableReasons.format(f.why)}`,
   ),
+  'join-lines-made': defineMessage(
+    { servers: nameListSchema, until: safeTextSchema },
+    (f) =>
+      `${f.servers.length > 1 ? 'Each line below' : 'The line below'} installs netq on one new server, and joins it. It works once, only on that server, until ${f.until}.`,
+  ),
+  'join-line': defineMessage(
+    { ...server, line: safeTextSchema },
+    (f) => `\nPaste this line on ${f.server}:\n${f.line}`,
+  ),
+  'no-join-lines': fixedMessage(
+    'This server lacks netq-downloads in its version, so it cannot install the other servers. Install netq on them by hand. The command below is netq config ts add server, with the same addresses.',
+  ),
   'run-on-others': defineMessage(
     { servers: nameListSchema },
     (f) =>

@@ -23,6 +23,7 @@ import {
   type TrustServerRequest,
 } from '../../contracts/protocol/local-api.ts'
 import { peerRequestSchemas } from '../../contracts/protocol/peer.ts'
+import { JOIN_LINE_PATH } from '../../contracts/protocol/server-join.ts'
 import { FASTIFY_NO_SCHEMA_OPTIONS } from '../../http/fastify-options.ts'
 import { isUnexpectedError, reportUnexpectedError } from '../../http/unexpected-error.ts'
 import type { Logger } from '../../platform/log.ts'
@@ -36,11 +37,13 @@ import {
   readMasterChanges,
   toFailoverHistoryJson,
 } from '../control/observe/failover-history.ts'
+import { findReachableAddress, nameStandaloneServer } from '../peers/reachable-address.ts'
 import { applyServerList, type ServerListChange, waitForPendingLeave } from './cluster/add-server.ts'
 import { createBackupNow } from './cluster/backup.ts'
 import { cancelPendingChanges } from './cluster/cancel-changes.ts'
 import { disableHa } from './cluster/disable-ha.ts'
 import { refuseContactDuringDrill } from './cluster/drill.ts'
+import { enterListWithLines, parseJoinLineRequest, prepareSingleLine } from './cluster/join-lines.ts'
 import { repairDamagedData } from './cluster/repair-data.ts'
 import { resetClusterSentinels } from './cluster/reset-cluster.ts'
 import { endDrill, restoreBackup } from './cluster/restore.ts'
@@ -114,7 +117,7 @@ export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
       const body = (request.body ?? {}) as Body
       return streamSteps(deps.log, reply, await prepare(body, reply), body)
     })
-  postCommand<AddServersRequest>('/v1/servers', async (body, reply) => {
+  const enterServerList = async (body: AddServersRequest, reply: FastifyReply) => {
     await waitForPendingLeave(deps)
     const change = acceptServerList(deps, body)
     if (change.kind === 'formation' && change.self !== deps.address) {
@@ -122,7 +125,16 @@ export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
       reply.raw.once('close', () => deps.restart(reason))
       throw new ApiError(apiErrors.create('starting-anew', { why: reason }))
     }
+    return change
+  }
+  postCommand<AddServersRequest>('/v1/servers', async (body, reply) => {
+    const change = await enterServerList(body, reply)
     return (emit, isConnected) => applyServerList(deps, change, emit, isConnected)
+  })
+  postCommand(JOIN_LINE_PATH, async (body, reply) => {
+    const { addresses, forMs } = parseJoinLineRequest(body)
+    if (addresses.length === 1) return prepareSingleLine(deps, addresses[0]!, forMs)
+    return enterListWithLines(deps, await enterServerList({ addresses }, reply), forMs)
   })
   postCommand<TrustServerRequest>('/v1/servers/trust', (body) => {
     const target = parseTrustRequest(deps, body)
@@ -198,7 +210,7 @@ export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
   })
   registerSecurityReportRoute(server, deps)
   server.post<{ Body: JsonFlagRequest }>('/v1/check', async (request, reply) => {
-    const health = deps.check()
+    const health = deps.address === undefined ? nameStandaloneServer(deps.check(), deps.paths) : deps.check()
     const output = formatClusterHealth(health, request.body?.json === true)
     return reply.type('text/plain').send(`${output}${EXIT_LINE_PREFIX}${health.exit}\n`)
   })
@@ -214,7 +226,10 @@ export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
     }
   })
   server.post('/v1/console', async () => fetchConsoleOverview(deps))
-  server.post('/v1/view', async () => serializeClusterView(await fetchClusterView(deps)))
+  server.post('/v1/view', async () => {
+    const reachableAt = deps.address === undefined ? findReachableAddress(deps.paths) : undefined
+    return serializeClusterView({ ...(await fetchClusterView(deps)), ...(reachableAt && { reachableAt }) })
+  })
   server.post('/v1/notifier/flush', () => deps.flusher.flushMajority().then(() => ({})))
   server.post('/v1/others', async () => ({ servers: listPeers(deps) }))
   server.post<{ Body: RelayRequest }>('/v1/stats/ask', async (request) => {

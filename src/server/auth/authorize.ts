@@ -7,6 +7,7 @@ import { AGENT_LOGIN_PATH } from '../../contracts/protocol/agent-login.ts'
 import { TOKEN_ACKNOWLEDGMENT_PATH } from '../../contracts/protocol/alert-acknowledgment.ts'
 import { SSO_FINISH_PATH, SSO_METHODS_PATH, SSO_START_PATH } from '../../contracts/protocol/login.ts'
 import { INSTALL_LINE_PATH, TOKEN_CHECK_PATH } from '../../contracts/protocol/node-setup.ts'
+import { JOIN_LINE_PATH, JOIN_PINS_PATH, JOIN_TOKEN_PATH } from '../../contracts/protocol/server-join.ts'
 import { TOKEN_SILENCE_PATH } from '../../contracts/protocol/silences.ts'
 import { APPLY_PATH, EXPORT_PATH, TOKEN_CONFIGURATION_PATH } from '../../contracts/settings/configuration.ts'
 import { LISTED_SETTINGS } from '../../contracts/settings/registry.ts'
@@ -72,6 +73,7 @@ export const INTERNAL_SERVICE_ROUTES: readonly string[] = [
   TOKEN_SILENCE_PATH,
   TOKEN_CHANGE_GATE_PATH,
   TOKEN_CHECK_PATH,
+  JOIN_TOKEN_PATH,
   TOKEN_CONFIGURATION_PATH,
 ]
 
@@ -105,6 +107,9 @@ export const AUDIT_LOG_NAME_BY_ROUTE: Readonly<Record<string, string>> = {
   [AGENT_LOGIN_PATH]: 'agent login request',
   [INSTALL_LINE_PATH]: 'netq setup node',
   [TOKEN_CHECK_PATH]: 'enrollment token check',
+  [JOIN_LINE_PATH]: 'netq setup join',
+  [JOIN_TOKEN_PATH]: 'join token check',
+  [JOIN_PINS_PATH]: 'pins of a join line',
   '/v1/harden': 'netq config ts harden',
   '/v1/enrolment/tokens/add': 'netq config ts add enrollment-token',
   '/v1/enrolment/tokens/delete': 'netq config ts del enrollment-token',

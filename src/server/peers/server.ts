@@ -217,7 +217,7 @@ export function createPeerServer(
   })
   post('/v1/trust', schemas.trust, ({ server: member, fingerprint }, { ip }) => {
     state.requireMember()
-    requireMember(member)
+    if (!handlers.candidates().includes(member)) requireMember(member)
     handlers.trust(member, fingerprint, ip)
   })
   post('/v1/flush', schemas.flush, (position) => handlers.flush(position))

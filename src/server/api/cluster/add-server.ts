@@ -100,7 +100,7 @@ export async function applyServerList(
 }
 
 /** Describes what a new server list would change. */
-function buildPlan(
+export function buildPlan(
   from: readonly string[] | undefined,
   to: readonly string[],
   reports: readonly ServerReport[],

@@ -3,6 +3,7 @@ import { hostname } from 'node:os'
 import type { FastifyInstance } from 'fastify'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import type { RestoreMode } from '../../../contracts/protocol/restore-staging.ts'
+import { JOIN_LINE_PATH } from '../../../contracts/protocol/server-join.ts'
 import { ssoSetting } from '../../../contracts/settings/sso.ts'
 import { siteSetting } from '../../../contracts/sites/site.ts'
 import { readIfRegularFile } from '../../../platform/files.ts'
@@ -19,6 +20,7 @@ const CONTACTING_ROUTES: ReadonlySet<string> = new Set([
   ...['/v1/servers', '/v1/servers/trust', '/v1/notifier/test', '/v1/audit-syslog/set', '/v1/sso/set'],
   ...['/v1/devices/add', '/v1/devices/import', '/v1/devices/accept', '/v1/devices/record'],
   '/v1/devices/test-profile',
+  JOIN_LINE_PATH,
   ...['/v1/sites/add', '/v1/sites/set'],
 ])
 

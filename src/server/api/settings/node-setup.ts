@@ -1,15 +1,11 @@
-import { createHash, randomBytes, X509Certificate } from 'node:crypto'
-import { isIPv4 } from 'node:net'
-import { join } from 'node:path'
+import { randomBytes } from 'node:crypto'
 import type { FastifyInstance } from 'fastify'
 import { z } from 'zod'
 import { commandResults } from '../../../contracts/messages/command-results.ts'
 import { validateRequest } from '../../../contracts/messages/error-http.ts'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
-import { CONSOLE_PORT } from '../../../contracts/protocol/console-api.ts'
 import { type JsonFlagRequest, WARNING_HEADER } from '../../../contracts/protocol/local-api.ts'
 import {
-  DOWNLOAD_PATH,
   INSTALL_LINE_PATH,
   INSTALL_SCRIPT,
   TOKEN_CHECK_PATH,
@@ -17,16 +13,13 @@ import {
 } from '../../../contracts/protocol/node-setup.ts'
 import { PROTOCOL_VERSIONS } from '../../../contracts/protocol/version.ts'
 import type { EnrollmentToken } from '../../../contracts/settings/named-setting.ts'
-import { isInContainer } from '../../../platform/daemon/container.ts'
-import { readFileIfExists, readIfRegularFile } from '../../../platform/files.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
 import { readEnrollmentSettings } from '../../../store/settings/read.ts'
 import { hashEnrollmentToken } from '../../../store/settings/tokens.ts'
-import { formatEndpoint } from '../../../text/net/endpoint.ts'
 import { formatIsoSeconds } from '../../../text/parse/time.ts'
-import { VERSION } from '../../../version.ts'
-import { listLocalAddresses } from '../../peers/local-address.ts'
+import { findReachableAddress, saveReachableAddress } from '../../peers/reachable-address.ts'
 import { openLocalStore, replyWithCommandResults } from '../core/forward-to-master.ts'
+import { findServedScript, formatPastedLine } from '../core/pasted-line.ts'
 import { requireProtocol } from '../core/require-protocol.ts'
 import { createEnrollmentToken } from './enrollment.ts'
 import type { SettingsDeps } from './named-settings.ts'
@@ -48,17 +41,15 @@ const requestSchema = z.object({
 /** Registers `netq setup node`, and the check with which its line begins. */
 export function registerNodeSetupRoutes(server: FastifyInstance, deps: NodeSetupDeps): void {
   server.post<{ Body: JsonFlagRequest }>(INSTALL_LINE_PATH, async ({ body, raw }, reply) => {
-    const { address = deps.address ?? guessAddress(), forMs } = validateRequest(
-      requestSchema,
-      body,
-      'invalid request',
-    )
-    const script = readFileIfExists(join(deps.paths.downloads, INSTALL_SCRIPT))
-    if (!script?.includes(`\nVERSION=${VERSION}\n`)) throw new ApiError(apiErrors.create('no-downloads'))
+    const { address: entered, forMs } = validateRequest(requestSchema, body, 'invalid request')
+    const address = entered ?? deps.address ?? findReachableAddress(deps.paths)
+    if (address === undefined) throw new ApiError(apiErrors.create('own-address-unknown'))
+    const script = findServedScript(deps.paths, INSTALL_SCRIPT)
+    if (!script) throw new ApiError(apiErrors.create('no-downloads'))
     // An older master would let the token work forever.
     await requireProtocol(deps, PROTOCOL_VERSIONS.configuration)
     const { choice: enrollment } = await readEnrollmentSettings(await openLocalStore(deps))
-    const [key, created] = [readConsoleKeyPin(deps.paths), Date.now()]
+    const created = Date.now()
     const [name, until] = [`setup-${randomBytes(3).toString('hex')}`, created + forMs]
     const token = await createEnrollmentToken(deps, {
       name,
@@ -66,16 +57,9 @@ export function registerNodeSetupRoutes(server: FastifyInstance, deps: NodeSetup
       until,
       by: `${deps.resolveUser(raw)} on ${deps.self}`,
     })
-    const url = `https://${formatEndpoint(address, CONSOLE_PORT)}${DOWNLOAD_PATH}${INSTALL_SCRIPT}`
-    const steps = [
-      `k=${key} f=$(mktemp)`,
-      `trap 'rm "$f"' EXIT`,
-      `curl -fgksSo "$f" --pinnedpubkey $k '${url}'`,
-      `echo "${createHash('sha256').update(script).digest('hex')} *$f" | sha256sum -c --quiet`,
-      `echo ${token} | sh "$f" ${address} $k`,
-    ]
+    if (entered !== undefined && deps.address === undefined) saveReachableAddress(deps.paths, entered)
     const facts = { name, address, until: formatIsoSeconds(until) }
-    const line = commandResults.create('install-line', { line: `(${steps.join(' && ')})` })
+    const line = commandResults.create('install-line', { line: formatPastedLine(script, address, token) })
     if (enrollment === 'open') {
       const warning = commandResults.format(commandResults.create('enrollment-still-open'))
       reply.header(WARNING_HEADER, encodeURIComponent(warning))
@@ -100,21 +84,4 @@ export function registerNodeSetupRoutes(server: FastifyInstance, deps: NodeSetup
       }
     },
   )
-}
-
-/** The addresses inside a container are not those at which it is published. */
-function guessAddress(): string {
-  const own = isInContainer() ? [] : listLocalAddresses().filter((one) => !/^(127\.|::1$)/.test(one))
-  const address = own.find(isIPv4) ?? own[0]
-  if (address === undefined) throw new ApiError(apiErrors.create('own-address-unknown'))
-  return address
-}
-
-/** In curl's format, for the certificate that http/https-certificates.ts selects on the console's port. */
-function readConsoleKeyPin(paths: InstallPaths): string {
-  const [pem = ''] = [paths.installedCertificate, paths.generatedCertificate, paths.httpsCertificate].flatMap(
-    (path) => readIfRegularFile(path) ?? [],
-  )
-  const key = new X509Certificate(pem).publicKey.export({ type: 'spki', format: 'der' })
-  return `sha256//${createHash('sha256').update(key).digest('base64')}`
 }
