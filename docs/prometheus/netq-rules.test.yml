@@ -50,6 +50,25 @@ tests:
           - exp_labels: { severity: critical }
             exp_annotations:
               summary: No netq server provides the current state of the network.
+  - name: no server reaches one of two channels
+    interval: 1m
+    input_series:
+      - series: netq_channel_unreachable{instance="ts01", channel="oncall"}
+        values: 0x2 1x5
+      - series: netq_channel_unreachable{instance="ts02", channel="oncall"}
+        values: 0x2 1x5
+      - series: netq_channel_unreachable{instance="ts01", channel="chat"}
+        values: 0x8
+    alert_rule_test:
+      - alertname: NetqChannelUnreachable
+        eval_time: 2m
+        exp_alerts: []
+      - alertname: NetqChannelUnreachable
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: critical, channel: oncall }
+            exp_annotations:
+              summary: No netq server can deliver to the channel oncall. Run netq show channels.
   - name: evaluation stops, and resumes in part
     interval: 1m
     input_series:

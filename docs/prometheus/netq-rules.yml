@@ -30,6 +30,14 @@ groups:
           severity: critical
         annotations:
           summary: netq does not evaluate all of its checks and alerts. Run netq show alerts for the reason.
+      # Route this one to a receiver that netq does not use.
+      - alert: NetqChannelUnreachable
+        expr: max without (instance, job) (netq_channel_unreachable) == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: No netq server can deliver to the channel {{ $labels.channel }}. Run netq show channels.
       - alert: NetqHostStale
         expr: min without (instance, job) (netq_host_stale) == 1
         for: 1m

@@ -39,6 +39,12 @@ const SECTIONS = [
     intro: 'Every server reports on all agents, so aggregate these metrics with `max`, not `sum`.',
   },
   {
+    title: 'Notifications',
+    pattern: /^netq_channels_/,
+    intro: `Every server reports on all channels. See
+      [notifications](../guides/notifications.md#if-the-master-cannot-deliver).`,
+  },
+  {
     title: 'Store',
     pattern: /^netq_(store|log|memory)_/,
     intro: 'The store is the Redis that holds the current state. See [limits](../operations/limits.md).',

@@ -4,6 +4,7 @@ import { listProxyWarnings } from '../notifier/channels/proxy.ts'
 import { publishProxyEnvironment } from '../notifier/proxy-environment.ts'
 import { Daemon, type DaemonDeps } from '../platform/daemon/daemon.ts'
 import { errorMessage, type LogLevel } from '../platform/log.ts'
+import { getBoundAddress } from '../platform/net/server-addresses.ts'
 import { requireSupportedFileFormats } from '../platform/versioned-files.ts'
 import { VERSION } from '../version.ts'
 import { Notifier } from './notifier.ts'
@@ -31,6 +32,7 @@ export class NotifierDaemon extends Daemon<NotifierDaemonDeps> {
       getAgentStatus: evaluateLiveness,
       listUnreadableTables,
       onPollEnd,
+      localAddress: getBoundAddress(deps),
     })
     shutdownHooks.add('notifier', () => notifier.stop())
     notifier.start()

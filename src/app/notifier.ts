@@ -2,13 +2,18 @@ import { type CheckSource, createCheckSource } from '../alerting/checks/check-so
 import { AlertStore } from '../alerting/engine/alert-store.ts'
 import { AlertEngine } from '../alerting/engine/engine.ts'
 import { ThresholdSource } from '../alerting/thresholds/threshold-source.ts'
+import { requireServiceSecrets } from '../config/secrets.ts'
 import { clusterViewSchema } from '../contracts/cluster/cluster-view-schema.ts'
 import type { ClusterView } from '../contracts/protocol/local-api.ts'
 import type { AgentRecord, StoreHealth } from '../contracts/queries/store-reader.ts'
+import type { Event } from '../notifier/channels/types.ts'
 import { CheckScheduler } from '../notifier/check-scheduler.ts'
 import { formatOwnConsoleUrl } from '../notifier/dispatch/console-link.ts'
 import { DeliveryRecordBuffer } from '../notifier/dispatch/delivery-record-buffer.ts'
 import { NotificationDispatcher } from '../notifier/dispatch/dispatcher.ts'
+import { AlertsDuty } from '../notifier/duties/alerts-duty.ts'
+import { DutyRoster } from '../notifier/duties/roster.ts'
+import { NetqdWatch } from '../notifier/netqd-watch.ts'
 import { PeerWriteProbe } from '../notifier/peer-writes.ts'
 import { NotifierStateFile } from '../notifier/state-file.ts'
 import {
@@ -17,14 +22,26 @@ import {
   type UnreadableTableLister,
 } from '../notifier/status-change-observer.ts'
 import type { NotifierStatus } from '../notifier/status-file.ts'
+import { MasterConnections } from '../notifier/store/master-connections.ts'
+import { type MemberDirectory, readMemberDirectory } from '../notifier/store/member-login.ts'
 import {
   NotifierRedisConnections,
-  type NotifierStore,
+  NotifierStore,
   type VersionedSettings,
 } from '../notifier/store/notifier-store.ts'
 import { SettingsCache } from '../notifier/store/settings-cache.ts'
-import { type WriteOutage, WriteOutageAlarm } from '../notifier/write-outage-alarm.ts'
-import { findWriteProblem, getWriteOutageReason, readWriteRefusal } from '../notifier/write-state.ts'
+import {
+  isFalseAlarm,
+  parseOutageStart,
+  type WriteOutage,
+  WriteOutageAlarm,
+} from '../notifier/write-outage-alarm.ts'
+import {
+  findWriteProblem,
+  getWriteOutageReason,
+  readWriteRefusal,
+  seesOtherMaster,
+} from '../notifier/write-state.ts'
 import { BackgroundLoop } from '../platform/daemon/background-loop.ts'
 import { replaceStatusFile } from '../platform/files.ts'
 import { errorMessage, type Logger, type LogLevel } from '../platform/log.ts'
@@ -36,6 +53,10 @@ import type { LocalStoreReader } from '../store/read/reader.ts'
 const POLL_INTERVAL_MS = 2000
 /** The longest that a slow disk may delay a notification. */
 const FLUSH_TIMEOUT_MS = 1000
+/** Alerts compare the times in the log with this server's clock. */
+const MAX_CLOCK_OFFSET_MS = 15_000
+/** Stands for a standalone server that has no address of its own. */
+const UNKNOWN_ADDRESS = '127.0.0.1'
 const NO_SETTINGS: VersionedSettings = { version: 0, text: '' }
 
 interface LocalState {
@@ -43,11 +64,16 @@ interface LocalState {
   readonly reader: LocalStoreReader
   readonly health: StoreHealth
   readonly master: boolean
+  readonly members: MemberDirectory
 }
 
 export interface NotifierDeps {
   readonly paths: InstallPaths
   readonly log: Logger
+  /** This server's address, if it is configured. */
+  readonly address?: string | undefined
+  /** The source address of connections to the other servers. */
+  readonly localAddress?: string | undefined
   readonly getAgentStatus: AgentStatusGetter
   readonly listUnreadableTables: UnreadableTableLister
   /** Applies the configured log level. */
@@ -57,13 +83,17 @@ export interface NotifierDeps {
 }
 
 /**
- * The notifier of one server. On the master, it records agent and server state, evaluates alerts and
- * delivers events from the change log. On a replica, it stands by. Any server can report a write outage,
- * which cannot pass through the log.
+ * The notifier of one server. It records agent and server state, evaluates alerts and delivers events from
+ * the change log, as far as it holds these duties. The master normally holds them all. Any server can report
+ * a write outage, which cannot pass through the log.
  */
 export class Notifier {
   private readonly deps: NotifierDeps
   private readonly local: NotifierRedisConnections
+  private readonly masters: MasterConnections
+  private readonly roster: DutyRoster
+  private readonly alertsDuty: AlertsDuty
+  private readonly netqd: NetqdWatch
   private readonly observer: StatusChangeObserver
   private alarm = new WriteOutageAlarm()
   private readonly dispatcher: NotificationDispatcher
@@ -78,10 +108,14 @@ export class Notifier {
   private hasReceivers = false
   /** False while the cluster may still be starting. */
   private hasSeenWrites = false
+  /** False if the latest write problem was reported by a master that this server reaches. */
+  private mayBeCutOff = true
   private labelsByHost: ReadonlyMap<string, AgentRecord['labels']> = new Map()
   private loops: readonly BackgroundLoop[] = []
   /** The time of the latest master heartbeat seen here, in milliseconds since the epoch. */
   private lastHeartbeatMs = 0
+  /** Why this replica should leave the alerts to another server. */
+  private replicaProblem: string | undefined
   private ownConsoleUrl: string | undefined
 
   constructor(deps: NotifierDeps) {
@@ -91,24 +125,42 @@ export class Notifier {
     this.pendingRecords = new DeliveryRecordBuffer(deps.paths.notifierUnrecorded, deps.log)
     this.savedSettings = new NotifierStateFile(deps.paths.notifierSettings, deps.log)
     this.savedAlarm = new NotifierStateFile(deps.paths.notifierAlarm, deps.log)
-    this.peerProbe = new PeerWriteProbe(deps.paths.notifierPeers, deps.log)
+    this.peerProbe = new PeerWriteProbe({
+      path: deps.paths.notifierPeers,
+      log: deps.log,
+      localAddress: deps.localAddress,
+      readSecrets: () => requireServiceSecrets(deps.paths),
+    })
+    this.netqd = new NetqdWatch(deps.paths.netqdSocket)
+    this.masters = new MasterConnections(deps.paths, this.local, deps.localAddress)
+    this.roster = new DutyRoster({
+      log: deps.log,
+      masters: this.masters,
+      connectLocally: () => this.local.connectForAlerts(),
+      getSelf: () => deps.address ?? this.peerProbe.self ?? UNKNOWN_ADDRESS,
+      getTime: () => performance.now(),
+    })
+    this.alertsDuty = new AlertsDuty(this.roster, () => this.findEvaluationProblem())
     const refreshSettings = (store: NotifierStore) =>
       this.settings.refresh(store, () => this.local.reader().agents())
-    this.dispatcher = new NotificationDispatcher(this.local, deps.log, deps.paths.notifierLog, {
+    this.dispatcher = new NotificationDispatcher(this.roster, deps.log, deps.paths.notifierLog, {
       getConsoleUrl: () => this.settings.current?.consoleUrl ?? this.ownConsoleUrl,
       record: (records) => this.pendingRecords.add(records),
       flushStore: () => this.flushStore(),
       refreshSettings,
       getSettings: () => this.settings.current ?? this.fallbackSettings.current!,
+      isRefuted: (event) => this.refuteAlarm(event),
     })
-    this.checks = createCheckSource(deps.paths, deps.log, () => this.local.connectForAlerts())
+    this.checks = createCheckSource(deps.paths, deps.log, () => this.roster.openMaster('alerts'))
     this.alerts = new AlertEngine({
       sources: [this.checks, new ThresholdSource(deps.paths, deps.log)],
       checks: this.checks,
       openStore: async () => {
-        const store = new AlertStore(await this.local.connectForAlerts())
+        const isOnDuty = await this.alertsDuty.review()
+        const connection = isOnDuty ? this.roster.openMaster('alerts') : this.local.connectForAlerts()
+        const store = new AlertStore(await connection)
         await refreshSettings(store.notifier)
-        return store
+        return Object.assign(store, { isOnDuty })
       },
       getSettings: () => this.settings.current,
       getLabels: (hostname) => this.labelsByHost.get(hostname),
@@ -120,7 +172,11 @@ export class Notifier {
     this.alarm = new WriteOutageAlarm(this.savedAlarm.read())
     this.pendingRecords.load()
     const { paths, log } = this.deps
-    const checks = new CheckScheduler(paths, this.local, log)
+    const checks = new CheckScheduler(
+      paths,
+      { openIfOnDuty: () => this.openIfOnDuty(), readHealth: () => this.local.reader().health() },
+      log,
+    )
     const step = async () => {
       await this.poll()
       return POLL_INTERVAL_MS
@@ -135,6 +191,7 @@ export class Notifier {
   async stop(): Promise<void> {
     await Promise.all(this.loops.map((loop) => loop.stop()))
     await Promise.all([this.alerts.stop(), this.dispatcher.close()])
+    this.masters.close()
     this.local.close()
     const files = [this.savedSettings, this.savedAlarm, this.peerProbe, this.pendingRecords]
     await Promise.all(files.map(({ written }) => written))
@@ -142,12 +199,14 @@ export class Notifier {
 
   /** Polls the state that is not in the change log. The alarm needs neither cts-auth nor Redis. */
   private async poll(): Promise<void> {
+    this.netqd.ask()
     const options = { schema: clusterViewSchema }
     const viewCall = callDaemon(this.deps.paths.ctsAuthSocket, '/v1/view', {}, undefined, options)
     const localRead = this.readLocalState()
     const [seen, local] = await Promise.all([viewCall.catch(() => {}), localRead.catch(() => {})])
     if (seen?.servers.length === 0) return this.withdrawAlarm(seen.acceptsWrites === true)
-    if (seen) this.peerProbe.updatePeers(seen)
+    this.replicaProblem = local?.master === false ? findReplicaProblem(seen ?? undefined, local) : undefined
+    if (seen) this.peerProbe.updateMembers(seen, local?.members)
     let agents: Promise<AgentRecord[]> | undefined
     const readAgents = () => (agents ??= this.local.reader().agents())
     try {
@@ -156,19 +215,35 @@ export class Notifier {
       if (!this.hasReceivers) await this.applySavedSettings()
       await this.checkWriteOutage(seen ?? undefined, local ?? undefined)
     }
-    const [view, { store, reader, health, master }] = [await viewCall, await localRead]
+    const view = await viewCall
+    const { reader, health, master } = await localRead
     this.ownConsoleUrl = formatOwnConsoleUrl(view.reachableAt ?? view.self)
     this.writeStatus(master)
     if (getWriteOutageReason(view) !== undefined) return
     await this.pendingRecords.flush((records) =>
       callDaemon(this.deps.paths.ctsAuthSocket, '/v1/notifier/record', { do: 'record', records }),
     )
-    if (!master) return
+    const store = await this.openIfOnDuty()
+    if (!store) return
     const observed = await store.readObservations()
     const [current, asking, pollers] = await Promise.all([readAgents(), reader.asking(), store.readPollers()])
     const serverHosts = await store.readServerHosts()
     const snapshot = { agents: current, asking, pollers, serverHosts, health, view, now: Date.now() }
     await store.writeObservations(this.observer.findChanges(snapshot, observed))
+  }
+
+  /** Opens the master's store, if this server evaluates the alerts. */
+  private async openIfOnDuty(): Promise<NotifierStore | undefined> {
+    if (!(await this.alertsDuty.isHeld())) return undefined
+    return new NotifierStore(await this.roster.openMaster('alerts'))
+  }
+
+  /** Returns why another server would evaluate the alerts better. */
+  private findEvaluationProblem(): string | undefined {
+    if (!this.settings.current) return 'its notifier has not read the settings'
+    const coldSeconds = this.alertsDuty.wasHeld ? undefined : this.checks.getColdSeconds()
+    if (coldSeconds !== undefined) return 'its netqd has not completed the checks'
+    return this.replicaProblem ?? this.netqd.problem ?? this.checks.getFailure()
   }
 
   private async flushStore(): Promise<void> {
@@ -181,7 +256,8 @@ export class Notifier {
   private async readLocalState(): Promise<LocalState> {
     const store = await this.local.store()
     const reader = this.local.reader()
-    return { store, reader, health: await reader.health(), master: await store.isMaster() }
+    const members = await readMemberDirectory(await this.local.connectForDelivery())
+    return { store, reader, members, health: await reader.health(), master: await store.isMaster() }
   }
 
   /** Also on a replica, whose first events as the master must not pass a silence. */
@@ -228,12 +304,27 @@ export class Notifier {
         ? await this.local.connectForAlerts().then(readWriteRefusal).catch(errorMessage)
         : undefined
     const found = findWriteProblem(view, local && { isMaster: local.master, hasNewHeartbeat, refusal })
-    // Without cts-auth, the fault may be this server's alone.
-    const isRefuted = found !== undefined && !view && !local?.master && (await this.peerProbe.confirmWrites())
+    // The fault may be this server's alone: it is cut off, or its cts-auth or its Redis is down.
+    if (found) this.mayBeCutOff = !seesOtherMaster(view)
+    const isRefuted = found && this.mayBeCutOff && (await this.peerProbe.findWrites())
     const problem = isRefuted ? undefined : found
     this.hasSeenWrites ||= problem === undefined
     const isCertain = problem?.isCertain === true && this.hasSeenWrites
     this.updateAlarm(problem?.reason, isCertain)
+  }
+
+  /**
+   * A server that is cut off cannot tell that from an outage. It often cannot reach the receivers either, and
+   * by the time it can, the others can tell it. The alarm of a real outage is sent even after its end.
+   */
+  private async refuteAlarm(event: Event): Promise<boolean> {
+    const since = parseOutageStart(event)
+    if (since === undefined || !this.mayBeCutOff) return false
+    const writes = await this.peerProbe.findWritesNow()
+    if (!writes || !isFalseAlarm(since, writes.writableSince)) return false
+    this.deps.log.info('dropping the write outage alarm: the other servers kept writing')
+    this.alarm.suspend(true)
+    return true
   }
 
   /**
@@ -264,6 +355,12 @@ export class Notifier {
     const status: NotifierStatus = { pid: process.pid, updated: Date.now(), sends, lanes, coldSeconds }
     replaceStatusFile(this.deps.paths.notifierStatus, JSON.stringify(status))
   }
+}
+
+function findReplicaProblem(view: ClusterView | undefined, { health }: LocalState): string | undefined {
+  if (!view) return 'its cts-auth does not respond'
+  const isClockOff = Math.abs(Date.now() - health.markerTime) > MAX_CLOCK_OFFSET_MS
+  return isClockOff ? "its clock differs from the master's" : undefined
 }
 
 /** Returns the master's address. Throws if the cluster has no master. */

@@ -81,12 +81,16 @@ export function registerNotifierRoutes(server: FastifyInstance, deps: NotifierAp
     )
     const behind = Object.fromEntries(lags)
     const master = await store.isMaster()
-    const servers = master ? [] : (await deps.view()).servers
+    const duties = await store.readDuties()
+    const needsView = !master || duties.some(({ cause }) => cause)
+    const servers = needsView ? (await deps.view()).servers : []
     const masterServer = servers.find(({ role }) => role === 'master')
     const overview = {
       running: running !== undefined,
       master,
-      masterSilentSeconds: masterServer?.notifierSilentSeconds,
+      masterSilentSeconds: master ? undefined : masterServer?.notifierSilentSeconds,
+      masterAddress: masterServer?.server,
+      duties,
       drill: (await store.settings()).isDrill,
       status,
       settings,

@@ -1,4 +1,5 @@
 import { VALIDATION_KEY_PREFIX } from '../contracts/events/system-events.ts'
+import type { StoreHealth } from '../contracts/queries/store-reader.ts'
 import {
   isQuietValidation,
   isValidationDue,
@@ -11,7 +12,7 @@ import { callDaemon } from '../platform/net/rpc-client.ts'
 import type { InstallPaths } from '../platform/paths.ts'
 import { formatValidationResultField } from '../store/settings/read.ts'
 import { CLUSTER_PSEUDO_HOST } from './status-change-observer.ts'
-import type { NotifierRedisConnections, ObservedStatusRow } from './store/notifier-store.ts'
+import type { NotifierStore, ObservedStatusRow } from './store/notifier-store.ts'
 import { toValidationQuery, type ValidationOutcome } from './validation-queries.ts'
 
 const POLL_INTERVAL_MS = 2000
@@ -23,32 +24,38 @@ const CHECK_TIMEOUT_MS = 120_000
  */
 const SETTLE_TIME_MS = 60_000
 
+export interface CheckSchedulerStores {
+  /** Resolves to the master's store, or to undefined unless this server evaluates the alerts. */
+  openIfOnDuty(): Promise<NotifierStore | undefined>
+  readHealth(): Promise<StoreHealth>
+}
+
 /**
- * Runs scheduled checks on the master. Results are stored as observations, so they reach the change log, the
+ * Runs the scheduled checks. Results are stored as observations, so they reach the change log, the
  * notifications, history and the replicas.
  */
 export class CheckScheduler {
   private readonly paths: InstallPaths
-  private readonly local: NotifierRedisConnections
+  private readonly stores: CheckSchedulerStores
   private readonly log: Logger
 
-  constructor(paths: InstallPaths, local: NotifierRedisConnections, log: Logger) {
+  constructor(paths: InstallPaths, stores: CheckSchedulerStores, log: Logger) {
     this.paths = paths
-    this.local = local
+    this.stores = stores
     this.log = log
   }
 
   /** Runs the due checks one at a time and returns the delay until the next poll, in milliseconds. */
   async runDueChecks(): Promise<number> {
-    const store = await this.local.store()
-    if (!(await store.isMaster())) return POLL_INTERVAL_MS
+    const store = await this.stores.openIfOnDuty()
+    if (!store) return POLL_INTERVAL_MS
     const validations = withBuiltinValidations(await store.validations())
     const results = parseResults(await store.readObservations())
     const deleted = [...results.keys()].filter((name) =>
       validations.every((validation) => validation.name !== name),
     )
     await store.writeObservations(deleted.map((name) => toObservation(name, undefined)))
-    const { writableSince, markerTime } = await this.local.reader().health()
+    const { writableSince, markerTime } = await this.stores.readHealth()
     for (const validation of validations) {
       const last = results.get(validation.name)
       // Built-in validations do not run immediately, because a starting server is busy.
@@ -61,7 +68,10 @@ export class CheckScheduler {
       const outcome = await this.runCheck(validation)
       if (outcome.verdict === 'unknown' && !isSettled) continue
       const result = toValidationResult(validation, outcome, last, now)
-      await store.writeObservations([toObservation(validation.name, result)])
+      // A check can take long enough for another server to take over, and to run it too.
+      const current = await this.stores.openIfOnDuty()
+      if (!current) break
+      await current.writeObservations([toObservation(validation.name, result)])
     }
     return POLL_INTERVAL_MS
   }

@@ -1,3 +1,9 @@
+import {
+  ALERTS_DUTY,
+  type DutyStatus,
+  describeFailures,
+  describeHandover,
+} from '../contracts/alerts/duties.ts'
 import { formatRule } from '../contracts/events/notifications.ts'
 import { findWindow } from '../contracts/events/silence.ts'
 import { formatAge } from '../text/format/duration.ts'
@@ -21,6 +27,10 @@ export interface NotifierOverview {
   readonly master: boolean
   /** The time since the notifier on another master last updated its status. Absent if it is responsive. */
   readonly masterSilentSeconds?: number | undefined
+  /** Only for the text. */
+  readonly masterAddress?: string | undefined
+  /** Which server evaluates the alerts, and which delivers to each receiver. */
+  readonly duties?: readonly DutyStatus[]
   /** Set during a restore drill. */
   readonly drill?: true | undefined
   readonly status: NotifierStatus | undefined
@@ -36,14 +46,15 @@ export interface NotifierOverview {
 }
 
 /** Builds the output of `netq config ts show notifier json`, which every user may read. */
-export function toRedactedOverview({ settings, ...rest }: NotifierOverview): object {
+export function toRedactedOverview({ settings, masterAddress: _, ...rest }: NotifierOverview): object {
   const overview = {
     ...rest,
     // The first build of 0.1.0 has `mistakes` inside `status`, so it appears in both places.
     status: rest.status && { ...rest.status, mistakes: rest.mistakes },
     settings: { ...settings, integrations: settings.integrations.map(redactIntegration) },
   }
-  return convertTimesToSeconds(overview, ['updated', 'lastSent', 'since', 'time', 'from', 'until']) as object
+  const timeKeys = ['updated', 'lastSent', 'since', 'time', 'from', 'until', 'failingSince']
+  return convertTimesToSeconds(overview, timeKeys) as object
 }
 
 /** Builds the output of `netq config ts show notifier`. */
@@ -54,9 +65,11 @@ export function formatNotifierOverview(overview: NotifierOverview, logFile: stri
   const receivers = listReceivers(settings).map((receiver) => {
     const { name, type, severity, ...rest } = describeReceiver(receiver, logFile)
     const details = Object.entries(rest).map(([key, value]) => `${key}: ${value}`)
-    const receiverStatus = status?.sends
+    const localStatus = status?.sends
       ? formatReceiverStatus(status.lanes[receiver.name], now)
       : formatLag(behind[receiver.name]?.behindMs, isMasterSending)
+    const duty = overview.duties?.find((one) => one.name === receiver.name)
+    const receiverStatus = duty ? formatDuty(duty, localStatus, overview.masterAddress, now) : localStatus
     const state = overview.drill && receiver.type !== 'syslog' ? 'off during the drill' : receiverStatus
     return [name ?? receiver.name, type ?? receiver.type, severity ?? '-', details.join(', '), state]
   })
@@ -99,12 +112,19 @@ function describeReceiver(receiver: Receiver, logFile: string): Record<string, s
 
 function formatState(overview: NotifierOverview): string {
   const { running, master, masterSilentSeconds: silentSeconds, status } = overview
+  const evaluation = overview.duties?.find(({ name, cause }) => name === ALERTS_DUTY && cause)
+  const handover =
+    evaluation &&
+    `${evaluation.server} evaluates the alerts, because ${describeHandover(evaluation, overview.masterAddress)}`
   if (!running) {
-    const consequence = master ? ', which is the master: no notifications are being sent' : ''
+    const consequence = master
+      ? `, which is the master: ${handover ?? 'no notifications are being sent'}`
+      : ''
     return `netq-notifier is not running on this server${consequence}. To start it: netq config ts start notifier`
   }
   if (overview.drill)
     return 'netq-notifier is running; this server holds a restore drill, and writes only to the log file.'
+  if (handover) return `netq-notifier is running; ${handover}.`
   if (silentSeconds !== undefined)
     return `netq-notifier is running; the notifier on the master has been unresponsive for ${formatAge(silentSeconds * 1000)}: no notifications are being sent.`
   if (status?.sends)
@@ -112,6 +132,17 @@ function formatState(overview: NotifierOverview): string {
   return master
     ? 'netq-notifier is running; this server is the master but is not sending notifications yet.'
     : 'netq-notifier is running on standby; the master sends the notifications.'
+}
+
+/** @param localStatus the status as far as this server knows it, which assumes that the master delivers */
+function formatDuty(duty: DutyStatus, localStatus: string, master: string | undefined, now: number): string {
+  const { server, cause, failures, failingSince } = duty
+  if (failingSince !== undefined)
+    return `failing for ${formatAge(now - failingSince)}: ${describeFailures(duty)}`
+  if (cause) return `sent by ${server}, because ${describeHandover(duty, master)}`
+  const lastFailure = failures.at(-1)
+  if (!lastFailure) return localStatus
+  return `${localStatus}; ${formatAge(now - lastFailure.time)} ago: ${describeFailures(duty)}`
 }
 
 function formatReceiverStatus(receiverStatus: ReceiverStatus | undefined, now: number): string {

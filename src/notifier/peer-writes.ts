@@ -1,46 +1,140 @@
+import { once } from 'node:events'
+import { createConnection } from 'node:net'
 import { z } from 'zod'
-import { type ClusterView, HEALTH_PORT } from '../contracts/protocol/local-api.ts'
+import type { ServiceSecrets } from '../config/secrets.ts'
+import { MASTER_HEARTBEAT_STALE_MS } from '../contracts/protocol/heartbeat-timing.ts'
+import type { ClusterView } from '../contracts/protocol/local-api.ts'
+import { ipSchema } from '../contracts/schemas.ts'
+import { untilAborted } from '../platform/daemon/background-loop.ts'
 import type { Logger } from '../platform/log.ts'
-import { fetchProbeStatus } from '../platform/net/health-client.ts'
+import { NOTIFIER_USER, REDIS_PORT } from '../store/client/constants.ts'
+import { buildStoreKeys } from '../store/client/keys.ts'
+import type { StoreHandle } from '../store/client/local-connection.ts'
 import { NotifierStateFile } from './state-file.ts'
+import { logInToMember, type MemberDirectory } from './store/member-login.ts'
+import { readWriteRefusal } from './write-state.ts'
 
-const PROBE_TIMEOUT_MS = 1000
-const peersSchema = z.array(z.union([z.ipv4(), z.ipv6()])).max(10)
+/** Leaves time for the fallback to the port of replication. */
+const CONNECT_TIMEOUT_MS = 600
+/** A real outage pages this much later. */
+const PROBE_TIMEOUT_MS = 1500
+/** A link that returns within this time before an alarm is sent goes unnoticed. */
+const LAST_CONNECT_TIMEOUT_MS = 100
 
-/** Asks the other members whether writes succeed, for a notifier whose own server cannot tell. */
+const membersSchema = z.object({
+  self: z.string(),
+  peers: z.array(ipSchema).max(10),
+  pins: z.record(z.string(), z.string()),
+  allowsClearText: z.boolean(),
+})
+type Members = z.infer<typeof membersSchema>
+
+/** Another member is the master and accepts writes. */
+export interface PeerWrites {
+  /** The end of the cluster's last write outage, in epoch milliseconds. */
+  readonly writableSince: number
+}
+
+export interface PeerWriteProbeDeps {
+  /** Where the members are saved, for a notifier that starts while cts-auth and Redis are down. */
+  readonly path: string
+  readonly log: Logger
+  readonly localAddress?: string | undefined
+  readSecrets(): ServiceSecrets
+}
+
+/**
+ * Asks the other members' Redis whether writes succeed, for a notifier whose own server cannot tell. Only a
+ * member can answer: it needs the cluster's password and key prefix, which a reinstalled server lacks too.
+ */
 export class PeerWriteProbe {
-  private readonly file: NotifierStateFile<readonly string[]>
-  private readonly port: number
-  private peers: readonly string[]
+  private readonly deps: PeerWriteProbeDeps
+  private readonly file: NotifierStateFile<Members>
+  private members: Members | undefined
+  /** The queues of all receivers ask at once. */
+  private probing: Promise<PeerWrites | undefined> | undefined
 
-  /** @param path where the addresses are saved, for a notifier that starts while cts-auth is down */
-  constructor(path: string, log: Logger, port = HEALTH_PORT) {
-    this.file = new NotifierStateFile(path, log)
-    this.port = port
-    this.peers = peersSchema.safeParse(this.file.read()).data ?? []
+  constructor(deps: PeerWriteProbeDeps) {
+    this.deps = deps
+    this.file = new NotifierStateFile(deps.path, deps.log)
+    this.members = membersSchema.safeParse(this.file.read()).data
   }
 
-  /** Resolves once the addresses are saved. */
+  /** Resolves once the members are saved. */
   get written(): Promise<void> {
     return this.file.written
   }
 
-  updatePeers({ formed, self, servers }: ClusterView): void {
-    this.peers = formed ? servers.map(({ server }) => server).filter((server) => server !== self) : []
-    this.file.write(this.peers.length > 0 ? this.peers : undefined)
+  /** This server's address in the cluster, as last seen. */
+  get self(): string | undefined {
+    return this.members?.self
+  }
+
+  /** @param directory undefined if the local Redis does not respond */
+  updateMembers({ formed, self, servers }: ClusterView, directory: MemberDirectory | undefined): void {
+    const peers = formed ? servers.map(({ server }) => server).filter((server) => server !== self) : []
+    // An empty replica lists no certificates.
+    const isUsable = directory !== undefined && (!formed || Object.keys(directory.pins).length > 0)
+    const { pins = {}, allowsClearText = false } = (isUsable ? directory : this.members) ?? {}
+    this.members = { self, peers, pins, allowsClearText }
+    this.file.write(peers.length > 0 ? this.members : undefined)
+  }
+
+  /** Resolves to undefined unless a peer shows that it accepts writes. Never rejects. */
+  findWrites(): Promise<PeerWrites | undefined> {
+    const askPeers = () => Promise.any((this.members?.peers ?? []).map((host) => this.askPeer(host)))
+    this.probing ??= untilAborted(askPeers(), AbortSignal.timeout(PROBE_TIMEOUT_MS))
+      .catch(() => undefined)
+      .finally(() => {
+        this.probing = undefined
+      })
+    return this.probing
   }
 
   /**
-   * True if a master accepts writes and a replica receives them. A master alone proves nothing: a reinstalled
-   * member is the master of a store that is not the cluster's.
+   * Like `findWrites`, for the moment before an alarm is sent. A link that returned while the probe waited
+   * would let the alarm through, so a quick connection test comes last.
    */
-  async confirmWrites(): Promise<boolean> {
-    const passesAnywhere = async (path: string) =>
-      (await Promise.all(this.peers.map((host) => this.fetchProbe(host, path)))).includes(true)
-    return (await Promise.all(['/primary', '/replica'].map(passesAnywhere))).every(Boolean)
+  async findWritesNow(): Promise<PeerWrites | undefined> {
+    const found = await this.findWrites()
+    if (found) return found
+    const isReachable = await Promise.all((this.members?.peers ?? []).map((host) => this.canConnect(host)))
+    return isReachable.includes(true) ? this.findWrites() : undefined
   }
 
-  private async fetchProbe(host: string, path: string): Promise<boolean> {
-    return (await fetchProbeStatus({ host, port: this.port, path }, PROBE_TIMEOUT_MS)) === 200
+  private async askPeer(host: string): Promise<PeerWrites> {
+    const { readSecrets, localAddress } = this.deps
+    const { prefix, notifier: password } = readSecrets()
+    const login = { username: NOTIFIER_USER, password, localAddress, connectMs: CONNECT_TIMEOUT_MS }
+    const redis = await logInToMember(host, this.members!, login)
+    try {
+      return await requireWrites({ redis, keys: buildStoreKeys(prefix) })
+    } finally {
+      redis.disconnect()
+    }
   }
+
+  private async canConnect(host: string): Promise<boolean> {
+    const { localAddress } = this.deps
+    const socket = createConnection({ host, port: REDIS_PORT, ...(localAddress && { localAddress }) })
+    const connected = once(socket, 'connect', { signal: AbortSignal.timeout(LAST_CONNECT_TIMEOUT_MS) })
+    return connected
+      .then(() => true)
+      .catch(() => false)
+      .finally(() => socket.destroy())
+  }
+}
+
+/** Rejects unless this Redis is a master that accepts writes, with a recent heartbeat. */
+async function requireWrites(store: StoreHandle): Promise<PeerWrites> {
+  const { redis, keys } = store
+  const [[role], [seconds], [heartbeat, writableSince], refusal] = await Promise.all([
+    redis.role(),
+    redis.time(),
+    redis.hmget(keys.cluster, 'marker-time', 'writable-since'),
+    readWriteRefusal(store),
+  ])
+  const isFresh = Math.abs(1000 * Number(seconds) - Number(heartbeat)) < MASTER_HEARTBEAT_STALE_MS
+  if (role !== 'master' || !isFresh || refusal !== undefined) throw new Error('it accepts no writes')
+  return { writableSince: Number(writableSince) }
 }

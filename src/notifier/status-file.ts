@@ -6,7 +6,7 @@ import type { ReceiverStatus } from './dispatch/receiver-queue.ts'
 export interface NotifierStatus {
   readonly pid: number
   readonly updated: number
-  /** True on the master, which does the sending. */
+  /** True on the master, which sends unless a replica has taken over. */
   readonly sends: boolean
   /** On a replica: for how long its checks have had no complete result, if that is long. */
   readonly coldSeconds?: number | undefined

@@ -82,6 +82,19 @@ export class WriteOutageAlarm {
   }
 }
 
+/** Returns the start of the outage that an alarm reports, or undefined for any other event. */
+export function parseOutageStart({ id }: Event): number | undefined {
+  const [, since] = /^writes-(\d+)$/.exec(id) ?? []
+  return since === undefined ? undefined : Number(since)
+}
+
+/**
+ * True if the cluster kept writing, or paused only for a failover, while this server saw an outage.
+ * @param writableSince the end of the last outage, according to the master
+ */
+export const isFalseAlarm = (since: number, writableSince: number): boolean =>
+  writableSince - since < ALARM_DELAY_MS
+
 type WriteState = { readonly taken: boolean; readonly reason: string | null; readonly since: number }
 
 function toWriteStateEvent(before: WriteState, after: WriteState, since: number, now: number): Event {

@@ -43,6 +43,10 @@ export function findWriteProblem(
   return { reason, isCertain: false }
 }
 
+/** True if the view has another server as the master, whose status then decides whether writes succeed. */
+export const seesOtherMaster = (view: ClusterView | undefined): boolean =>
+  view !== undefined && listLiveMasters(view).some(({ server }) => server !== view.self)
+
 function listLiveMasters({ servers, formed, self }: ClusterView): ClusterView['servers'] {
   // Before the cluster is formed, or with HA off, agents write to this server. A reinstalled member is the
   // master of a store that is not the cluster's.

@@ -127,10 +127,15 @@ export class CheckSource implements ConditionSource {
   }
 
   getProblem(): string | undefined {
-    const delay = this.isLate() ? `the checks have given no result for over ${STALE_MS / 1000} s` : undefined
     const lostCoverage =
       this.conditions.describePartialTests() ?? this.ages.describeStaleTests(performance.now())
-    return this.problem ?? delay ?? this.baseline.problem ?? lostCoverage
+    return this.getFailure() ?? this.baseline.problem ?? lostCoverage
+  }
+
+  /** Returns why this server's netqd gives no results at all. */
+  getFailure(): string | undefined {
+    const delay = this.isLate() ? `the checks have given no result for over ${STALE_MS / 1000} s` : undefined
+    return this.problem ?? delay
   }
 
   /** Returns the latest result of each check that applies to the network. */

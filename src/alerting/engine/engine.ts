@@ -21,6 +21,8 @@ import { Watermarks } from './watermarks.ts'
 
 export type AlertEngineStore = Omit<AlertStore, 'notifier'> & {
   readonly notifier: Pick<AlertStore['notifier'], 'isMaster' | 'hasAlertNotifications'>
+  /** Whether this server evaluates, in which case the store is the master's. By default, the master does. */
+  readonly isOnDuty?: boolean
 }
 
 export interface AlertEngineDeps {
@@ -36,7 +38,7 @@ export interface AlertEngineDeps {
   getTime(): number
 }
 
-/** The state of one term as the master. */
+/** The state of one term on duty. */
 interface Term {
   readonly tracker: AlertTracker
   readonly events: EventSource
@@ -49,9 +51,9 @@ interface Term {
 }
 
 /**
- * Evaluates alerts on the master. A notification is the change of an alert's row, written in one call with
- * all other state. A failover therefore either has both or repeats the step, and a receiver's queue sends
- * only what a replica has.
+ * Evaluates alerts on one server, normally the master. A notification is the change of an alert's row,
+ * written in one call with all other state. A failover therefore either has both or repeats the step, and a
+ * receiver's queue sends only what a replica has.
  */
 export class AlertEngine {
   readonly watermarks = new Watermarks()
@@ -69,7 +71,7 @@ export class AlertEngine {
   async step(): Promise<number> {
     const store = await this.deps.openStore()
     const settings = this.deps.getSettings()
-    if (!settings || !(await store.notifier.isMaster())) {
+    if (!settings || !(store.isOnDuty ?? (await store.notifier.isMaster()))) {
       if (this.term) await this.stop()
       const { outagesRecordedUntil = 0 } = (await store.readStatus()) ?? {}
       // Over a longer time, the losses of one path would merge into one.

@@ -1,4 +1,5 @@
 import type { FastifyInstance } from 'fastify'
+import { type DutyStatus, selectReportedDuties } from '../../contracts/alerts/duties.ts'
 import type { ClusterView } from '../../contracts/protocol/local-api.ts'
 import { PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
 import { registerNotifierRoutes } from '../../notifier/api.ts'
@@ -43,6 +44,8 @@ export function createNotifierSettings(
     const checksColdSeconds = readNotifierStatus(paths)?.coldSeconds
     return checksColdSeconds === undefined ? {} : { checksColdSeconds }
   })
+  let duties: readonly DutyStatus[] | undefined
+  control.addReportFields(() => (duties ? { duties } : {}))
   const notifierStore = new NotifierRedisConnections(paths)
   shutdownHooks.add('Redis notifier connections', () => notifierStore.close())
   const view = () => fetchClusterView({ self, controller, local })
@@ -82,6 +85,7 @@ export function createNotifierSettings(
     async sync() {
       // While Redis is down there is nothing to compare, and the control loop reports the outage.
       const store = await notifierStore.store().catch(() => undefined)
+      duties = await store?.readDuties().then(selectReportedDuties, () => undefined)
       if (store) await settingsSync.sync(store, async () => master(await view()))
       return SETTINGS_SYNC_INTERVAL_MS
     },

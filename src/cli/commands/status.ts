@@ -55,6 +55,7 @@ export const printStatus: CommandHandler = async (args, context) => {
   const exit = Math.max(
     EXIT_BY_LEVEL[network.level],
     cluster ? (cluster.data?.exit ?? EXIT_STATUS.indeterminate) : 0,
+    cluster?.data?.reasons.some(({ code }) => code === 'channel-unreachable') ? EXIT_STATUS.negative : 0,
   )
   const weakSettings = security?.data?.findings.filter(({ status }) => status === 'weak').length ?? null
   if (args.json) {

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { reportedDutiesSchema } from '../alerts/duties.ts'
 import { decodeServerStatus } from '../messages/server-status.ts'
 import { optionalField, type SchemaOutput, uncheckedField } from '../schemas.ts'
 import { MAX_THROTTLED_ADDRESSES } from './connection-stats.ts'
@@ -67,6 +68,8 @@ export const clusterViewSchema = z.object({
   proposed: optionalField(z.array(shortText).max(10)),
   /** Only from a standalone server without an address of its own: where others reach it, if known. */
   reachableAt: optionalField(shortText),
+  /** See ServerReport. */
+  duties: optionalField(reportedDutiesSchema),
   /** Only from a misplaced server, which lists no servers: true if a member accepts writes. */
   acceptsWrites: optionalField(z.boolean()),
 })

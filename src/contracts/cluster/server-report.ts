@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { reportedDutiesSchema } from '../alerts/duties.ts'
 import type { ControllerReason } from '../messages/controller-reasons.ts'
 import type { UnreachableReason } from '../messages/unreachable-reasons.ts'
 import {
@@ -281,6 +282,8 @@ export const reportFieldsSchema = z.object({
   notifierSilentSeconds: optionalField(z.number()),
   /** On a replica: the time without a complete result of its checks. Absent while that is recent. */
   checksColdSeconds: optionalField(z.number()),
+  /** The notifier's duties that fail or are not the master's, by the local store. Absent if that is down. */
+  duties: optionalField(reportedDutiesSchema),
   /** The number of its audit entries that the cluster has not stored yet. Absent before protocol 6. */
   auditBacklog: optionalField(z.number()),
   /** Agents that keep asking this replica for the master, if any (server/health/searching-agents.ts). */

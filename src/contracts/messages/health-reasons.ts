@@ -117,6 +117,25 @@ export const healthReasons = defineCatalog({
     (f) =>
       `notifications are not being sent: netq-notifier on the master ${f.server} has been unresponsive for ${formatSeconds(f.seconds)}`,
   ),
+  'master-cannot-page': defineMessage(
+    { server: safeNameSchema, seconds: numberFactSchema, by: safeNameSchema },
+    (f) =>
+      `netq-notifier on the master ${f.server} has been unresponsive for ${formatSeconds(f.seconds)}, and ${f.by} has taken over`,
+  ),
+  'alerts-handed-over': defineMessage(
+    { server: safeNameSchema, why: safeTextSchema },
+    (f) => `${f.server} evaluates the alerts, because ${f.why}`,
+  ),
+  'channel-fails-on-master': defineMessage(
+    { name: safeNameSchema, problem: safeTextSchema, server: optionalField(safeNameSchema) },
+    (f) =>
+      `the master's latest attempt to deliver to the channel ${f.name} failed (${f.problem})${f.server ? `, so ${f.server} delivers` : ''}`,
+  ),
+  'channel-unreachable': defineMessage(
+    { name: safeNameSchema, seconds: numberFactSchema, problem: safeTextSchema },
+    (f) =>
+      `no server has been able to deliver to the channel ${f.name} for ${formatSeconds(f.seconds)}: ${f.problem}. For details, run: netq show channels`,
+  ),
   /** `upgrade` is in the order of the steps. */
   'engines-mixed': defineMessage(
     {

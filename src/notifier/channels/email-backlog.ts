@@ -68,7 +68,7 @@ export class EmailBacklog implements Backlog {
   }
 
   /** Sends each waiting recipient one mail. */
-  async drain(signal: AbortSignal): Promise<void> {
+  async drain(signal: AbortSignal): Promise<undefined> {
     let hasFailed = false
     const listEntries = (recipient: string) =>
       this.entries.filter(({ recipients }) => recipients.includes(recipient)).slice(0, this.drainSize)

@@ -95,17 +95,18 @@ export class PagerDutyBacklog implements Backlog {
     return this.recoveries.size > 0 || this.findRecoveredBurst() !== undefined
   }
 
-  async drain(signal: AbortSignal): Promise<void> {
+  async drain(signal: AbortSignal): Promise<SendResult> {
     let count = 0
     for (; count < RESOLVES_PER_DRAIN && this.isDue(); count++) {
       const delivery = await this.resolveNext(signal)
       this.failure = delivery.outcome === 'retry' ? delivery.problem : undefined
       if (delivery.outcome === 'retry') {
         this.notBefore = performance.now() + Math.max(RETRY_INTERVAL_MS, delivery.retryAfterMs ?? 0)
-        return
+        return toFailedResult(count, delivery)
       }
     }
     this.notBefore = performance.now() + count * RESOLVE_INTERVAL_MS
+    return { accepted: count }
   }
 
   takeSettled(): SettledNotification[] {

@@ -40,8 +40,11 @@ export interface Backlog extends Pick<Channel, 'send'> {
   /** The reason that the kept notifications cannot be delivered at present. */
   readonly problem: string | undefined
   isDue(): boolean
-  /** Sends some of the kept notifications. Rejects only on a bug. */
-  drain(signal: AbortSignal): Promise<void>
+  /**
+   * Sends some of the kept notifications. Rejects only on a bug.
+   * @returns the result, if it says something about the whole receiver
+   */
+  drain(signal: AbortSignal): Promise<SendResult | undefined>
   /** Returns those that are to be recorded, once. */
   takeSettled(): SettledNotification[]
   /** Returns '' if there is no state. */

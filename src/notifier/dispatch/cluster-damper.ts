@@ -109,6 +109,14 @@ export class ClusterDamper {
     else Object.assign(this.incidents.get(name)!.members[event.subject]!, { isOpen: true, held: undefined })
   }
 
+  /** Forgets a failure that was admitted but never sent. */
+  retract(event: Event): void {
+    const name = getIncidentName(event) ?? ''
+    const members = this.incidents.get(name)?.members ?? {}
+    delete members[event.subject]
+    if (Object.keys(members).length === 0) this.incidents.delete(name)
+  }
+
   private admitFailure(name: string, event: Event, isSilenced: boolean): boolean {
     const { time, subject } = event
     this.memory.expire(time)

@@ -4,7 +4,9 @@ import type { Logger } from '../../platform/log.ts'
 import { createChannel, listReceivers, type Receiver } from '../channels/index.ts'
 import type { Event } from '../channels/types.ts'
 import type { NotifierSettings } from '../config/parse.ts'
-import type { NotifierRedisConnections } from '../store/notifier-store.ts'
+import { DeliveryDuty } from '../duties/delivery-duty.ts'
+import type { Term } from '../duties/duty.ts'
+import type { DutyRoster } from '../duties/roster.ts'
 import { ClusterDamper } from './cluster-damper.ts'
 import { ReceiverQueue, type ReceiverQueueDeps, type ReceiverStatus } from './receiver-queue.ts'
 import { routeEvent } from './routing.ts'
@@ -14,6 +16,8 @@ const IDLE_POLL_MS = 200
 
 type QueueHooks = Pick<ReceiverQueueDeps, 'record' | 'flushStore' | 'refreshSettings' | 'getConsoleUrl'> & {
   getSettings(): NotifierSettings
+  /** Resolves to true if a direct failure, which is about to be sent, has turned out to be false. */
+  isRefuted(event: Event): Promise<boolean>
 }
 
 interface RunningQueue {
@@ -25,7 +29,7 @@ interface RunningQueue {
 
 /** Runs one queue per receiver, each in its own loop, so that a hung receiver does not block the others. */
 export class NotificationDispatcher {
-  private readonly local: NotifierRedisConnections
+  private readonly roster: DutyRoster
   private readonly log: Logger
   private readonly logFile: string
   private readonly running = new Map<string, RunningQueue>()
@@ -34,10 +38,12 @@ export class NotificationDispatcher {
   private readonly hooks: QueueHooks
   /** For direct events, by receiver. They outlive a restart of its queue. */
   private readonly dampers = new Map<string, ClusterDamper>()
+  /** By receiver, the ID of the direct failure that it did not get. It gets no recovery either. */
+  private readonly refutedIds = new Map<string, string>()
 
-  constructor(local: NotifierRedisConnections, log: Logger, logFile: string, hooks: QueueHooks) {
+  constructor(roster: DutyRoster, log: Logger, logFile: string, hooks: QueueHooks) {
     this.hooks = hooks
-    this.local = local
+    this.roster = roster
     this.log = log
     this.logFile = logFile
   }
@@ -59,15 +65,20 @@ export class NotificationDispatcher {
       if (JSON.stringify(wanted.get(name)) === settingsJson) continue
       this.running.delete(name)
       await stop()
+      if (!wanted.has(name)) this.roster.remove(name)
     }
     for (const name of this.dampers.keys()) if (!wanted.has(name)) this.dampers.delete(name)
     for (const [name, receiver] of wanted) {
+      this.roster.enlist(name)
       if (!this.running.has(name)) this.running.set(name, this.startQueue(receiver))
     }
   }
 
   sendDirect(event: Event): void {
     for (const [name, { queue }] of this.running) {
+      const refutedId = this.refutedIds.get(name)
+      this.refutedIds.delete(name)
+      if (event.id === `${refutedId}-end`) continue
       const damper = this.dampers.get(name) ?? new ClusterDamper()
       this.dampers.set(name, damper)
       const route = queue.route(event)
@@ -98,6 +109,14 @@ export class NotificationDispatcher {
     return this.dampers.values().some(({ isIdle }) => !isIdle)
   }
 
+  private async dropIfRefuted(name: string, event: Event): Promise<boolean> {
+    if (!(await this.hooks.isRefuted(event))) return false
+    this.refutedIds.set(name, event.id)
+    // Its incident would damp a real failure, and hold a recovery.
+    this.dampers.get(name)?.retract(event)
+    return true
+  }
+
   /** As with the network's events, syslog gets every one. */
   private isDamping(name: string): boolean {
     return this.prefersAlerts && name !== 'syslog' && name !== 'syslog-server'
@@ -115,23 +134,33 @@ export class NotificationDispatcher {
   private startQueue(receiver: Receiver): RunningQueue {
     const { log, logFile } = this
     const channel = createChannel(receiver, { server: hostname(), logFile, log })
-    const queue = new ReceiverQueue({
+    const duty = new DeliveryDuty(this.roster, receiver.name, () => queue.isReady)
+    let current: { readonly term: Term; readonly signal: AbortSignal } | undefined
+    const queue: ReceiverQueue = new ReceiverQueue({
       integration: receiver.name,
       channel,
       route: (event) => routeEvent(event, this.hooks.getSettings(), this.prefersAlerts).get(receiver.name),
       log,
       ...this.hooks,
       isDamping: () => this.isDamping(receiver.name),
+      requireDuty: () => duty.requireTerm(current!.term),
+      hasUntriedServer: () => duty.hasUntriedServer,
+      isRefuted: (event) => this.dropIfRefuted(receiver.name, event),
     })
     const loop = new BackgroundLoop(receiver.name, log, async (signal) => {
-      await queue.flushDirect(signal)
+      if (!duty.isWaiting) await queue.flushDirect(signal)
       if (this.isDirectOnly) return IDLE_POLL_MS
-      const store = await this.local.store()
-      if (!(await store.isMaster())) {
+      const term = await duty.findTerm()
+      if (term !== current?.term) {
         queue.resetCursor()
-        return IDLE_POLL_MS
+        current = term && { term, signal: AbortSignal.any([signal, term.signal]) }
       }
-      return (await queue.step(store, signal)) ? 0 : IDLE_POLL_MS
+      if (!current && !duty.isFailing) queue.forgetFailures()
+      if (!current || duty.isSuspended) return IDLE_POLL_MS
+      const hasMore = await queue.step(await duty.openStore(current.term), current.signal)
+      const outcome = queue.takeOutcome()
+      if (outcome && !current.signal.aborted) await duty.report(outcome)
+      return hasMore ? 0 : IDLE_POLL_MS
     })
     return {
       queue,

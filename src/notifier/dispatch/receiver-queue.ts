@@ -6,6 +6,7 @@ import { describeUnexpectedError, isProgrammingError, type Logger } from '../../
 import { AdaptivePageSize } from '../../store/client/paging.ts'
 import { parseStoredAlerts } from '../../store/read/alerts.ts'
 import type { Backlog, Channel, Event, Notification, SendResult } from '../channels/types.ts'
+import type { DeliveryOutcome } from '../duties/delivery-duty.ts'
 import type { NotifierStore } from '../store/notifier-store.ts'
 import { ClusterDamper, isTrackedByDamper } from './cluster-damper.ts'
 import { withConsoleLink } from './console-link.ts'
@@ -24,9 +25,10 @@ const MIN_LOG_RETENTION_MS = 60_000
 /** The interval, in log time, at which the cursor of an idle queue is saved. */
 const IDLE_SAVE_INTERVAL_MS = 10_000
 const REFRESH_INTERVAL_MS = 60_000
-/** The bounds of the exponential backoff. */
+/** The start of the exponential backoff. */
 const INITIAL_RETRY_MS = 1000
-const MAX_RETRY_MS = 60_000
+/** With the time that another server's attempt can take, a receiver that returns is paged within 30 s. */
+const MAX_RETRY_MS = 20_000
 
 /** The delivery status of one receiver. Times are milliseconds since the epoch. */
 export interface ReceiverStatus {
@@ -59,6 +61,12 @@ export interface ReceiverQueueDeps {
   /** True if the receiver gets the cluster's health as incidents, instead of every event. */
   isDamping?(): boolean
   getConsoleUrl?(): string | undefined
+  /** Called last before events from the log are sent. Rejects if another server has taken over. */
+  requireDuty?(): Promise<void>
+  /** True to leave a rejected event to another server, instead of skipping it. */
+  hasUntriedServer?(): boolean
+  /** Called before each attempt to send a direct event. True drops the event. */
+  isRefuted?(event: Event): Promise<boolean>
 }
 
 /**
@@ -97,6 +105,7 @@ export class ReceiverQueue {
   private lastSent: number | undefined
   private trouble: ReceiverStatus['trouble']
   private refused: ReceiverStatus['refused']
+  private outcome: DeliveryOutcome | undefined
 
   constructor(deps: ReceiverQueueDeps) {
     this.deps = deps
@@ -142,9 +151,29 @@ export class ReceiverQueue {
     }
   }
 
-  /** Called on a replica, so that the cursor is reloaded from the store after a promotion. */
+  /** False during the backoff after a failure. */
+  get isReady(): boolean {
+    return performance.now() >= this.notBefore
+  }
+
+  /** Returns what the latest step has shown about the path to the receiver, once. */
+  takeOutcome(): DeliveryOutcome | undefined {
+    const { outcome } = this
+    this.outcome = undefined
+    return outcome
+  }
+
+  /** Called once another server has delivered what this one could not. */
+  forgetFailures(): void {
+    if (this.direct.length > 0) return
+    this.failures = 0
+    this.trouble = undefined
+  }
+
+  /** Called when a term of the duty ends, so that the next one loads the cursor from the store. */
   resetCursor(): void {
     if (this.cursor) this.deps.channel.forget?.()
+    this.nextRefreshAt = 0
     this.cursor = this.backlog = undefined
     this.updatePartialTrouble()
     this.gatheringSince = undefined
@@ -155,8 +184,12 @@ export class ReceiverQueue {
     if (this.directBacklog?.isDue()) await this.directBacklog.drain(signal)
     const settled = this.takeSettledRecords(this.directBacklog)
     if (settled.length > 0) this.deps.record(settled)
-    if (this.direct.length === 0 || performance.now() < this.notBefore) return
+    if (this.direct.length === 0 || !this.isReady) return
+    for (const { event } of this.direct.filter(({ event }) => !event.recovers))
+      if (await this.deps.isRefuted?.(event))
+        this.direct = this.direct.filter((other) => ![event.id, `${event.id}-end`].includes(other.event.id))
     const batch = this.direct.slice(0, MAX_BATCH_SIZE)
+    if (batch.length === 0) return this.forgetFailures()
     const sent = await this.deliver(this.directBacklog, batch, signal)
     const tries = this.failures + 1
     const done = batch.slice(0, sent.accepted + (sent.refused ? 1 : 0))
@@ -174,6 +207,7 @@ export class ReceiverQueue {
    * @returns true if more work may be ready immediately
    */
   async step(store: NotifierStore, signal: AbortSignal): Promise<boolean> {
+    this.outcome = undefined
     const hasMore = await this.sendNextBatch(store, signal)
     // New events go first.
     if (!hasMore && this.gatheringSince === undefined) await this.drainBacklog(store, signal)
@@ -181,7 +215,7 @@ export class ReceiverQueue {
   }
 
   private async sendNextBatch(store: NotifierStore, signal: AbortSignal): Promise<boolean> {
-    if (performance.now() < this.notBefore) return false
+    if (!this.isReady) return false
     if (!this.cursor) await Promise.all([this.loadBacklog(store), this.loadDamper(store)])
     this.cursor ??= this.savedCursor =
       parseCursor(await store.cursor(this.integration)) ?? (await this.initCursor(store))
@@ -194,8 +228,10 @@ export class ReceiverQueue {
       const unsavedMs = parseEntryTime(end.entry) - parseEntryTime((this.savedCursor ?? this.cursor).entry)
       if (unsavedMs > IDLE_SAVE_INTERVAL_MS) await this.advanceCursor(store, end, [])
       this.cursor = end
-      if (!hasMore) await this.refreshAlerts(store, signal)
-      return hasMore
+      if (hasMore) return true
+      await this.refreshAlerts(store, signal)
+      if (this.backlog?.problem === undefined && !this.backlog?.isDue()) this.outcome ??= { kind: 'idle' }
+      return false
     }
     this.gatheringSince ??= performance.now()
     if (!hasMore && events.length < MAX_BATCH_SIZE && performance.now() - this.gatheringSince < GROUP_WAIT_MS)
@@ -220,6 +256,7 @@ export class ReceiverQueue {
     if (result.problem === undefined || result.refused)
       this.nextRefreshAt = performance.now() + REFRESH_INTERVAL_MS
     if (firing.length > 0 || this.partialProblem !== undefined) this.recordResult({ ...result, accepted: 0 })
+    if (firing.length > 0 && result.problem === undefined) this.outcome = { kind: 'delivered' }
   }
 
   private async loadDamper(store: NotifierStore): Promise<void> {
@@ -236,7 +273,7 @@ export class ReceiverQueue {
     if (route) {
       await this.advanceCursor(store, this.cursor!, [])
       const [notification, tries] = [{ event, filter: route.filter }, this.failures + 1]
-      const sent = await this.deliver(this.backlog, [notification], signal)
+      const sent = await this.deliverOnDuty([notification], signal)
       this.recordResult(sent)
       if (sent.accepted === 0 && !sent.refused) return
       if (!sent.held?.size)
@@ -263,7 +300,13 @@ export class ReceiverQueue {
     if (!cursor || !backlog?.isDue()) return
     // Like a batch, the backlog is sent only by a master that a replica confirms.
     await this.advanceCursor(store, cursor, [])
-    await backlog.drain(signal)
+    const { problem, retryAfterMs, accepted = 0 } = (await backlog.drain(signal)) ?? {}
+    // The failure of a new event matters more.
+    if (this.outcome?.kind !== 'failed' && (problem !== undefined || accepted > 0))
+      this.outcome =
+        problem === undefined
+          ? { kind: 'delivered' }
+          : { kind: 'failed', problem, retryAfterMs, isBacklog: true }
     await this.advanceCursor(store, cursor, [])
   }
 
@@ -345,7 +388,7 @@ export class ReceiverQueue {
     const outgoing = [...admitted].filter(({ silenced }) => !silenced)
     if (outgoing.length > 0) await this.deps.flushStore()
     const sent: SendResult =
-      outgoing.length === 0 ? { accepted: 0 } : await this.deliver(this.backlog, outgoing, signal)
+      outgoing.length === 0 ? { accepted: 0 } : await this.deliverOnDuty(outgoing, signal)
     const tries = this.failures + 1
     this.deps.log.debug(`${this.integration}: ${sent.accepted} of ${outgoing.length} notifications accepted`)
     this.recordResult(sent)
@@ -366,6 +409,16 @@ export class ReceiverQueue {
     const entry = last.event.id.slice(0, last.event.id.lastIndexOf('.'))
     await this.advanceCursor(store, isComplete ? end : { entry, line: last.line }, records)
     return done < events.length && sent.problem === undefined
+  }
+
+  private async deliverOnDuty(
+    notifications: readonly Notification[],
+    signal: AbortSignal,
+  ): Promise<SendResult> {
+    await this.deps.requireDuty?.()
+    const sent = await this.deliver(this.backlog, notifications, signal)
+    const { refused, ...failure } = sent
+    return refused && this.deps.hasUntriedServer?.() ? failure : sent
   }
 
   /** Sends a batch. A channel bug is logged with its stack, then shown and retried like any failure. */
@@ -430,14 +483,17 @@ export class ReceiverQueue {
     const { integration, log } = this.deps
     this.partialProblem = partialProblem
     this.updatePartialTrouble()
-    if (accepted > (held?.size ?? 0)) this.lastSent = Date.now()
+    const hasProgress = accepted > (held?.size ?? 0)
+    if (hasProgress) this.lastSent = Date.now()
     if (problem === undefined || refused) {
+      this.outcome = { kind: refused ? 'refused' : hasProgress ? 'delivered' : 'idle' }
       if (this.trouble) log.info(`${integration}: accepting notifications again`)
       if (refused && problem !== undefined) this.recordRefusal(problem)
       this.failures = 0
       this.trouble = undefined
       return
     }
+    this.outcome = { kind: 'failed', problem, retryAfterMs, hasProgress }
     this.failures = accepted > 0 ? 1 : this.failures + 1
     const wait = Math.min(INITIAL_RETRY_MS * 2 ** (this.failures - 1), MAX_RETRY_MS)
     this.notBefore = performance.now() + Math.max(wait, retryAfterMs ?? 0)

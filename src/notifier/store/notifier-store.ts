@@ -1,5 +1,6 @@
 import type { Redis } from 'ioredis'
 import { requireServiceSecrets } from '../../config/secrets.ts'
+import type { DutyStatus } from '../../contracts/alerts/duties.ts'
 import { STALE_MS } from '../../contracts/alerts/timing.ts'
 import { parseServerHosts, type ServerHost } from '../../contracts/cluster/server-host.ts'
 import type { DeliveryRecord } from '../../contracts/events/notifications.ts'
@@ -11,6 +12,7 @@ import type { InstallPaths } from '../../platform/paths.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { createNotifierConnection, type LocalRedisConnection } from '../../store/client/local-connection.ts'
 import { readAlertingStatus, readAlertNotifications } from '../../store/read/alerts.ts'
+import { readDuties } from '../../store/read/duties.ts'
 import { type PollerRecord, readPollers } from '../../store/read/pollers.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
 import { readSettledTime } from '../../store/read/store-clock.ts'
@@ -62,10 +64,13 @@ const OBSERVATION_BATCH_SIZE = 500
 export class NotifierStore {
   private readonly redis: Redis
   private readonly keys: StoreHandle['keys']
+  private readonly term: string | undefined
 
-  constructor({ redis, keys }: StoreHandle) {
+  /** @param term of a receiver's duty. Its cursor and backlog can then be saved only during that term */
+  constructor({ redis, keys }: StoreHandle, term?: string) {
     this.redis = redis
     this.keys = keys
+    this.term = term
   }
 
   async isMaster(): Promise<boolean> {
@@ -115,6 +120,11 @@ export class NotifierStore {
     return status !== undefined && now - Math.max(status.time, writableSince) <= STALE_MS
   }
 
+  /** Returns which server evaluates the alerts, and which delivers to each receiver. */
+  readDuties(): Promise<DutyStatus[]> {
+    return readDuties({ redis: this.redis, keys: this.keys })
+  }
+
   /** Returns a receiver's saved cursor, or undefined if it has none. */
   async cursor(integration: string): Promise<string | undefined> {
     return (await this.redis.hget(this.keys.cursors, integration)) ?? undefined
@@ -127,7 +137,7 @@ export class NotifierStore {
 
   /** Saves the state of a receiver's backlog. `saveCursor` must follow, which waits for a replica. */
   async saveBacklog(integration: string, state: string): Promise<void> {
-    await this.redis.call('FCALL', 'netq_notified', 0, `${integration} backlog`, state)
+    await this.saveProgress(`${integration} backlog`, state)
   }
 
   /** Returns a receiver's lag behind the local log, or undefined if it has no cursor. */
@@ -142,7 +152,7 @@ export class NotifierStore {
    */
   async saveCursor(integration: string, cursor: string, records: readonly object[]): Promise<void> {
     const texts = records.map((record) => JSON.stringify(record))
-    await this.redis.call('FCALL', 'netq_notified', 0, integration, cursor, ...texts)
+    await this.saveProgress(integration, cursor, ...texts)
     await this.waitForReplica()
   }
 
@@ -213,6 +223,11 @@ export class NotifierStore {
     }
   }
 
+  private async saveProgress(...args: readonly string[]): Promise<void> {
+    if (this.term === undefined) await this.redis.call('FCALL', 'netq_notified', 0, ...args)
+    else await this.redis.call('FCALL', 'netq_notified_in_term', 0, this.term, ...args)
+  }
+
   /** Waits until a replica has every write made on this connection. Does nothing on a single server. */
   private async waitForReplica(): Promise<void> {
     const servers = (await this.redis.hget(this.keys.cluster, 'servers')) ?? ''
@@ -238,7 +253,11 @@ export class NotifierRedisConnections {
 
   /** Rejects if Redis is unreachable. */
   async store(): Promise<NotifierStore> {
-    return new NotifierStore(await this.storeConnection.get())
+    return new NotifierStore(await this.connectForDelivery())
+  }
+
+  connectForDelivery(): Promise<StoreHandle> {
+    return this.storeConnection.get()
   }
 
   /** A connection for the alert engine, whose writes must not queue behind WAIT. */

@@ -14,7 +14,7 @@ export const alertingMetrics: MetricSet<AlertingStatus | undefined> = {
   metrics: [
     defineGauge(
       'alerting_up',
-      'Whether the master evaluates checks and alerts. If not, the absence of alerts proves nothing.',
+      'Whether a server evaluates checks and alerts. If not, the absence of alerts proves nothing.',
       (status) => status !== undefined,
     ),
     defineGauge(

@@ -6,6 +6,7 @@ import {
   openAlertMetrics,
   validationMetrics,
 } from './alert-metrics.ts'
+import { channelMetrics } from './channel-metrics.ts'
 import { flowMetrics } from './flow-metrics.ts'
 import {
   agentInfoMetrics,
@@ -36,7 +37,7 @@ export function listNetworkMetrics(): NetworkMetric[] {
     ...describe('hosts', hostMetrics, agentInfoMetrics, deviceMetrics, hostLabelMetrics, tableProblemMetrics),
     ...tableMetricSets.flatMap((set) => describe(set.collector, set)),
     ...describe('checks', checkMetrics, validationMetrics),
-    ...describe('alerts', alertingMetrics, alertCountMetrics, openAlertMetrics),
+    ...describe('alerts', alertingMetrics, alertCountMetrics, openAlertMetrics, channelMetrics),
     ...describe('flows', flowMetrics),
     ...sampleSources.flatMap(({ collector, sets }) => describe(collector, ...sets)),
   ]

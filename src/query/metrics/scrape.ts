@@ -11,6 +11,7 @@ import { Baseline } from '../../network/expectations/baseline.ts'
 import { evaluateDevice, evaluateLiveness, isPolled } from '../../network/state/agent-liveness.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { readAlertingStatus, readAlerts } from '../../store/read/alerts.ts'
+import { readDuties } from '../../store/read/duties.ts'
 import { LatestSampleReader } from '../../store/read/latest-samples.ts'
 import { readOutageState } from '../../store/read/outages.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
@@ -28,6 +29,7 @@ import {
   openAlertMetrics,
   validationMetrics,
 } from './alert-metrics.ts'
+import { channelMetrics, listChannelStates } from './channel-metrics.ts'
 import { Exposition } from './exposition.ts'
 import { flowMetrics, listFlowItems } from './flow-metrics.ts'
 import {
@@ -250,6 +252,7 @@ class NetworkScrape {
     const { handle, exposition } = this.context
     const open = (await readAlerts(handle)).filter(({ state }) => state !== 'resolved')
     exposition.add(openAlertMetrics, open)
+    exposition.add(channelMetrics, listChannelStates(await readDuties(handle), this.context.now))
     if (!status) return
     const counts = ALERT_STATES.filter((state) => state !== 'resolved').flatMap((state) =>
       SEVERITIES.map((severity) => ({

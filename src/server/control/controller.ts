@@ -41,6 +41,7 @@ type ExtraReportFields = Pick<
   | 'backups'
   | 'notifierSilentSeconds'
   | 'checksColdSeconds'
+  | 'duties'
   | 'loggedOut'
   | 'sessionMonitor'
 >

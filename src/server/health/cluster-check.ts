@@ -1,3 +1,4 @@
+import { ALERTS_DUTY } from '../../contracts/alerts/duties.ts'
 import { listEngineProblems } from '../../contracts/cluster/engine-mix.ts'
 import {
   CLUSTER_HEALTH_STATES,
@@ -6,6 +7,7 @@ import {
 } from '../../contracts/cluster/health.ts'
 import { listHiddenBlockedPaths, listUntestedPaths } from '../../contracts/cluster/path-problems.ts'
 import { healthReasons } from '../../contracts/messages/health-reasons.ts'
+import { listDutyNotes } from './duty-notes.ts'
 import { evaluateProbe, getFreshObservation, type ProbeResult, probeMasterWritable } from './probes.ts'
 import type { ClusterObservation, HealthSnapshot } from './types.ts'
 
@@ -27,12 +29,19 @@ export function checkClusterHealth(snapshot: HealthSnapshot): ClusterHealth {
   const { servers, reports, formed, activity, ageMs } = observation
   const listDelays = (field: 'notifierSilentSeconds' | 'checksColdSeconds') =>
     [...reports].flatMap(([server, report]) => (report[field] ? { server, seconds: report[field] } : []))
+  const { duties = [] } = observation.mine
+  const deputy = duties.find(({ name, cause }) => name === ALERTS_DUTY && cause)?.server
+  const describeSilentNotifier = (facts: { server: string; seconds: number }) => {
+    if (facts.server !== writes.master) return healthReasons.create('replica-cannot-page', facts)
+    const isReplaced = deputy !== undefined && !reports.get(deputy)?.notifierSilentSeconds
+    return isReplaced
+      ? healthReasons.create('master-cannot-page', { ...facts, by: deputy })
+      : healthReasons.create('nobody-told', facts)
+  }
   const allReasons = [
     writes.reason,
     ...(observation.mine.redis?.isDrill ? [healthReasons.create('holds-drill')] : []),
-    ...listDelays('notifierSilentSeconds').map((facts) =>
-      healthReasons.create(facts.server === writes.master ? 'nobody-told' : 'replica-cannot-page', facts),
-    ),
+    ...listDelays('notifierSilentSeconds').map(describeSilentNotifier),
     ...(servers.length > 1 && !formed ? [healthReasons.create('not-formed', { doing: activity })] : []),
     ...(formed ? listEngineProblems(servers, reports) : []),
     ...servers.flatMap(({ server, status }) =>
@@ -45,13 +54,17 @@ export function checkClusterHealth(snapshot: HealthSnapshot): ClusterHealth {
     ...listDelays('checksColdSeconds').map((facts) => healthReasons.create('replica-checks-cold', facts)),
     ...listUntestedPaths(servers, reports),
   ]
+  // Scripts restart a server once this check passes, and a receiver's outage is no reason to wait.
+  const dutyNotes = listDutyNotes(duties, writes.master, snapshot.now).filter(
+    ({ code }) => code !== 'alerts-handed-over' || !reports.get(writes.master ?? '')?.notifierSilentSeconds,
+  )
   const exit = !writes.ok ? 2 : allReasons.length > 1 ? 1 : 0
   return {
     state: writes.known ? CLUSTER_HEALTH_STATES[exit] : 'not known',
     exit,
     writesTaken: writes.known ? writes.ok : null,
     master: writes.master ?? null,
-    reasons: [...allReasons, ...(formed ? notes : [])].map(healthReasons.toMessage),
+    reasons: [...allReasons, ...dutyNotes, ...(formed ? notes : [])].map(healthReasons.toMessage),
     ageSeconds: Math.round(ageMs / 100) / 10,
   }
 }

@@ -1,3 +1,4 @@
+import { ALERTS_DUTY, isUnreachable } from '../../contracts/alerts/duties.ts'
 import type { ConnectionStats } from '../../contracts/cluster/connection-stats.ts'
 import type { MemoryBreakdown } from '../../contracts/cluster/server-report.ts'
 import type { HistoryStats } from '../../contracts/protocol/history-stats.ts'
@@ -57,6 +58,8 @@ const HELP = {
   agents_backlog_unknown:
     'Number of agents that do not report their unacknowledged batches, such as those before 0.3.0.',
   agents_limited: 'Number of agents whose updates are being rejected, by the limit reached.',
+  channels_unreachable: 'Number of channels with an overdue notification that no server can deliver.',
+  channels_handed_over: 'Number of channels to which a replica delivers in place of the master.',
   hellos_refused_total: 'Total number of handshakes from new hosts that were deferred by a limit.',
   store_bytes: 'Memory used by stored data, by kind (master only).',
   store_room_bytes: 'Memory available for stored data (master only).',
@@ -109,6 +112,7 @@ export function collectMetrics(
   const master = redis?.role === 'master' ? redis : undefined
   const servers = observation?.servers ?? []
   const epoch = redis || sentinel ? Math.max(redis?.epoch ?? 0, sentinel?.epoch ?? 0) : undefined
+  const channels = observation?.mine.duties?.filter(({ name }) => name !== ALERTS_DUTY)
   const perProgram = (key: keyof ConnectionStats) =>
     Object.entries(connections).flatMap(([program, stats]) =>
       stats[key] === undefined ? [] : [sample({ program }, stats[key])],
@@ -150,6 +154,8 @@ export function collectMetrics(
     agents_unacknowledged_batches_max: storeStats?.unacknowledged?.max,
     agents_backlog_unknown: storeStats?.backlogUnknown,
     agents_limited: toSamples('limit', storeStats?.limited),
+    channels_unreachable: channels?.filter((duty) => isUnreachable(duty, now)).length,
+    channels_handed_over: channels?.filter(({ cause }) => cause).length,
     hellos_refused_total: storeStats?.hellosRefused,
     store_bytes: toSamples('what', master?.filled && splitMemory(master.filled)),
     store_room_bytes: master?.filled?.most,

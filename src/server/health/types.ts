@@ -1,3 +1,4 @@
+import type { DutyStatus } from '../../contracts/alerts/duties.ts'
 import type {
   ClientThrottlingStatus,
   ConnectionStats,
@@ -37,6 +38,7 @@ export interface ServerObservation {
   readonly installedCertificate?: CertificateValidity
   readonly notifierSilentSeconds?: number
   readonly checksColdSeconds?: number
+  readonly duties?: readonly DutyStatus[]
   readonly redis?: RedisObservation
   readonly redisProblem?: string
   readonly sentinel?: Pick<SentinelReport, 'epoch' | 'replicas' | 'others' | 'quorum' | 'tilt'>

@@ -3,7 +3,7 @@
 -- netq_alerts revision new-revision next-id cursor status n [condition text]*n [table host key row]...
 -- Stores one step of the engine: its status, the conditions that changed (empty text deletes one), and the
 -- alert rows, as in netq_observe. Fails with STALE unless `revision` is the stored one. Called by the
--- master's notifier.
+-- notifier that evaluates alerts.
 local function save_alerts(_, args)
   local state, conditions = CONTROL .. 'alerting', CONTROL .. 'alert-conditions'
   if (call('HGET', state, 'revision') or '') ~= args[1] then

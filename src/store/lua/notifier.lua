@@ -3,7 +3,7 @@
 -- netq_observe [table host key row]...
 -- Records what the servers observe about agents and each other; an empty row is a deletion. Each difference
 -- from the last observation is logged as a change with batch number 0. Returns the number of differences.
--- Called by the master's notifier.
+-- Called by the notifier that evaluates alerts.
 local function observe(_, args)
   local now, changed_count = int(now_ms()), 0
   for i = 1, #args, 4 do
@@ -41,7 +41,7 @@ end
 
 -- netq_notified integration cursor [record]...
 -- Advances an integration's cursor and appends its delivery records. Without records, the call only proves
--- that the master is still writable. Called by the master's notifier.
+-- that the master is still writable. Notifiers before protocol 19 call it directly.
 local function record_delivery(_, args)
   call('HSET', CONTROL .. 'cursors', args[1], args[2])
   for i = 3, #args do
@@ -90,7 +90,7 @@ local function save_settings(_, args)
   local integrations, cursors = {}, CONTROL .. 'cursors'
   for i = 3, #args do integrations[args[i]] = true end
   for _, name in ipairs(call('HKEYS', cursors)) do
-    -- The field `<integration> backlog` belongs to the cursor.
+    -- The fields `<integration> backlog` and `<integration> duty` belong to the cursor.
     if not integrations[match(name, '^[^ ]*')] then call('HDEL', cursors, name) end
   end
   local last = call('XREVRANGE', DATA .. 'log', '+', '-', 'COUNT', 1)[1]
@@ -99,6 +99,39 @@ local function save_settings(_, args)
   end
   return tonumber(version) + 1
 end
+
+-- netq_duty hash field expected record
+-- Replaces the record of a duty if it is still the expected one, and returns the record that is then stored.
+-- Any server's notifier may call it (notifier/duties).
+register_for_servers('netq_duty', function(_, args)
+  local key = CONTROL .. (args[1] == 'alerting' and 'alerting' or 'cursors')
+  local stored = call('HGET', key, args[2]) or ''
+  if stored ~= args[3] then return stored end
+  call('HSET', key, args[2], args[4])
+  return args[4]
+end, 'allow-oom')
+
+-- netq_pulse server value
+-- Shows that a notifier with duties lives, and forgets the pulses of former members.
+register_for_servers('netq_pulse', function(_, args)
+  local key, members = CONTROL .. 'alerting', ' ' .. (call('HGET', CONTROL .. 'cluster', 'servers') or '') .. ' '
+  for _, field in ipairs(call('HKEYS', key)) do
+    local server = match(field, '^pulse (.*)')
+    if server and not find(members, ' ' .. server .. ' ', 1, true) then call('HDEL', key, field) end
+  end
+  return call('HSET', key, 'pulse ' .. args[1], args[2])
+end, 'allow-oom')
+
+-- netq_notified_in_term term integration cursor [record]...
+-- Like netq_notified, but fails with STALE unless the integration's duty is still in this term.
+register_for_servers('netq_notified_in_term', function(keys, args)
+  local term = table.remove(args, 1)
+  local duty = call('HGET', CONTROL .. 'cursors', match(args[1], '^[^ ]*') .. ' duty') or ''
+  if not find(duty, '"term":"' .. term .. '"', 1, true) then
+    return redis.error_reply('STALE another server has taken over')
+  end
+  return record_delivery(keys, args)
+end, 'allow-oom')
 
 register_for_servers('netq_observe', observe, 'allow-oom')
 register_for_servers('netq_acknowledge', acknowledge, 'allow-oom')

@@ -83,9 +83,12 @@
 | CONTROL baseline         | HASH   | revision <row key>    | what is expected to work, as JSON (netq_baseline)
 | CONTROL alerting         | HASH   | revision next-id      | the alert engine's checkpoint (netq_alerts)
 |                          |        | cursor status         | its position in the log, and its status as JSON
+|                          |        | duty                  | who evaluates alerts (contracts/alerts/duties.ts)
+|                          |        | pulse <ip>            | changes while that server's notifier holds a duty
 | CONTROL alert-conditions | HASH   | <source> <key>        | a member of an open alert, as JSON
 | CONTROL cursors          | HASH   | <integration>         | the last log line delivered: "<entry>.<line>"
 |                          |        | <integration> backlog | what it still has to send before that, as JSON
+|                          |        | <integration> duty    | who delivers to it (contracts/alerts/duties.ts)
 | CONTROL notifications    | STREAM | n                     | a delivery record (contracts/events/notifications.ts)
 | CONTROL audit:<category> | STREAM | e                     | an audit entry (contracts/events/audit.ts)
 | CONTROL audit-senders    | HASH   | <run of a cts-auth>   | "<last sequence number> <time>"

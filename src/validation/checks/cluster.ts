@@ -1,3 +1,4 @@
+import { ALERTS_DUTY, describeHandover, isUnreachable } from '../../contracts/alerts/duties.ts'
 import {
   computeFreeSpaceFractions,
   LOW_FREE_SPACE_FRACTION,
@@ -57,17 +58,41 @@ export const clusterCheck: CheckDefinition = {
       if (Math.abs(skewMs) <= MAX_CLOCK_SKEW_MS) return []
       return [`clock is ${formatAge(Math.abs(skewMs))} ${skewMs > 0 ? 'ahead of' : 'behind'} the master`]
     }),
-    createServerTest('Notifier', ({ role, notifierSilentSeconds: seconds, checksColdSeconds, isDrill }) => {
-      if (isDrill) return ['holds a restore drill: no notifications are being sent']
-      const effect = role === 'master' ? 'no notifications are being sent' : 'it would not page as the master'
-      if (seconds !== undefined) return [`notifier unresponsive for ${formatAge(seconds * 1000)}: ${effect}`]
-      if (checksColdSeconds === undefined) return []
-      const age = formatAge(checksColdSeconds * 1000)
-      return [{ unknown: `netqd has not completed the checks for ${age}: it may page late as the master` }]
-    }),
+    createServerTest('Notifier', (server, view, at) => [
+      ...checkNotifier(server, view),
+      ...checkChannels(server, view, at),
+    ]),
     createServerTest('Agent Access', (server, _view, _at, snapshot) => checkAgentAccess(server, snapshot)),
   ],
   listWarnings: (_, snapshot) => listUntestedAgentWarnings(snapshot),
+}
+
+function checkNotifier(server: Server, { duties = [] }: ClusterView): Problem[] {
+  const { role, notifierSilentSeconds: seconds, checksColdSeconds, isDrill } = server
+  if (isDrill) return ['holds a restore drill: no notifications are being sent']
+  const evaluation =
+    role === 'master' ? duties.find(({ name, cause }) => name === ALERTS_DUTY && cause) : undefined
+  if (seconds !== undefined) {
+    const asMaster = evaluation ? `${evaluation.server} has taken over` : 'no notifications are being sent'
+    const effect = role === 'master' ? asMaster : 'it would not page as the master'
+    return [`notifier unresponsive for ${formatAge(seconds * 1000)}: ${effect}`]
+  }
+  // A master that has recovered waits a while before it resumes.
+  if (evaluation?.cause === 'restarting' || evaluation?.failures.some((one) => one.server === server.server))
+    return [
+      `${evaluation.server} evaluates the alerts, because ${describeHandover(evaluation, server.server)}`,
+    ]
+  if (checksColdSeconds === undefined) return []
+  const age = formatAge(checksColdSeconds * 1000)
+  return [{ unknown: `netqd has not completed the checks for ${age}: it may page late as the master` }]
+}
+
+/** A channel that another server reaches is no failure: nothing but a notification could end it. */
+function checkChannels({ server }: Server, { duties = [] }: ClusterView, at: number): Problem[] {
+  return duties.flatMap((duty) => {
+    const failure = isUnreachable(duty, at) && duty.failures.find((one) => one.server === server)
+    return failure ? `no server can deliver to the channel ${duty.name}: ${failure.problem}` : []
+  })
 }
 
 function checkIdentity({ certificateEnd: end }: Server, at: number): Problem[] {

@@ -1,19 +1,17 @@
 import { expect, test } from 'vitest'
-import { CheckScheduler } from '../../../src/notifier/check-scheduler.ts'
-import type { NotifierRedisConnections } from '../../../src/notifier/store/notifier-store.ts'
+import { CheckScheduler, type CheckSchedulerStores } from '../../../src/notifier/check-scheduler.ts'
 import { createLog } from '../../../src/platform/log.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
 
 /** Fakes the store of a master that has been writable since the given time and has no results yet. */
-function fakeConnections(writableSince: number, written: unknown[]): NotifierRedisConnections {
+function fakeConnections(writableSince: number, written: unknown[]): CheckSchedulerStores {
   const store = {
-    isMaster: async () => true,
     validations: async () => [],
     readObservations: async () => ({}),
     writeObservations: async (observations: readonly unknown[]) => void written.push(...observations),
   }
-  const reader = { health: async () => ({ writableSince, markerTime: Date.now() }) }
-  return { store: async () => store, reader: () => reader } as unknown as NotifierRedisConnections
+  const readHealth = async () => ({ writableSince, markerTime: Date.now() })
+  return { openIfOnDuty: async () => store, readHealth } as unknown as CheckSchedulerStores
 }
 
 test.each([

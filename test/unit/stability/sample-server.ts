@@ -347,6 +347,15 @@ function createNotifierStore(now: number): object {
     settings: async () => ({ text: JSON.stringify(sections) }),
     behindMs: async () => SAMPLE_DURATION_MS,
     isMaster: async () => false,
+    readDuties: async () => [
+      {
+        name: 'hook',
+        server: B,
+        cause: 'failed',
+        failures: [{ server: A, problem: 'slow', time: now }],
+        failingSince: now,
+      },
+    ],
     hasAlertNotifications: async () => true,
   }
 }

@@ -45,6 +45,7 @@ export async function fetchClusterView(
     }),
     ...(lastChange ? { lastChange } : {}),
     ...(proposed ? { proposed } : {}),
+    ...(localReport.duties?.length && { duties: localReport.duties }),
   }
 }
 

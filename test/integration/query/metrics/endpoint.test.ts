@@ -110,6 +110,18 @@ describe('metrics', () => {
     })
     await network.addDevice('fw1')
     await store.admin.hset(reader.keys.intent, 'rules', JSON.stringify([{ name: 'db', kind: 'reach' }]))
+    const reign = /master_replid:(\w+)/.exec(await store.admin.info('replication'))![1]
+    const duty = {
+      server: '10.0.0.5',
+      process: 'p',
+      term: 't',
+      reign,
+      failures: [],
+      tried: [],
+      failingSince: 1,
+    }
+    await store.admin.hset(reader.keys.cursors, 'hook duty', JSON.stringify(duty))
+    expect(await scrape(/^netq_channel_unreachable/)).toEqual(['netq_channel_unreachable{channel="hook"} 1'])
     const catalog = listNetworkMetrics()
     expect(toNames(await scrape(/./, ALL_COLLECTORS))).toEqual(catalog.map(({ name }) => name).sort())
     const defaults = catalog.filter(({ collector }) => collector !== 'details' && collector !== 'hardware')

@@ -35,7 +35,7 @@ const ROLES = [{ ...master, filled: { taken: 3, most: 4, log: 1, stats: 1 } }, r
 /** The snapshots of a master and of a replica. */
 export const COMPLETE_SNAPSHOTS = ROLES.map((redis) =>
   healthSnapshot(redis, {
-    mine: { installedCertificate: { validFrom: NOW, validUntil: NOW } },
+    mine: { installedCertificate: { validFrom: NOW, validUntil: NOW }, duties: [] },
     top: { gapMs: 300, connections: { redis: CONNECTIONS }, policed: { held: [] } },
   }),
 )

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { ALERTS_DUTY } from '../../../../src/contracts/alerts/duties.ts'
 import { createUnknownHealth, formatClusterHealth } from '../../../../src/contracts/cluster/health.ts'
 import { controllerReasons } from '../../../../src/contracts/messages/controller-reasons.ts'
 import { decodeServerStatus } from '../../../../src/contracts/messages/server-status.ts'
@@ -71,6 +72,46 @@ const cases: [string, HealthSnapshot, number, string][] = [
     healthSnapshot(master, { mine: { notifierSilentSeconds: 40 } }),
     1,
     `degraded: ${A} is the master and accepts writes; notifications are not being sent: netq-notifier on the master ${A} has been unresponsive for 40s`,
+  ],
+  [
+    'a replica has taken over from the silent notifier of the master',
+    healthSnapshot(master, {
+      mine: {
+        notifierSilentSeconds: 40,
+        duties: [{ name: ALERTS_DUTY, server: B, cause: 'silent', failures: [] }],
+      },
+    }),
+    1,
+    `degraded: ${A} is the master and accepts writes; netq-notifier on the master ${A} has been unresponsive for 40s, and ${B} has taken over`,
+  ],
+  [
+    'a replica delivers to a channel that refuses the master',
+    healthSnapshot(master, {
+      mine: {
+        duties: [
+          { name: 'hook', server: B, cause: 'failed', failures: [{ server: A, problem: '403', time: NOW }] },
+        ],
+      },
+    }),
+    0,
+    `in order: ${A} is the master and accepts writes; the master's latest attempt to deliver to the channel hook failed (403), so ${B} delivers`,
+  ],
+  [
+    'no server reaches a channel',
+    healthSnapshot(master, {
+      mine: {
+        duties: [
+          {
+            name: 'hook',
+            server: A,
+            failingSince: NOW - 20_000,
+            failures: [B, A].map((server) => ({ server, problem: '503', time: NOW })),
+          },
+        ],
+      },
+    }),
+    0,
+    `in order: ${A} is the master and accepts writes; no server has been able to deliver to the channel hook for 20s: 503 (from ${A}, ${B}). For details, run: netq show channels`,
   ],
   [
     'the notifier of a replica is silent',

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest'
+import { ALERTS_DUTY, type DutyStatus } from '../../../../src/contracts/alerts/duties.ts'
 import { serverStatuses } from '../../../../src/contracts/messages/server-status.ts'
 import type { ClusterView } from '../../../../src/contracts/protocol/local-api.ts'
 import {
@@ -37,6 +38,31 @@ it('passes with three healthy servers', async () => {
   expect({ exit, notes: warnings }).toEqual({ exit: 0, notes: [] })
   expect(body.split('\n').slice(0, 1)).toEqual(['Total Servers: 3, Failed Servers: 0, Unknown Servers: 0'])
   expect(body).toContain('0       Writes, Copy, Quorum  passed     3         0         0\n')
+})
+
+it.each<[string, Partial<DutyStatus>, string | undefined]>([
+  [
+    'a channel that no server reaches',
+    { failingSince: NOW - 15_000 },
+    'no server can deliver to the channel hook: 503',
+  ],
+  ['a channel that has just begun to fail', { failingSince: NOW - 2000 }, undefined],
+  ['a channel that a replica reaches', {}, undefined],
+  [
+    'a master without check results',
+    { name: ALERTS_DUTY },
+    '10.0.0.6 evaluates the alerts, because the master failed',
+  ],
+  ['a master that has recovered', { name: ALERTS_DUTY, failures: [] }, undefined],
+])('judges %s', async (_, changed, problem) => {
+  const failures = [{ server: '10.0.0.5', problem: '503', time: NOW }]
+  const duties = [{ name: 'hook', server: '10.0.0.6', cause: 'failed' as const, failures, ...changed }]
+  const servers = [healthyServer('10.0.0.5', 'master'), healthyServer('10.0.0.6'), healthyServer('10.0.0.7')]
+  const view = async () => ({ self: '10.0.0.5', formed: true, servers, duties })
+  const request = { question: 'check-cluster', args: {} }
+  const { body, exit } = await show(request, new FakeReader([agent('leaf01')]), NOW, undefined, [], view)
+  expect(exit).toBe(problem ? 1 : 0)
+  expect(body).toContain(problem ?? 'Failed Servers: 0')
 })
 
 it('a clock fails beyond MAX_CLOCK_SKEW_MS', async () => {
