@@ -3,11 +3,10 @@ import { derivePollerPassword, type ServiceSecrets } from '../config/secrets.ts'
 import { storeAccessSetting } from '../contracts/settings/scalar-settings.ts'
 import type { InstallPaths } from '../platform/paths.ts'
 import { connectRedis } from '../store/client/connection.ts'
-import { POLLER_USER } from '../store/client/constants.ts'
+import { POLLER_USER, REDIS_PORT } from '../store/client/constants.ts'
 import type { StoreHandle } from '../store/client/local-connection.ts'
 import { parseCertificatePins } from '../store/ingest/cluster-info.ts'
-import { REDIS_COMMAND_TIMEOUT_MS } from '../store/ingest/dial.ts'
-import { dialMember } from '../store/ingest/dial-member.ts'
+import { createAgentDialer, REDIS_COMMAND_TIMEOUT_MS } from '../store/ingest/dial.ts'
 import { readScalarSetting } from '../store/settings/scalar.ts'
 
 /** A connection to the master, with what a poller needs in order to write through it. */
@@ -81,6 +80,14 @@ export class MasterLink {
   private async dial({ redis, keys }: StoreHandle, host: string): Promise<Redis> {
     const pin = parseCertificatePins((await redis.hget(keys.cluster, 'certificates')) ?? '').get(host)
     if (pin === undefined) throw new Error('the master is not known yet')
-    return dialMember({ host, pin, localAddress: this.localAddress })
+    const pins = {
+      isPinned: () => true,
+      verifyOrPin(_: string, fingerprint: string | undefined) {
+        if (fingerprint !== pin) throw new Error('its certificate is not the one that the cluster lists')
+      },
+    }
+    const { localAddress } = this
+    const dial = createAgentDialer(pins, REDIS_PORT, localAddress === undefined ? {} : { localAddress })
+    return (await dial({ host, port: REDIS_PORT })).redis
   }
 }

@@ -1,11 +1,11 @@
+import type { TLSSocket } from 'node:tls'
 import type { Redis } from 'ioredis'
 import { clearTextSetting } from '../../contracts/settings/scalar-settings.ts'
 import { connectRedis, RedisConnectError } from '../../store/client/connection.ts'
-import { REDIS_PORT } from '../../store/client/constants.ts'
+import { REDIS_PORT, toTlsPort } from '../../store/client/constants.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { parseCertificatePins } from '../../store/ingest/cluster-info.ts'
-import { REDIS_COMMAND_TIMEOUT_MS } from '../../store/ingest/dial.ts'
-import { dialMember } from '../../store/ingest/dial-member.ts'
+import { getSignerFingerprint, REDIS_COMMAND_TIMEOUT_MS } from '../../store/ingest/dial.ts'
 import { readScalarSetting } from '../../store/settings/scalar.ts'
 
 /** How to reach the members of the cluster. */
@@ -32,8 +32,9 @@ export async function readMemberDirectory(store: StoreHandle): Promise<MemberDir
 }
 
 /**
- * Logs in to another member's Redis, over TLS with its pinned certificate. While clear text is allowed, a
- * firewall between the servers need not pass the TLS port, so the fallback is the path of replication.
+ * Logs in to another member's Redis, over TLS with its pinned certificate. A firewall between the servers
+ * need not pass the TLS port, so the fallback is the port of replication, which is in clear text while that
+ * is allowed.
  */
 export async function logInToMember(
   host: string,
@@ -42,16 +43,22 @@ export async function logInToMember(
 ): Promise<Redis> {
   const pin = pins[host]
   if (pin === undefined) throw new Error(`the cluster lists no certificate for ${host}`)
-  const timeouts = { connectMs, commandMs: REDIS_COMMAND_TIMEOUT_MS }
-  const redis = await dialMember({ host, pin, localAddress }, timeouts).catch((error: unknown) => {
-    if (!allowsClearText || (error instanceof RedisConnectError && error.hasReplied)) throw error
-    return connectRedis({ host, port: REDIS_PORT, ...timeouts, ...(localAddress && { localAddress }) })
-  })
+  const verifyCertificate = (socket: TLSSocket) => {
+    if (getSignerFingerprint(socket) !== pin)
+      throw new Error('its certificate is not the one that the cluster lists')
+  }
+  const source = localAddress === undefined ? {} : { localAddress }
+  const options = {
+    host,
+    login: { username, password },
+    connectMs,
+    commandMs: REDIS_COMMAND_TIMEOUT_MS,
+    ...source,
+  }
   try {
-    await redis.auth(username, password)
-    return redis
+    return await connectRedis({ ...options, port: toTlsPort(REDIS_PORT), verifyCertificate })
   } catch (error) {
-    redis.disconnect()
-    throw error
+    if (error instanceof RedisConnectError && error.hasReplied) throw error
+    return connectRedis({ ...options, port: REDIS_PORT, ...(!allowsClearText && { verifyCertificate }) })
   }
 }

@@ -5,10 +5,12 @@ import { deriveSecrets, type ServiceSecrets, writeServiceSecrets } from '../../.
 import { evaluateLiveness } from '../../../src/network/state/agent-liveness.ts'
 import { listUnreadableTables } from '../../../src/network/state/unreadable-tables.ts'
 import { PeerWriteProbe } from '../../../src/notifier/peer-writes.ts'
+import { logInToMember } from '../../../src/notifier/store/member-login.ts'
 import { replaceFile } from '../../../src/platform/files.ts'
 import { createLog } from '../../../src/platform/log.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
 import { loadOrCreateTlsIdentity } from '../../../src/server/pki/identity.ts'
+import { NOTIFIER_USER, REDIS_PORT, toTlsPort } from '../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { SECRET, WebhookReceiver } from '../../support/receiver.ts'
 import { startStore } from '../../support/redis.ts'
@@ -63,6 +65,32 @@ test.each<[string, Scenario, boolean]>([
   if (fields) await setClusterFields(fields)
   const probe = new PeerWriteProbe({ path, log, readSecrets: () => secrets ?? peer.secrets })
   expect(await probe.findWritesNow()).toEqual(isConfirmed ? { writableSince: 7 } : undefined)
+})
+
+test('without the TLS port, it asks on the port of replication, in clear text only if that is allowed', async () => {
+  const { admin, address, paths, secrets } = peer
+  const setPorts = (port: number, tlsPort: number) => admin.config('SET', 'port', port, 'tls-port', tlsPort)
+  onTestFinished(async () => {
+    await setPorts(0, 0)
+    await setPorts(REDIS_PORT, toTlsPort(REDIS_PORT))
+  })
+  const pins = { [address]: loadOrCreateTlsIdentity(paths).fingerprint }
+  const login = {
+    username: NOTIFIER_USER,
+    password: secrets.notifier,
+    localAddress: undefined,
+    connectMs: 5000,
+  }
+  const ping = async (allowsClearText: boolean) => {
+    const redis = await logInToMember(address, { pins, allowsClearText }, login)
+    return redis.hlen(buildStoreKeys(secrets.prefix).cursors).finally(() => redis.disconnect())
+  }
+  await setPorts(REDIS_PORT, 0)
+  expect(await ping(true)).toBe(0)
+  await setPorts(0, 0)
+  await setPorts(0, REDIS_PORT)
+  expect(await ping(false)).toBe(0)
+  await expect(ping(true)).rejects.toThrow()
 })
 
 test.each([
