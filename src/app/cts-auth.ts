@@ -68,7 +68,10 @@ export class ClusterDaemon extends Daemon<ClusterDaemonDeps> {
     startLoop(deps, 'notifier settings sync', () => notifier.sync())
     startAuditLoops(deps, control, audit)
     startLoop(deps, 'connection limiter', () => limits.connectionLimiter.poll())
-    startLoop(deps, 'disk flush', (signal) => control.flusher.step(server.self, signal))
+    startLoop(deps, 'disk flush', (signal) => {
+      control.dataGuard.restoreOwedRecord()
+      return control.flusher.step(server.self, signal)
+    })
     startLoop(deps, 'agent counter', () => limits.agentCounter.poll())
     startLoop(deps, 'token use', () => tokenUse.poll())
     startLoop(deps, 'console session check', (signal) => consoleSessions.monitor.poll(signal))

@@ -55,6 +55,8 @@ export function resolvePaths(root: string) {
     redisData: under('var/lib/cts/redis'),
     /** The version of the confirmed data that this server gave up as damaged, until it has a copy again. */
     redisOwed: under('var/lib/cts/redis-owed.json'),
+    /** Exists while `redisData` must hold data, so that a deleted directory is not taken for a new one. */
+    redisInUse: under('var/lib/cts/redis-in-use'),
     archive: under('var/lib/cts/archive'),
     /** Directory of the latest backup. */
     backup: under('var/log/backup'),

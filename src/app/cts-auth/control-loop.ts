@@ -31,6 +31,7 @@ import { findOutdatedServices } from '../../server/redis/config.ts'
 import { RedisDataGuard } from '../../server/redis/data-guard.ts'
 import { DiskFlusher } from '../../server/redis/disk-flusher.ts'
 import { RedisFileHandover } from '../../server/redis/file-handover.ts'
+import { UnsavedDataTracker } from '../../server/redis/unsaved-data.ts'
 import { hasAdminSocket } from '../../store/client/admin-connection.ts'
 import { shortenFingerprint } from '../../text/net/fingerprint.ts'
 import { VERSION } from '../../version.ts'
@@ -86,6 +87,7 @@ export async function createControlLoop(
     readHeartbeatMs: async () => (await controller.report()).redis?.markerTime ?? 0,
     stop: () => services.stop('redis'),
   })
+  const unsaved = new UnsavedDataTracker(log, () => performance.now())
   const environment = createHostEnvironment({
     paths,
     services,
@@ -94,6 +96,7 @@ export async function createControlLoop(
     peers,
     handover,
     dataGuard,
+    unsaved,
     admin,
     log,
   })
@@ -127,6 +130,7 @@ export async function createControlLoop(
 
   const flusher = new DiskFlusher({
     local,
+    unsaved,
     prefix: () => controller.secrets.prefix,
     listPeers: () => (state.desired?.formed ? state.desired.order.filter((ip) => ip !== self) : []),
     findReport: (ip) => observer.last && collectReports(observer.last.view).get(ip),
@@ -136,7 +140,7 @@ export async function createControlLoop(
     },
     flushPeer: (ip, position) => peers!.flush(ip, position),
     isDamaged: () => dataGuard.reportFields.damage !== undefined,
-    onFlushed: () => dataGuard.settle(),
+    onFlushed: () => dataGuard.recordFlush(),
   })
   const addReportFields = (read: () => Partial<ServerReport>) => void reportSources.push(read)
   return {

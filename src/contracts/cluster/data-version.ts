@@ -1,5 +1,11 @@
 import { z } from 'zod'
-import { counterSchema, optionalField, type SchemaOutput, safeNameSchema } from '../schemas.ts'
+import {
+  counterSchema,
+  optionalField,
+  type SchemaOutput,
+  safeNameSchema,
+  safeTextSchema,
+} from '../schemas.ts'
 
 /** How new a copy of the store is. A copy has every confirmed write of a copy that is not newer. */
 export type DataVersion = SchemaOutput<typeof dataVersionSchema>
@@ -20,4 +26,21 @@ export const dataDamageSchema = z.object({
 
 /** What a server had confirmed when it archived damaged data, and up to when that archive is intact. */
 export type OwedData = SchemaOutput<typeof owedDataSchema>
-export const owedDataSchema = dataVersionSchema.extend({ intactUntil: dataDamageSchema.shape.intactUntil })
+export const owedDataSchema = dataVersionSchema.extend({
+  intactUntil: dataDamageSchema.shape.intactUntil,
+  /** True if the record of the version is unreadable. The version is then one that no data reaches. */
+  isUnknown: optionalField(z.boolean()),
+})
+
+/** A file or a directory of the store that `user`, who runs Redis, may not open. `remedy` is a command. */
+export type DeniedFile = SchemaOutput<typeof deniedFileSchema>
+export const deniedFileSchema = z.object({
+  path: safeTextSchema,
+  owner: safeNameSchema,
+  mode: safeNameSchema,
+  user: safeNameSchema,
+  remedy: safeTextSchema,
+})
+
+export const formatDeniedFile = ({ path, owner, mode, user, remedy }: DeniedFile): string =>
+  `permission denied: the user ${user} may not open ${path}, which belongs to ${owner} and has the mode ${mode}. As root, run: ${remedy}`

@@ -18,7 +18,7 @@ import {
 import { blockedPathsSchema } from './blocked-paths.ts'
 import { clusterKeyReportSchema } from './cluster-key.ts'
 import { type ClientThrottlingStatus, MAX_THROTTLED_ADDRESSES } from './connection-stats.ts'
-import { dataDamageSchema, owedDataSchema } from './data-version.ts'
+import { dataDamageSchema, deniedFileSchema, owedDataSchema } from './data-version.ts'
 import { storeEngineSchema } from './engine.ts'
 import { certificateValiditySchema } from './installed-certificate.ts'
 
@@ -161,9 +161,21 @@ const redisReport = z.object({
   diskOk: z.boolean(),
   /** True if the last rewrite of the append-only file failed, so that the file keeps growing. */
   rewriteFailed: optionalField(z.boolean()),
+  /** True if its working directory was deleted or moved. Only a restart gives it the right one again. */
+  isDirectoryGone: optionalField(z.boolean()),
   /** True at the memory limit, where a master rejects rows until memory is freed. */
   memoryFull: optionalField(z.boolean()),
   filled: optionalField(memoryBreakdown),
+})
+
+/** Why a running Redis has data that a power loss would lose, and that no flush gets onto the disk. */
+export type UnsavedData = SchemaOutput<typeof unsavedData>
+const unsavedData = z.object({
+  problem: safeTextSchema,
+  /** True if the files lack what Redis wrote, so that it must write them again from memory. */
+  needsRewrite: optionalField(z.boolean()),
+  /** True once it has not resolved by itself in time. */
+  isLasting: optionalField(z.boolean()),
 })
 
 export type SentinelReport = SchemaOutput<typeof sentinelReport>
@@ -272,6 +284,11 @@ export const reportFieldsSchema = z.object({
   owed: optionalField(owedDataSchema),
   /** True if the file system of the store has no space left, whether or not Redis runs. */
   isDiskFull: optionalField(z.boolean()),
+  /** Why a test write to that file system fails, whether or not Redis runs. */
+  diskProblem: optionalField(safeTextSchema),
+  /** The permission that keeps Redis from being started. */
+  denied: optionalField(deniedFileSchema),
+  unsaved: optionalField(unsavedData),
   /** The other members' ports that this server cannot use. Absent before protocol 15, which tests none. */
   blockedPaths: optionalField(blockedPathsSchema),
   sentinel: optionalField(sentinelReport),

@@ -274,6 +274,8 @@ function toServerEvent(buildEvent: EventBuilder, ip: string, { before, after }: 
 
 const CRITICAL_IMPACTS: Partial<Record<ServerStatus['code'], string>> = {
   'no-quorum': 'its Sentinel cannot reach a majority, so automatic failover may not work',
+  'not-on-disk':
+    'a restart or a power loss would lose its copy. To see the cause: netq config ts show server <address>',
   'no-writes-memory':
     'agents are spooling their changes. To see the memory usage: netq config ts show server',
 }

@@ -176,6 +176,8 @@ export const controllerReasons = defineCatalog({
   'sync-paused': fixedMessage('full syncs keep failing; waiting before the next attempt'),
   'sync-resumed': fixedMessage('trying the full sync again'),
   'rewrite-retried': fixedMessage('the last rewrite of the append-only file failed; trying again'),
+  'rewriting-lost-files': fixedMessage('the append-only files lack data; writing them again from memory'),
+  'directory-gone': fixedMessage('the data directory of Redis is gone; restarting Redis to copy the master'),
   'sentinel-bypassed': fixedMessage(
     'a path between the servers is blocked; they will choose the next master without Sentinel',
   ),

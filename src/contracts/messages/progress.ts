@@ -468,15 +468,26 @@ export const progressSteps = defineCatalog({
     (f) =>
       `  ${f.server}: unknown, because it is down or loading. If its data is intact, start it and wait instead`,
   ),
+  'repair-denied': defineMessage(
+    { ...server, problem: safeTextSchema },
+    (f) => `${f.server} needs a permission, not a repair: ${f.problem}`,
+  ),
+  'repair-needs-permission': fixedMessage(
+    'Data that cannot be opened may be intact, so correct that first. Nothing was changed.',
+  ),
   'repair-needs-all': defineMessage(
     { servers: nameListSchema },
     (f) =>
       `No server that responds has usable data, and an empty store starts only with all three servers. Start or reinstall ${f.servers.join(', ')}, and run the command again. Nothing was changed.`,
   ),
   'repair-plan': defineMessage(
-    { servers: nameListSchema, until: optionalField(numberFactSchema) },
+    {
+      servers: nameListSchema,
+      until: optionalField(numberFactSchema),
+      ageSeconds: optionalField(numberFactSchema),
+    },
     (f) =>
-      `${f.until ? `The store goes back to ${formatIsoSeconds(f.until)}. Later settings are lost, and so are later changes that the agents no longer hold.` : 'The store starts empty, with the default settings. Restore a backup afterward.'} The damaged files are kept on ${f.servers.join(', ')}.`,
+      `${f.until ? `The store goes back to ${formatIsoSeconds(f.until)}${f.ageSeconds === undefined ? '' : `, which is ${formatAge(f.ageSeconds * 1000)} ago`}. Later settings are lost, and so are later changes that the agents no longer hold.` : 'The store starts empty, with the default settings: no server has usable data. Restore a backup afterward.'} The damaged files are kept on ${f.servers.join(', ')}.`,
   ),
   repaired: defineMessage(
     { ...server, archive: optionalField(safeTextSchema) },

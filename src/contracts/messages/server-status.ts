@@ -30,7 +30,13 @@ export const serverStatuses = defineCatalog({
   'redis-silent': fixedMessage('Redis does not answer'),
   'redis-down': fixedMessage('Redis is down'),
   'data-damaged': fixedMessage('Redis data is damaged'),
+  'data-denied': defineMessage(
+    { owner: optionalField(safeNameSchema) },
+    (f) => `no permission for the Redis data${f.owner ? `, owned by ${f.owner}` : ''}`,
+  ),
   'disk-failing': fixedMessage('disk full or failing'),
+  saving: fixedMessage('data is not on disk yet'),
+  'not-on-disk': fixedMessage('data is not on disk'),
   syncing: defineMessage(
     { percent: optionalField(numberFactSchema), bytes: optionalField(numberFactSchema) },
     (f) => `syncing${f.percent === undefined ? '' : ` ${formatSyncProgress(f.percent, f.bytes)}`}`,
@@ -87,6 +93,7 @@ const WRITES_BY_CODE: Readonly<Record<StatusCode, 'unresponsive' | 'refused' | '
   'redis-silent': 'unresponsive',
   'redis-down': 'unresponsive',
   'data-damaged': 'unresponsive',
+  'data-denied': 'unresponsive',
   'no-writes': 'refused',
   'no-writes-disk': 'refused',
   'no-writes-memory': 'refused',
@@ -99,6 +106,8 @@ const WRITES_BY_CODE: Readonly<Record<StatusCode, 'unresponsive' | 'refused' | '
   waiting: 'possible',
   starting: 'possible',
   'disk-failing': 'possible',
+  saving: 'possible',
+  'not-on-disk': 'possible',
   syncing: 'possible',
   'sync-failing': 'possible',
   'rewrite-failing': 'possible',
@@ -122,6 +131,7 @@ const WRITES_BY_CODE: Readonly<Record<StatusCode, 'unresponsive' | 'refused' | '
 const TRANSIENT_CODES: ReadonlySet<StatusCode> = new Set([
   ...(['loading', 'starting', 'waiting', 'syncing', 'tilt', 'stale', 'stale-sentinel'] as const),
   'not-configured',
+  'saving',
 ])
 
 export const isWriteOutage = ({ code }: ServerStatus) => WRITES_BY_CODE[code] === 'refused'

@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { mkdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Redis } from 'ioredis'
+import type { RedisReport } from '../../contracts/cluster/server-report.ts'
 import { readRedisAccount } from '../../platform/accounts.ts'
 import { ENCRYPTED_SUFFIX } from '../../platform/age.ts'
 import { SYSTEM_CLOCK } from '../../platform/clock.ts'
@@ -27,7 +28,9 @@ import type { AdminConnections } from '../redis/admin-connections.ts'
 import { formatRedisConfig, formatSentinelConfig, parseSentinelEpoch } from '../redis/config.ts'
 import { allocateArchivePath, hardLinkDataToArchive, moveDataToArchive } from '../redis/data-directory.ts'
 import type { RedisDataGuard } from '../redis/data-guard.ts'
+import { DiskTester } from '../redis/disk-test.ts'
 import type { RedisFileHandover } from '../redis/file-handover.ts'
+import type { UnsavedDataTracker } from '../redis/unsaved-data.ts'
 import { requireAddressDependency } from './act/deps.ts'
 import { LimitsAndRetentionUpdater } from './act/limits-and-retention.ts'
 import { getPeerTlsOptions, PeerCaBundle } from './act/redis-tls.ts'
@@ -44,6 +47,7 @@ interface HostDeps {
   readonly peers: PeerClient | undefined
   readonly handover: RedisFileHandover
   readonly dataGuard: RedisDataGuard
+  readonly unsaved: UnsavedDataTracker
   /** Admin password of the local Redis and Sentinel. */
   readonly admin: string
   readonly log: Logger
@@ -53,6 +57,7 @@ interface HostDeps {
 export function createHostEnvironment(deps: HostDeps): ControlEnvironment {
   const { services, local, peers, state } = deps
   const files = createRedisFiles(deps)
+  const disk = new DiskTester(deps.paths.redisData)
   const relay = new ReplicationRelay((master) => requireAddressDependency(peers).connectToRedis(master))
   return {
     clock: SYSTEM_CLOCK,
@@ -71,11 +76,19 @@ export function createHostEnvironment(deps: HostDeps): ControlEnvironment {
         ...(local.boundAddress === undefined ? {} : { localAddress: local.boundAddress }),
         ...getPeerTlsOptions({ files, state }, host, port === toTlsPort(REDIS_PORT)),
       }),
-    probeLocal: (prefix) => probeLocalServices(services, local, prefix, relay),
+    async probeLocal(prefix) {
+      const result = await probeLocalServices(services, local, prefix, relay)
+      const unsaved = deps.unsaved.observe(result)
+      const diskProblem = disk.poll(unsaved !== undefined || !isWriting(result.redis))
+      return { ...result, ...(unsaved && { unsaved }), ...(diskProblem && { diskProblem }) }
+    },
     createMasterLossDetector: (hooks) =>
       new MasterLossDetector({ ...hooks, localAddress: local.boundAddress }),
   }
 }
+
+const isWriting = (redis: RedisReport | undefined): boolean =>
+  redis?.diskOk === true && !redis.rewriteFailed && (redis.role === 'master' || redis.linkUp)
 
 function createRedisFiles(deps: HostDeps): RedisFiles {
   const { paths, services, local, handover, dataGuard, admin, log } = deps
@@ -85,7 +98,11 @@ function createRedisFiles(deps: HostDeps): RedisFiles {
     replaceFile(path, text, 0o600, readRedisAccount(paths))
   }
   return {
-    checkData: () => dataGuard.check(),
+    async checkData() {
+      // The files of an earlier release belong to another user until then.
+      await handover.update()
+      return dataGuard.check()
+    },
     async prepareRedis(secrets, params) {
       await handover.update()
       const limit = await services.memoryLimit?.('redis')

@@ -9,6 +9,7 @@ import {
   openSync,
   readdirSync,
   renameSync,
+  rmSync,
 } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
@@ -90,7 +91,7 @@ export function runAofRepair(paths: InstallPaths, cut?: AofCut): Promise<string>
 }
 
 /** That user owns the data directory, so root could be tricked into writing elsewhere. */
-async function runAsRedisUser(paths: InstallPaths, ...argv: string[]): Promise<string> {
+export async function runAsRedisUser(paths: InstallPaths, ...argv: string[]): Promise<string> {
   const [command = '', ...args] = [...buildUserPrefix(readRedisAccount(paths)), ...argv]
   return (await promisify(execFile)(command, args)).stdout
 }
@@ -108,6 +109,11 @@ type ArchiveKind = keyof typeof MAX_ARCHIVES
 /** Archives the data of a stopped Redis, so that it starts empty. @returns the archive's path */
 export function moveDataToArchive(paths: InstallPaths, kind: ArchiveKind = 'redis'): string {
   const directory = allocateArchivePath(paths, kind)
+  // The marker goes first: without the data, it would be evidence of a loss.
+  if (existsSync(paths.redisInUse)) {
+    rmSync(paths.redisInUse, { recursive: true })
+    syncDirectory(dirname(paths.redisInUse))
+  }
   if (existsSync(paths.redisData)) {
     renameSync(paths.redisData, directory)
     for (const dir of [paths.archive, dirname(paths.redisData)]) syncDirectory(dir)

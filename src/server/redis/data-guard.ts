@@ -1,21 +1,26 @@
-import { lstatSync, rmSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { existsSync, lstatSync, rmSync } from 'node:fs'
+import { basename, dirname, join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
+import { attempt } from '../../attempt.ts'
 import {
   type DataDamage,
   type DataVersion,
+  type DeniedFile,
+  formatDeniedFile,
   type OwedData,
   owedDataSchema,
 } from '../../contracts/cluster/data-version.ts'
 import type { ServerReport } from '../../contracts/cluster/server-report.ts'
-import { listDirectory, readIfRegularFile, replaceFile, syncDirectory } from '../../platform/files.ts'
+import { listDirectory, readFileIfExists, replaceFile, syncDirectory } from '../../platform/files.ts'
 import type { Logger } from '../../platform/log.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
-import { AOF_DIRECTORY, readAofManifest } from '../../store/aof/format.ts'
+import { AOF_DIRECTORY, AOF_MANIFEST } from '../../store/aof/format.ts'
 import { type AofInspection, inspectAof } from '../../store/aof/inspect.ts'
+import { recordRepairedAof } from '../../store/aof/live-aof.ts'
 import type { AofCut } from '../../store/aof/repair.ts'
-import { NO_DATA_VERSION, readSyncedPosition, syncAndRecord } from '../../store/aof/synced-position.ts'
+import { hasPositionFile, NO_DATA_VERSION, readSyncedPosition } from '../../store/aof/synced-position.ts'
 import { parseJsonObject } from '../../text/parse/json.ts'
+import { describeDeniedFile, findDeniedFile } from './data-access.ts'
 import {
   type AofProblem,
   checkAsRedisUser,
@@ -27,9 +32,14 @@ import {
   prepareDataDirectory,
   runAofRepair,
 } from './data-directory.ts'
+import { testDisk } from './disk-test.ts'
 
 /** Reading gigabytes takes longer than the control loop may block. */
 const MAX_INSPECTION_WAIT_MS = 5000
+/** The highest version that a report may carry, so that servers of release 0.4.0 wait too. */
+const UNKNOWN_DEBT: OwedData = { epoch: 2 ** 48, marker: 2 ** 48, isUnknown: true }
+/** Redis converts this file into its directory. The manual restore of a backup uses that. */
+const SINGLE_AOF_FILE = 'appendonly.aof'
 
 interface GuardedRedis {
   /** Returns the time of the last heartbeat in its data, or 0 if it has none. */
@@ -49,6 +59,9 @@ export class RedisDataGuard {
   /** Holds while the files stay as they are. */
   private inspection: { readonly files: string; readonly result: Promise<AofInspection> } | undefined
   private damage: DataDamage | undefined
+  private denied: DeniedFile | undefined
+  /** True from when Redis keeps exiting until every file is known to be accessible. */
+  private isRefused = false
   private owed: OwedData | undefined
   private isSalvaging = false
 
@@ -57,18 +70,27 @@ export class RedisDataGuard {
     this.log = log
     this.redis = redis
     this.directory = join(paths.redisData, AOF_DIRECTORY)
-    this.owed = owedDataSchema.safeParse(parseJsonObject(readIfRegularFile(paths.redisOwed))).data
+    this.owed = readOwedData(paths)
   }
 
-  get reportFields(): Pick<ServerReport, 'damage' | 'owed'> {
-    return { ...(this.damage && { damage: this.damage }), ...(this.owed && { owed: this.owed }) }
+  get reportFields(): Pick<ServerReport, 'damage' | 'denied' | 'owed'> {
+    const { damage, denied, owed } = this
+    return {
+      ...(damage && { damage }),
+      ...(denied && { denied }),
+      ...(owed && { owed: this.describeDebt(owed) }),
+    }
   }
 
   /** Rejects if Redis must not load its data. @returns the cut that the data needs first, if any */
   async check(): Promise<AofCut | undefined> {
+    await this.requireAccess(this.isRefused ? 'repair' : 'load')
+    this.isRefused = false
     const timeout = delay(MAX_INSPECTION_WAIT_MS, undefined, { ref: false })
     const result = await Promise.race([this.inspect(), timeout])
     if (!result || this.isSalvaging) throw new Error('checking the Redis data on disk')
+    if (result.damage || result.cut) await this.requireAccess('repair')
+    this.denied = undefined
     this.damage = result.damage
     if (!result.damage) return result.cut
     throw new Error(
@@ -94,9 +116,9 @@ export class RedisDataGuard {
   /** Finds out why Redis keeps exiting. Corrupt data fails the next check. */
   async findProblem(): Promise<AofProblem | undefined> {
     const files = this.describeFiles()
-    const problem = await findAofProblem(this.paths)
-    if (problem === 'corrupt' && files === this.describeFiles())
-      this.inspect(async (base) => (await checkAsRedisUser(this.paths, base)) === 'corrupt').catch(() => {})
+    this.isRefused = (await findDeniedFile(this.paths, 'repair').catch(() => undefined)) !== undefined
+    const problem = this.isRefused ? undefined : await findAofProblem(this.paths)
+    if (problem === 'corrupt' && files === this.describeFiles()) this.inspect(true).catch(() => {})
     return problem
   }
 
@@ -106,7 +128,8 @@ export class RedisDataGuard {
    * @param source the data that replaces it, which stands in if the files do not say what was confirmed
    */
   giveUp(source: DataVersion): string {
-    const { epoch, marker } = this.owed ?? readSyncedPosition(this.directory)?.version ?? source
+    const known = this.owed?.isUnknown ? source : this.owed
+    const { epoch, marker } = known ?? readSyncedPosition(this.directory)?.version ?? source
     const intactUntil = this.damage?.intactUntil
     const owed = { epoch, marker, ...(intactUntil !== undefined && { intactUntil }) }
     replaceFile(this.paths.redisOwed, JSON.stringify(owed))
@@ -115,11 +138,27 @@ export class RedisDataGuard {
     return moveDataToArchive(this.paths, 'damaged')
   }
 
+  /** Call it when this server has confirmed its data as on disk. */
+  recordFlush(): void {
+    // A slow flush can end after its files were archived.
+    if (!existsSync(this.paths.redisInUse) && hasPositionFile(this.directory))
+      replaceFile(this.paths.redisInUse, '')
+    this.settle()
+  }
+
+  /** Writes the record of a debt again, if it was deleted or damaged. */
+  restoreOwedRecord(): void {
+    const text = JSON.stringify(this.owed)
+    if (this.owed && JSON.stringify(readOwedData(this.paths)) !== text)
+      replaceFile(this.paths.redisOwed, text)
+  }
+
   /** Call it when the data on disk is complete again, or no longer belongs to this server's cluster. */
   settle(): void {
     this.damage = undefined
-    if (!this.owed) return
-    rmSync(this.paths.redisOwed, { force: true })
+    this.denied = undefined
+    if (!this.owed && !existsSync(this.paths.redisOwed)) return
+    rmSync(this.paths.redisOwed, { force: true, recursive: true })
     syncDirectory(dirname(this.paths.redisOwed))
     this.owed = undefined
   }
@@ -127,6 +166,7 @@ export class RedisDataGuard {
   /** Keeps only what precedes the damage, as an operator has decided. @returns the original's path, if any */
   async acceptLoss(): Promise<string | undefined> {
     if (this.isSalvaging) throw new Error('the Redis data is already being repaired')
+    if (this.denied) throw new Error(formatDeniedFile(this.denied))
     this.isSalvaging = true
     try {
       const { damage, cut } = this.damage ? await this.inspect() : await this.recallArchive()
@@ -148,19 +188,42 @@ export class RedisDataGuard {
     if (!archive || !intactUntil || intactUntil <= (await this.redis.readHeartbeatMs())) return {}
     await this.redis.stop()
     moveDataFromArchive(this.paths, archive)
-    // Data with an intact part has a usable base. The argument covers files without a synced position.
-    return this.inspect(async () => false)
+    // The argument covers files without a synced position.
+    return this.inspect(true)
+  }
+
+  /** Without its archive, a repair can bring back nothing of what this server gave up. */
+  private describeDebt(owed: OwedData): OwedData {
+    const { intactUntil: _, ...version } = owed
+    return findDamagedArchive(this.paths) ? owed : version
+  }
+
+  /** Rejects if Redis may not open its files. That is never damage, so nothing is archived for it. */
+  private async requireAccess(purpose: 'load' | 'repair'): Promise<void> {
+    const denied = await findDeniedFile(this.paths, purpose)
+    if (denied) await this.rejectAccess(denied)
+  }
+
+  private async rejectAccess(denied: DeniedFile): Promise<never> {
+    // No user may write to a read-only file system.
+    const diskProblem = await testDisk(this.paths.redisData)
+    this.damage = undefined
+    this.denied = diskProblem === undefined ? denied : undefined
+    throw new Error(
+      diskProblem ? `cannot write to ${this.paths.redisData}: ${diskProblem}` : formatDeniedFile(denied),
+    )
   }
 
   private async applyCut(cut: AofCut, version: DataVersion): Promise<void> {
     await runAofRepair(this.paths, cut)
-    await syncAndRecord(this.directory, readAofManifest(this.directory), version, true)
+    await recordRepairedAof(this.directory, version)
   }
 
-  private inspect(isBaseCorrupt?: (path: string) => Promise<boolean>): Promise<AofInspection> {
+  /** @param isSuspect Redis has refused the files */
+  private inspect(isSuspect = false): Promise<AofInspection> {
     const files = this.describeFiles()
-    if (this.inspection?.files === files && !isBaseCorrupt) return this.inspection.result
-    const result = inspectAof(this.directory, isBaseCorrupt)
+    if (this.inspection?.files === files && !isSuspect) return this.inspection.result
+    const result = this.inspectFiles(isSuspect)
     this.inspection = { files, result }
     result.catch(() => {
       this.inspection = undefined
@@ -168,12 +231,43 @@ export class RedisDataGuard {
     return result
   }
 
-  /** Returns a text that changes with any file. */
-  private describeFiles(): string {
-    const describe = (name: string) => {
-      const stats = lstatSync(join(this.directory, name), { throwIfNoEntry: false })
-      return [name, stats?.ino, stats?.size, stats?.mtimeMs]
+  private async inspectFiles(isSuspect: boolean): Promise<AofInspection> {
+    const isBaseCorrupt = async (base: string) => (await checkAsRedisUser(this.paths, base)) === 'corrupt'
+    try {
+      const result = isSuspect || this.isDirectoryLost() ? undefined : await inspectAof(this.directory)
+      // The time to which a repair goes back is true only if Redis will load the base.
+      return result && !(result.damage && result.cut)
+        ? result
+        : await inspectAof(this.directory, isBaseCorrupt)
+    } catch (error) {
+      const { code, path = '' } = error as NodeJS.ErrnoException
+      if (code !== 'EACCES' && code !== 'EPERM') throw error
+      const file = join(this.directory, basename(path))
+      return this.rejectAccess(describeDeniedFile(this.paths, existsSync(file) ? file : this.directory))
     }
-    return listDirectory(this.directory).map(describe).join()
   }
+
+  /** True if confirmed data is gone together with its record, so that Redis would start empty. */
+  private isDirectoryLost(): boolean {
+    const sources = [join(this.directory, AOF_MANIFEST), join(this.paths.redisData, SINGLE_AOF_FILE)]
+    return existsSync(this.paths.redisInUse) && !hasPositionFile(this.directory) && !sources.some(existsSync)
+  }
+
+  /** Returns a text that changes with any file, its owner and its mode. */
+  private describeFiles(): string {
+    const describe = (path: string) => {
+      const stats = attempt(() => lstatSync(path), undefined)
+      return [path, stats?.ino, stats?.size, stats?.mtimeMs, stats?.uid, stats?.gid, stats?.mode]
+    }
+    const files = listDirectory(this.directory).map((name) => join(this.directory, name))
+    return [this.paths.redisInUse, join(this.paths.redisData, SINGLE_AOF_FILE), ...files].map(describe).join()
+  }
+}
+
+/** The record is replaced atomically, so one that is unreadable was damaged, and may stand for any debt. */
+function readOwedData({ redisOwed }: InstallPaths): OwedData | undefined {
+  const text = attempt(() => readFileIfExists(redisOwed), '')
+  return text === undefined
+    ? undefined
+    : (owedDataSchema.safeParse(parseJsonObject(text)).data ?? UNKNOWN_DEBT)
 }

@@ -1,21 +1,29 @@
+import { join } from 'node:path'
 import type { Redis } from 'ioredis'
 import type { ServerReport } from '../../contracts/cluster/server-report.ts'
 import type { ReplicationPosition } from '../../contracts/protocol/peer.ts'
 import { PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
 import { untilAborted } from '../../platform/daemon/background-loop.ts'
 import { errorMessage } from '../../platform/log.ts'
-import { flushAof, readReplicationPosition } from '../../store/aof/flush.ts'
+import { flushAof, readReplicationPosition, verifyAof } from '../../store/aof/flush.ts'
+import { AofFlushError } from '../../store/aof/flush-error.ts'
+import { AOF_DIRECTORY } from '../../store/aof/format.ts'
+import { LiveAof } from '../../store/aof/live-aof.ts'
 import { buildStoreKeys } from '../../store/client/keys.ts'
 import { type AdminConnections, callStoreFunction } from './admin-connections.ts'
+import type { UnsavedDataTracker } from './unsaved-data.ts'
 
 const FLUSH_INTERVAL_MS = 1000
 /** Time for Redis to receive and write the data. It postpones a write for up to 2 s on a busy disk. */
 const WRITE_TIMEOUT_MS = 2500
 /** Flushes fail briefly during formation and failover. Only a longer failure is logged. */
 const QUIET_FAILURE_MS = 15_000
+/** A server that has not been flushed for this long verifies its files by itself. */
+const MAX_UNVERIFIED_MS = 3000
 
 interface DiskFlusherDeps {
   readonly local: Pick<AdminConnections, 'paths' | 'redisWithLongTimeout'>
+  readonly unsaved: UnsavedDataTracker
   prefix(): string
   /** Returns the other members; none while HA is off. */
   listPeers(): readonly string[]
@@ -36,22 +44,34 @@ interface DiskFlusherDeps {
  */
 export class DiskFlusher {
   private readonly deps: DiskFlusherDeps
+  private readonly files: LiveAof
   private lastSuccessAt = performance.now()
+  private flushedAt = Number.NEGATIVE_INFINITY
 
   constructor(deps: DiskFlusherDeps) {
     this.deps = deps
+    this.files = new LiveAof(join(deps.local.paths.redisData, AOF_DIRECTORY))
   }
 
   /** Resolves once this server has everything up to `position` on disk. */
   async flushLocal(position: ReplicationPosition): Promise<void> {
-    const { local, prefix, isDamaged, onFlushed } = this.deps
+    const { local, prefix, unsaved, isDamaged, onFlushed } = this.deps
     if (isDamaged?.()) throw new Error('the Redis data is damaged')
     const redis = await local.redisWithLongTimeout()
-    await flushAof(redis, local.paths.redisData, position, WRITE_TIMEOUT_MS, async () => {
+    const readVersion = async () => {
       const [epoch = 0, marker = 0] = (await readHeartbeat(redis, prefix()))?.map(Number) ?? []
       return { epoch, marker }
-    })
-    onFlushed?.()
+    }
+    try {
+      await unsaved.track(async () => {
+        await flushAof(redis, local.paths.redisData, position, WRITE_TIMEOUT_MS, readVersion, this.files)
+        onFlushed?.()
+      })
+      this.flushedAt = performance.now()
+    } catch (error) {
+      if (!(error instanceof AofFlushError && error.kind === 'behind')) this.flushedAt = performance.now()
+      throw error
+    }
   }
 
   /** Resolves once a majority has on disk everything that the local Redis has applied. */
@@ -81,18 +101,33 @@ export class DiskFlusher {
   }
 
   /**
-   * On the master, flushes all servers and publishes the result to the agents.
+   * On the master, flushes all servers and publishes the result to the agents. Any server verifies its files
+   * if nothing else does.
    * @returns the milliseconds until the next step
    */
   async step(self: string, signal: AbortSignal): Promise<number> {
+    const { findReport, listPeers, unsaved } = this.deps
+    const redis = findReport(self)?.redis
+    if (redis && !redis.loading) void this.verifyIfIdle()
     try {
       // A frozen disk or Redis must not delay a shutdown.
-      if (this.deps.findReport(self)?.redis?.role === 'master') await untilAborted(this.publish(), signal)
+      if (redis?.role === 'master') await untilAborted(this.publish(), signal)
       this.lastSuccessAt = performance.now()
+      unsaved.setPeerProblem(undefined)
     } catch (error) {
+      const isExplained = listPeers().some((ip) => !seemsToFlush(findReport(ip)))
+      unsaved.setPeerProblem(isExplained ? undefined : errorMessage(error))
       if (performance.now() - this.lastSuccessAt > QUIET_FAILURE_MS) throw error
     }
     return FLUSH_INTERVAL_MS
+  }
+
+  /** Never rejects: the tracker reports a failure. */
+  private async verifyIfIdle(): Promise<void> {
+    const { local, unsaved, isDamaged } = this.deps
+    if (unsaved.isFlushing || isDamaged?.() || performance.now() - this.flushedAt < MAX_UNVERIFIED_MS) return
+    const verify = async () => verifyAof(await local.redisWithLongTimeout(), this.files)
+    await unsaved.track(verify, true).catch(() => {})
   }
 
   private async publish(): Promise<void> {
@@ -121,6 +156,10 @@ export class DiskFlusher {
     return [this.flushLocal(position).then(() => true), ...listPeers().map(flush)]
   }
 }
+
+/** False if the status of this replica shows why it confirms nothing. */
+const seemsToFlush = (report: ServerReport | undefined): boolean =>
+  report?.redis?.linkUp === true && report.redis.diskOk && !report.unsaved && !report.diskProblem
 
 /** Returns the epoch and the marker of the last heartbeat, or undefined before the first. */
 async function readHeartbeat(redis: Redis, prefix: string): Promise<[string, string] | undefined> {

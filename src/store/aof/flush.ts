@@ -4,9 +4,12 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { Redis } from 'ioredis'
 import type { DataVersion } from '../../contracts/cluster/data-version.ts'
 import type { ReplicationPosition } from '../../contracts/protocol/peer.ts'
+import { errorMessage } from '../../platform/log.ts'
 import { RedisInfo } from '../client/redis-info.ts'
-import { AOF_DIRECTORY, readAofManifest } from './format.ts'
-import { NO_DATA_VERSION, syncAndRecord } from './synced-position.ts'
+import { AofFlushError } from './flush-error.ts'
+import { AOF_DIRECTORY } from './format.ts'
+import { LiveAof } from './live-aof.ts'
+import { NO_DATA_VERSION } from './synced-position.ts'
 
 /**
  * After a full sync, a replica appends to this file, which it does not load until it has rewritten its base.
@@ -15,7 +18,8 @@ const UNLISTED_INCREMENT = 'temp-appendonly.aof.incr'
 const FIRST_POLL_MS = 2
 const MAX_POLL_MS = 100
 
-const readInfo = async (redis: Redis) => new RedisInfo(await redis.info('replication', 'persistence'))
+const readInfo = async (redis: Redis) =>
+  new RedisInfo(await redis.info('server', 'replication', 'persistence'))
 
 /** Returns a position that includes every write that this Redis has applied. */
 export async function readReplicationPosition(redis: Redis): Promise<ReplicationPosition> {
@@ -29,6 +33,7 @@ export async function readReplicationPosition(redis: Redis): Promise<Replication
  * @param dataDirectory Redis' `dir` setting
  * @param timeoutMs rejects if Redis has not written the data by then; the sync itself has no deadline
  * @param readVersion returns the version of the data in Redis, which is recorded with the synced position
+ * @param files remembers the files between flushes, to notice more kinds of change
  */
 export async function flushAof(
   redis: Redis,
@@ -36,22 +41,22 @@ export async function flushAof(
   position: ReplicationPosition,
   timeoutMs: number,
   readVersion: () => Promise<DataVersion> = async () => NO_DATA_VERSION,
+  files = new LiveAof(join(dataDirectory, AOF_DIRECTORY)),
 ): Promise<void> {
-  const directory = join(dataDirectory, AOF_DIRECTORY)
   const deadline = performance.now() + timeoutMs
   let pollMs = FIRST_POLL_MS
-  const waitOrThrow = async (problem: string) => {
-    if (performance.now() > deadline) throw new Error(problem)
+  const waitOrThrow = async (problem: AofFlushError) => {
+    if (performance.now() > deadline) throw problem
     await delay(pollMs)
     pollMs = Math.min(MAX_POLL_MS, 2 * pollMs)
   }
   for (;;) {
-    const manifest = readAofManifest(directory)
+    const manifest = files.readManifest()
     // The version follows the INFO, so that it is at least that of `position`.
     const [first, version] = await Promise.all([readInfo(redis), readVersion().catch(() => undefined)])
-    const problem = findObstacle(first, position, directory)
+    const problem = hasApplied(first, position) ? findObstacle(first, files) : createBehindError()
     if (problem !== undefined || !version) {
-      await waitOrThrow(problem ?? 'Redis is loading its data')
+      await waitOrThrow(problem ?? new AofFlushError('behind', 'Redis is loading its data'))
       continue
     }
     // Redis postpones writes for up to 2 s while a sync is running. A busy Redis rarely has an empty buffer,
@@ -61,24 +66,61 @@ export async function flushAof(
       const info = await readInfo(redis)
       // A rewrite has started or ended, so the sizes are not comparable. Redis has replied since the
       // directory was examined, so it cannot be halfway through replacing the files.
-      if (readAofManifest(directory) !== manifest) break
+      if (files.readManifest() !== manifest) break
       if (info.requireNumber('aof_current_size') >= neededBytes) {
-        if (await syncAndRecord(directory, manifest, version)) return
+        if (await checkFiles(redis, files, manifest, info, version)) return
         break
       }
-      await waitOrThrow('Redis has not written its buffer to the append-only file')
+      await waitOrThrow(
+        new AofFlushError('stalled', 'Redis has not written its buffer to the append-only file'),
+      )
     }
-    await waitOrThrow('Redis is replacing its append-only file')
+    await waitOrThrow(new AofFlushError('stalled', 'Redis is replacing its append-only file'))
   }
 }
 
-/** Returns the reason why the files in the manifest cannot hold `position` yet, if there is one. */
-function findObstacle(info: RedisInfo, position: ReplicationPosition, directory: string): string | undefined {
-  if (info.number('loading') === 1 || !hasApplied(info, position)) return 'Redis has not received the data'
+/** Rejects if the files no longer hold what Redis has written. It confirms nothing. */
+export async function verifyAof(redis: Redis, files: LiveAof): Promise<void> {
+  const manifest = files.readManifest()
+  const info = await readInfo(redis)
+  const obstacle = findObstacle(info, files)
+  if (obstacle) throw obstacle
+  if (!(await checkFiles(redis, files, manifest, info))) throw createBehindError()
+}
+
+/**
+ * Verifies the files, and with a version also syncs and records them.
+ * @param manifest read before `info`
+ * @returns false if Redis itself has changed the files in the meantime
+ */
+async function checkFiles(
+  redis: Redis,
+  files: LiveAof,
+  manifest: string,
+  info: RedisInfo,
+  version?: DataVersion,
+): Promise<boolean> {
+  const runId = info.text('run_id') ?? ''
+  try {
+    await files.check({ runId, manifest, writtenBytes: info.requireNumber('aof_current_size') }, version)
+    return true
+  } catch (error) {
+    // Once Redis has replied, it has finished any replacement that was under way.
+    const obstacle = findObstacle(await readInfo(redis), files)
+    if (obstacle || files.readManifest() !== manifest) return false
+    throw error instanceof AofFlushError ? error : new AofFlushError('failed', errorMessage(error))
+  }
+}
+
+const createBehindError = () => new AofFlushError('behind', 'Redis has not received the data')
+
+/** Returns the reason why the files in the manifest cannot hold the data in memory yet, if there is one. */
+function findObstacle(info: RedisInfo, { directory }: LiveAof): AofFlushError | undefined {
+  if (info.number('loading') === 1) return createBehindError()
   if (info.requireNumber('aof_enabled') === 0 || info.text('aof_last_write_status') === 'err')
-    return 'Redis cannot write its append-only file'
+    return new AofFlushError('stalled', 'Redis cannot write its append-only file')
   return isRewritingAfterSync(info, directory)
-    ? 'Redis is rewriting its append-only file after a full sync'
+    ? new AofFlushError('rewriting', 'Redis is rewriting its append-only file after a full sync')
     : undefined
 }
 

@@ -1,9 +1,9 @@
 /** The on-disk format of the append-only file (AOF), as Redis 7, Redis 8 and Valkey write it. */
 import { execFile } from 'node:child_process'
-import { closeSync, read, readSync } from 'node:fs'
+import { closeSync, lstatSync, read, readSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { attempt } from '../../attempt.ts'
+import { attempt, succeeds } from '../../attempt.ts'
 import { openUntrustedFile } from '../../platform/files.ts'
 import { findEngineProgram } from '../../platform/store-engine.ts'
 
@@ -57,8 +57,53 @@ export function readAofEncoding(path: string): AofEncoding | undefined {
   return /^\*\d/.test(header) ? 'commands' : undefined
 }
 
+/** Auxiliary fields precede the data of an RDB. Their names and values are short strings or integers. */
+const RDB_AUX_OPCODE = 0xfa
+const RDB_END_OPCODE = 0xff
+const RDB_INTEGER_PREFIX = 0xc0
+const RDB_SIGNATURE_BYTES = 9
+const RDB_HEADER_BYTES = 512
+
+/**
+ * Returns the time of the snapshot in a base, in epoch milliseconds, or undefined if it holds no data. A
+ * copy changes the time of a file, so that is used only if the content has none.
+ */
+export function readSnapshotTime(path: string): number | undefined {
+  const header = Buffer.from(readStart(path, RDB_HEADER_BYTES), 'latin1')
+  const fields = new Map<string, string>()
+  let at = RDB_SIGNATURE_BYTES
+  const parseWord = () => {
+    const prefix = header.readUInt8(at++)
+    const isInteger = prefix >= RDB_INTEGER_PREFIX
+    const bytes = isInteger ? 2 ** (prefix - RDB_INTEGER_PREFIX) : prefix
+    at += bytes
+    return isInteger ? `${header.readIntLE(at - bytes, bytes)}` : header.toString('latin1', at - bytes, at)
+  }
+  succeeds(() => {
+    while (header[at] === RDB_AUX_OPCODE) {
+      at++
+      fields.set(parseWord(), parseWord())
+    }
+  })
+  if (header[at] === RDB_END_OPCODE) return undefined
+  return 1000 * Number(fields.get('ctime')) || Math.floor(lstatSync(path).mtimeMs)
+}
+
 export const readAofManifest = (directory: string): string =>
   readStart(join(directory, AOF_MANIFEST), MAX_MANIFEST_BYTES)
+
+/** These errors say nothing about a file: the reader lacks a permission or a resource. */
+const READER_ERROR_CODES: readonly unknown[] = ['EACCES', 'EPERM', 'EMFILE', 'ENFILE', 'ENOMEM']
+
+/** Returns undefined if a file is missing or damaged, and throws if it may be intact. */
+export function readUnlessDamaged<T>(read: () => T): T | undefined {
+  try {
+    return read()
+  } catch (error) {
+    if (READER_ERROR_CODES.includes((error as NodeJS.ErrnoException).code)) throw error
+    return undefined
+  }
+}
 
 /** Root reads these files in a directory of the service user, so it follows no link and reads little. */
 function readStart(path: string, maxBytes: number): string {
@@ -98,7 +143,7 @@ export function isValkeyRdb(path: string): boolean {
  * that Valkey 9 writes, so redis-check-rdb checks those; it does not read commands that follow the RDB.
  * @param runAs the command prefix that drops root
  * @returns `newer-format` if a later version or the other engine wrote the file, and `unknown` if the checker
- *   could not be run or was killed
+ *   could not be run, could not open a file, or was killed
  */
 export function checkAofFile(
   path: string,
@@ -108,13 +153,17 @@ export function checkAofFile(
   const checker = findEngineProgram(isValkey ? 'check-rdb' : 'check-aof')
   const [command = '', ...args] = [...runAs, checker, path]
   return new Promise((resolve) => {
-    execFile(command, args, { maxBuffer: MAX_CHECKER_OUTPUT_BYTES }, (error, output) => {
+    execFile(command, args, { maxBuffer: MAX_CHECKER_OUTPUT_BYTES }, (error, output, errorOutput) => {
       // Valkey's checker succeeds on a format that it recognizes but its server refuses to load.
       const isNewer =
         /Can't handle RDB format version|(Foreign|Future) RDB version/.test(output) ||
         (isValkey && /Wrong signature/.test(output))
+      // The checker opens files for writing, and fails in the same way if it may not.
+      const isDenied = /Permission denied|Operation not permitted|Read-only file system/.test(
+        output + errorOutput,
+      )
       if (isNewer) resolve('newer-format')
-      else if (error) resolve(error.code === 1 ? 'corrupt' : 'unknown')
+      else if (error) resolve(error.code === 1 && !isDenied ? 'corrupt' : 'unknown')
       else resolve('valid')
     })
   })

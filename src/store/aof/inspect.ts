@@ -1,7 +1,7 @@
 import { closeSync, fstatSync, lstatSync } from 'node:fs'
 import { join } from 'node:path'
 import type { DataDamage } from '../../contracts/cluster/data-version.ts'
-import { listDirectory, openUntrustedFile } from '../../platform/files.ts'
+import { listDirectory, openUntrustedFile, useAndClose } from '../../platform/files.ts'
 import {
   AOF_MANIFEST,
   formatIncrementName,
@@ -9,10 +9,25 @@ import {
   parseAofManifest,
   parseSequence,
   readAofManifest,
+  readSnapshotTime,
+  readUnlessDamaged,
 } from './format.ts'
 import type { AofCut } from './repair.ts'
 import { findIntactPart } from './scan.ts'
-import { measureExtent, readSyncedPosition, type SyncedPosition } from './synced-position.ts'
+import {
+  EMPTY_EXTENT,
+  type Extent,
+  findGroup,
+  hasPositionFile,
+  type IncrementGroup,
+  isRecordedBase,
+  isSameDigest,
+  measureExtent,
+  readSyncedPosition,
+  SYNCED_POSITION_FILE,
+  type SyncedPosition,
+  sumExtents,
+} from './synced-position.ts'
 
 /** What the files of a stopped Redis need before it can load them. Empty if that is nothing. */
 export interface AofInspection {
@@ -31,8 +46,8 @@ interface IncrementCheck {
 
 /**
  * Compares the append-only files with their synced position, and changes nothing. Files without a position
- * are left to Redis, unless it has refused them.
- * @param isBaseCorrupt given if Redis has refused the files
+ * are left to Redis, unless it has refused them. Rejects if a file may not be opened.
+ * @param isBaseCorrupt given if Redis has refused the files, or they are known to be damaged
  */
 export async function inspectAof(
   directory: string,
@@ -40,7 +55,9 @@ export async function inspectAof(
 ): Promise<AofInspection> {
   const position = readSyncedPosition(directory)
   const listed = readListing(directory, position)
-  if (!isBaseCorrupt && (!position || (position.last === 0 && !listed))) return {}
+  // An unreadable record could hide any loss.
+  const isRecordDamaged = !position && hasPositionFile(directory)
+  if (!isBaseCorrupt && !isRecordDamaged && (!position || (position.last === 0 && !listed))) return {}
   const known = listed ?? recallListing(directory, position)
   const files = known ?? guessListing(directory)
   const toDamage = (file: string, intactUntil?: number): DataDamage => ({
@@ -49,17 +66,15 @@ export async function inspectAof(
     ...(intactUntil !== undefined && { intactUntil }),
   })
   const base = files.find((name) => !isIncrement(name))
-  const baseStats =
-    base === undefined ? undefined : lstatSync(join(directory, base), { throwIfNoEntry: false })
-  // Redis would load an empty base without complaint.
-  if (base === undefined ? !known : !baseStats?.size || (await isBaseCorrupt?.(join(directory, base))))
+  if (base === undefined ? !known : !isBaseIntact(directory, base, position))
     return { damage: toDamage(base ?? AOF_MANIFEST) }
+  if (base !== undefined && (await isBaseCorrupt?.(join(directory, base)))) return { damage: toDamage(base) }
 
   const increments = files.filter(isIncrement)
   // A rewrite or a full sync since the record has put everything that was confirmed into the base.
   const current = position && Math.max(position.last, parseSequence(increments[0]!))
-  let intactUntil = Math.floor(baseStats?.mtimeMs ?? 0)
-  let damagedFile = known ? undefined : AOF_MANIFEST
+  let intactUntil = base === undefined ? undefined : readSnapshotTime(join(directory, base))
+  let damagedFile = isRecordDamaged ? SYNCED_POSITION_FILE : known ? undefined : AOF_MANIFEST
   const lengths: Record<string, number> = {}
   let isEnded = false
   for (const name of increments) {
@@ -69,14 +84,18 @@ export async function inspectAof(
       if (lstatSync(join(directory, name), { throwIfNoEntry: false })?.size !== 0) lengths[name] = 0
       continue
     }
+    const group = findGroup(position?.earlier ?? [], sequence)
     const confirmed = sequence !== current ? 'all' : sequence === position!.last ? position! : UNCONFIRMED
-    const check = await checkIncrement(join(directory, name), confirmed)
+    const check =
+      group?.first === sequence
+        ? await checkGroup(directory, group)
+        : await checkIncrement(join(directory, name), confirmed)
     intactUntil = check.heartbeatMs ?? intactUntil
     if (check.isLoss) damagedFile = name
     isEnded = !check.isWhole
     if (isEnded) lengths[name] = check.keptBytes
   }
-  const needsCut = !listed || Object.keys(lengths).length > 0
+  const needsCut = !listed || isRecordDamaged || Object.keys(lengths).length > 0
   return {
     ...(damagedFile !== undefined && { damage: toDamage(damagedFile, intactUntil) }),
     ...(needsCut && { cut: { lengths, ...(!listed && { files }) } }),
@@ -84,6 +103,35 @@ export async function inspectAof(
 }
 
 const UNCONFIRMED = { bytes: 0, checksum: 0 }
+
+/** Redis would load an empty base, or that of another time, without complaint. */
+function isBaseIntact(directory: string, name: string, position: SyncedPosition | undefined): boolean {
+  const fd = readUnlessDamaged(() => openUntrustedFile(join(directory, name), true))
+  return (
+    fd !== undefined && useAndClose(fd, () => fstatSync(fd).size > 0 && isRecordedBase(name, fd, position))
+  )
+}
+
+/** Verifies increments that Redis had finished. @returns the result for the first, which any damage cuts */
+async function checkGroup(directory: string, group: IncrementGroup): Promise<IncrementCheck> {
+  const toPath = (sequence: number) => join(directory, formatIncrementName(sequence))
+  const extents: Extent[] = []
+  for (let sequence = group.first; sequence <= group.last; sequence++)
+    extents.push(await measureFile(toPath(sequence)))
+  if (isSameDigest(sumExtents(extents), group)) return checkIncrement(toPath(group.first), 'all')
+  if (group.first < group.last) return { keptBytes: 0, isWhole: false, isLoss: true }
+  return { ...(await checkIncrement(toPath(group.first), group)), isWhole: false, isLoss: true }
+}
+
+async function measureFile(path: string): Promise<Extent> {
+  const fd = readUnlessDamaged(() => openUntrustedFile(path, true))
+  if (fd === undefined) return EMPTY_EXTENT
+  try {
+    return await measureExtent(fd, {})
+  } finally {
+    closeSync(fd)
+  }
+}
 
 async function checkIncrement(
   path: string,
@@ -113,18 +161,15 @@ async function checkIncrement(
 
 /** Returns the files of the manifest, or undefined if it is unreadable or omits files that were confirmed. */
 function readListing(directory: string, position: SyncedPosition | undefined): string[] | undefined {
-  let files: string[]
-  try {
-    files = parseAofManifest(readAofManifest(directory))
-  } catch {
-    return undefined
-  }
+  const files = readUnlessDamaged(() => parseAofManifest(readAofManifest(directory))) ?? []
   const sequences = files.filter(isIncrement).map(parseSequence)
   if (sequences.length === 0) return undefined
   if (!position?.last) return files
   const base = files.find((name) => !isIncrement(name)) ?? ''
-  const hasStart = base === position.base ? sequences[0] === position.first : base !== ''
-  return hasStart && sequences.at(-1)! >= position.last ? files : undefined
+  const hasNewBase = base !== '' && parseSequence(base) >= parseSequence(position.base)
+  const hasStart = base === position.base ? sequences[0] === position.first : hasNewBase
+  const hasGap = sequences.some((sequence, i) => sequence <= position.last && sequence !== sequences[0]! + i)
+  return hasStart && !hasGap && sequences.at(-1)! >= position.last ? files : undefined
 }
 
 /** Returns the files that held the confirmed data, unless a rewrite has deleted them since. */

@@ -2,22 +2,42 @@
  * The record of how much of the append-only file (AOF) is on disk. It separates what a power loss may have
  * torn from what must be intact, and is stored with the files so that it goes wherever they go.
  */
-import { closeSync, constants, fdatasync, fstatSync, openSync, readSync, statSync, write } from 'node:fs'
-import { join } from 'node:path'
+import {
+  closeSync,
+  constants,
+  fdatasync,
+  fstatSync,
+  lstatSync,
+  openSync,
+  readSync,
+  statSync,
+  write,
+} from 'node:fs'
+import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
 import { crc32 } from 'node:zlib'
 import { z } from 'zod'
 import { type DataVersion, dataVersionSchema, isOlderData } from '../../contracts/cluster/data-version.ts'
-import { openUntrustedFile, replaceFile, useAndClose } from '../../platform/files.ts'
+import { openUntrustedFile, replaceFile, syncDirectory, useAndClose } from '../../platform/files.ts'
 import { parseJsonObject } from '../../text/parse/json.ts'
-import { isIncrement, parseAofManifest, parseSequence, readAofManifest, readChunks } from './format.ts'
+import { isIncrement, parseSequence, readChunks, readUnlessDamaged } from './format.ts'
 
 export const SYNCED_POSITION_FILE = 'synced-position'
 /** The file has two slots, written in turn and in place: one sync each, and a torn write spares the other. */
 const SLOT_BYTES = 4096
+/** More would not fit into a slot. */
+const MAX_EARLIER_GROUPS = 40
+const END_BYTES = 4096
 const { O_DIRECTORY, O_NOFOLLOW, O_NONBLOCK, O_WRONLY } = constants
 
 const [syncFile, writeAt] = [promisify(fdatasync), promisify(write)]
+
+/** Increments that Redis no longer appends to, with the sums of their counts and checksums. */
+const groupSchema = z.object({ first: z.int(), last: z.int(), bytes: z.int(), checksum: z.int() })
+export type IncrementGroup = z.infer<typeof groupSchema>
+/** A length, and the checksum of the bytes just before it. */
+const endSchema = z.object({ offset: z.int(), checksum: z.int() })
+export type FileEnd = z.infer<typeof endSchema>
 
 const positionSchema = z.object({
   /** Counts the writes of the record. */
@@ -34,25 +54,33 @@ const positionSchema = z.object({
   inode: z.number(),
   /** No write that this server has confirmed is newer. */
   version: dataVersionSchema,
+  /** Identifies the base, which ends with the checksum that Redis verifies. Absent in release 0.4.0. */
+  baseEnd: endSchema.optional(),
+  /** The increments before the last, one per group unless there are too many. Absent in release 0.4.0. */
+  earlier: z.array(groupSchema).optional(),
 })
 export type SyncedPosition = z.infer<typeof positionSchema>
-type Extent = Pick<SyncedPosition, 'bytes' | 'checksum' | 'offset'>
+export type Extent = Pick<SyncedPosition, 'bytes' | 'checksum' | 'offset'>
 
-const EMPTY_EXTENT: Extent = { bytes: 0, checksum: 0, offset: 0 }
+export const EMPTY_EXTENT: Extent = { bytes: 0, checksum: 0, offset: 0 }
 export const NO_DATA_VERSION: DataVersion = { epoch: 0, marker: 0 }
 
 /** Returns undefined if there is no readable record, as with the files of release 0.3.0. */
 export function readSyncedPosition(directory: string): SyncedPosition | undefined {
   const buffer = Buffer.alloc(2 * SLOT_BYTES)
-  try {
-    useAndClose(openUntrustedFile(join(directory, SYNCED_POSITION_FILE), true), (fd) => readSync(fd, buffer))
-  } catch {
-    return undefined
-  }
+  const bytes = readUnlessDamaged(() =>
+    useAndClose(openUntrustedFile(join(directory, SYNCED_POSITION_FILE), true), (fd) => readSync(fd, buffer)),
+  )
+  // A crash cannot shorten the file, and the missing slot may be the newer one.
+  if (bytes !== buffer.length) return undefined
   return [0, SLOT_BYTES]
     .flatMap((start) => parseSlot(buffer.toString('latin1', start, start + SLOT_BYTES)) ?? [])
     .sort((a, b) => b.serial - a.serial)[0]
 }
+
+/** True even if the record is unreadable, which no crash causes: the file is created atomically. */
+export const hasPositionFile = (directory: string): boolean =>
+  readUnlessDamaged(() => lstatSync(join(directory, SYNCED_POSITION_FILE))) !== undefined
 
 function parseSlot(slot: string): SyncedPosition | undefined {
   const [, checksum, json = ''] = /^(\d+) (\S+)/.exec(slot) ?? []
@@ -60,7 +88,8 @@ function parseSlot(slot: string): SyncedPosition | undefined {
 }
 
 function formatSlot(position: SyncedPosition): string {
-  const json = JSON.stringify(position)
+  // The schema fixes the order of the keys, so that equal positions have equal slots.
+  const json = JSON.stringify(positionSchema.parse(position))
   return `${`${crc32(json)} ${json}`.padEnd(SLOT_BYTES - 1)}\n`
 }
 
@@ -70,56 +99,104 @@ export function createSyncedPosition(directory: string): void {
   replaceRecord(directory, { serial: 0, ...files, ...EMPTY_EXTENT, version: NO_DATA_VERSION })
 }
 
-/** Two concurrent recordings could overwrite both slots. */
-let lastRecording: Promise<unknown> = Promise.resolve()
+/** A file of the manifest, and its size when it was opened. */
+export interface OpenAofFile {
+  readonly name: string
+  readonly fd: number
+  readonly size: number
+  readonly inode: number
+}
 
 /**
- * Syncs the increments, and then durably records how much of them that covered. Redis syncs a base and the
- * manifest before it uses them.
- * @param isRepaired the files were cut, so the previous record no longer applies
- * @returns false if a rewrite has replaced the manifest
+ * Durably records that the files are on disk. Calls must not overlap, or they could overwrite both slots.
+ * @param files the files of the manifest, which were synced after they were opened
+ * @param previous what the record holds; its checksums are continued, not computed again
  */
-export async function syncAndRecord(
+export async function recordPosition(
   directory: string,
-  manifest: string,
+  files: readonly OpenAofFile[],
   version: DataVersion,
-  isRepaired = false,
-): Promise<boolean> {
-  const names = parseAofManifest(manifest)
-  const increments = names.filter(isIncrement)
-  const files: number[] = []
-  try {
-    for (const name of increments) files.push(openUntrustedFile(join(directory, name), true))
-    const file = files.at(-1)
-    if (file === undefined) return false
-    const { size, ino: inode } = fstatSync(file)
-    for (const each of files) await syncFile(each)
-    const listing = {
-      base: names.find((name) => !isIncrement(name)) ?? '',
-      first: parseSequence(increments[0]!),
-      last: parseSequence(increments.at(-1)!),
-    }
-    const recording = lastRecording.then(async () => {
-      if (readAofManifest(directory) !== manifest) return false
-      const previous = isRepaired ? undefined : readSyncedPosition(directory)
-      const start = previous?.last === listing.last && previous.inode === inode ? previous : EMPTY_EXTENT
-      await saveRecord(directory, previous, {
-        serial: (previous?.serial ?? 0) + 1,
-        ...listing,
-        ...(await measureExtent(file, { endOffset: size }, start)),
-        inode,
-        version: previous && isOlderData(version, previous.version) ? previous.version : version,
-      })
-      return true
-    })
-    lastRecording = recording.catch(() => {})
-    return await recording
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return false
-    throw error
-  } finally {
-    for (const file of files) closeSync(file)
+  previous: SyncedPosition | undefined,
+): Promise<SyncedPosition> {
+  const base = files.find(({ name }) => !isIncrement(name))
+  const increments = files.filter(({ name }) => isIncrement(name))
+  const last = increments.at(-1)!
+  const position: SyncedPosition = {
+    serial: previous?.serial ?? 0,
+    base: base?.name ?? '',
+    first: parseSequence(increments[0]!.name),
+    last: parseSequence(last.name),
+    ...(await measureIncrement(last, previous)),
+    inode: last.inode,
+    version: previous && isOlderData(version, previous.version) ? previous.version : version,
+    ...(base && { baseEnd: readFileEnd(base.fd, base.size) }),
+    earlier: await measureEarlier(increments.slice(0, -1), previous),
   }
+  const isChanged = !previous || formatSlot(position) !== formatSlot(previous)
+  const next = isChanged ? { ...position, serial: position.serial + 1 } : position
+  if (previous) await updateRecord(directory, next, isChanged)
+  else replaceRecord(directory, next)
+  return next
+}
+
+function measureIncrement(file: OpenAofFile, previous: SyncedPosition | undefined): Promise<Extent> {
+  const isContinued = previous?.last === parseSequence(file.name) && previous.inode === file.inode
+  return measureExtent(file.fd, { endOffset: file.size }, isContinued ? previous : EMPTY_EXTENT)
+}
+
+async function measureEarlier(
+  files: readonly OpenAofFile[],
+  previous: SyncedPosition | undefined,
+): Promise<IncrementGroup[]> {
+  const sequences = files.map(({ name }) => parseSequence(name))
+  const groups = (previous?.earlier ?? []).filter(
+    ({ first, last }) => sequences.includes(first) && sequences.includes(last),
+  )
+  for (const file of files) {
+    const sequence = parseSequence(file.name)
+    if (findGroup(groups, sequence)) continue
+    const { bytes, checksum } = await measureIncrement(file, previous)
+    groups.push({ first: sequence, last: sequence, bytes, checksum })
+  }
+  // Each failed rewrite adds an increment. Damage in a group is found, but not located.
+  while (groups.length > MAX_EARLIER_GROUPS) {
+    const newer = groups.pop()!
+    const older = groups.pop()!
+    groups.push({ first: older.first, last: newer.last, ...sumExtents([older, newer]) })
+  }
+  return groups
+}
+
+export const findGroup = (groups: readonly IncrementGroup[], sequence: number): IncrementGroup | undefined =>
+  groups.find(({ first, last }) => first <= sequence && sequence <= last)
+
+type Digest = Pick<Extent, 'bytes' | 'checksum'>
+
+export const sumExtents = (extents: readonly Digest[]): Digest => ({
+  bytes: extents.reduce((sum, { bytes }) => sum + bytes, 0),
+  checksum: extents.reduce((sum, { checksum }) => sum + checksum, 0),
+})
+
+export const isSameDigest = (a: Digest, b: Digest): boolean =>
+  a.bytes === b.bytes && a.checksum === b.checksum
+
+export function readFileEnd(fd: number, offset: number): FileEnd {
+  const buffer = Buffer.alloc(Math.min(offset, END_BYTES))
+  readSync(fd, buffer, 0, buffer.length, offset - buffer.length)
+  return { offset, checksum: crc32(buffer) }
+}
+
+/** False if the open file is not the base that the record describes. */
+export function isRecordedBase(name: string, fd: number, position: SyncedPosition | undefined): boolean {
+  if (position?.base !== name || !position.baseEnd) return true
+  const { offset, checksum } = position.baseEnd
+  return fstatSync(fd).size === offset && readFileEnd(fd, offset).checksum === checksum
+}
+
+/** Writes the record again if it was deleted, damaged or replaced. */
+export function restoreSyncedPosition(directory: string, position: SyncedPosition): void {
+  const found = readSyncedPosition(directory)
+  if (!found || formatSlot(found) !== formatSlot(position)) replaceRecord(directory, position)
 }
 
 /** Extends the count and the checksum of a file's nonzero bytes, up to an offset or a count. */
@@ -144,17 +221,11 @@ export async function measureExtent(
   return { bytes, checksum, offset }
 }
 
-async function saveRecord(
-  directory: string,
-  previous: SyncedPosition | undefined,
-  position: SyncedPosition,
-): Promise<void> {
-  if (!previous) return replaceRecord(directory, position)
+async function updateRecord(directory: string, position: SyncedPosition, isChanged: boolean): Promise<void> {
   const file = useRecordPath(directory, (path) => openSync(path, O_WRONLY | O_NOFOLLOW | O_NONBLOCK))
   try {
     // Root must not write through a hard link that the directory's owner has planted.
     if (fstatSync(file).nlink !== 1) return replaceRecord(directory, position)
-    const isChanged = formatSlot({ ...position, serial: previous.serial }) !== formatSlot(previous)
     if (isChanged) await writeAt(file, formatSlot(position), (position.serial % 2) * SLOT_BYTES)
     await syncFile(file)
   } finally {
@@ -165,6 +236,8 @@ async function saveRecord(
 function replaceRecord(directory: string, position: SyncedPosition): void {
   const text = formatSlot(position).repeat(2)
   useRecordPath(directory, (path) => replaceFile(path, text, 0o640, statSync(directory)))
+  // Redis does not sync the entry of a directory that it has created again.
+  syncDirectory(dirname(directory))
 }
 
 /** Keeps the directory open, so that replacing it with a symlink has no effect. */

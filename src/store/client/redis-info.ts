@@ -9,7 +9,7 @@ export const INFO_FIELDS = [
   ...['loading', 'aof_current_size', 'aof_buffer_length', 'aof_last_write_status', 'rdb_last_bgsave_status'],
   ...['master_replid2', 'second_repl_offset', 'aof_enabled'],
   ...['aof_rewrite_in_progress', 'aof_rewrite_scheduled'],
-  ...['aof_last_bgrewrite_status', 'total_net_repl_input_bytes'],
+  ...['aof_last_bgrewrite_status', 'total_net_repl_input_bytes', 'run_id'],
   ...['used_memory', 'maxmemory', 'mem_not_counted_for_evict', 'mem_clients_normal', 'mem_aof_buffer'],
   ...['mem_total_replication_buffers', 'connected_clients', 'maxclients', 'rejected_connections'],
   ...['evicted_clients', 'total_net_input_bytes', 'sentinel_tilt', 'redis_version'],

@@ -1,4 +1,13 @@
-import { appendFileSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  appendFileSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import type { LabServer } from '../../../lab/cluster/server.ts'
@@ -207,4 +216,40 @@ test('a replica with a corrupt manifest recovers, and only one archive is kept',
     })
     await rig.waitUntilHealthy()
   }
+})
+
+test('files that are deleted under running servers are written again, or the server pages', async () => {
+  const receiver = new WebhookReceiver()
+  await receiver.start()
+  onTestFinished(() => receiver.stop())
+  const { servers } = rig.cluster
+  const [master, second, third] = servers as [LabServer, LabServer, LabServer]
+  master.extras = ['netq-notifier']
+  await rig.form()
+  const hook = ['add', 'notifier', 'webhook', 'hook', 'url', receiver.url, 'secret', SECRET]
+  expect(await config(master, ...hook)).toMatchObject({ status: 0 })
+  const load = await rig.load({ kind: 'agent', count: 3 })
+  await waitForSync()
+  // Redis cannot write a new manifest, so its rewrites fail.
+  const obstacle = join(toDirectory(second), 'temp-appendonly.aof.manifest')
+  mkdirSync(obstacle)
+  rmSync(findIncrement(second))
+  rmSync(toDirectory(master), { recursive: true })
+  // This Redis loses its working directory, and must restart.
+  renameSync(third.paths.redisData, `${third.paths.redisData}.gone`)
+  rmSync(`${third.paths.redisData}.gone`, { recursive: true })
+  await until('the lasting failure pages', () =>
+    receiver.events.some(
+      ({ severity, message }) =>
+        severity === 'CRITICAL' && message.includes(second.address) && message.includes('not on disk'),
+    ),
+  )
+  expect((await config(master, 'check')).out).toContain(`${second.address}: data is not on disk`)
+  expect((await config(master, 'show', 'server', second.address)).out).toContain('.incr.aof is missing')
+  rmSync(obstacle, { recursive: true })
+  await waitForSync()
+  await Promise.all(servers.map((server) => server.kill()))
+  for (const server of servers) await server.start()
+  await rig.waitUntilHealthy()
+  await rig.expectNothingLost(load)
 })

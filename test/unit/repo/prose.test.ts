@@ -108,8 +108,12 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
     literals: ['/No such master/', '/s_down|disconnected/', '/^tls-replication yes$/m'],
   },
   'src/store/aof/format.ts': {
-    why: 'redis-check-rdb',
-    literals: ["/Can't handle RDB format version|(Foreign|Future) RDB version/", '/Wrong signature/'],
+    why: 'redis-check-aof and redis-check-rdb',
+    literals: [
+      "/Can't handle RDB format version|(Foreign|Future) RDB version/",
+      '/Wrong signature/',
+      '/Permission denied|Operation not permitted|Read-only file system/',
+    ],
   },
   'src/server/redis/config.ts': { why: 'a line of a file', literals: ['/^# settings [0-9a-f]+$/m'] },
   'src/store/history-backup-layout.ts': {

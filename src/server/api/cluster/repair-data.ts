@@ -1,3 +1,4 @@
+import { formatDeniedFile } from '../../../contracts/cluster/data-version.ts'
 import type { ServerReport } from '../../../contracts/cluster/server-report.ts'
 import { EXIT_STATUS } from '../../../contracts/messages/exit-status.ts'
 import { type EmitProgress, type ProgressStep, progressSteps } from '../../../contracts/messages/progress.ts'
@@ -27,6 +28,12 @@ export async function repairDamagedData(
   const { desired } = deps.state
   const poll = await pollCluster(deps)
   const members = desired?.formed ? collectMemberReports(poll) : new Map([[deps.self, poll.mine]])
+  const locked = [...members].flatMap(([server, { denied }]) => (denied ? { server, denied } : []))
+  for (const { server, denied } of locked)
+    emit(progressSteps.create('repair-denied', { server, problem: formatDeniedFile(denied) }))
+  // Such a server may have all that the damaged ones lack.
+  if (locked.length > 0)
+    return emitFinalSteps(emit, EXIT_STATUS.negative, progressSteps.create('repair-needs-permission'))
   const stuck: string[] = []
   for (const [server, report] of members) {
     if (!report.owed && (report.redis || !report.damage)) continue
@@ -48,7 +55,10 @@ export async function repairDamagedData(
       EXIT_STATUS.negative,
       progressSteps.create('repair-needs-all', { servers: absent }),
     )
-  emit(progressSteps.create('repair-plan', { servers: stuck, ...(newest > 0 && { until: newest }) }))
+  const ageSeconds = Math.max(0, Math.round((Date.now() - newest) / 1000))
+  emit(
+    progressSteps.create('repair-plan', { servers: stuck, ...(newest > 0 && { until: newest, ageSeconds }) }),
+  )
   if (!confirmed) return EXIT_NEEDS_CONFIRMATION
 
   // Concurrently, so that no election ends before the server with the most data takes part.

@@ -1,6 +1,6 @@
 import { type DataVersion, isOlderData } from '../../../contracts/cluster/data-version.ts'
 import type { ServerReport } from '../../../contracts/cluster/server-report.ts'
-import { findSentinelMaster, listMasters, type ReportsByAddress } from './cluster-facts.ts'
+import { findSentinelMaster, listMasters, quorumSize, type ReportsByAddress } from './cluster-facts.ts'
 
 /** True if the server's Redis has loaded every write that was confirmed up to this version. */
 const holdsVersion = ({ redis, desired }: ServerReport, version: DataVersion) =>
@@ -33,5 +33,18 @@ export function findUnpaidServer(
   candidate: ServerReport,
   present: readonly ServerReport[],
 ): ServerReport | undefined {
-  return present.find(({ owed }) => owed && isOlderData(candidate.redis!, owed))
+  // Any confirmed write is on one of a majority of intact servers, whatever another server owes.
+  const witnesses = present.filter(
+    ({ redis, owed, damage }) =>
+      redis &&
+      !redis.loading &&
+      !redis.syncFailed &&
+      !owed &&
+      !damage &&
+      !isOlderData(candidate.redis!, redis),
+  )
+  const isProven = witnesses.length >= quorumSize(candidate.desired?.order.length ?? 1)
+  return present.find(
+    ({ owed }) => owed && (owed.isUnknown ? !isProven : isOlderData(candidate.redis!, owed)),
+  )
 }

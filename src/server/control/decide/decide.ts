@@ -97,7 +97,8 @@ function decideStandalone(view: ControlDecisionInput): ControlDecision {
     if (mine.redisProblem) return noAction('redis-silent', { problem: mine.redisProblem })
     return toDecision({ do: 'start-redis', as: 'fenced' }, 'alone-stopped')
   }
-  if (mine.outdated?.includes('redis')) return toDecision({ do: 'stop-redis' }, 'redis-outdated')
+  if (mine.outdated?.includes('redis') && !mine.unsaved)
+    return toDecision({ do: 'stop-redis' }, 'redis-outdated')
   if (redis.role !== 'master') return toDecision({ do: 'promote-standalone' }, 'alone-replica')
   if (!isConfigApplied) return toDecision({ do: 'apply-settings', minReplicas: 0 }, 'alone-settings')
   return (
@@ -288,7 +289,12 @@ function decideRetry({
       { do: 'pause-sync', isPaused: shouldPauseSync },
       shouldPauseSync ? 'sync-paused' : 'sync-resumed',
     )
-  return isRewriteDue ? toDecision({ do: 'rewrite-aof' }, 'rewrite-retried') : undefined
+  // A failed sync has emptied the memory, and a rewrite would empty the files too.
+  if (!isRewriteDue || mine.redis!.syncFailed) return undefined
+  return toDecision(
+    { do: 'rewrite-aof' },
+    mine.unsaved?.needsRewrite ? 'rewriting-lost-files' : 'rewrite-retried',
+  )
 }
 
 /** Adopts the newest membership known to the store or the peers. A server that is no longer in it leaves. */

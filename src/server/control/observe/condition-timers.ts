@@ -84,7 +84,7 @@ export class ConditionTimers {
     this.standaloneSince = mine.desired?.formed ? undefined : (this.standaloneSince ?? now)
     const isUnreachable = findReachableSuccessor(reports, mine.desired?.order ?? []) !== undefined
     this.unreachableSince = isUnreachable ? (this.unreachableSince ?? now) : undefined
-    this.retries.observe(mine.redis)
+    this.retries.observe(mine.redis, mine)
     const lacksReplica = masters.some(({ redis }) => filterResponsiveReplicas(redis!.replicas).length === 0)
     return {
       self,

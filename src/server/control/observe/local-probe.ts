@@ -1,6 +1,7 @@
-import { statfs } from 'node:fs/promises'
+import { realpath, statfs } from 'node:fs/promises'
+import { dirname } from 'node:path'
 import type { Redis } from 'ioredis'
-import type { RedisReport, SentinelReport } from '../../../contracts/cluster/server-report.ts'
+import type { RedisReport, SentinelReport, UnsavedData } from '../../../contracts/cluster/server-report.ts'
 import type { ServiceSupervisor } from '../../../platform/daemon/supervisor.ts'
 import { readIfRegularFile } from '../../../platform/files.ts'
 import { errorMessage } from '../../../platform/log.ts'
@@ -25,6 +26,8 @@ export interface LocalProbeResult {
   /** Set if the process is running but unresponsive, in which case it must not be started again. */
   readonly redisProblem?: string
   readonly isDiskFull?: boolean
+  readonly diskProblem?: string
+  readonly unsaved?: UnsavedData
   readonly sentinel?: Omit<SentinelReport, 'noQuorumMs'>
   readonly sentinelProblem?: string
 }
@@ -36,7 +39,9 @@ export async function probeLocalServices(
   relay?: RelayLookup,
 ): Promise<LocalProbeResult> {
   const [redis, sentinel, disk] = await Promise.all([
-    probeService(services, 'redis', async () => readRedisReport(await local.redis(), prefix, relay)),
+    probeService(services, 'redis', async () =>
+      readRedisReport(await local.redis(), prefix, local.paths.redisData, relay),
+    ),
     probeService(services, 'sentinel', async () => readSentinelReport(await local.sentinel(), local)),
     // The directory does not exist before the first start.
     statfs(local.paths.redisData).catch(() => undefined),
@@ -71,7 +76,12 @@ const CLUSTER_FIELDS = [
 ]
 const RESTORE_FIELDS = ['staged', 'staged-at', 'ready', 'fence', 'restored', 'drill']
 
-async function readRedisReport(redis: Redis, prefix: string, relay?: RelayLookup): Promise<RedisReport> {
+async function readRedisReport(
+  redis: Redis,
+  prefix: string,
+  dataDirectory: string,
+  relay?: RelayLookup,
+): Promise<RedisReport> {
   const keys = buildStoreKeys(prefix)
   const pipeline = redis.pipeline()
   pipeline.info('replication', 'persistence', 'memory', 'clients', 'stats')
@@ -99,8 +109,12 @@ async function readRedisReport(redis: Redis, prefix: string, relay?: RelayLookup
   // Redis stops its append-only file to load a full sync, and starts it again only if that succeeds.
   const syncFailed = !master && !linkUp && !loading && fields.text('aof_enabled') === '0'
   const requiresLogins = stored[CLUSTER_FIELDS.indexOf('store-access')] === 'enrolled'
+  // Redis reports its working directory, or '' if that was deleted.
+  const directory = settings.get('dir') ?? dataDirectory
+  const isDirectoryGone =
+    directory !== dataDirectory && directory !== (await realpath(dataDirectory).catch(() => undefined))
   const [disk, defaultUser] = await Promise.all([
-    statfs(settings.get('dir') ?? '/'),
+    statfs(directory).catch(() => statfs(dirname(dataDirectory))),
     readDefaultUser(redis, requiresLogins),
   ])
   return {
@@ -109,6 +123,7 @@ async function readRedisReport(redis: Redis, prefix: string, relay?: RelayLookup
     ...(fields.isMemoryFull() ? { memoryFull: true } : {}),
     diskOk: fields.text('aof_last_write_status') !== 'err' && fields.text('rdb_last_bgsave_status') !== 'err',
     ...(fields.text('aof_last_bgrewrite_status') === 'err' ? { rewriteFailed: true } : {}),
+    ...(isDirectoryGone ? { isDirectoryGone } : {}),
     ...(master ? {} : { ...parseFollowedMaster(fields, relay), ...parseSyncProgress(fields) }),
     ...(settings.get('masteruser') === PAUSED_REPLICA_USER ? { isSyncPaused: true } : {}),
     load: {

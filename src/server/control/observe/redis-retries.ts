@@ -1,4 +1,4 @@
-import type { RedisReport } from '../../../contracts/cluster/server-report.ts'
+import type { RedisReport, ServerReport } from '../../../contracts/cluster/server-report.ts'
 
 /** The delay before a retry is this fraction of the time for which the operation has failed. */
 const RETRY_DELAY_FRACTION = 0.25
@@ -8,6 +8,8 @@ const MAX_SYNC_RETRY_DELAY_MS = 300_000
 const FULL_DISK_RETRY_DELAY_MS = 30_000
 /** Every failed rewrite leaves one more file behind. */
 const MAX_REWRITE_RETRY_DELAY_MS = 3_600_000
+/** While the data is only in memory, a repaired disk must not stay unused for that long. */
+const MAX_URGENT_REWRITE_DELAY_MS = 60_000
 /** A replica that waits for a transfer receives a header and a newline per second, which are no attempt. */
 const MIN_TRANSFER_BYTES = 1000
 /** One lost transfer is ordinary, as when the master restarts. */
@@ -35,6 +37,9 @@ export class RedisRetryPacer {
   private settledBytes: number | undefined
   private sync: (FailureStreak & { readonly count: number; readonly lacksSpace: boolean }) | undefined
   private rewrite: FailureStreak | undefined
+  private hasLostFiles = false
+  /** Set while the disk fails its test and the link is down. A sync then fails without a transfer. */
+  private unwritableSince: number | undefined
 
   /** @param now a monotonic clock in milliseconds */
   constructor(now: () => number) {
@@ -42,10 +47,19 @@ export class RedisRetryPacer {
   }
 
   /** Called once per round. The failures outlive a restart of Redis, which a full disk causes too. */
-  observe(redis: RedisReport | undefined): void {
-    if (!redis || redis.loading) return
+  observe(
+    redis: RedisReport | undefined,
+    { unsaved, diskProblem }: Pick<ServerReport, 'unsaved' | 'diskProblem'> = {},
+  ): void {
     const now = this.now()
-    this.rewrite = redis.rewriteFailed ? (this.rewrite ?? { since: now, lastAt: now }) : undefined
+    const isUnwritable = diskProblem !== undefined && !redis?.linkUp && redis?.role !== 'master'
+    this.unwritableSince = isUnwritable ? (this.unwritableSince ?? now) : undefined
+    if (!redis || redis.loading) return
+    const hasLostFiles = unsaved?.needsRewrite === true
+    if (hasLostFiles && !this.hasLostFiles) this.rewrite = { since: now, lastAt: Number.NEGATIVE_INFINITY }
+    this.hasLostFiles = hasLostFiles
+    const needsRewrite = redis.rewriteFailed || hasLostFiles
+    this.rewrite = needsRewrite ? (this.rewrite ?? { since: now, lastAt: now }) : undefined
     if (redis.linkUp || redis.follows !== this.master) {
       this.sync = undefined
       this.settledBytes = undefined
@@ -70,6 +84,12 @@ export class RedisRetryPacer {
 
   /** @param isNeeded true if writes wait for this replica */
   shouldPauseSync(isDiskFull: boolean, isNeeded = false): boolean {
+    // The pause ends when the disk passes its test. The rare attempts only cover a test that is wrong.
+    if (this.unwritableSince !== undefined && !isDiskFull)
+      return (
+        (this.now() - this.unwritableSince) % (MAX_SYNC_RETRY_DELAY_MS + MIN_RETRY_DELAY_MS) <
+        MAX_SYNC_RETRY_DELAY_MS
+      )
     if (!this.sync) return false
     if (isDiskFull) return this.now() - this.sync.lastAt < FULL_DISK_RETRY_DELAY_MS
     const maxDelayMs = isNeeded ? MIN_RETRY_DELAY_MS : MAX_SYNC_RETRY_DELAY_MS
@@ -77,7 +97,8 @@ export class RedisRetryPacer {
   }
 
   get isRewriteDue(): boolean {
-    return this.rewrite !== undefined && isRetryDue(this.rewrite, this.now(), MAX_REWRITE_RETRY_DELAY_MS)
+    const maxDelayMs = this.hasLostFiles ? MAX_URGENT_REWRITE_DELAY_MS : MAX_REWRITE_RETRY_DELAY_MS
+    return this.rewrite !== undefined && isRetryDue(this.rewrite, this.now(), maxDelayMs)
   }
 
   recordRewrite(): void {

@@ -2,8 +2,14 @@ import {
   type ClientThrottlingStatus,
   REDIS_PROCESS_NAMES,
 } from '../../../contracts/cluster/connection-stats.ts'
+import { formatDeniedFile } from '../../../contracts/cluster/data-version.ts'
 import { formatEngine } from '../../../contracts/cluster/engine.ts'
-import type { PeerPollResult, ServerReport } from '../../../contracts/cluster/server-report.ts'
+import type {
+  PeerPollResult,
+  RedisReport,
+  ServerReport,
+  UnsavedData,
+} from '../../../contracts/cluster/server-report.ts'
 import { serverStatuses } from '../../../contracts/messages/server-status.ts'
 import { unreachableReasons } from '../../../contracts/messages/unreachable-reasons.ts'
 import { encodeServerReport } from '../../../contracts/protocol/peer-report.ts'
@@ -67,6 +73,9 @@ export function buildServerDetail(
   const { redis, sentinel, desired, refuses, policed, certificate, doorFingerprint } = report
   const heartbeatClock = getMasterClockTime(report, master, now)
   const { version, protocol, fingerprint } = report
+  if (report.denied) rows.push(['Data', formatDeniedFile(report.denied)])
+  if (report.unsaved) rows.push(['Not on disk', formatUnsaved(report.unsaved, redis)])
+  if (report.diskProblem) rows.push(['Disk test', `failed: ${report.diskProblem}`])
   rows.push(['Version', version], ['Protocol', String(protocol)], ['Fingerprint', fingerprint])
   if (redis?.engine)
     rows.push(['Engine', `${formatEngine(redis.engine)}, RDB format ${redis.engine.rdbVersion}`])
@@ -92,7 +101,7 @@ export function buildServerDetail(
       rows.push(['Clear text', 'refused: protocol 1 agents (the first build of 0.1.0) cannot connect'])
     if (redis.load) {
       const { memoryUsed, memoryMax, aofBytes, diskFree, diskTotal, connections } = redis.load
-      const disk = redis.diskOk ? 'ok' : 'the last write failed'
+      const disk = !redis.diskOk ? 'the last write failed' : report.unsaved ? 'incomplete' : 'ok'
       rows.push(
         ['Memory', `${formatBytes(memoryUsed)} of ${formatBytes(memoryMax)}`],
         ['Persistence', `append-only file of ${formatBytes(aofBytes)}, ${disk}`],
@@ -113,6 +122,13 @@ export function buildServerDetail(
     rows.push(['Refused', `${REDIS_PROCESS_NAMES[refuses]} is refusing connections: limit reached`])
   if (policed) rows.push(['Held back', formatThrottled(policed)])
   return rows
+}
+
+function formatUnsaved({ problem, needsRewrite }: UnsavedData, redis: RedisReport | undefined): string {
+  if (redis?.isDirectoryGone)
+    return 'the data directory is gone. A replica copies the master by itself; on a master, run netq config ts step-down'
+  if (!needsRewrite) return problem
+  return `${problem}; ${redis?.rewriteFailed ? 'the rewrite from memory fails: see cts-redis.log' : 'rewriting from memory'}`
 }
 
 function formatValidity(pem: string, now: number): string {

@@ -5,6 +5,7 @@ import {
   encodeServerStatus,
   type ServerStatus,
   serverStatuses,
+  toStatusSeverity,
 } from '../../../contracts/messages/server-status.ts'
 import { MASTER_HEARTBEAT_STALE_MS } from '../../../contracts/protocol/heartbeat-timing.ts'
 import type { StoredServerRole } from '../../../store/client/keys.ts'
@@ -67,7 +68,10 @@ export function buildServerStatusRows({ mine, peers, roles, now }: ServerStatusR
       master: (role === 'master' ? ip : (redis?.follows ?? master)) ?? '-',
       ...splitReplicas(role === 'master' ? redis : undefined, order, reports),
       status: report
-        ? determineStatus(report, { servers: order.length, master, reports, now }, blockedPaths)
+        ? escalateUnsaved(
+            report,
+            determineStatus(report, { servers: order.length, master, reports, now }, blockedPaths),
+          )
         : serverStatuses.create('unreachable', { why: getUnreachableReason(peers.get(ip)) }),
       ...(blockedPaths.length > 0 ? { blockedPaths } : {}),
       ...(redis?.engine ? { engine: redis.engine } : {}),
@@ -164,14 +168,17 @@ function determineStatus(
   cluster: { servers: number; master: string | undefined; reports: ReportsByAddress; now: number },
   blockedPaths: readonly BlockedPath[],
 ): ServerStatus {
-  const { ip, redis, sentinel, redisProblem, sentinelProblem, desired, isDiskFull } = report
+  const { ip, redis, sentinel, redisProblem, sentinelProblem, desired, denied } = report
+  const isDiskFailing = report.isDiskFull || report.diskProblem !== undefined
   const master = cluster.reports.get(cluster.master ?? '')
   const { create } = serverStatuses
   if (!desired && cluster.servers > 1) return create('not-configured')
   if (report.damage) return create('data-damaged')
-  if (!redis && isDiskFull && ip === cluster.master) return create('no-writes-disk')
-  // A full disk makes a replica exit, load and sync in turn, so it comes before those states.
-  if (redis?.role !== 'master' && (isDiskFull || redis?.syncFailure === 'disk')) return create('disk-failing')
+  if (!redis && denied) return create('data-denied', { owner: denied.owner })
+  if (!redis && isDiskFailing && ip === cluster.master) return create('no-writes-disk')
+  // A failing disk makes a replica exit, load and sync in turn, so it comes before those states.
+  if (redis?.role !== 'master' && (isDiskFailing || redis?.syncFailure === 'disk'))
+    return create('disk-failing')
   if (!redis) return create(redisProblem ? 'redis-silent' : 'redis-down')
   if (redis.loading) return create('loading')
   if (!redis.diskOk) return create(redis.role === 'master' ? 'no-writes-disk' : 'disk-failing')
@@ -209,10 +216,19 @@ function determineStatus(
   return lacksMemoryFor(redis, master?.redis) ? create('too-little-memory') : determineCapacityStatus(report)
 }
 
+/** A status that resolves by itself must not hide data that stays off the disk. */
+function escalateUnsaved({ unsaved }: ServerReport, status: ServerStatus): ServerStatus {
+  return unsaved?.isLasting && toStatusSeverity(status.code) === 1
+    ? serverStatuses.create('not-on-disk')
+    : status
+}
+
 /** Returns the status of a server that works, but may be about to stop. */
-function determineCapacityStatus({ redis, isDiskFull, refuses }: ServerReport): ServerStatus {
+function determineCapacityStatus(report: ServerReport): ServerStatus {
+  const { redis, isDiskFull, diskProblem, unsaved, refuses } = report
   const { create } = serverStatuses
-  if (isDiskFull) return create('disk-failing')
+  if (isDiskFull || diskProblem !== undefined) return create('disk-failing')
+  if (unsaved) return create(unsaved.isLasting ? 'not-on-disk' : 'saving')
   if (redis?.rewriteFailed) return create('rewrite-failing')
   return create(refuses ? 'refuses-connections' : 'ok')
 }

@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { openAdminConnection } from '../../../../lab/cluster/admin-connection.ts'
@@ -118,6 +118,8 @@ describe('a restore whose safety copy fails verification', () => {
       directory,
       readdirSync(directory).findLast((file) => file.endsWith('.base.rdb')),
     )
+    // Redis cannot write a new manifest, so no rewrite repairs the file.
+    mkdirSync(join(directory, 'temp-appendonly.aof.manifest'))
     writeFileSync(base, readFileSync(base).fill('?', 40))
     const appliedBefore = await agents.readAppliedSeqs(ts02)
     const { out, status } = await restore('ts02', name, 'yes')

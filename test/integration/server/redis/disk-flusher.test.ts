@@ -1,7 +1,9 @@
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import type { ServerReport } from '../../../../src/contracts/cluster/server-report.ts'
 import { PROTOCOL_VERSION, PROTOCOL_VERSIONS } from '../../../../src/contracts/protocol/version.ts'
+import { createLog } from '../../../../src/platform/log.ts'
 import { DiskFlusher } from '../../../../src/server/redis/disk-flusher.ts'
+import { UnsavedDataTracker } from '../../../../src/server/redis/unsaved-data.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { IngestSession } from '../../../../src/store/ingest/session.ts'
 import { startStore } from '../../../support/redis.ts'
@@ -23,6 +25,7 @@ function createFlusher(peers: readonly Peer[], required: Peer[] = [], isDamaged 
   const toProtocol = (ip: string) => (ip === 'is old' ? PROTOCOL_VERSIONS.explicitVersion : PROTOCOL_VERSION)
   return new DiskFlusher({
     local: { paths: store.paths, redisWithLongTimeout: async () => store.admin },
+    unsaved: new UnsavedDataTracker(createLog('test', 'error'), () => performance.now()),
     prefix: () => store.secrets.prefix,
     listPeers: () => peers,
     findReport: (ip) => ({ protocol: toProtocol(ip), redis: { role: 'master' } }) as ServerReport,

@@ -8,14 +8,22 @@ import {
   rmSync,
   statSync,
   truncateSync,
+  utimesSync,
   writeFileSync,
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { crc32 } from 'node:zlib'
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { flushAof, readReplicationPosition } from '../../../../src/store/aof/flush.ts'
-import { AOF_DIRECTORY, AOF_MANIFEST, readAofManifest } from '../../../../src/store/aof/format.ts'
+import {
+  AOF_DIRECTORY,
+  AOF_MANIFEST,
+  formatIncrementName,
+  readAofManifest,
+} from '../../../../src/store/aof/format.ts'
 import { inspectAof } from '../../../../src/store/aof/inspect.ts'
+import { recordRepairedAof } from '../../../../src/store/aof/live-aof.ts'
 import { cutAof, repairAof } from '../../../../src/store/aof/repair.ts'
 import { MIN_WORDS_BY_COMMAND } from '../../../../src/store/aof/scan.ts'
 import { readSyncedPosition, SYNCED_POSITION_FILE } from '../../../../src/store/aof/synced-position.ts'
@@ -190,6 +198,83 @@ test('files without a position are left to Redis, and any cut that they need is 
   })
 })
 
+test.each<[string, (text: string) => string]>([
+  ['zeroed', (text) => '\0'.repeat(text.length)],
+  ['emptied', () => ''],
+  ['cut after its first slot', (text) => text.slice(0, 4096)],
+])('a position that is %s is damage, whose repair keeps all that parses', async (_, change) => {
+  edit(SYNCED_POSITION_FILE, change)
+  expect(await inspectAof(directory)).toEqual({
+    damage: { file: SYNCED_POSITION_FILE, intactUntil: heartbeatMs },
+    cut: { lengths: {} },
+  })
+})
+
+describe('with an earlier increment', () => {
+  const addIncrements = async (count: number) => {
+    for (let sequence = 2; sequence < 2 + count; sequence++) {
+      append(SET, formatIncrementName(sequence))
+      append(`file ${formatIncrementName(sequence)} seq ${sequence} type i\n`, AOF_MANIFEST)
+    }
+    await recordRepairedAof(directory, VERSION)
+    expect(await inspectAof(directory)).toEqual({})
+  }
+
+  test.each<[string, (text: string) => string]>([
+    ['emptied', () => ''],
+    ['zeroed', (text) => '\0'.repeat(text.length)],
+    ['altered', (text) => text.replace('confirmed', 'confirmee')],
+    ['cut after a command', (text) => text.slice(0, text.lastIndexOf(command('MULTI')))],
+    ['extended', (text) => text + SET],
+  ])('one that is %s is damage, and the later one is dropped', async (_, change) => {
+    await addIncrements(1)
+    edit(FIRST, change)
+    expect(await inspectAof(directory)).toMatchObject({
+      damage: { file: FIRST, confirmed: VERSION },
+      cut: { lengths: { [SECOND]: 0 } },
+    })
+  })
+
+  test('a hole in it is no damage', async () => {
+    await addIncrements(1)
+    edit(FIRST, (text) => text.replace(command('MULTI'), (multi) => '\0'.repeat(100) + multi))
+    expect(await inspectAof(directory)).toEqual({})
+  })
+
+  test('a manifest that omits it is rebuilt', async () => {
+    await addIncrements(2)
+    edit(AOF_MANIFEST, (text) => text.replace(/.*aof\.2\.incr.*\n/, ''))
+    expect((await inspectAof(directory)).cut?.files).toContain(SECOND)
+  })
+
+  test('the increments of more failed rewrites than a slot can list are all covered', async () => {
+    await addIncrements(70)
+    truncateSync(join(directory, formatIncrementName(60)))
+    expect((await inspectAof(directory)).damage).toBeDefined()
+  })
+
+  test('a position of release 0.4.0 still starts, and still guards the last increment', async () => {
+    await addIncrements(1)
+    const { serial, base, first, last, bytes, checksum, offset, inode, version } =
+      readSyncedPosition(directory)!
+    const json = JSON.stringify({ serial, base, first, last, bytes, checksum, offset, inode, version })
+    edit(SYNCED_POSITION_FILE, () => `${`${crc32(json)} ${json}`.padEnd(4095)}\n`.repeat(2))
+    expect(await inspectAof(directory)).toEqual({})
+    truncateSync(join(directory, SECOND))
+    expect((await inspectAof(directory)).damage?.file).toBe(SECOND)
+  })
+})
+
+test('a base of another time, which Redis would load, leaves nothing', async () => {
+  edit(findBase(), (text) => `${text.slice(0, -8)}checksum`)
+  expect(await inspectAof(directory)).toEqual({ damage: { file: findBase(), confirmed: VERSION } })
+})
+
+test('an empty snapshot is not offered as intact data', async () => {
+  truncateSync(join(directory, FIRST))
+  expect((await inspectAof(directory)).damage).toEqual({ file: FIRST, confirmed: VERSION })
+})
+
 test('a torn write of the position leaves the previous one', async () => {
   const { serial, bytes } = readSyncedPosition(directory)!
   edit(SYNCED_POSITION_FILE, (text) => text.replace(`"bytes":${bytes}`, `"bytes":${bytes + 1}`))
@@ -210,4 +295,12 @@ test('after a rewrite, the position of the replaced files confirms nothing of th
   await store.admin.set('after', 'the rewrite')
   await flush()
   expect(readSyncedPosition(live)).toMatchObject({ last: 2, bytes: statSync(join(live, SECOND)).size })
+})
+
+test('a base is as old as its snapshot, not as its copy', async () => {
+  utimesSync(join(directory, findBase()), 2 ** 32, 2 ** 32)
+  truncateSync(join(directory, SECOND))
+  const { intactUntil } = (await inspectAof(directory)).damage!
+  expect(intactUntil).toBeGreaterThan(heartbeatMs - 2000)
+  expect(intactUntil).toBeLessThanOrEqual(Date.now())
 })

@@ -13,6 +13,7 @@ const facts = {
   server: '127.0.0.6',
   by: '127.0.0.5',
   seconds: 7,
+  owner: 'root',
   paths: [{ server: '127.0.0.7', port: 6379 }],
 }
 /** This version never shows these in the Status column. */

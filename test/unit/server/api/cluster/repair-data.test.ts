@@ -1,13 +1,18 @@
 import { expect, test } from 'vitest'
 import type { OwedData } from '../../../../../src/contracts/cluster/data-version.ts'
+import type { ServerReport } from '../../../../../src/contracts/cluster/server-report.ts'
 import { progressSteps } from '../../../../../src/contracts/messages/progress.ts'
 import { repairDamagedData } from '../../../../../src/server/api/cluster/repair-data.ts'
 import { A, B, C, member, redis, view } from '../../../../support/server/model/reports.ts'
 
 /** Runs the command on fake servers: A and B have given up their data, and C is gone. */
-async function repairWithoutThird(owed: OwedData) {
+function repairWithoutThird(owed: OwedData) {
   const emptied = (ip: string) => member(ip, { owed, redis: redis({ epoch: 0, marker: 0, clusterId: '' }) })
-  const { mine, peers } = view([emptied(A), emptied(B)], { away: [C] })
+  return repair([emptied(A), emptied(B)], true)
+}
+
+async function repair(reports: [ServerReport, ServerReport], isConfirmed: boolean) {
+  const { mine, peers } = view(reports, { away: [C] })
   const repaired: string[] = []
   const lines: string[] = []
   const deps = {
@@ -17,7 +22,7 @@ async function repairWithoutThird(owed: OwedData) {
     acceptDataLoss: async () => void repaired.push(A),
     peers: { acceptDataLoss: async (ip: string) => void repaired.push(ip) },
   }
-  const status = await repairDamagedData(deps as never, true, (step) =>
+  const status = await repairDamagedData(deps as never, isConfirmed, (step) =>
     lines.push(progressSteps.format(step)),
   )
   return { status, repaired, out: lines.join('\n') }
@@ -36,5 +41,24 @@ test('without any data, the command names the server that an election needs, and
     status: 1,
     repaired: [],
     out: expect.stringContaining(`Start or reinstall ${C}`),
+  })
+})
+
+test('before it asks, the command says how far back the store goes', async () => {
+  const damaged = (ip: string, ageMs: number) =>
+    member(ip, { damage: { file: 'increment', intactUntil: Date.now() - ageMs } })
+  expect(await repair([damaged(A, 86_400_000), damaged(B, 7_200_000)], false)).toMatchObject({
+    repaired: [],
+    out: expect.stringMatching(/The store goes back to \S+, which is 2h:0m:\d+s ago/),
+  })
+})
+
+test('nothing is given up while a server only lacks a permission', async () => {
+  const denied = { path: '/base', owner: 'root', mode: '600', user: 'netq-redis', remedy: 'chown it' }
+  const damage = { file: 'increment', intactUntil: 1 }
+  expect(await repair([member(A, { damage }), member(B, { denied })], true)).toEqual({
+    status: 1,
+    repaired: [],
+    out: expect.stringMatching(/belongs to root .* chown it.*Nothing was changed/s),
   })
 })

@@ -7,6 +7,7 @@ import {
   B,
   C,
   following,
+  healthy,
   lost,
   member,
   redis,
@@ -53,6 +54,29 @@ test('a server that gave up its data helps to elect only one that has all of it'
       action: { do: 'nothing' },
       reason: { code: 'confirmed-data-missing', facts: { server: B } },
     })
+})
+
+test('a debt whose record is unreadable is paid only by the newest of two intact servers', () => {
+  const debtor = { ...emptied(B), owed: { epoch: 2 ** 48, marker: 2 ** 48, isUnknown: true } }
+  expect(decide(loaded(A, 2, 50, 0), debtor).reason.code).toBe('confirmed-data-missing')
+  expect(decide(loaded(A, 2, 50), debtor, loaded(C, 2, 49)).action.do).toBe('promote')
+})
+
+test('replicas without a data directory restart one at a time, and a master never', () => {
+  const unsaved = { problem: 'gone', needsRewrite: true }
+  const replica = { unsaved, redis: following(A, { isDirectoryGone: true }) }
+  const master = { unsaved, redis: asMaster({ isDirectoryGone: true }) }
+  const seenBy = healthy(A, { [A]: master, [B]: replica, [C]: replica })
+  expect([A, B, C].filter((ip) => decideNextAction(view(seenBy(ip))).action.do === 'stop-redis')).toEqual([B])
+})
+
+test('a Redis that a failed sync has emptied does not rewrite its files', () => {
+  const act = (syncFailed: boolean) =>
+    decideNextAction(
+      view([member(B, { redis: lost(A, { syncFailed, priority: 0 }) })], { isRewriteDue: true }),
+    ).action.do
+  expect(act(false)).toBe('rewrite-aof')
+  expect(act(true)).not.toBe('rewrite-aof')
 })
 
 test('the first Sentinel does not wait for a damaged server, which may need the Sentinels to recover', () => {

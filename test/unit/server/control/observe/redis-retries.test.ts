@@ -82,3 +82,30 @@ test('a rewrite that fails for a day is repeated a few dozen times', () => {
   now += 7_200_000
   expect(pacer.isRewriteDue).toBe(false)
 })
+
+test('a disk that fails its test pauses syncs, which receive nothing, until it passes', () => {
+  let unpausedMs = 0
+  for (; now < 900_000; now += 500) {
+    pacer.observe(lost(A), { diskProblem: 'the file system is read-only' })
+    if (!pacer.shouldPauseSync(false, true)) unpausedMs += 500
+  }
+  expect(unpausedMs).toBe(10_000)
+  pacer.observe(lost(A))
+  expect(pacer.shouldPauseSync(false)).toBe(false)
+})
+
+test('lost files are rewritten at once, and at least every minute, however long rewrites have failed', () => {
+  const failing = asMaster({ rewriteFailed: true })
+  const report = { unsaved: { problem: 'gone', needsRewrite: true } }
+  pacer.observe(failing)
+  now += 86_400_000
+  pacer.recordRewrite()
+  pacer.observe(failing, report)
+  expect(pacer.isRewriteDue).toBe(true)
+  now += 86_400_000
+  pacer.recordRewrite()
+  pacer.observe(failing, report)
+  expect(pacer.isRewriteDue).toBe(false)
+  now += 60_000
+  expect(pacer.isRewriteDue).toBe(true)
+})

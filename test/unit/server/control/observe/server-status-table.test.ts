@@ -69,6 +69,21 @@ test.each([
   ['disk full or failing', { isDiskFull: true, redis: replica({ linkUp: false, syncing: 0 }) }],
   ['disk full or failing', { isDiskFull: true, redis: undefined }],
   ['cannot rewrite its append-only file', { redis: replica({ rewriteFailed: true }) }],
+  ['disk full or failing', { diskProblem: 'read-only', redis: replica({ linkUp: false }) }],
+  ['disk full or failing', { diskProblem: 'read-only', redis: undefined }],
+  ['data is not on disk yet', { unsaved: { problem: 'gone' }, redis: replica({ rewriteFailed: true }) }],
+  ['data is not on disk', { unsaved: { problem: 'gone', isLasting: true }, redis: replica({}) }],
+  [
+    'data is not on disk',
+    { unsaved: { problem: 'gone', isLasting: true }, redis: replica({ markerTime: 0 }) },
+  ],
+  [
+    'no permission for the Redis data, owned by root',
+    {
+      redis: undefined,
+      denied: { path: '/base', owner: 'root', mode: '600', user: 'redis', remedy: 'chown' },
+    },
+  ],
 ] as const)('names the cause: %s', (status, report) => {
   expect(statuses(buildRows({ [C]: report }))).toEqual(['ok', 'ok', status])
 })
@@ -77,6 +92,11 @@ test.each([
   ['is down on a full disk', { redis: undefined, isDiskFull: true }, true],
   ['hangs on a full disk', { redis: undefined, redisProblem: 'timeout', isDiskFull: true }, true],
   ['is down with damaged data', { redis: undefined, damage: { file: 'base' } }, true],
+  [
+    'has no replica and no files',
+    { redis: asMaster({ replicas: [] }), unsaved: { problem: 'gone', isLasting: true } },
+    true,
+  ],
   ['is loading', { redis: asMaster({ loading: true }) }, true],
   ['still writes to a full disk', { redis: asMaster({ markerTime: NOW }), isDiskFull: true }, false],
 ])('the alarm tells whether writes have stopped if the master %s', (_, report, isOutage) => {
