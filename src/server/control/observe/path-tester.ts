@@ -117,6 +117,8 @@ function findKnownProblem(
   port: number,
 ): PathProblem | undefined {
   if (port === PEER_PORT) return peer ? undefined : 'no-connection'
+  // A replica that cannot write to its disk answers Sentinel's pings with an error.
+  if (port !== SENTINEL_PORT && peer?.redis?.role === 'replica' && !peer.redis.diskOk) return undefined
   const isDown = sentinel?.down?.some((member) => member.server === ip && member.port === port)
   return isDown && !sentinel?.tilt ? 'sentinel' : undefined
 }
