@@ -1,4 +1,5 @@
 import { execFileSync } from 'node:child_process'
+import { join } from 'node:path'
 import type { LabServer } from '../../cluster/server.ts'
 import { until } from '../../util/until.ts'
 import { CONVERGENCE_TIMEOUT_MS } from '../checkers/convergence.ts'
@@ -78,6 +79,24 @@ const diskHangs: Fault = {
   },
 }
 
+/** The file system aborts, as after an I/O error, and stays read-only until the server reboots. */
+const readOnlyDisk: Fault = {
+  kind: 'server disk read-only',
+  weight: 1,
+  hold: [2000, 15_000],
+  held: 'impairment',
+  exclusive: 'another fault could not change the files of that server',
+  async begin(testbed, random) {
+    const { server, label } = await testbed.pickVictim(random)
+    execFileSync('mount', ['-o', 'remount,abort', join(server.paths.root, 'var/lib')])
+    const reboot = async () => {
+      const powerOn = await testbed.powerOff([server])
+      await powerOn(server)
+    }
+    return activeFault(label, reboot, [{ server: server.address }])
+  },
+}
+
 /** Starts rewrites of the append-only file, as its growth would, until one has failed. */
 async function provokeFailedRewrite(testbed: Testbed, server: LabServer): Promise<void> {
   await until(`a rewrite fails on ${server.name}`, async () => {
@@ -92,7 +111,20 @@ async function provokeFailedRewrite(testbed: Testbed, server: LabServer): Promis
   })
 }
 
-/** Redis can append to its file, but cannot create one in its directory. */
+/**
+ * Lets Redis append to its file, but not create one in its directory.
+ * @returns a function that undoes it
+ */
+export async function failRewrites(testbed: Testbed, server: LabServer): Promise<() => void> {
+  const setImmutable = (flag: '+i' | '-i') => void execFileSync('chattr', [flag, server.paths.redisData])
+  setImmutable('+i')
+  await provokeFailedRewrite(testbed, server).catch((error: unknown) => {
+    setImmutable('-i')
+    throw error
+  })
+  return () => setImmutable('-i')
+}
+
 const failingRewrites: Fault = {
   kind: 'failing rewrites',
   weight: 1,
@@ -102,13 +134,7 @@ const failingRewrites: Fault = {
   async begin(testbed, random) {
     await testbed.waitForConvergence(CONVERGENCE_TIMEOUT_MS)
     const { server, label } = await testbed.pickVictim(random)
-    const setImmutable = (flag: '+i' | '-i') => void execFileSync('chattr', [flag, server.paths.redisData])
-    setImmutable('+i')
-    await provokeFailedRewrite(testbed, server).catch((error: unknown) => {
-      setImmutable('-i')
-      throw error
-    })
-    return activeFault(label, () => setImmutable('-i'), [{ server: server.address }])
+    return activeFault(label, await failRewrites(testbed, server), [{ server: server.address }])
   },
 }
 
@@ -117,5 +143,6 @@ export const diskFaults: readonly Fault[] = [
   allDisksFull,
   agentDiskFull,
   diskHangs,
+  readOnlyDisk,
   failingRewrites,
 ]

@@ -1,4 +1,5 @@
 import { clockFaults } from './clocks.ts'
+import { dataFileFaults } from './data-files.ts'
 import { diskFaults } from './disks.ts'
 import type { Fault } from './fault.ts'
 import { firewallFaults } from './firewalls.ts'
@@ -17,6 +18,7 @@ export function listFaults(clocks: boolean): readonly Fault[] {
     ...firewallFaults,
     ...(clocks ? clockFaults : []),
     ...diskFaults,
+    ...dataFileFaults,
     ...snapshotFaults,
     ...operatorFaults,
   ]
