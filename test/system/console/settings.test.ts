@@ -84,3 +84,15 @@ it('gives a reader neither the settings nor a way to change them', async () => {
   expect((await page.request.post('/console/configuration', { headers, data })).status()).toBe(403)
   expect((await exportJson()).settings.probes).toBe('off')
 })
+
+it('begins the setup of a new server with hardening, and marks that step as done', async () => {
+  const { page, errors } = await openSettings()
+  const harden = page.locator('form').getByRole('button', { name: /^Harden/ })
+  await harden.waitFor()
+  expect(await findA11yViolations(page)).toEqual([])
+  expect((await consoles.cluster.netq('ts01', 'show', 'enrollment')).out).toContain('(open)')
+  await harden.click()
+  await page.getByText('Hardened', { exact: true }).waitFor()
+  expect((await consoles.cluster.netq('ts01', 'show', 'enrollment')).out).toContain('(token)')
+  expect(errors).toEqual([])
+})
