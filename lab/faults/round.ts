@@ -4,6 +4,7 @@ import { until } from '../util/until.ts'
 import { monotonicMs } from '../verify/agent-journal.ts'
 import type { CheckResult, RoundChecker } from './checkers/checker.ts'
 import { CONVERGENCE_TIMEOUT_MS } from './checkers/convergence.ts'
+import { DELIVERY_DEADLINE_MS, findDeliveryViolation } from './checkers/delivery.ts'
 import { findDetectionViolation } from './checkers/detection.ts'
 import { isReached } from './checkers/is-reached.ts'
 import type { LivenessChecker } from './checkers/liveness.ts'
@@ -12,6 +13,7 @@ import { type CheckTally, PROMISE_MS } from './checkers/tally.ts'
 import type { ActiveFault, Fault } from './kinds/fault.ts'
 import type { Episode, HeldEpisode, Injection, RoundPlan } from './plan.ts'
 import { Random } from './random.ts'
+import { CANARY_HOST } from './testbed/canary.ts'
 import type { Testbed } from './testbed/testbed.ts'
 
 /** Convergence slower than this is reported with its cause. */
@@ -58,7 +60,7 @@ export class Round {
     for (const episode of episodes) await this.runEpisode(episode)
     let healedTime = await this.heal()
     if (held) {
-      testbed.canary.start()
+      await this.startCanary()
       const isRedundancyChecked = await this.runHeldEpisode(held)
       healedTime = await this.heal()
       // What a healed fault leaves behind can be a latent fault too.
@@ -70,6 +72,16 @@ export class Round {
     await checker.waitForWrites(recoveredTime, CONVERGENCE_TIMEOUT_MS)
     await watch.stop()
     return await this.verify()
+  }
+
+  /** A port can go down only once it is known to be up. */
+  private async startCanary(): Promise<void> {
+    const { testbed } = this.deps
+    testbed.canary.start()
+    await until('the ports of the canary are stored', async () => {
+      const { out } = await testbed.runNetq(testbed.members[0]!, CANARY_HOST, 'show', 'interfaces', 'swp0')
+      return /swp0 .* up /.test(out)
+    })
   }
 
   private async runEpisode({ quietMs, injections }: Episode): Promise<void> {
@@ -93,7 +105,8 @@ export class Round {
     let powerOn: (() => Promise<void>) | undefined
     await this.inject(kind, choice, 'held', async (fault, active) => {
       const injectedTime = monotonicMs()
-      await delay(PROMISE_MS)
+      const canStore = fault.held !== 'outage' && !fault.blocksAgents
+      await Promise.all([delay(PROMISE_MS), canStore && this.checkDelivery(kind)])
       if (active.findImpairments) await watch.checkNaming(kind, active.findImpairments)
       await watch.waitForPagingCheck()
       // `in order` promises nothing about the paths of agents.
@@ -127,7 +140,8 @@ export class Round {
     const { testbed, checker, watch, tally, print } = this.deps
     const { server, label } = await testbed.pickVictim(new Random(choice), 2 / 3)
     const faultTime = monotonicMs()
-    if (witness !== undefined) testbed.canary.pause()
+    const canPage = testbed.members.some((ip) => ip !== server.address && testbed.pager!.admits(ip))
+    if (witness !== undefined && canPage) testbed.canary.pause()
     const powerOn = await testbed.powerOff([server])
     const lostTime = monotonicMs()
     const premise =
@@ -140,16 +154,39 @@ export class Round {
         'redundancy',
         hasResumed ? undefined : `${premise}, but writes stopped when ${label} was lost`,
       )
-    if (witness !== undefined && hasResumed) await this.checkDetection(faultTime)
+    if (witness !== undefined && hasResumed && canPage) await this.checkDetection(faultTime)
     testbed.canary.resume()
     await watch.waitForPagingCheck()
     return () => powerOn(server)
   }
 
+  /** Takes a port down, which must page if the agents can write. Some server always reaches the pager. */
+  private async checkDelivery(kind: string): Promise<void> {
+    const { testbed, checker, tally, print } = this.deps
+    const faultTime = monotonicMs()
+    testbed.canary.pause()
+    if (await checker.waitForWrites(faultTime, PROMISE_MS)) {
+      const storedTime = monotonicMs()
+      const listPages = () => this.listCanaryPages(faultTime)
+      if (await isReached(() => listPages().length > 0, DELIVERY_DEADLINE_MS)) {
+        print(`a port that went down meanwhile paged after ${formatSecondsSince(faultTime)}`)
+        await delay(SECOND_PAGE_WAIT_MS)
+      }
+      const pages = listPages().map((time) => time - storedTime)
+      tally.record('delivery', findDeliveryViolation(kind, pages))
+    }
+    testbed.canary.resume()
+  }
+
+  /** Lists the arrival of each distinct page for the canary since a time. */
+  private listCanaryPages(since: number): number[] {
+    return [...this.deps.testbed.pager!.canaryPages.values()].filter((time) => time >= since)
+  }
+
   private async checkDetection(faultTime: number): Promise<void> {
-    const { testbed, tally, print } = this.deps
+    const { tally, print } = this.deps
     const resumedTime = monotonicMs()
-    const listPages = () => [...testbed.pager!.canaryPages.values()].filter((time) => time >= faultTime)
+    const listPages = () => this.listCanaryPages(faultTime)
     if (await isReached(() => listPages().length > 0, PROMISE_MS)) {
       print(
         `the port that went down with it paged after ${((listPages()[0]! - faultTime) / 1000).toFixed(1)} s`,

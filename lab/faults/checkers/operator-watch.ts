@@ -168,7 +168,9 @@ export class OperatorWatch {
 
   private async pollOutage(): Promise<void> {
     const running = await Promise.all(
-      this.testbed.memberServers.map(({ services }) => services.running('netq-notifier')),
+      this.testbed.memberServers
+        .filter(({ address }) => this.testbed.pager!.admits(address))
+        .map(({ services }) => services.running('netq-notifier')),
     )
     this.paging.observe({
       time: monotonicMs(),

@@ -6,7 +6,7 @@ export interface OutageSample {
   readonly time: number
   /** When any agent last received an acknowledgment. */
   readonly lastAckTime: number
-  /** The process IDs of the members' notifiers that are running and not paused. */
+  /** The process IDs of the members' notifiers that run, are not paused, and reach the receiver. */
   readonly notifiers: readonly number[]
   /** The agents cannot write for a reason of their own, so missing acknowledgments prove no outage. */
   readonly areAgentsBlocked: boolean

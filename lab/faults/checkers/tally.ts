@@ -10,6 +10,7 @@ export const OPERATOR_CHECKS = [
   'true time',
   'settings',
   'detection',
+  'delivery',
 ] as const
 export type OperatorCheck = (typeof OPERATOR_CHECKS)[number]
 

@@ -5,6 +5,7 @@ import type { Fault } from './fault.ts'
 import { firewallFaults } from './firewalls.ts'
 import { networkFaults } from './network.ts'
 import { operatorFaults } from './operators.ts'
+import { pagingFaults } from './paging.ts'
 import { powerFaults } from './power.ts'
 import { processFaults } from './processes.ts'
 import { snapshotFaults } from './snapshots.ts'
@@ -21,5 +22,6 @@ export function listFaults(clocks: boolean): readonly Fault[] {
     ...dataFileFaults,
     ...snapshotFaults,
     ...operatorFaults,
+    ...pagingFaults,
   ]
 }

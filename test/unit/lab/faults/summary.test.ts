@@ -23,7 +23,7 @@ const { paging: _, ...withoutPaging } = allPassed
 it('passes a run in which every check applied', () => {
   const { status, out } = summarize([], allPassed)
   expect(out).toContain(
-    'Checks applied: redundancy 1, naming 1, paging 1, recovery 1, true time 1, settings 1, detection 1.',
+    'Checks applied: redundancy 1, naming 1, paging 1, recovery 1, true time 1, settings 1, detection 1, delivery 1.',
   )
   expect(status).toBe(0)
 })

@@ -1,0 +1,16 @@
+import { STABLE_MS } from '../../../src/contracts/alerts/timing.ts'
+import { PROMISE_MS } from './tally.ts'
+
+/** A port's page is due once it has been down for STABLE_MS. */
+export const DELIVERY_DEADLINE_MS = STABLE_MS + PROMISE_MS
+
+/**
+ * Requires one page for a port that went down as a held fault began.
+ * @param pages the arrival of each distinct notification since then, in ms after the agents could write
+ */
+export function findDeliveryViolation(kind: string, pages: readonly number[]): string | undefined {
+  const fault = `a port that went down during "${kind}"`
+  if (pages.length > 1) return `${fault} paged ${pages.length} times`
+  if (pages[0]! <= DELIVERY_DEADLINE_MS) return undefined
+  return `${fault} did not page within ${DELIVERY_DEADLINE_MS / 1000} s, although a server reaches the receiver`
+}
