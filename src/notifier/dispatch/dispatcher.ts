@@ -69,8 +69,8 @@ export class NotificationDispatcher {
     }
     for (const name of this.dampers.keys()) if (!wanted.has(name)) this.dampers.delete(name)
     for (const [name, receiver] of wanted) {
-      this.roster.enlist(name)
       if (!this.running.has(name)) this.running.set(name, this.startQueue(receiver))
+      this.roster.enlist(name, !isDirectOnly)
     }
   }
 

@@ -36,8 +36,8 @@ export class Duty {
   term: Term | undefined
   /** The end of the receiver's Retry-After. */
   waitUntil = 0
-  /** Set when a receiver's record vanishes. Storing another would outlast a receiver that was removed. */
-  mayBeRemoved = false
+  /** False keeps this notifier from taking the duty. */
+  isCandidate = true
   /** Returns true if this server could do the duty now. */
   isFit: () => boolean = () => true
   private readonly silence = new Stopwatch()
@@ -55,7 +55,8 @@ export class Duty {
   /** Takes the stored record, and begins or ends this notifier's term accordingly. */
   adopt(text: string, seat: Seat, now: number): void {
     if (text !== this.text) {
-      this.mayBeRemoved = text === '' && this.name !== ALERTS_DUTY
+      // A new record would outlast a receiver that was removed. The next reading of the settings tells.
+      if (text === '' && this.name !== ALERTS_DUTY) this.isCandidate = false
       this.text = text
       this.record = parseDutyRecord(text)
       const waitMs = this.record?.waitMs
@@ -93,7 +94,7 @@ export class Duty {
   /** Returns the record that this notifier should store, if any. */
   decide(seat: Seat, now: number): DutyRecord | undefined {
     this.fitSince = this.isFit() ? (this.fitSince ?? now) : undefined
-    if (this.mayBeRemoved) return undefined
+    if (!this.isCandidate) return undefined
     const decided = decideDuty(this.record, seat, {
       silentMs: this.silence.getElapsedMs(now),
       offeredMs: Math.min(this.offerAge.getElapsedMs(now), now - this.waitUntil),

@@ -51,11 +51,11 @@ export class DutyRoster {
     return this.deps.getTime()
   }
 
-  /** Returns a duty, and makes or keeps this notifier a candidate for it. */
-  enlist(name: string): Duty {
+  /** Returns a duty, and follows it from now on. @param isCandidate false never to take it */
+  enlist(name: string, isCandidate = true): Duty {
     const duty = this.duties.get(name) ?? new Duty(name)
     this.duties.set(name, duty)
-    duty.mayBeRemoved = false
+    duty.isCandidate = isCandidate
     return duty
   }
 
@@ -165,7 +165,9 @@ export class DutyRoster {
     const masterPulse = this.duties.get(ALERTS_DUTY)?.record?.reign === seat.reign ? '' : revision
     for (const duty of duties) {
       const { record } = duty
-      const pulse = record?.reign === seat.reign ? pulses[seat.members.indexOf(record.server)] : masterPulse
+      // The pulse of another process on the holder's server says nothing about this duty.
+      const holderPulse = record && pulses.find((pulse) => pulse?.startsWith(`${record.process} `))
+      const pulse = record?.reign === seat.reign ? holderPulse : masterPulse
       duty.observePulse(`${seat.reign} ${pulse}`, now)
     }
   }

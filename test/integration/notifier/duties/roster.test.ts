@@ -35,7 +35,7 @@ class SteppedNotifier {
   problem: string | undefined
   isPaused = false
 
-  constructor(server: string) {
+  constructor(server: string, hasSettings = true) {
     this.server = server
     const fakeReplica = {
       info: async () =>
@@ -53,6 +53,7 @@ class SteppedNotifier {
     })
     this.alerts = new AlertsDuty(roster, () => this.problem)
     this.delivery = new DeliveryDuty(roster, 'hook', () => true)
+    roster.enlist('hook', hasSettings)
   }
 
   async step(): Promise<void> {
@@ -199,6 +200,12 @@ test('the alerts move only to a server that has check results', async () => {
   notifiers.get(A)!.problem = undefined
   await advance(RECOVERED_MS + 2000)
   expect(await readDuty(ALERTS_DUTY)).toEqual({ name: ALERTS_DUTY, server: A, failures: [] })
+})
+
+test('a restarted master that cannot read the settings leaves the receivers to a replica', async () => {
+  notifiers.set(A, new SteppedNotifier(A, false))
+  await advance(SILENCE_MS + 2000)
+  expect(await readHolders()).toEqual([A, B])
 })
 
 test('a removed receiver leaves no record behind', async () => {
