@@ -28,7 +28,7 @@ function createReceiverFault(kind: string, replicaCount: number): Fault {
 }
 
 const killNotifier: Fault = {
-  kind: "kill -9 of the master's notifier",
+  kind: 'kill -9 of the notifier',
   weight: 1,
   hold: HOLD_MS,
   held: 'impairment',
@@ -40,7 +40,7 @@ const killNotifier: Fault = {
 }
 
 const pauseNotifier: Fault = {
-  kind: "pause of the master's notifier",
+  kind: 'pause of the notifier',
   weight: 1,
   hold: HOLD_MS,
   held: 'impairment',
@@ -58,7 +58,7 @@ const pauseNotifier: Fault = {
 
 /** It is not held, because it would go on starting the notifier of a server that is then lost. */
 const crashLoop: Fault = {
-  kind: "crash loop of the master's notifier",
+  kind: 'crash loop of the notifier',
   weight: 1,
   hold: HOLD_MS,
   exclusive: 'it would start the notifier of a server that has lost power',
