@@ -1,4 +1,9 @@
-import { isRedisUnresponsive, isWriteOutage, serverStatuses } from '../contracts/messages/server-status.ts'
+import {
+  isRedisUnresponsive,
+  isWriteOutage,
+  type ServerStatus,
+  serverStatuses,
+} from '../contracts/messages/server-status.ts'
 import type { ClusterView } from '../contracts/protocol/local-api.ts'
 import type { StoreHandle } from '../store/client/local-connection.ts'
 import { RedisInfo } from '../store/client/redis-info.ts'
@@ -61,11 +66,13 @@ export function getWriteOutageReason(view: ClusterView): string | undefined {
   const masters = listLiveMasters(view)
   if (masters.some(({ status }) => !isWriteOutage(status))) return undefined
   if (masters[0]) return `${masters[0].server}: ${serverStatuses.format(masters[0].status)}`
-  const damaged = view.servers
-    .filter(({ status }) => status.code === 'data-damaged')
-    .map(({ server }) => server)
-  const cause = damaged.length === 0 ? '' : `; the Redis data is damaged on ${damaged.join(', ')}`
-  return `the cluster has no master, or the master is not responding${cause}`
+  const describeCause = (code: ServerStatus['code'], text: string) => {
+    const servers = view.servers.filter(({ status }) => status.code === code).map(({ server }) => server)
+    return servers.length === 0 ? '' : `; ${text} on ${servers.join(', ')}`
+  }
+  const damage = describeCause('data-damaged', 'the Redis data is damaged')
+  const denial = describeCause('data-denied', 'Redis has no permission for its data')
+  return `the cluster has no master, or the master is not responding${damage}${denial}`
 }
 
 /** Returns why the local master refuses writes, if it does. */

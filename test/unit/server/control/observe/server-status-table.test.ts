@@ -104,6 +104,14 @@ test.each([
   expect(getWriteOutageReason({ self: A, formed: true, servers }) !== undefined).toBe(isOutage)
 })
 
+test.each([
+  ['data-damaged', 'the Redis data is damaged'],
+  ['data-denied', 'Redis has no permission for its data'],
+])('the alarm of a cluster without a master names the servers with the status %s', (code, cause) => {
+  const servers = [A, C].map((server) => ({ server, role: 'unknown', status: { code } }))
+  expect(getWriteOutageReason({ self: A, formed: true, servers })).toContain(`; ${cause} on ${A}, ${C}`)
+})
+
 test('a replica needs the memory for the rows, but not for the log', () => {
   const withLimit = (memoryMax: number) => {
     const filled = { taken: 700, most: 1000, log: 300, stats: 100 }
