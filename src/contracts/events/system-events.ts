@@ -214,7 +214,11 @@ function toMasterEvent(buildEvent: EventBuilder, { before, after }: TableChange)
   if (from === to && (cause === undefined || cause === formatFieldForEvent(before, 'why'))) return undefined
   const gapSuffix = formatGapSuffix(after)
   const causeSuffix = cause ? ` (${cause})` : ''
-  if (from === undefined) return buildEvent('INFO', `${to} is the master${causeSuffix}`)
+  if (from === undefined) {
+    const event = buildEvent('INFO', `${to} is the master${causeSuffix}`)
+    // A server that has left a cluster starts a new store, and still has that cluster's channels.
+    return parseMasterChangeCause(cause) === 'single' ? asPlanned(event) : event
+  }
   if (parseMasterChangeCause(cause) === 'address')
     return asPlanned(buildEvent('INFO', `the master changed from ${from} to ${to}${causeSuffix}`))
   if (parseMasterChangeCause(cause) === 'switchover') {

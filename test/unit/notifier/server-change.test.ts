@@ -65,11 +65,8 @@ const toChange = (to: string, cause: keyof typeof MASTER_CHANGE_CAUSES, time: nu
   lastChange: { time, to, why: MASTER_CHANGE_CAUSES[cause] },
 })
 
-function startScene(statuses: Record<string, string>): Scene {
-  const scene = new Scene().show(statuses, toChange(Object.keys(statuses)[0]!, 'single', 1))
-  scene.sent.length = 0
-  return scene
-}
+const startScene = (statuses: Record<string, string>) =>
+  new Scene().show(statuses, toChange(Object.keys(statuses)[0]!, 'single', 1))
 
 const startGrowth = () =>
   startScene({ '127.0.0.1': 'ok' }).show(
@@ -181,4 +178,10 @@ test('turning HA off sends one INFO, and giving up a formation sends none', () =
     `INFO CLUSTER: HA mode is off: ${A} continues alone`,
   ])
   expect(startGrowth().show({ [A]: 'ok' }).sent).toEqual([])
+})
+
+test('a server that has left, and starts alone with the same channels, sends nothing', () => {
+  const { sent, recorded } = startScene({ [C]: 'ok' })
+  expect(sent).toEqual([])
+  expect(recorded).toEqual([`INFO CLUSTER: ${C} is the master (started as a single server)`])
 })
