@@ -11,13 +11,19 @@ import { until } from './until.ts'
 const link = findTable('link')!
 
 /** Starts a real agent with one interface and its own state directory. */
-export function startOneLinkNode(cluster: TestCluster, host: string, root: string, ifname: string) {
+export function startOneLinkNode(
+  cluster: TestCluster,
+  host: string,
+  root: string,
+  ifname: string,
+  servers = cluster.addresses.slice(0, 3),
+) {
   const row = { ...Object.fromEntries(link.fields.map((field) => [field, null])), interface: ifname }
   let seen = 0
   const agent = createLabAgent({
     host,
     root,
-    servers: cluster.addresses.slice(0, 3),
+    servers,
     heartbeatMs: 1000,
     createSource: ({ onRows }) => {
       const readAll = () => onRows(link, [row])

@@ -71,10 +71,11 @@ export function enterListWithLines(
     }
     const replaceAdvice: EmitProgress = (step) => {
       // Only the first server keeps its data, so only that one invites the others.
-      if (step.code !== 'run-on-others' || change.kind !== 'formation' || change.order[0] !== deps.self)
-        emit(step)
-      else if (script) printLines(step.facts.servers, change.order)
-      else emitFinalSteps(emit, EXIT_STATUS.success, progressSteps.create('no-join-lines'), step)
+      if (step.code === 'run-on-others' && change.kind === 'formation' && change.order[0] === deps.self) {
+        if (script) return printLines(step.facts.servers, change.order)
+        emit(progressSteps.create('no-join-lines'))
+      }
+      emit(step)
     }
     return applyServerList(deps, change, replaceAdvice, isConnected)
   }

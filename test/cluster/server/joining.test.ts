@@ -1,0 +1,103 @@
+import { rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterAll, expect, test } from 'vitest'
+import type { LabServer } from '../../../lab/cluster/server.ts'
+import { JOIN_SCRIPT, JOIN_TOKEN_PATH } from '../../../src/contracts/protocol/server-join.ts'
+import { replaceFile } from '../../../src/platform/files.ts'
+import { callDaemon } from '../../../src/platform/net/rpc-client.ts'
+import { loadOrCreateTlsIdentity } from '../../../src/server/pki/identity.ts'
+import { VERSION } from '../../../src/version.ts'
+import { TestCluster } from '../../support/cluster.ts'
+import { startOneLinkNode } from '../../support/one-link-node.ts'
+
+const cluster = new TestCluster()
+afterAll(() => cluster.end())
+
+const netq = (on: string, line: string) => cluster.netq(on, ...line.split(' '))
+const succeed = (on: string, line: string) => expect.poll(() => netq(on, line)).toMatchObject({ status: 0 })
+const readFingerprint = ({ paths }: LabServer) => loadOrCreateTlsIdentity(paths, () => {}).fingerprint
+
+/** As installed, the agent knows only the server on its own machine. */
+const startOwnAgent = (server: LabServer, host = server.name) =>
+  startOneLinkNode(cluster, host, server.paths.root, 'eth0', [server.address])
+
+async function expectInCluster(agent: ReturnType<typeof startOwnAgent>): Promise<void> {
+  const master = (await cluster.master()).address
+  await expect.poll(() => agent.status()).toMatchObject({ state: 'connected', inCluster: true, master })
+}
+
+async function issueToken(line: string): Promise<string> {
+  const { out, err } = await netq('ts01', `setup join ${line}`)
+  expect(out + err).toContain('Paste this line on')
+  return /join_\S+/.exec(out)![0]
+}
+
+const present = (token: string, fields: object = {}) =>
+  callDaemon(
+    cluster.getServer('ts01').paths.ctsAdminSocket,
+    JOIN_TOKEN_PATH,
+    { token, hostname: 'ts03', agent: '-', ...fields },
+    30_000,
+  )
+
+test("the servers' own agents join a hardened cluster with them, and so does a replacement's", async () => {
+  await cluster.start()
+  const [first, second, third] = cluster.servers as [LabServer, LabServer, LabServer]
+  const agents = cluster.servers.map((server) => startOwnAgent(server))
+  for (const agent of agents) await agent.is('connected')
+  // Agents ask for their logins on its port.
+  await first.ensureNetqd()
+  await succeed('ts01', 'config ts harden yes')
+  for (const { name } of cluster.servers)
+    await succeed(name, `config ts add server ${cluster.addresses.join(' ')}`)
+  await cluster.waitForAgreement(['ts01', 'ts02', 'ts03'])
+  for (const agent of agents) await expectInCluster(agent)
+
+  // The new machine has the hostname of the one that it replaces.
+  await agents[2]!.stop()
+  await third.stop()
+  const fresh = await cluster.newServer('ts04')
+  const heir = startOwnAgent(fresh, 'ts03')
+  await heir.is('connected')
+  const order = [first, second, fresh].map(({ address }) => address).join(' ')
+  for (const name of ['ts04', 'ts01']) await succeed(name, `config ts add server ${order}`)
+  await cluster.waitForAgreement(['ts01', 'ts02', 'ts04'])
+  await expectInCluster(heir)
+  expect((await netq('ts01', 'show silences')).out).not.toContain('ts03')
+
+  await succeed('ts01', 'config ts revoke agent ts02')
+  await expect.poll(() => agents[1]!.status()).toMatchObject({ state: 'refused', asks: true })
+})
+
+test('a join line admits a reinstalled server once, at its address, for a short time', async () => {
+  const first = cluster.getServer('ts01')
+  const server = cluster.getServer('ts04')
+  // A fake: only the machines tier runs the script.
+  replaceFile(join(first.paths.downloads, JOIN_SCRIPT), `#!/bin/sh\nVERSION=${VERSION}\n`)
+  expect((await netq('ts01', `setup join ${server.address}`)).err).toContain('has joined already')
+  expect((await netq('ts01', 'setup join 127.0.0.9')).err).toContain('is not in the server list')
+  await server.stop()
+  rmSync(server.paths.root, { recursive: true })
+  await server.start()
+  await cluster.waitUntilResponsive('ts04')
+  expect((await netq('ts01', `setup join ${server.address} expires 2h`)).err).toContain('at most 1h')
+
+  const invalid = 'has expired, was used, or was replaced'
+  const brief = await issueToken(`${server.address} expires 1s`)
+  await expect.poll(() => present(brief).catch(String)).toContain(invalid)
+  const replaced = await issueToken(server.address)
+  const token = await issueToken(server.address)
+  await expect(present(replaced)).rejects.toThrow(invalid)
+  await expect(present(token, { hostname: 'ts01' })).rejects.toThrow('belongs to another node')
+  const fingerprint = readFingerprint(server)
+  const elsewhere = { fingerprint: readFingerprint(cluster.getServer('ts03')) }
+  await expect(present(token, elsewhere)).rejects.toThrow('another machine answers at that address')
+  const results = await Promise.allSettled([present(token, { fingerprint }), present(token, { fingerprint })])
+  expect(results.map(({ status }) => status).sort()).toEqual(['fulfilled', 'rejected'])
+  await expect(present(token)).rejects.toThrow(invalid)
+
+  await succeed('ts04', `config ts add server ${await cluster.readServerList('ts01')}`)
+  await cluster.waitForAgreement(['ts01', 'ts02', 'ts04'])
+  await expectInCluster(startOwnAgent(server, 'ts03'))
+  expect((await netq('ts01', 'show audit')).out).toMatch(/server join/)
+})
