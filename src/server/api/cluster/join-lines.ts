@@ -11,7 +11,7 @@ import { normalizeServerAddress } from '../../../text/net/ip.ts'
 import { formatIsoSeconds } from '../../../text/parse/time.ts'
 import { JoinTokenFile } from '../../peers/join-tokens.ts'
 import { pollCluster } from '../core/cluster-poll.ts'
-import type { AdminCommandDeps } from '../core/deps.ts'
+import type { AdminCommandDeps, ClientConnectedCheck } from '../core/deps.ts'
 import { findServedScript, formatPastedLine, type ServedScript } from '../core/pasted-line.ts'
 import { emitFinalSteps } from '../core/progress.ts'
 import type { StreamingCommand } from '../core/stream-steps.ts'
@@ -51,7 +51,7 @@ export function enterListWithLines(
   const script = findServedScript(deps.paths, JOIN_SCRIPT)
   return async (emit, isConnected) => {
     const printLines = (servers: readonly string[], order: readonly string[]) =>
-      emitLines(deps, { script: script!, servers, order, forMs }, emit)
+      emitLines(deps, { script: script!, servers, order, forMs }, emit, isConnected)
     if (script && change.kind === 'change') {
       const { order } = change.request
       const added = order.find((ip) => !change.from.includes(ip))
@@ -95,8 +95,8 @@ export async function prepareSingleLine(
   if (server === order[0]) throw new ApiError(apiErrors.create('join-as-first', { server }))
   const script = findServedScript(deps.paths, JOIN_SCRIPT)
   if (!script) throw new ApiError(apiErrors.create('no-downloads'))
-  return async (emit) => {
-    emitLines(deps, { script, servers: [server], order, forMs }, emit)
+  return async (emit, isConnected) => {
+    emitLines(deps, { script, servers: [server], order, forMs }, emit, isConnected)
     return EXIT_STATUS.success
   }
 }
@@ -124,7 +124,11 @@ function emitLines(
   { paths, self }: JoinLineDeps,
   { script, servers, order, forMs }: Invitation,
   emit: EmitProgress,
+  isConnected: ClientConnectedCheck,
 ): void {
+  // The CLI repeats a request that waits too long for cts-auth's restart. The abandoned one still arrives,
+  // and its tokens would replace those that the operator sees.
+  if (!isConnected()) return
   const tokens = new JoinTokenFile(paths.joinTokens)
   const until = Date.now() + forMs
   emit(progressSteps.create('join-lines-made', { servers, until: formatIsoSeconds(until) }))
