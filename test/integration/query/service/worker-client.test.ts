@@ -141,7 +141,9 @@ test('a bug in a handler keeps its stack across the thread boundary, and an outa
   const withoutArgs = { ...buildQuery('agents'), request: { question: 'agents' } as never }
   const bug = await worker.execute(withoutArgs).catch((error: unknown) => error)
   expect(isUnexpectedError(bug)).toBe(true)
-  expect(describeUnexpectedError(bug)).toMatch(/Cannot read properties of undefined .*\[at renderResultTable/)
+  expect(describeUnexpectedError(bug)).toMatch(
+    /Cannot read properties of undefined .*\[at \S*execute \(\S*worker/,
+  )
   const outage = await worker.execute(buildQuery('interface-stats')).catch((error: unknown) => error)
   expect(outage).toMatchObject({ message: expect.stringContaining('cannot read interface statistics') })
   expect(isUnexpectedError(outage)).toBe(false)
