@@ -161,4 +161,13 @@ function defineTests() {
     expect(messages.filter((message) => message.includes('swp1'))).toHaveLength(1)
     expect(messages.filter((message) => message.includes('ts03'))).toEqual([])
   })
+
+  it('a replica of the hardened cluster resolves that page while the notifier of the master is stopped', async () => {
+    const { out } = await type('ts02', 'netq config ts show server')
+    const master = HOSTS.find(({ address }) => address === /^(\S+) +master /m.exec(out)![1])!
+    await run(master.name, 'sudo systemctl stop netq-notifier')
+    runIp('leaf02', 'link set swp1 up')
+    await receiver.waitForEvent('the resolution arrives', /ALERT.*resolved.*swp1/)
+    expect(await run('ts02', 'netq show channels')).toMatch(/sent by \S+, because the notifier on the master/)
+  })
 }
