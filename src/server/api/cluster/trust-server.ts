@@ -1,3 +1,4 @@
+import { setTimeout as delay } from 'node:timers/promises'
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import { EXIT_STATUS } from '../../../contracts/messages/exit-status.ts'
 import { type EmitProgress, progressSteps } from '../../../contracts/messages/progress.ts'
@@ -9,6 +10,9 @@ import { normalizeServerAddress } from '../../../text/net/ip.ts'
 import { PeerUnreachableError } from '../../peers/certificate-pinning.ts'
 import type { PeerClient } from '../../peers/client.ts'
 import type { AdminCommandDeps } from '../core/deps.ts'
+
+const MAX_CONNECTION_ATTEMPTS = 25
+const RECONNECT_DELAY_MS = 200
 
 interface TrustTarget {
   readonly server: string
@@ -43,7 +47,7 @@ export async function trustServer(
 ): Promise<number> {
   let presented: string
   try {
-    presented = await peers.fingerprint(server)
+    presented = await fetchFingerprint(peers, server)
   } catch (error) {
     const problem = unreachableReasons.create('failed', { problem: errorMessage(error) })
     const why = error instanceof PeerUnreachableError ? error.reason : problem
@@ -80,4 +84,20 @@ export async function trustServer(
   }
   if (updated.length > 0) emit(progressSteps.create('believed-there', { server, on: updated }))
   return updated.length === others.length ? EXIT_STATUS.success : EXIT_STATUS.indeterminate
+}
+
+/**
+ * A reinstalled server limits the members' connections like those of any unknown client, and their polls can
+ * use up that limit. So a connection that it closes is tried again.
+ */
+async function fetchFingerprint(peers: PeerClient, server: string): Promise<string> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await peers.fingerprint(server)
+    } catch (error) {
+      const isClosed = error instanceof PeerUnreachableError && error.reason.code === 'hung-up'
+      if (!isClosed || attempt === MAX_CONNECTION_ATTEMPTS) throw error
+    }
+    await delay(RECONNECT_DELAY_MS)
+  }
 }
