@@ -13,6 +13,7 @@ import { failover, processLost, switchover } from './failover.ts'
 import { formation } from './formation.ts'
 import { fullTable } from './full-table.ts'
 import { history } from './history.ts'
+import { idle } from './idle.ts'
 import { impact } from './impact.ts'
 import { ingest } from './ingest.ts'
 import { largeAnalysis } from './large-analysis.ts'
@@ -44,6 +45,7 @@ const benches: Record<string, Bench> = {
   switchover,
   process: processLost,
   formation,
+  idle,
   ingest,
   latency,
   'bgp-latency': bgpLatency,

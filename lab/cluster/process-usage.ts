@@ -29,11 +29,35 @@ export function readUsage(pid: number): ProcessUsage {
   }
 }
 
-/** Returns the RSS, and the part of it that is backed by no file and so shared with no other program. */
-export function readMemory(pid: number): { residentBytes: number; anonymousBytes: number } {
+export interface ProcessMemory {
+  readonly residentBytes: number
+  /** The PSS, in which the processes that share a page each have a part of it. */
+  readonly proportionalBytes: number
+  /** The part that is backed by no file, and so is shared with no other program. */
+  readonly anonymousBytes: number
+}
+
+export function readMemory(pid: number): ProcessMemory {
   const rollup = readFileSync(`/proc/${pid}/smaps_rollup`, 'utf8')
   const bytes = (name: string) => 1024 * Number(new RegExp(`^${name}:\\s+(\\d+) kB$`, 'm').exec(rollup)?.[1])
-  return { residentBytes: bytes('Rss'), anonymousBytes: bytes('Anonymous') }
+  return { residentBytes: bytes('Rss'), proportionalBytes: bytes('Pss'), anonymousBytes: bytes('Anonymous') }
+}
+
+export interface SchedulerUsage {
+  readonly cpuSeconds: number
+  /** How often a thread has gone to sleep. */
+  readonly wakeUps: number
+}
+
+/** Adds up a process's living threads. The scheduler counts nanoseconds, where `readUsage` has 10 ms. */
+export function readSchedulerUsage(pid: number): SchedulerUsage {
+  let [cpuSeconds, wakeUps] = [0, 0]
+  for (const id of readdirSync(`/proc/${pid}/task`)) {
+    const read = (name: string) => readFileIfExists(`/proc/${pid}/task/${id}/${name}`) ?? ''
+    cpuSeconds += Number(read('schedstat').split(' ')[0]) / 1e9
+    wakeUps += Number(/^voluntary_ctxt_switches:\s+(\d+)/m.exec(read('status'))?.[1] ?? 0)
+  }
+  return { cpuSeconds, wakeUps }
 }
 
 /** Throws if the service was never started. */
