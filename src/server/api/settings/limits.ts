@@ -51,7 +51,7 @@ export function registerLimitRoutes(server: FastifyInstance, deps: MasterForward
   })
   server.post<{ Body: JsonFlagRequest }>('/v1/limits/show', async (request, reply) => {
     const overrides = await readLimitsWithAuditDays(await openLocalStore(deps))
-    const view = { json: () => ({ limits: toLimitsJson(overrides) }), text: () => formatLimits(overrides) }
+    const view = { json: () => toLimitsJson(overrides), text: () => formatLimits(overrides) }
     return replyFromLocalStore(deps, reply, request.body, view)
   })
 }
@@ -67,7 +67,14 @@ function requireLimitTable(limit: LimitName, requested: unknown): string {
 const isValidAmount = (amount: unknown): amount is number =>
   Number.isInteger(amount) && Number(amount) >= 1 && Number(amount) <= MAX_LIMIT_VALUE
 
+/** `audit-days` has a key of its own, so that `limits` has the same items as in release 0.4.0. */
 function toLimitsJson(overrides: LimitOverrides) {
+  const limits = listLimits(overrides)
+  const auditLimit = limits.find(({ name }) => name === 'audit-days')
+  return { limits: limits.filter((limit) => limit !== auditLimit), auditLimit }
+}
+
+function listLimits(overrides: LimitOverrides) {
   const limits = resolveLimits(overrides)
   const globalLimits = limitNames.map((name) => ({
     name,
@@ -83,7 +90,7 @@ function toLimitsJson(overrides: LimitOverrides) {
 }
 
 function formatLimits(overrides: LimitOverrides): string {
-  const rows = toLimitsJson(overrides).map(({ name, amount, of, default: defaultAmount }) => {
+  const rows = listLimits(overrides).map(({ name, amount, of, default: defaultAmount }) => {
     const unit = formatLimitUnit(name)
     return [toLimitCliName(name), `${amount}${unit}`, of, `${defaultAmount}${unit}`]
   })
