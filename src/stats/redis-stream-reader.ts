@@ -4,14 +4,17 @@ import { toSettledTime } from '../platform/clock.ts'
 import type { InstallPaths } from '../platform/paths.ts'
 import { createReaderConnection, type LocalRedisConnection } from '../store/client/local-connection.ts'
 import { AdaptivePageSize } from '../store/client/paging.ts'
-import { type RedisStreamPage, readStreamPage } from '../store/client/stream.ts'
+import { readOldestRetainedId, readReplicationId } from '../store/client/stream.ts'
 import { readSettledTime } from '../store/read/store-clock.ts'
 
 /** For switches with 54 ports, this is 2,700 points. */
 const MAX_ENTRIES_PER_READ = 50
 
 /** A page of the statistics stream. */
-interface StatsPage extends Omit<RedisStreamPage, 'entries'> {
+interface StatsPage {
+  readonly replid: string
+  /** Undefined if the stream has never been trimmed. */
+  readonly oldestRetainedId?: string
   /** The entries after the requested ID, in order. */
   readonly entries: readonly StatsStreamEntry[]
   readonly isLastPage: boolean
@@ -30,15 +33,17 @@ export class StatsStreamReader {
   /** Reads the next page after `id`. Rejects if Redis is unavailable. */
   async readAfter(id: string): Promise<StatsPage> {
     const handle = await this.connection.get()
-    let part: RedisStreamPage | undefined
-    const read = await this.pageSize.read(
-      async (count) => {
-        part = await readStreamPage(handle, handle.keys.stats, `(${id}`, count)
-        return part.entries.map(parseStatsEntry)
-      },
-      ({ lines }) => lines.length,
-    )
-    return { ...part!, ...read }
+    const { redis, keys } = handle
+    const readEntries = async (count: number) =>
+      (await redis.xrange(keys.stats, `(${id}`, '+', 'COUNT', count)).map(parseStatsEntry)
+    // The order matters: the entries belong to this replication ID or a later one, and any trimming that
+    // happened before they were read shows afterwards.
+    const [replid, page, oldestRetainedId] = await Promise.all([
+      readReplicationId(handle),
+      this.pageSize.read(readEntries, ({ lines }) => lines.length),
+      readOldestRetainedId(handle, keys.stats),
+    ])
+    return { replid, ...page, ...(oldestRetainedId !== undefined && { oldestRetainedId }) }
   }
 
   /** Returns the time by which samples expire, in ms since the epoch. Rejects if Redis is unavailable. */

@@ -43,8 +43,10 @@ export class MemoryAlertStore implements AlertEngineStore {
   readonly readRows: AlertEngineStore['readRows'] = async (addresses) =>
     addresses.map(({ hostname, table, key }) => this.store.getTable(hostname, table).get(key)?.row)
 
-  readonly readLog: AlertEngineStore['readLog'] = async (after, count) => {
-    const first = this.store.log.findIndex(({ id }) => id === after) + 1
-    return this.store.log.slice(first, first + count)
+  readonly log: AlertEngineStore['log'] = {
+    readAfter: async (after, count) => {
+      const first = this.store.log.findIndex(({ id }) => id === after) + 1
+      return this.store.log.slice(first, first + count)
+    },
   }
 }

@@ -11,7 +11,7 @@ import {
   OUTAGE_SERIES,
   type OutageState,
 } from '../../contracts/outages/outage.ts'
-import { type ChangeLogEntry, parseStoredRowText } from '../../contracts/protocol/batch.ts'
+import { parseStoredRowText } from '../../contracts/protocol/batch.ts'
 import { alertSeveritySetting, flapHoldSetting } from '../../contracts/settings/scalar-settings.ts'
 import type { PastFault } from '../../notifier/dispatch/flap-damping.ts'
 import { NotifierStore } from '../../notifier/store/notifier-store.ts'
@@ -24,6 +24,7 @@ import {
   parseStoredAlerts,
   readAlertingStatus,
 } from '../../store/read/alerts.ts'
+import type { ChangeLog } from '../../store/read/log-reader.ts'
 import { readOutageState } from '../../store/read/outages.ts'
 import { parseRestoreTime } from '../../store/read/store-clock.ts'
 import { readScalarSetting } from '../../store/settings/scalar.ts'
@@ -142,8 +143,8 @@ export class AlertStore {
     }
   }
 
-  readLog(after: string, count: number): Promise<ChangeLogEntry[]> {
-    return this.notifier.entriesAfter(after, count)
+  get log(): Pick<ChangeLog, 'readAfter'> {
+    return this.notifier.log
   }
 
   /** Returns the time of the last restore in epoch milliseconds, or 0. */

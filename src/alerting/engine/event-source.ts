@@ -5,7 +5,7 @@ import { SERVER_WRITTEN_TABLES } from '../../contracts/events/system-events.ts'
 import { getEntryTime } from '../../contracts/protocol/batch.ts'
 import { type KnownNeighbor, NeighborMemory } from '../../network/cabling/neighbor-memory.ts'
 import { extractChanges } from '../../notifier/dispatch/event-extraction.ts'
-import { AdaptivePageSize } from '../../store/client/paging.ts'
+import { LogReader } from '../../store/read/log-reader.ts'
 import { listHostOnlyBridges } from '../../tables/link/host-bridges.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
@@ -14,13 +14,12 @@ import { HostResolver } from '../../text/net/neighbor-identity.ts'
 import type { AlertStore } from './alert-store.ts'
 import { isLasting, isProblem, isStillFailing, toEventCondition } from './event-conditions.ts'
 
-const MAX_ENTRIES_PER_READ = 500
 /** One host can raise thousands of events per second, and must not crowd out the others. */
 const MAX_CONDITIONS_PER_HOST = 1000
 
 export type EventSourceStore = Pick<
   AlertStore,
-  'readLog' | 'readHosts' | 'readRows' | 'readRowKeys' | 'readRestoreTime'
+  'log' | 'readHosts' | 'readRows' | 'readRowKeys' | 'readRestoreTime'
 >
 
 const formatRowId = (hostname: string, table: string, key: string) => `${hostname}\t${table}\t${key}`
@@ -33,11 +32,13 @@ export class EventSource implements Pick<ConditionSource, 'name' | 'listActive' 
   readonly name = 'event'
   /** The last log entry that was read. */
   cursor: string
+  /** True if the last poll ran out of time before the end of the log. */
+  hasMore = false
   private readonly active = new Map<string, AlertCondition>()
   private readonly countByHost = new Map<string, number>()
   /** Events must be located while netqd is down, so this memory is fed from the log. */
   private readonly lostNeighbors = new NeighborMemory()
-  private readonly pageSize = new AdaptivePageSize(MAX_ENTRIES_PER_READ)
+  private readonly reader = new LogReader()
   private hosts: ReadonlySet<string> = new Set()
   /** The rows that changed, and the conditions that began, since the last complete poll. */
   private readonly changedRows = new Set<string>()
@@ -69,15 +70,13 @@ export class EventSource implements Pick<ConditionSource, 'name' | 'listActive' 
   async poll(store: EventSourceStore, now: number): Promise<void> {
     const started = performance.now()
     for (let isLastPage = false; !isLastPage && performance.now() - started < STEP_MS; ) {
-      const page = await this.pageSize.read(
-        (count) => store.readLog(this.cursor, count),
-        ({ text, before }) => text.length + before.join('').length,
-      )
+      const page = await this.reader.read(store.log, this.cursor)
       for (const entry of page.entries) {
         for (const { change } of extractChanges(entry)) this.apply(change, getEntryTime(entry))
         this.cursor = entry.id
       }
       isLastPage = page.isLastPage
+      this.hasMore = !isLastPage
     }
     // Comparing every condition with its row covers a restore and a trimmed log.
     const isVerifyDue = started - this.verifiedAt >= STABLE_MS

@@ -10,8 +10,9 @@ import { CLOCK_TOLERANCE_MS } from '../../platform/clock.ts'
 import type { Logger } from '../../platform/log.ts'
 import { computeStoreIdDigest, requireSupportedStoreFormat } from '../../store/client/keys.ts'
 import type { LocalRedisConnection, StoreHandle } from '../../store/client/local-connection.ts'
-import { AdaptivePageSize } from '../../store/client/paging.ts'
-import { type RedisStreamPage, readStreamPage } from '../../store/client/stream.ts'
+import { readOldestRetainedId, readReplicationId } from '../../store/client/stream.ts'
+import type { CheckedLogPage } from '../../store/read/log-reader.ts'
+import { ChangeLog, LogReader } from '../../store/read/log-reader.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
 import { readSettledTime } from '../../store/read/store-clock.ts'
 import { formatAge } from '../../text/format/duration.ts'
@@ -28,10 +29,11 @@ import { readBaselineRows } from './baseline-reader.ts'
 import { HistoryClock } from './clock-step.ts'
 import { COMPACTION_DELAY_MS, compactHostLog, compactLogBatch, RECORDED_TABLE_LIST } from './compactor.ts'
 
-const BATCH_ENTRIES = 500
 /** Batch size when searching for the last common entry after a failover, which is never far back. */
 const REWIND_BATCH_ENTRIES = 50
-const IDLE_WAIT_MS = 500
+/** The history follows the master's heartbeat even without a change. From 5 s on, a query calls it behind. */
+const IDLE_WAIT_MS = 2000
+const HEARTBEAT_WAIT_MS = 500
 const COMPACTION_INTERVAL_MS = 10_000
 /** A host's entries are compacted once the oldest reaches this age. */
 const COMPACTION_AGE_MS = 2 * COMPACTION_DELAY_MS
@@ -53,7 +55,7 @@ export class ChangeLogConsumer {
   private lastAgentPollMs = Number.NEGATIVE_INFINITY
   private lastCompactionScanMs = Number.NEGATIVE_INFINITY
   private compactionQueue: { readonly host: string; readonly until: number }[] = []
-  private readonly pageSize = new AdaptivePageSize(BATCH_ENTRIES)
+  private readonly reader = new LogReader()
   /** The master's last heartbeat that the history has reached. */
   private lastHeartbeat: number | undefined
   /** After a rewind or a baseline, entries precede the end of the history although no clock was set back. */
@@ -77,23 +79,23 @@ export class ChangeLogConsumer {
     const [now, restored] = [Number(time ?? 0), restoreId ?? '']
     const rebaseline = (gapReason?: string) => this.rebaseline(handle, restored, gapReason)
     // A new server has no master heartbeat yet, and so no time to record anything at.
-    if (now === 0) return IDLE_WAIT_MS
+    if (now === 0) return HEARTBEAT_WAIT_MS
     if (!checkpoint) return rebaseline()
     const store = computeStoreIdDigest(keys)
     if (checkpoint.store !== undefined && checkpoint.store !== store)
       throw new ClusterMismatchError("it belongs to this server's previous cluster")
     if (checkpoint.restored !== restored) return rebaseline('a backup was restored')
     if (checkpoint.tables !== RECORDED_TABLE_LIST) return rebaseline('netq was upgraded')
-    const { page, isLastPage } = await this.readLog(handle, checkpoint.cursor)
-    const newEntries = findNewEntries(page, this.db.readNewestEntries(1)[0], checkpoint.cursor)
+    // The entries belong to this replication ID, or to a later one.
+    const [replid, page] = await Promise.all([
+      readReplicationId(handle),
+      this.reader.readChecked(new ChangeLog(handle), checkpoint.cursor),
+    ])
+    const { isLastPage } = page
+    const newEntries = await this.findNewEntries(handle, page, checkpoint.cursor)
     if (newEntries === 'gap') return rebaseline('the change log was trimmed before it could be read')
     if (newEntries === 'fork') return this.rewind(handle, checkpoint)
-    const hasStepped = this.storeEntries(
-      newEntries,
-      { ...checkpoint, store, replid: page.replid },
-      now,
-      isLastPage,
-    )
+    const hasStepped = this.storeEntries(newEntries, { ...checkpoint, store, replid }, now, isLastPage)
     if (hasStepped || newEntries.some(isStatusEntry)) this.lastAgentPollMs = Number.NEGATIVE_INFINITY
     if (!isLastPage) return 0
     // Rebaseline only after catching up, or the intact tables would lose the rest of the log.
@@ -108,15 +110,18 @@ export class ChangeLogConsumer {
     return (await this.compactNext(handle)) ? 0 : IDLE_WAIT_MS
   }
 
-  /** Reads a page of the log that starts with the entry at the cursor. */
-  private async readLog(handle: StoreHandle, cursor: string) {
-    let page!: RedisStreamPage
-    const readPage = async (count: number) => {
-      page = await readStreamPage(handle, handle.keys.log, cursor, count + 1)
-      return page.entries.slice(1)
-    }
-    const { isLastPage } = await this.pageSize.read(readPage, ([, fields]) => fields.join('').length)
-    return { page, isLastPage }
+  /** Returns the entries after the newest stored one, or 'gap' if it was trimmed, or 'fork' if never there. */
+  private async findNewEntries(
+    handle: StoreHandle,
+    { atCursor, entries }: CheckedLogPage,
+    cursor: string,
+  ): Promise<readonly ChangeLogEntry[] | 'gap' | 'fork'> {
+    const [newest] = this.db.readNewestEntries(1)
+    if (!newest) return atCursor ? [atCursor, ...entries] : entries
+    if (isSameEntry(newest, atCursor)) return entries
+    const oldestRetainedId = await readOldestRetainedId(handle, handle.keys.log)
+    if (oldestRetainedId === undefined || isEntryBefore(oldestRetainedId, cursor)) return 'fork'
+    return atCursor || entries.length > 0 || oldestRetainedId !== cursor ? 'gap' : []
   }
 
   /**
@@ -203,7 +208,7 @@ export class ChangeLogConsumer {
   private async rebaseline(handle: StoreHandle, restored: string, gapReason = ''): Promise<number> {
     const { metadata } = this.db
     const previous = metadata.readCheckpoint()
-    if (previous && (await this.isHeartbeatOutdated(handle, previous.until))) return IDLE_WAIT_MS
+    if (previous && (await this.isHeartbeatOutdated(handle, previous.until))) return HEARTBEAT_WAIT_MS
     const { chunks, startMs: readMs, newest, replid } = await readBaselineRows(handle, this.db)
     let startMs = readMs
     if (previous)
@@ -269,19 +274,6 @@ export class ChangeLogConsumer {
         : []
     })
   }
-}
-
-/** Returns the entries after `newest`; 'gap' if the log has trimmed it, 'fork' if the log never had it. */
-function findNewEntries(
-  { entries, oldestRetainedId }: RedisStreamPage,
-  newest: StoredLogEntry | undefined,
-  cursor: string,
-): ChangeLogEntry[] | 'gap' | 'fork' {
-  const [first, ...rest] = entries.map(parseLogEntry)
-  if (!newest) return first ? [first, ...rest] : []
-  if (isSameEntry(newest, first)) return rest
-  if (oldestRetainedId === undefined || isEntryBefore(oldestRetainedId, cursor)) return 'fork'
-  return first || oldestRetainedId !== cursor ? 'gap' : []
 }
 
 /** Compares contents too: two masters can assign the same ID within one millisecond. */

@@ -3,8 +3,8 @@ import type { DeliveryRecord } from '../../contracts/events/notifications.ts'
 import { parseEntryTime } from '../../contracts/protocol/entry-id.ts'
 import { isRecent } from '../../contracts/protocol/recency.ts'
 import { describeUnexpectedError, isProgrammingError, type Logger } from '../../platform/log.ts'
-import { AdaptivePageSize } from '../../store/client/paging.ts'
 import { parseStoredAlerts } from '../../store/read/alerts.ts'
+import { LogReader } from '../../store/read/log-reader.ts'
 import type { Backlog, Channel, Event, Notification, SendResult } from '../channels/types.ts'
 import type { DeliveryOutcome } from '../duties/delivery-duty.ts'
 import type { NotifierStore } from '../store/notifier-store.ts'
@@ -16,7 +16,6 @@ import { FlapDetector } from './flap-detector.ts'
 import { HostRateLimiter } from './host-rate-limit.ts'
 import type { ReceiverRoute } from './routing.ts'
 
-const MAX_ENTRIES_PER_READ = 500
 const MAX_BATCH_SIZE = 500
 /** The wait before sending, so that events caused by one fault on many hosts arrive together. */
 const GROUP_WAIT_MS = 300
@@ -25,6 +24,8 @@ const MIN_LOG_RETENTION_MS = 60_000
 /** The interval, in log time, at which the cursor of an idle queue is saved. */
 const IDLE_SAVE_INTERVAL_MS = 10_000
 const REFRESH_INTERVAL_MS = 60_000
+/** A backlog and the damper keep their own deadlines, which are checked this often while they hold events. */
+const HELD_RECHECK_MS = 1000
 /** The start of the exponential backoff. */
 const INITIAL_RETRY_MS = 1000
 /** With the time that another server's attempt can take, a receiver that returns is paged within 30 s. */
@@ -80,7 +81,7 @@ export class ReceiverQueue {
   readonly integration: string
   private readonly deps: ReceiverQueueDeps
   private direct: Notification[] = []
-  private readonly pageSize = new AdaptivePageSize(MAX_ENTRIES_PER_READ)
+  private readonly reader = new LogReader()
   private readonly flapDetector = new FlapDetector()
   private readonly rateLimiter = new HostRateLimiter()
   /** The position processed so far. The store has `savedCursor`, which can lag. */
@@ -154,6 +155,31 @@ export class ReceiverQueue {
   /** False during the backoff after a failure. */
   get isReady(): boolean {
     return performance.now() >= this.notBefore
+  }
+
+  /**
+   * Returns the time until this queue has work without a new entry in the log.
+   * @param isOnDuty false if it may send only direct events
+   */
+  getDelayMs(isOnDuty: boolean): number {
+    const now = performance.now()
+    const backlogs = isOnDuty ? [this.directBacklog, this.backlog] : [this.directBacklog]
+    const isHolding =
+      backlogs.some(
+        (backlog) => backlog?.isDue() || backlog?.problem !== undefined || backlog?.serialize(),
+      ) ||
+      (isOnDuty && !this.damper.isIdle)
+    const deadlines = [
+      isHolding && now + HELD_RECHECK_MS,
+      // What has failed is tried again after the backoff.
+      (this.direct.length > 0 || (isOnDuty && this.failures > 0)) &&
+        now + (this.isReady ? HELD_RECHECK_MS : 0),
+      isOnDuty && this.gatheringSince !== undefined && this.gatheringSince + GROUP_WAIT_MS,
+      isOnDuty &&
+        this.deps.channel.refresh !== undefined &&
+        Math.max(this.nextRefreshAt, now + HELD_RECHECK_MS),
+    ]
+    return Math.max(this.notBefore, Math.min(...deadlines.filter((at) => at !== false))) - now
   }
 
   /** Returns what the latest step has shown about the path to the receiver, once. */
@@ -347,11 +373,8 @@ export class ReceiverQueue {
 
   /** Reads this receiver's events after the cursor. Entries are read whole, so this can exceed a batch. */
   private async read(store: NotifierStore, cursor: ReceiverCursor): Promise<EventPage> {
-    const partialEntry = isAtEntryEnd(cursor) ? undefined : await store.entry(cursor.entry)
-    const { entries, isLastPage } = await this.pageSize.read(
-      (count) => store.entriesAfter(cursor.entry, count),
-      ({ text, before }) => text.length + before.join('').length,
-    )
+    const partialEntry = isAtEntryEnd(cursor) ? undefined : await store.log.readEntry(cursor.entry)
+    const { entries, isLastPage } = await this.reader.read(store.log, cursor.entry)
     if (entries.length > 0) await this.deps.refreshSettings?.(store)
     const events = partialEntry
       ? this.selectEvents(extractEvents(partialEntry).filter(({ line }) => line > cursor.line))

@@ -4,7 +4,7 @@ import type { DutyStatus } from '../../contracts/alerts/duties.ts'
 import { STALE_MS } from '../../contracts/alerts/timing.ts'
 import { parseServerHosts, type ServerHost } from '../../contracts/cluster/server-host.ts'
 import type { DeliveryRecord } from '../../contracts/events/notifications.ts'
-import { type ChangeLogEntry, parseLogEntry, type RawStreamEntry } from '../../contracts/protocol/batch.ts'
+import type { RawStreamEntry } from '../../contracts/protocol/batch.ts'
 import { isEntryBefore, parseEntryTime } from '../../contracts/protocol/entry-id.ts'
 import { type ScheduledValidation, validationSetting } from '../../contracts/settings/scheduled-validation.ts'
 import { toSettledTime } from '../../platform/clock.ts'
@@ -13,6 +13,7 @@ import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { createNotifierConnection, type LocalRedisConnection } from '../../store/client/local-connection.ts'
 import { readAlertingStatus, readAlertNotifications } from '../../store/read/alerts.ts'
 import { readDuties } from '../../store/read/duties.ts'
+import { ChangeLog } from '../../store/read/log-reader.ts'
 import { type PollerRecord, readPollers } from '../../store/read/pollers.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
 import { readSettledTime } from '../../store/read/store-clock.ts'
@@ -62,6 +63,7 @@ const OBSERVATION_BATCH_SIZE = 500
 
 /** The notifier's operations on one Redis. After a method rejects, the connection must be replaced. */
 export class NotifierStore {
+  readonly log: ChangeLog
   private readonly redis: Redis
   private readonly keys: StoreHandle['keys']
   private readonly term: string | undefined
@@ -70,6 +72,7 @@ export class NotifierStore {
   constructor({ redis, keys }: StoreHandle, term?: string) {
     this.redis = redis
     this.keys = keys
+    this.log = new ChangeLog({ redis, keys })
     this.term = term
   }
 
@@ -78,22 +81,9 @@ export class NotifierStore {
     return role === 'master'
   }
 
-  /** Returns the log entries after `id`, oldest first. */
-  async entriesAfter(id: string, count: number): Promise<ChangeLogEntry[]> {
-    const entries = await this.redis.xrange(this.keys.log, `(${id}`, '+', 'COUNT', count)
-    return (entries as RawStreamEntry[]).map(parseLogEntry)
-  }
-
-  /** Returns undefined if the entry does not exist or was trimmed. */
-  async entry(id: string): Promise<ChangeLogEntry | undefined> {
-    const [found] = (await this.redis.xrange(this.keys.log, id, id)) as RawStreamEntry[]
-    return found && parseLogEntry(found)
-  }
-
   /** Returns '0-0' if the log is empty. */
   async lastEntryId(): Promise<string> {
-    const [last] = (await this.redis.xrevrange(this.keys.log, '+', '-', 'COUNT', 1)) as RawStreamEntry[]
-    return last?.[0] ?? '0-0'
+    return (await this.log.readLastEntry())?.id ?? '0-0'
   }
 
   /** Returns true if entries after `id` have been trimmed from the log. */

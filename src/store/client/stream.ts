@@ -1,49 +1,20 @@
-import type { RawStreamEntry } from '../../contracts/protocol/batch.ts'
 import type { StoreHandle } from './local-connection.ts'
 import { RedisInfo } from './redis-info.ts'
 
-/** A page of one of the store's streams, read from the local Redis. */
-export interface RedisStreamPage {
-  /** The replication ID. It changes with every promotion; entry IDs are only continuous within one value. */
-  readonly replid: string
-  readonly entries: readonly RawStreamEntry[]
-  /**
-   * The ID of the oldest remaining entry, or of the newest trimmed entry if the stream is empty. Undefined if
-   * the stream has never been trimmed.
-   */
-  readonly oldestRetainedId?: string
+/** The replication ID changes with every promotion. A stream's entry IDs are only continuous within one. */
+export async function readReplicationId({ redis }: StoreHandle): Promise<string> {
+  return new RedisInfo(await redis.info('replication')).text('master_replid') ?? ''
 }
 
 /**
- * Reads up to `count` entries in order.
- * @param start an entry ID (inclusive), or `(` followed by an ID (exclusive)
+ * Returns the ID of a stream's oldest remaining entry, or of its newest trimmed entry if it is empty. Returns
+ * undefined if the stream has never been trimmed.
  */
-export async function readStreamPage(
-  { redis }: StoreHandle,
-  key: string,
-  start: string,
-  count: number,
-): Promise<RedisStreamPage> {
-  const pipeline = redis.pipeline()
-  // The order matters: the entries belong to this replication ID or a later one, and any trimming that
-  // happened before they were read shows up in XINFO.
-  pipeline.info('replication')
-  pipeline.xrange(key, start, '+', 'COUNT', count)
-  pipeline.xinfo('STREAM', key)
-  const [info, entries, stream] = ((await pipeline.exec()) ?? []).map(([error, value]) => {
-    if (error && !/no such key/.test(error.message)) throw error
-    return value
-  })
-  const oldestRetainedId = Array.isArray(stream) ? parseOldestRetainedId(stream) : undefined
-  return {
-    replid: new RedisInfo(info).text('master_replid') ?? '',
-    entries: entries as RawStreamEntry[],
-    ...(oldestRetainedId === undefined ? {} : { oldestRetainedId }),
-  }
-}
-
-/** Parses the reply to XINFO STREAM. */
-function parseOldestRetainedId(reply: unknown[]): string | undefined {
+export async function readOldestRetainedId({ redis }: StoreHandle, key: string): Promise<string | undefined> {
+  const reply = (await redis.xinfo('STREAM', key).catch((error: Error) => {
+    if (!/no such key/.test(error.message)) throw error
+  })) as unknown[] | undefined
+  if (!reply) return undefined
   const field = (name: string) => reply[reply.indexOf(name) + 1]
   if (Number(field('entries-added')) === Number(field('length'))) return undefined
   const first = field('first-entry') as [string, unknown] | null

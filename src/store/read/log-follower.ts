@@ -1,15 +1,11 @@
-import { type ChangeLogEntry, parseLogEntry, type RawStreamEntry } from '../../contracts/protocol/batch.ts'
+import type { ChangeLogEntry } from '../../contracts/protocol/batch.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
-import { AdaptivePageSize } from '../client/paging.ts'
+import type { LogPage } from './log-reader.ts'
+import { ChangeLog, LogReader } from './log-reader.ts'
 
 /** A typical entry of a full sync has 200 kB, and Redis copies a whole page at once. */
 const MAX_PAGE_ENTRIES = 32
 const INITIAL_PAGE_ENTRIES = 4
-
-export interface LogPage {
-  readonly entries: readonly ChangeLogEntry[]
-  readonly isLastPage: boolean
-}
 
 /**
  * Reads the change log onward from its end, and notices when the entries no longer explain the state: after
@@ -17,7 +13,7 @@ export interface LogPage {
  * ordinary failover keeps the position.
  */
 export class LogFollower {
-  private readonly pageSize = new AdaptivePageSize(MAX_PAGE_ENTRIES, INITIAL_PAGE_ENTRIES)
+  private readonly reader = new LogReader(MAX_PAGE_ENTRIES, INITIAL_PAGE_ENTRIES)
   /** The last entry read. Without one, the log was empty at the start. */
   private last: Pick<ChangeLogEntry, 'id' | 'host' | 'seq'> | undefined
   private readonly origin: string
@@ -29,30 +25,18 @@ export class LogFollower {
 
   static async start(handle: StoreHandle): Promise<LogFollower> {
     const origin = await readOrigin(handle, true)
-    const [entry] = await handle.redis.xrevrange(handle.keys.log, '+', '-', 'COUNT', 1)
-    return new LogFollower(entry && parseLogEntry(entry), origin)
+    return new LogFollower(await new ChangeLog(handle).readLastEntry(), origin)
   }
 
   /** Returns the next entries, or undefined if the position is lost. Calls must not overlap. */
   async read(handle: StoreHandle): Promise<LogPage | undefined> {
     const { last } = this
-    let isContinuous = true
-    const readEntries = async (count: number) => {
-      const [raw, origin] = await Promise.all([
-        handle.redis.xrange(handle.keys.log, last?.id ?? '-', '+', 'COUNT', last ? count + 1 : count),
-        readOrigin(handle, !last),
-      ])
-      const entries = (raw as RawStreamEntry[]).map(parseLogEntry)
-      // The last entry is read again: if it is still there, so is everything after it.
-      const first = last && entries.shift()
-      isContinuous =
-        this.origin.startsWith(origin) &&
-        first?.id === last?.id &&
-        first?.host === last?.host &&
-        first?.seq === last?.seq
-      return entries
-    }
-    const page = await this.pageSize.read(readEntries, ({ text }) => text.length)
+    const [{ atCursor, ...page }, origin] = await Promise.all([
+      this.reader.readChecked(new ChangeLog(handle), last?.id ?? '0-0'),
+      readOrigin(handle, !last),
+    ])
+    const isContinuous =
+      this.origin.startsWith(origin) && atCursor?.host === last?.host && atCursor?.seq === last?.seq
     this.last = page.entries.at(-1) ?? last
     return isContinuous ? page : undefined
   }

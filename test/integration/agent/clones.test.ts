@@ -181,7 +181,7 @@ test('moves a renamed host with its rows, labels, baseline and probes in one ste
   expect(await store.admin.keys('*:old-1')).toEqual([])
   expect(Baseline.of(await reader.baseline()).expectations).toEqual(expectOf('new-1'))
   expect(await store.admin.hgetall(keys.probes)).toEqual(probesOf('new-1'))
-  const entries = await notifier.entriesAfter(start, 100)
+  const entries = await notifier.log.readAfter(start, 100)
   expect(entries.slice(1, 3)).toMatchObject([
     { host: 'old-1', text: 'X\tdecommissioned' },
     { host: 'new-1', text: expect.stringMatching(/^P\tport\tswp1\t\{/) },

@@ -99,7 +99,7 @@ function createNode() {
       const snapshot = { agents, asking: [], health: { markerTime: now, writableSince: 1 }, view, now }
       await notifier.writeObservations(observer.findChanges(snapshot, await notifier.readObservations()))
     }
-    const emitted = (await notifier.entriesAfter('0-0', 10_000))
+    const emitted = (await notifier.log.readAfter('0-0', 10_000))
       .flatMap(extractEvents)
       .map(({ event }) => event)
     return emitted.filter(({ type, hostname }) => type === 'Agent' && hostname === host)

@@ -205,7 +205,7 @@ export class AlertPipeline {
   private async pollSources(): Promise<void> {
     const { network } = this
     const store = {
-      readLog: async (after, count) => this.log.slice(Number(after.split('-')[1])).slice(0, count),
+      log: { readAfter: async (after, count) => this.log.slice(Number(after.split('-')[1])).slice(0, count) },
       readHosts: async () => [...network.agents.keys()],
       readRows: async (rows) =>
         rows.map(

@@ -93,7 +93,7 @@ const REMOVE_BGP = 'D\tbgp\tdefault swp51'
 const NEIGHBOR_KEY = 'swp1 leaf01.example.net swp51'
 
 async function listNotifications() {
-  const events = (await store.entriesAfter('0-0', 10_000)).flatMap(extractEvents).map(({ event }) => event)
+  const events = (await store.log.readAfter('0-0', 10_000)).flatMap(extractEvents).map(({ event }) => event)
   return events.filter(({ type }) => type === 'Alert')
 }
 const listOutline = async () =>
@@ -337,7 +337,7 @@ test('an outage is stored with its alert, raises no event, and is ended by the n
   active = []
   await run(1, successor)
   expect(await readOutages()).toMatchObject([{ ...begun, end: { time: now } }])
-  const entries = (await store.entriesAfter('0-0', 100)).filter(({ host }) => host === 'cluster-outages')
+  const entries = (await store.log.readAfter('0-0', 100)).filter(({ host }) => host === 'cluster-outages')
   expect(entries.map((entry) => extractEvents(entry))).toEqual([[], []])
 })
 

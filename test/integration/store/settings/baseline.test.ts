@@ -17,7 +17,7 @@ const toEdit = (basedOn: string, rows: Record<string, string>) => ({ basedOn, ro
 const [FIRST, SECOND] = ['{"n":1}', '{"n":2}']
 const connectAsNotifier = () => store.as({ username: NOTIFIER_USER, password: store.secrets.notifier })
 const readRows = async () => Object.fromEntries(await (await store.reader()).baseline())
-const readLog = async () => (await store.notifier()).entriesAfter('0-0', 10)
+const readLog = async () => (await store.notifier()).log.readAfter('0-0', 10)
 
 test('an edit is applied whole or not at all, and only its changes are logged, without events', async () => {
   const redis = await connectAsNotifier()
