@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { LabCluster } from '../lab/cluster/cluster.ts'
 import { buildCommit, type CommitBuild } from '../lab/cluster/commit-build.ts'
@@ -31,26 +32,48 @@ interface Subject {
   readonly load: LoadAgents
 }
 
+type PhaseRecorder = (phase: string, ms: number) => void
+
 /** One kind of master change. `trial` performs it and returns the write gap in milliseconds. */
 interface Mode {
   readonly name: string
   readonly pauseMs: number
   /** Targets in milliseconds. */
   readonly targets: { readonly median?: number; readonly p99: number }
-  trial(cluster: LabCluster, load: LoadAgents, n: number): Promise<number>
+  trial(cluster: LabCluster, load: LoadAgents, n: number, addPhase: PhaseRecorder): Promise<number>
 }
 
 const createSilentMode = (network: LabNetwork): Mode => ({
   name: 'write gap, master silent',
   pauseMs: FAILOVER_PAUSE_MS,
-  targets: { median: 600, p99: 900 },
-  async trial(cluster, load) {
+  targets: { median: 300, p99: 900 },
+  async trial(cluster, load, _, addPhase) {
     const { address } = await cluster.master()
-    const gap = await measureGap(load, async () => network.silence(address))
+    let silencedAt = 0
+    const gap = await measureGap(load, async () => {
+      network.silence(address)
+      silencedAt = Date.now()
+    })
     network.reconnect(address)
+    const [decidedAt, promotedAt] = readTakeOverTimes(cluster, silencedAt)
+    if (decidedAt !== undefined && promotedAt !== undefined) {
+      addPhase('detection and agreement', decidedAt - silencedAt)
+      addPhase('vote and promotion', promotedAt - decidedAt)
+      addPhase('resync and reconnect', gap - (promotedAt - silencedAt))
+    }
     return gap
   },
 })
+
+/** Returns when a replica logged its decision to take over, and its first decision as the master. */
+function readTakeOverTimes(cluster: LabCluster, since: number): number[] {
+  const parseTime = (line: string) => Date.parse(line.split(' ', 1)[0]!)
+  return cluster.servers.flatMap(({ paths }) => {
+    const lines = readFileSync(paths.logs['cts-auth'], 'utf8').split('\n')
+    const at = lines.findIndex((line) => parseTime(line) >= since && line.includes(' take-over: '))
+    return at < 0 ? [] : lines.slice(at, at + 2).map(parseTime)
+  })
+}
 
 const serverKilled: Mode = {
   name: 'write gap, server killed',
@@ -241,7 +264,8 @@ async function runTrial(
   report: BenchReport,
 ): Promise<void> {
   await delay(mode.pauseMs + Math.random() * RANDOM_PAUSE_MS)
-  report.add(name, 'ms', await mode.trial(cluster, load, n))
+  const addPhase: PhaseRecorder = (phase, ms) => report.add(`${name}: ${phase}`, 'ms', ms)
+  report.add(name, 'ms', await mode.trial(cluster, load, n, addPhase))
   await waitUntilHealthy(cluster)
 }
 

@@ -105,30 +105,35 @@ const TLS_HANDSHAKE_TIMEOUT_MS = 5000
 const KEY_EXCHANGE_GROUPS = 'X25519:prime256v1'
 let secureContext: SecureContext | undefined
 
+type TcpOptions = Extract<RedisConnectOptions, { readonly host: string }>
+
 /** Selects a custom ioredis connector for TLS, a VRF or a source address. Others use the built-in one. */
 function selectConnector(options: RedisConnectOptions, connectMs: number) {
   if ('path' in options) return {}
-  const { vrf, localAddress, verifyCertificate, host, port } = options
-  const source = localAddress === undefined ? {} : { localAddress }
-  const open = async (): Promise<Socket> => {
-    if (!verifyCertificate)
-      return vrf === undefined
-        ? createConnection({ host, port, ...source })
-        : connectInVrf(vrf, { host, port })
-    const timeouts = { connectMs, handshakeMs: TLS_HANDSHAKE_TIMEOUT_MS }
-    secureContext ??= createSecureContext({ ecdhCurve: KEY_EXCHANGE_GROUPS })
-    const socket = await connectTls({ host, port }, { vrf, secureContext, ...source, ...timeouts })
-    try {
-      verifyCertificate(socket)
-    } catch (error) {
-      socket.destroy()
-      throw new CertificateRejectedError((error as Error).message, { cause: error })
-    }
-    return socket
-  }
+  const { vrf, localAddress, verifyCertificate } = options
   return verifyCertificate || vrf !== undefined || localAddress !== undefined
-    ? { Connector: createConnectorClass(open) }
+    ? { Connector: createConnectorClass(() => openRedisSocket(options, connectMs)) }
     : {}
+}
+
+/** Opens the socket of a connection. Without TLS it may still be connecting. */
+export async function openRedisSocket(
+  { vrf, localAddress, verifyCertificate, host, port }: TcpOptions,
+  connectMs: number,
+): Promise<Socket> {
+  const source = localAddress === undefined ? {} : { localAddress }
+  if (!verifyCertificate)
+    return vrf === undefined ? createConnection({ host, port, ...source }) : connectInVrf(vrf, { host, port })
+  const timeouts = { connectMs, handshakeMs: TLS_HANDSHAKE_TIMEOUT_MS }
+  secureContext ??= createSecureContext({ ecdhCurve: KEY_EXCHANGE_GROUPS })
+  const socket = await connectTls({ host, port }, { vrf, secureContext, ...source, ...timeouts })
+  try {
+    verifyCertificate(socket)
+  } catch (error) {
+    socket.destroy()
+    throw new CertificateRejectedError((error as Error).message, { cause: error })
+  }
+  return socket
 }
 
 function createConnectorClass(open: () => Promise<Socket>) {

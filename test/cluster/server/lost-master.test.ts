@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { MasterLossDetector } from '../../../src/server/control/observe/master-loss-detector.ts'
-import { connectRedis } from '../../../src/store/client/connection.ts'
 import { REDIS_PORT, SENTINEL_MASTER_NAME } from '../../../src/store/client/constants.ts'
+import { PingConnection } from '../../../src/store/client/ping-connection.ts'
 import { freshAddresses } from '../../support/addresses.ts'
 import type { FailoverRig } from '../../support/failover-rig.ts'
 import { createNamespacedRig, network } from '../../support/failover-rig-hooks.ts'
@@ -57,7 +57,7 @@ test('considers the master down if it refuses connections and the replication li
   const losses: (number | undefined)[] = []
   const detector = new MasterLossDetector({
     localAddress: self,
-    connect: (host) => connectRedis({ host, port: REDIS_PORT }),
+    connect: (host) => PingConnection.open({ host, port: REDIS_PORT }, 2000),
     onLost: (_, silentMs) => losses.push(silentMs),
   })
   onTestFinished(() => detector.stop())

@@ -1,4 +1,3 @@
-import type { Redis } from 'ioredis'
 import type { ClusterSecrets } from '../../../config/secrets.ts'
 import type { ProposalRejection } from '../../../contracts/cluster/server-report.ts'
 import { MASTER_CHANGE_CAUSES } from '../../../contracts/messages/failover-causes.ts'
@@ -6,6 +5,7 @@ import { errorMessage } from '../../../platform/log.ts'
 import { getBoundAddress } from '../../../platform/net/server-addresses.ts'
 import { LEGACY_ADMIN_USER, REDIS_PORT, REPLICA_USER } from '../../../store/client/constants.ts'
 import { loadLuaLibrary } from '../../../store/client/lua-library.ts'
+import { PingConnection } from '../../../store/client/ping-connection.ts'
 import { buildDefaultUserAcl, buildLegacyAdminAcl } from '../../redis/acl.ts'
 import { callStoreFunction } from '../../redis/admin-connections.ts'
 import { FENCED_MASTER_ADDRESS, PAUSED_REPLICA_USER } from '../../redis/config.ts'
@@ -34,7 +34,7 @@ interface ExecutorOptions extends ActionDeps {
 }
 
 /** Long, because the caller judges a late reply itself. */
-const PEER_REDIS_TIMEOUTS = { connectMs: 1000, commandMs: 3000 }
+const PEER_PING_TIMEOUT_MS = 3000
 
 /** Executes control actions on this server. Any action may be repeated or fail; the loop decides again. */
 export class ActionExecutor {
@@ -212,11 +212,11 @@ export class ActionExecutor {
   }
 
   /** Opens an unauthenticated connection to a peer's Redis. */
-  connectToPeerRedis(ip: string): Promise<Redis> {
+  async connectToPeerRedis(ip: string): Promise<PingConnection | undefined> {
     const localAddress = getBoundAddress(this.deps)
     const source = localAddress === undefined ? {} : { localAddress }
-    const options = { ...PEER_REDIS_TIMEOUTS, ...source, ...getPeerTlsOptions(this.deps, ip) }
-    return this.deps.connectRemote({ host: ip, port: REDIS_PORT, name: 'master-probe', ...options })
+    const target = { host: ip, port: REDIS_PORT, name: 'master-probe', ...source }
+    return PingConnection.open({ ...target, ...getPeerTlsOptions(this.deps, ip) }, PEER_PING_TIMEOUT_MS)
   }
 
   /** Sends a command to the local Redis. */

@@ -1,14 +1,15 @@
 import { createConnection, type Socket } from 'node:net'
-import type { Redis } from 'ioredis'
 import type { RedisReport } from '../../../contracts/cluster/server-report.ts'
 import { PEER_PORT } from '../../../contracts/protocol/peer.ts'
 import { REDIS_PORT } from '../../../store/client/constants.ts'
+import type { PingConnection } from '../../../store/client/ping-connection.ts'
 
 const PING_INTERVAL_MS = 50
-/** After this long without a sign of life, plus the round-trip time, the kernel is probed. */
-const SUSPECT_AFTER_MS = 2 * PING_INTERVAL_MS
+/** When a ping is this late, beyond the round-trip time, the kernel is probed. */
+const LATE_PING_MS = 20
+const PROBE_INTERVAL_MS = 30
 /**
- * The machine is lost when this many TCP connects in a row, one per PING_INTERVAL_MS, are unanswered. They
+ * The machine is lost when this many TCP connects in a row, one per PROBE_INTERVAL_MS, are unanswered. They
  * are counted, not timed, so that a stall of this process proves nothing. At 1% packet loss in each
  * direction, all fail with a probability of 3 in a billion.
  */
@@ -24,8 +25,8 @@ const RECONNECT_INTERVAL_MS = 1000
 
 export interface MasterLossDetectorDeps {
   readonly localAddress: string | undefined
-  /** Opens an unauthenticated connection to the Redis of another server. */
-  connect(ip: string): Promise<Redis>
+  /** Opens an unauthenticated connection to the Redis of another server, if it answers. */
+  connect(ip: string): Promise<PingConnection | undefined>
   /** Called when the master starts to refuse connections, or has been silent for `silentMs`. */
   onLost(master: string, silentMs: number | undefined): void
 }
@@ -77,9 +78,9 @@ class MasterWatch {
   readonly master: string
   lost: RedisReport['lost']
   private readonly deps: MasterLossDetectorDeps
-  private readonly timer: NodeJS.Timeout
+  private timer: NodeJS.Timeout | undefined
   private readonly probes = new Set<Socket>()
-  private connection: Redis | undefined
+  private connection: PingConnection | undefined
   private isPinging = false
   private isStopped = false
   private connectedAt = Number.NEGATIVE_INFINITY
@@ -91,56 +92,63 @@ class MasterWatch {
   constructor(master: string, deps: MasterLossDetectorDeps) {
     this.master = master
     this.deps = deps
-    this.timer = setInterval(() => this.tick(), PING_INTERVAL_MS).unref()
     this.tick()
   }
 
   stop(): void {
     this.isStopped = true
-    clearInterval(this.timer)
-    this.connection?.disconnect()
+    clearTimeout(this.timer)
+    this.connection?.close()
     for (const socket of this.probes) socket.destroy()
   }
 
+  /** Runs when a ping is due, when it is late, and for each probe. */
   private tick(): void {
     if (!this.isPinging) void this.ping()
     const now = performance.now()
     const roundTripMs = this.roundTripMs ?? MAX_ROUND_TRIP_MS
-    // Half an interval absorbs timer jitter.
-    if (now - this.heardAt < SUSPECT_AFTER_MS - PING_INTERVAL_MS / 2 + roundTripMs) return
-    if (this.unansweredProbes >= LOST_AFTER_PROBES + Math.round(roundTripMs / PING_INTERVAL_MS))
+    const untilLateMs = this.heardAt + PING_INTERVAL_MS + LATE_PING_MS + roundTripMs - now
+    if (untilLateMs >= 1) {
+      this.scheduleTick(untilLateMs)
+      return
+    }
+    if (this.unansweredProbes >= LOST_AFTER_PROBES + Math.round(roundTripMs / PROBE_INTERVAL_MS))
       this.setLost('silent')
+    this.scheduleTick(PROBE_INTERVAL_MS)
     if (this.lost && now - this.probedAt < LOST_PROBE_INTERVAL_MS) return
     // A Redis with a full accept queue drops connects too, so every second probe goes to cts-auth.
     this.probe(this.unansweredProbes % 2 === 0 ? REDIS_PORT : PEER_PORT)
   }
 
-  private async ping(): Promise<void> {
-    this.isPinging = true
-    try {
-      this.connection ??= await this.connect()
-      const sentAt = performance.now()
-      await this.connection.ping()
-      this.recordRoundTrip(performance.now() - sentAt)
-      this.recordAnswer(undefined)
-    } catch {
-      // The probes find out why.
-    } finally {
-      this.isPinging = false
-    }
+  private scheduleTick(delayMs: number): void {
+    clearTimeout(this.timer)
+    if (!this.isStopped) this.timer = setTimeout(() => this.tick(), delayMs).unref()
   }
 
-  private async connect(): Promise<Redis> {
-    if (performance.now() - this.connectedAt < RECONNECT_INTERVAL_MS) throw new Error('too soon')
+  /** If this fails, the probes find out why. */
+  private async ping(): Promise<void> {
+    this.isPinging = true
+    this.connection ??= await this.connect()
+    const sentAt = performance.now()
+    if ((await this.connection?.ping()) === 'pong') {
+      this.recordRoundTrip(performance.now() - sentAt)
+      this.recordAnswer(undefined)
+      this.scheduleTick(PING_INTERVAL_MS)
+    }
+    this.isPinging = false
+  }
+
+  private async connect(): Promise<PingConnection | undefined> {
+    if (performance.now() - this.connectedAt < RECONNECT_INTERVAL_MS) return undefined
     this.connectedAt = performance.now()
-    const redis = await this.deps.connect(this.master)
-    redis.once('end', () => {
+    const connection = await this.deps.connect(this.master).catch(() => undefined)
+    connection?.onClose(() => {
       this.connection = undefined
       // A killed process closes its connections at once, which is the earliest sign of its loss.
       if (!this.isStopped) this.probe(REDIS_PORT)
     })
-    if (this.isStopped) redis.disconnect()
-    return redis
+    if (this.isStopped) connection?.close()
+    return connection
   }
 
   private probe(port: number): void {

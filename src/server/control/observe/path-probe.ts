@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { createConnection } from 'node:net'
 import type { PathProblem } from '../../../contracts/cluster/blocked-paths.ts'
 import { PEER_PORT } from '../../../contracts/protocol/peer.ts'
-import { connectRedis, RedisConnectError } from '../../../store/client/connection.ts'
+import { PingConnection } from '../../../store/client/ping-connection.ts'
 import type { PeerTlsOptions } from '../../redis/switchover.ts'
 
 /** Allows for one lost SYN. */
@@ -23,21 +23,14 @@ export interface PathTarget extends PeerTlsOptions {
  */
 export async function probePath(target: PathTarget): Promise<PathProblem | undefined> {
   if (target.port === PEER_PORT) return probeTcpPort(target)
-  let problem: PathProblem = 'no-connection'
+  const connection = await PingConnection.open(target, TIMEOUT_MS)
+  if (!connection) return 'no-connection'
   try {
-    const timeouts = { connectMs: TIMEOUT_MS, commandMs: TIMEOUT_MS }
-    const redis = await connectRedis({ ...target, ...timeouts, name: 'path-probe' })
-    try {
-      await redis.ping()
-      problem = 'large-packets'
-      await redis.ping(LARGE_PAYLOAD)
-    } finally {
-      redis.disconnect()
-    }
-    return undefined
-  } catch (error) {
-    const { name } = (error instanceof RedisConnectError ? error.cause : error) as Error
-    return name === 'ReplyError' ? undefined : problem
+    // A Redis at its connection limit sends its error and hangs up.
+    if (connection.wasRefused) return undefined
+    return (await connection.ping(LARGE_PAYLOAD)) === 'closed' ? 'large-packets' : undefined
+  } finally {
+    connection.close()
   }
 }
 
