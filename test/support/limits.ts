@@ -13,19 +13,23 @@ export interface Limit {
   readonly value: number
 }
 
-/** The `MAX_` constants of the network model and the checks. */
-export const LIMITS: readonly Limit[] = ['network', 'validation']
+/** The source files of the network model and the checks. */
+export const LIMITED_SOURCES = ['network', 'validation']
   .flatMap((directory) => readdirSync(join(SOURCE, directory), { recursive: true, withFileTypes: true }))
   .filter(({ name }) => name.endsWith('.ts'))
-  .flatMap(({ parentPath, name: file }) =>
-    [...readFileSync(join(parentPath, file), 'utf8').matchAll(/\bconst (MAX_\w+) =\s(.*)/g)].map(
-      ([, name, text]) => ({
-        file: file.slice(0, -3),
-        name: name!,
-        value: Number(text!.replaceAll('_', '')),
-      }),
-    ),
-  )
+  .map(({ parentPath, name }) => ({
+    file: name.slice(0, -3),
+    text: readFileSync(join(parentPath, name), 'utf8'),
+  }))
+
+/** Their `MAX_` and `_LIMITS` constants. */
+export const LIMITS: readonly Limit[] = LIMITED_SOURCES.flatMap(({ file, text }) =>
+  [...text.matchAll(/\bconst (MAX_\w+|\w+_LIMITS?) =\s(.*)/g)].map(([, name, value]) => ({
+    file,
+    name: name!,
+    value: Number(value!.replaceAll('_', '')),
+  })),
+)
 
 /**
  * Returns the value of a constant that its module need not export.

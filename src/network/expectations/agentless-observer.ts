@@ -31,7 +31,8 @@ import { getFirstAddress, RouteHoldings } from './route-holdings.ts'
 import { observeTables } from './table-sizes.ts'
 
 /** Each source may lose each outside prefix in a way of its own, so a larger network has fewer. */
-const OUTSIDE_LIMITS = { min: 100, pairs: 100_000 }
+const MAX_OUTSIDE_PAIRS = 100_000
+const MIN_OUTSIDE_SLOTS = 100
 /** An MLAG pair has two. */
 const MAX_PORTS_PER_HOST = 4
 
@@ -79,7 +80,7 @@ export function observeAgentless(
     if (key.kind === 'endpoint' && (routers.has(key.ip) || routers.has(attachment.mac!))) places.delete(key)
   const outside = [...Map.groupBy(selectOutside(snapshot, network, baseline, routes), ({ prefix }) => prefix)]
   outside.sort(([a], [b]) => a.length - b.length || naturalCompare(a.text, b.text))
-  const slots = Math.max(OUTSIDE_LIMITS.min, OUTSIDE_LIMITS.pairs / snapshot.hostCount)
+  const slots = Math.max(MIN_OUTSIDE_SLOTS, MAX_OUTSIDE_PAIRS / snapshot.hostCount)
   const bounded = new Set<AgentlessGateway>()
   for (const [i, [prefix, exits]] of outside.entries())
     if (i >= slots && !places.has(toOutsideKey(prefix.text))) bounded.add(exits[0]!.gateway)

@@ -11,13 +11,15 @@ import type { NetworkState } from '../state/network-state.ts'
 import { addBaseline } from './baseline.ts'
 
 /** Each host may need a graph with a decision of each node, so a larger network remembers fewer. */
-const HOST_LIMITS = { max: 2000, min: 250, decisions: 200_000 }
+const MAX_HOST_DECISIONS = 200_000
+const MAX_HOST_SLOTS = 2000
+const MIN_HOST_SLOTS = 250
 /** An update reads about this many rows, and leaves the other nodes to the next one. */
 const MAX_ROWS_PER_UPDATE = 50_000
 
 /** Returns how many hosts without an agent are remembered at most. */
 export const countHostSlots = (nodeCount: number): number =>
-  Math.max(HOST_LIMITS.min, Math.min(HOST_LIMITS.max, Math.floor(HOST_LIMITS.decisions / nodeCount)))
+  Math.max(MIN_HOST_SLOTS, Math.min(MAX_HOST_SLOTS, Math.floor(MAX_HOST_DECISIONS / nodeCount)))
 
 interface Sighting {
   readonly ip: string

@@ -3,7 +3,7 @@ import type { StoredRow, Table } from '../../tables/core/table.ts'
 import { type HeldRows, RowPacker } from './packed-rows.ts'
 
 /** Limits on the estimated memory of the rows. 250 leaves of 18,000 objects need about 150 MiB. */
-const SNAPSHOT_LIMITS = { totalBytes: 320 * 2 ** 20, hostTableBytes: 64 * 2 ** 20 }
+export const SNAPSHOT_LIMITS = { totalBytes: 320 * 2 ** 20, hostTableBytes: 64 * 2 ** 20 }
 
 /** One table of one host. It is `oversized` if its rows were dropped to stay within the limits. */
 export type HostTable = readonly HeldRows[] | 'oversized'

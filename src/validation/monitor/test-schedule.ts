@@ -19,12 +19,12 @@ const INCREMENTAL_SHARES = { local: 0.1, paths: 0.2, deferred: 0.03 }
 /** The shares of the work that starts over, which uses them up whenever the network keeps changing. */
 const SHARES = { cause: 0.005, quick: 0.01, slow: 0.01 }
 /** The work that a budget may save up for an outage. */
-const MAX_SAVED_MS = { incremental: 10_000, cause: 15_000, other: 4000 }
+export const MAX_SAVED_MS = { incremental: 10_000, cause: 15_000, other: 4000 }
 /**
  * Pages wait for the tests that are not slow, so a spent budget delays their look at a change by at most
  * this. A large fault spends it, and that is when a second fault is likely.
  */
-const MAX_WAIT_MS = { incremental: 2 * STEP_MS, quick: REFRESH_MS }
+export const MAX_WAIT_MS = { incremental: 2 * STEP_MS, quick: REFRESH_MS }
 /** A run that missed its deadline has filled caches, so the next one gets further. */
 const MAX_IMMEDIATE_RETRIES = 3
 /** Added to each cost when ranking, since the cost of a very cheap test is mostly noise. */
@@ -141,6 +141,11 @@ export class TestSchedule {
       test.behindSince ??= this.followedAt ?? now
     }
     this.followedAt = now
+  }
+
+  /** Returns when the first test is due. One that waits for its budget is overdue. */
+  findDueTime(): number {
+    return Math.min(...this.tests.values().map(({ dueAt }) => dueAt))
   }
 
   listBehind(): string[] {

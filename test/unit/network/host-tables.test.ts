@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { loadHostTables, toStoredRows } from '../../../src/network/state/host-tables.ts'
+import { loadHostTables, SNAPSHOT_LIMITS, toStoredRows } from '../../../src/network/state/host-tables.ts'
 import { RowPacker } from '../../../src/network/state/packed-rows.ts'
 import { createRowIndex } from '../../../src/network/state/row-index.ts'
 import { routeTable } from '../../../src/tables/l3/route.ts'
@@ -52,6 +52,16 @@ it('drops only the largest table on overflow, even if it was read first', async 
   const loaded = await loadHostTables(reader, [linkTable, routeTable], ['rogue', 'leaf01'], {}, limits)
   expect(Object.fromEntries(loaded.get('link')!)).toEqual({ rogue: 'oversized', leaf01: [expect.anything()] })
   expect(loaded.get('route')!.get('rogue')).toHaveLength(1)
+})
+
+it("drops one host's table at its own limit, long before the total is reached", async () => {
+  const name = 'x'.repeat(2 ** 20)
+  const listLinks = (hostname: string, mebibytes: number) =>
+    Array.from({ length: mebibytes }, () => stored(hostname, { interface: name }))
+  const limitMib = SNAPSHOT_LIMITS.hostTableBytes / 2 ** 20
+  const reader = new FakeReader([], { link: [...listLinks('rogue', limitMib), ...listLinks('leaf01', 2)] })
+  const loaded = (await loadHostTables(reader, [linkTable], ['rogue', 'leaf01'], {})).get('link')!
+  expect([...loaded].filter(([, table]) => table === 'oversized').map(([host]) => host)).toEqual(['rogue'])
 })
 
 it.for(listSides('MAX_DICTIONARY_VALUES'))('finds the routes of each host among %i prefixes', (count) => {

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { RecordedRunner } from '../../../../lab/replay/recorded-runner.ts'
 import { VENDORS } from '../../../../src/collect/vendors/index.ts'
 import { CommandSession } from '../../../../src/poller/commands/session.ts'
+import { readLimit } from '../../../support/limits.ts'
 import { FakeNetwork } from '../../../support/query/fake-network.ts'
 import { NOW, show } from '../../../support/query/fake-reader.ts'
 import { addPolledNode } from '../../../support/query/polled-network.ts'
@@ -36,9 +37,8 @@ describe('a healthy device', () => {
 
   it.each([
     ['Switch', 1518, 1500, false],
-    // MAX_HEADER_BYTES
     ['Switch', 9054, 9000, false],
-    ['Switch', 9055, 9000, true],
+    ['Switch', 9000 + readLimit('MAX_HEADER_BYTES') + 1, 9000, true],
     ['Switch', 1518, 9000, true],
     ['Switch', 1500, 1450, true],
     ['Cisco IOS Software, Version 15.2', 1518, 1500, true],

@@ -2,6 +2,7 @@ import { expect, it } from 'vitest'
 import { ALERTS_DUTY, type DutyStatus } from '../../../../src/contracts/alerts/duties.ts'
 import { serverStatuses } from '../../../../src/contracts/messages/server-status.ts'
 import type { ClusterView } from '../../../../src/contracts/protocol/local-api.ts'
+import { listSides } from '../../../support/limits.ts'
 import {
   agent,
   FakeReader,
@@ -66,8 +67,10 @@ it.each<[string, Partial<DutyStatus>, string | undefined]>([
 })
 
 it('a clock fails beyond MAX_CLOCK_SKEW_MS', async () => {
-  expect(await check({ clock: NOW + 5000 }, 'cluster', {}, { clock: NOW })).toMatchObject({ exit: 0 })
-  expect(await check({ clock: NOW + 5001 }, 'cluster', {}, { clock: NOW })).toMatchObject({ exit: 1 })
+  const [at, past] = listSides('MAX_CLOCK_SKEW_MS')
+  expect(at).toBe(5000)
+  expect(await check({ clock: NOW + at }, 'cluster', {}, { clock: NOW })).toMatchObject({ exit: 0 })
+  expect(await check({ clock: NOW + past }, 'cluster', {}, { clock: NOW })).toMatchObject({ exit: 1 })
 })
 
 it('a short-lived installed certificate passes while it can still be renewed on schedule', async () => {

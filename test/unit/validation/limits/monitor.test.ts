@@ -12,7 +12,7 @@ import { createChangeFeed } from '../../../../src/validation/monitor/change-feed
 import { FindingLocator } from '../../../../src/validation/monitor/finding-locator.ts'
 import { PathJournal } from '../../../../src/validation/monitor/path-journal.ts'
 import { buildTestReport } from '../../../../src/validation/monitor/test-report.ts'
-import { TestSchedule } from '../../../../src/validation/monitor/test-schedule.ts'
+import { MAX_SAVED_MS, TestSchedule } from '../../../../src/validation/monitor/test-schedule.ts'
 import { forwardingTest } from '../../../../src/validation/reachability/forwarding-paths.ts'
 import { listNumbers, listSides, readLimit } from '../../../support/limits.ts'
 import { AlertPipeline } from '../../../support/notifier/alert-pipeline.ts'
@@ -147,8 +147,8 @@ describe('the schedule', () => {
   })
 
   it('only delays a test that has used up MAX_SAVED_MS', () => {
-    expect(createSchedule(0, 9999).findNext('quick', 0)).toBe('test')
-    const spent = createSchedule(0, 10_000)
+    expect(createSchedule(0, MAX_SAVED_MS.incremental - 1).findNext('quick', 0)).toBe('test')
+    const spent = createSchedule(0, MAX_SAVED_MS.incremental)
     expect([spent.findNext('quick', 0), spent.findNext('quick', 1)]).toEqual([undefined, 'test'])
   })
 })

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { TestSchedule } from '../../../../src/validation/monitor/test-schedule.ts'
+import { MAX_WAIT_MS, TestSchedule } from '../../../../src/validation/monitor/test-schedule.ts'
+import { readLimit } from '../../../support/limits.ts'
 
 const HOUR_MS = 3_600_000
 const INPUTS = new Set(['link'])
@@ -42,7 +43,7 @@ test('repeats a partial run MAX_IMMEDIATE_RETRIES times at once, and then waits'
   const run = { costMs: 15_000, inputs: INPUTS, refreshMs: 60_000, settleMs: undefined, isPartial: true }
   let runs = 0
   for (; runs < 10 && schedule.findNext('quick', 0); runs++) schedule.recordRun('paths', run, 0)
-  expect(runs).toBe(4)
+  expect(runs).toBe(1 + readLimit('MAX_IMMEDIATE_RETRIES'))
   expect(schedule.findNext('quick', 60_000)).toBe('paths')
 })
 
@@ -82,7 +83,8 @@ test('a second fault waits MAX_WAIT_MS after a large one has spent the budget, a
   schedule.markChanged(INPUTS, 30_000)
   expect(schedule.findNext('quick', 30_000)).toBeUndefined()
   expect(schedule.measureLagMs(30_000)).toBe(500)
-  expect(schedule.findNext('quick', 31_000)).toBe('paths')
+  expect(MAX_WAIT_MS.incremental).toBe(1000)
+  expect(schedule.findNext('quick', 30_000 + MAX_WAIT_MS.incremental)).toBe('paths')
   schedule.recordRun('paths', run, 31_000)
   expect(schedule.measureLagMs(41_000)).toBe(0)
 })

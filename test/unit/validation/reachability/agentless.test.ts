@@ -287,6 +287,8 @@ describe('the census', () => {
     const addresses = await takeCensus(network, 1)
     expect([addresses.length, addresses.includes(DB.ip)]).toEqual([countHostSlots(6), true])
     expect([countHostSlots(100), countHostSlots(400), countHostSlots(5000)]).toEqual([2000, 500, 250])
+    const lastFullSize = readLimit('MAX_HOST_DECISIONS') / readLimit('MAX_HOST_SLOTS')
+    expect([countHostSlots(lastFullSize - 1), countHostSlots(lastFullSize + 1)]).toEqual([2000, 1980])
   })
 
   it('gives no slot to a known gateway', async () => {
@@ -389,9 +391,10 @@ describe('the outside', () => {
       for (const n of listNumbers(200 - network.agents.size)) network.node(`node${n}`)
       return network.learn()
     }
-    // With the default route, 200 nodes have room for 500.
-    expect((await check(await create(499))).outcome).toBe('passed')
-    const network = await create(500)
+    // The default route takes a slot too.
+    const slots = readLimit('MAX_OUTSIDE_PAIRS') / 200
+    expect((await check(await create(slots - 1))).outcome).toBe('passed')
+    const network = await create(slots)
     expect(await check(network)).toMatchObject({
       outcome: 'unknown',
       unknownNodes: [{ hostname: 'leaf02', reason: expect.stringMatching('too many outside prefixes') }],

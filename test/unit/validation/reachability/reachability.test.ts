@@ -246,13 +246,12 @@ describe('hosts', () => {
   })
 })
 
-it('is unknown, without reading routes, on a network with too many pairs', async () => {
+it('is unknown on a network whose nodes have addresses and no links', async () => {
   const network = new FakeNetwork()
-  for (let i = 0; i < 160; i++) {
-    network.node(`r${i}`)
-    for (let n = 0; n < 60; n++)
-      network.put('address', `r${i}`, { address: `10.0.${i}.${n}/32`, interface: 'lo', vrf: 'default' })
-  }
+  for (const i of [1, 2])
+    network
+      .node(`r${i}`)
+      .put('address', `r${i}`, { address: `10.0.0.${i}/32`, interface: 'lo', vrf: 'default' })
   expect(await check(network)).toMatchObject({ verdict: 'unknown', judged: 0, failed: [] })
 })
 
