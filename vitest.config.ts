@@ -1,14 +1,18 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { defineConfig } from 'vitest/config'
+import { defaultExclude, defineConfig } from 'vitest/config'
+import { SLOW_TIER } from './scripts/slow-tier.mjs'
 import { TIERS } from './scripts/tiers.mjs'
 import { toTestTimeout } from './test/setup/background.ts'
+import BudgetReporter from './test/setup/budget-reporter.ts'
 import LongestFirst from './test/setup/sequencer.ts'
 import WhyReporter from './test/setup/why-reporter.ts'
 
 // .ci/run reads the results from this file.
 const json = process.env.NETQ_TEST_JSON
-const shown = ['default', new WhyReporter()] as const
+/** Set for `npm test` without paths. */
+const isQuick = process.env.NETQ_TEST_QUICK === '1'
+const shown = ['default', new WhyReporter(), ...(isQuick ? [new BudgetReporter()] : [])] as const
 
 // Cache compiled code for Vitest and the programs under test, as the installed services do.
 process.env.NODE_COMPILE_CACHE ??= join(import.meta.dirname, 'dist/.compile-cache')
@@ -44,6 +48,7 @@ export default defineConfig({
       test: {
         name: tier,
         include: [`test/${tier}/**/*.test.ts`],
+        exclude: [...defaultExclude, ...(isQuick ? SLOW_TIER : [])],
         setupFiles: [
           ...(GROUP[tier] === GROUP.cluster ? ['test/setup/admission.ts'] : []),
           'test/setup/cpu-share.ts',

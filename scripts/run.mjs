@@ -18,6 +18,7 @@ import { installModules, modulesAreCurrent } from './modules.mjs'
 import { SetupError } from './setup-error.mjs'
 import { buildSite, siteIsCurrent } from './site.mjs'
 import { selectSlowTests } from './slow-tests.mjs'
+import { SLOW_TIER } from './slow-tier.mjs'
 import { ensureSystem } from './system.mjs'
 import { DEFAULT_PATHS, findTier, listTestFiles, planTests, TIERS } from './tiers.mjs'
 
@@ -59,7 +60,7 @@ const engineTarget = (name) => ({
 })
 
 /**
- * Runs the checks, the tests of `npm test`, and the slow tests of the changed directories.
+ * Runs the checks, the tests of `npm test`, the slow tier, and the cluster and system tests of what changed.
  * @param {string[]} args the revision to compare with, if not the upstream branch
  */
 async function testChanged([base, ...rest]) {
@@ -93,11 +94,12 @@ const targets = {
   test: {
     needs: [],
     run(args) {
-      // Only without paths, so that CI and a developer who names a file get all its cases.
+      // CI, and a developer who names a path, get all its files and all their cases.
       if (!args.some(findTier)) process.env.NETQ_TEST_QUICK = '1'
       return testTarget(DEFAULT_PATHS).run(args)
     },
   },
+  'test:slow': testTarget(SLOW_TIER),
   'test:changed': { needs: [], run: testChanged },
   'test:all': testTarget(Object.keys(TIERS).map((tier) => `test/${tier}/`)),
   ...Object.fromEntries(Object.keys(TIERS).map((tier) => [`test:${tier}`, testTarget([`test/${tier}/`])])),

@@ -1,6 +1,8 @@
 import { join } from 'node:path'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
+import { SLOW_TIER } from '../../../scripts/slow-tier.mjs'
 import { DEFAULT_PATHS, listTestFiles, planTests, TIERS } from '../../../scripts/tiers.mjs'
+import BudgetReporter from '../../setup/budget-reporter.ts'
 import { SLOWEST } from '../../setup/sequencer.ts'
 
 const files = listTestFiles(join(import.meta.dirname, '../../..'))
@@ -44,4 +46,22 @@ test('only the tests that read the site of the manual have it built', () => {
   const needsSite = (path: string) => planTests([path], DEFAULT_PATHS).needs.includes('site')
   expect(['test/system/', './test/system/console/manual', 'test/cluster'].map(needsSite)).not.toContain(false)
   expect(['test/unit/', 'test/system/console/node.test.ts'].map(needsSite)).not.toContain(true)
+})
+
+test('every file of the slow tier exists, and npm test keeps a sample of every part', () => {
+  expect(SLOW_TIER.filter((file) => !files.includes(file))).toEqual([])
+  const toPart = (file: string) => file.split('/')[2]
+  const quick = files.filter((file) => /^test\/(unit|integration)\//.test(file) && !SLOW_TIER.includes(file))
+  expect([...new Set(SLOW_TIER.map(toPart)).difference(new Set(quick.map(toPart)))]).toEqual([])
+})
+
+test('a quick file that exceeds its CPU budget is reported', () => {
+  const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true)
+  const toModule = (cpuSeconds: number) => ({
+    relativeModuleId: `${cpuSeconds}.test.ts`,
+    project: { name: 'unit' },
+    meta: () => ({ cpuSeconds }),
+  })
+  new BudgetReporter().onTestRunEnd([toModule(1), toModule(9)])
+  expect(write.mock.calls).toEqual([[expect.stringMatching(/^Over budget: 9.test.ts took 9.0 s of CPU/)]])
 })
