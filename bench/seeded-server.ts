@@ -5,10 +5,12 @@ import { readPid, readUsage, startCpuMeter } from '../lab/cluster/process-usage.
 import type { LabServer } from '../lab/cluster/server.ts'
 import { until } from '../lab/util/until.ts'
 import { type CheckSource, createCheckSource } from '../src/alerting/checks/check-source.ts'
+import { requireServiceSecrets } from '../src/config/secrets.ts'
 import type { BaselineEditReply } from '../src/contracts/protocol/baseline.ts'
 import { EDIT_BASELINE_QUERY } from '../src/contracts/queries/specs.ts'
 import { createLog } from '../src/platform/log.ts'
 import { callDaemon } from '../src/platform/net/rpc-client.ts'
+import { StoreWatcher } from '../src/store/client/store-watcher.ts'
 import { applyBaselineEdit } from '../src/store/settings/baseline.ts'
 import { sendQuery } from './checks.ts'
 import type { NodeTables } from './clos-nodes.ts'
@@ -55,12 +57,15 @@ export async function withSeededServer(
     const rows = await seedStore(server, nodes)
     report.note(`${rows} rows`)
     const writer = new RowWriter(await connectToStore(server))
-    const source = createSource(server.paths, createLog('notifier', 'warning'), async () => writer.store)
+    const [{ paths }, log] = [server, createLog('notifier', 'warning')]
+    const watcher = new StoreWatcher({ paths, secrets: () => requireServiceSecrets(paths) }, log)
+    const source = createSource(paths, log, async () => writer.store, watcher)
     try {
       await finishStartup(server, report)
       await run({ server, rows, source, writer, report })
     } finally {
       await source.stop()
+      await watcher.close()
       writer.close()
     }
   }, build?.program)

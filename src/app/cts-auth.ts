@@ -1,5 +1,7 @@
 import { PROTOCOL_VERSIONS } from '../contracts/protocol/version.ts'
+import { ssoSetting } from '../contracts/settings/sso.ts'
 import { Daemon, startLoop } from '../platform/daemon/daemon.ts'
+import { FileWatcher } from '../platform/daemon/file-watcher.ts'
 import { openLocalStore } from '../server/api/core/forward-to-master.ts'
 import { editLogins } from '../server/api/security/agent-logins.ts'
 import type { AuditRecorder } from '../server/audit/recorder.ts'
@@ -14,8 +16,10 @@ import { ReplacedServerSilencer } from '../server/logins/replaced-server.ts'
 import { tendServerAgents } from '../server/logins/server-agents.ts'
 import { HttpsCertificateManager } from '../server/pki/https-certificate-manager.ts'
 import { DeviceAssigner } from '../server/pollers/assigner.ts'
-import { ProbeAssigner } from '../server/probes/assigner.ts'
+import { wakePollerIfNeeded } from '../server/pollers/wake-up.ts'
+import { PROBE_ASSIGNMENT_PAUSE_MS, ProbeAssigner } from '../server/probes/assigner.ts'
 import { buildStoreKeys } from '../store/client/keys.ts'
+import type { StoreWatcher } from '../store/client/store-watcher.ts'
 import { VERSION } from '../version.ts'
 import { serveAdminApi } from './cts-auth/admin-api.ts'
 import { createAuditRecorder, startAuditLoops } from './cts-auth/audit.ts'
@@ -25,8 +29,12 @@ import { type ClusterDaemonDeps, listCertificateNames, loadLocalServer } from '.
 import { isolateMisplacedServer, startAddressChangeCheck } from './cts-auth/misplaced-server.ts'
 import { createNotifierSettings, type NotifierSettings } from './cts-auth/notifier.ts'
 import { servePeers } from './cts-auth/peer-server.ts'
-import { createRateLimits, startPolicing } from './cts-auth/rate-limits.ts'
+import { createRateLimits, startRateLimits } from './cts-auth/rate-limits.ts'
 import { createConsoleSessions } from './cts-auth/sessions.ts'
+import { startStoreWatcher } from './store-watcher.ts'
+
+/** The changes that arrive within this time of a step are handled together. */
+const BATCH_PAUSE_MS = 500
 
 /** cts-auth: runs this server's control loop and its admin, peer and health APIs. Redis outlives it. */
 export class ClusterDaemon extends Daemon<ClusterDaemonDeps> {
@@ -65,22 +73,29 @@ export class ClusterDaemon extends Daemon<ClusterDaemonDeps> {
     await serveHealth(deps, server, health, limits)
 
     startAddressChangeCheck(deps, control)
-    startLoop(deps, 'notifier settings sync', () => notifier.sync())
-    startAuditLoops(deps, control, audit)
-    startLoop(deps, 'connection limiter', () => limits.connectionLimiter.poll())
+    const store = startStoreWatcher(deps)
+    notifier.startLoops(store)
+    startAuditLoops(deps, control, audit, store)
     startLoop(deps, 'disk flush', (signal) => {
       control.dataGuard.restoreOwedRecord()
       return control.flusher.step(server.self, signal)
     })
-    startLoop(deps, 'agent counter', () => limits.agentCounter.poll())
-    startLoop(deps, 'token use', () => tokenUse.poll())
+    startLoop(deps, 'token use', () => tokenUse.poll(), {
+      triggers: [tokenUse.added],
+      minPauseMs: BATCH_PAUSE_MS,
+    })
     startLoop(deps, 'console session check', (signal) => consoleSessions.monitor.poll(signal))
-    startLoop(deps, 'single sign-on setting', () => consoleSessions.ssoSetting.poll())
+    startLoop(deps, 'single sign-on setting', () => consoleSessions.ssoSetting.poll(), {
+      triggers: [store.watch((keys) => [keys.namedSetting(ssoSetting)])],
+    })
     startBackupLoops(deps, control, backups)
-    startLoop(deps, 'custom check sync', () => customChecks.poll())
-    startAgentLoops(deps, control)
-    startLoginLoops(deps, control, audit, notifier)
-    startPolicing(deps, limits)
+    startLoop(deps, 'custom check sync', () => customChecks.poll(), {
+      triggers: [new FileWatcher(deps.paths.checks), store.watch((keys) => [keys.checks])],
+      minPauseMs: BATCH_PAUSE_MS,
+    })
+    startAgentLoops(deps, control, store)
+    startLoginLoops(deps, control, audit, notifier, store)
+    startRateLimits(deps, control, limits)
     await startControlLoop(deps, control)
     await deps.systemd.ready()
     deps.log.info(`started, version ${VERSION}`)
@@ -90,13 +105,17 @@ export class ClusterDaemon extends Daemon<ClusterDaemonDeps> {
 function startAgentLoops(
   deps: ClusterDaemonDeps,
   { local, controller, observer, addReportFields }: ControlLoop,
+  store: StoreWatcher,
 ): void {
   const openStore = async () => ({
     redis: await local.redisWithLongTimeout(),
     keys: buildStoreKeys(controller.secrets.prefix),
     prefix: controller.secrets.prefix,
   })
-  startLoop(deps, 'host renames', async () => grantRenames(await openStore().catch(() => undefined)))
+  startLoop(deps, 'host renames', async () => grantRenames(await openStore().catch(() => undefined)), {
+    triggers: [store.watch((keys) => [keys.renames])],
+    minPauseMs: BATCH_PAUSE_MS,
+  })
   const searching = new SearchingAgentDetector(async () => {
     const redis = observer.last?.view.mine.redis
     return redis?.linkUp && !redis.lost ? local.redisWithLongTimeout() : undefined
@@ -104,9 +123,31 @@ function startAgentLoops(
   addReportFields(() => searching.reportFields)
   startLoop(deps, 'searching agents', () => searching.poll())
   const probeAssigner = new ProbeAssigner(openStore)
-  startLoop(deps, 'probe assignment', () => probeAssigner.poll())
+  const assignProbes = async () => {
+    const cooldownMs = probeAssigner.getCooldownMs()
+    return cooldownMs > 0 ? cooldownMs : probeAssigner.poll()
+  }
+  startLoop(deps, 'probe assignment', assignProbes, {
+    triggers: [
+      store.watch((keys) => [
+        keys.scalarsChanged,
+        keys.log,
+        keys.hosts,
+        keys.intent,
+        keys.labels,
+        keys.devices,
+      ]),
+    ],
+    minPauseMs: PROBE_ASSIGNMENT_PAUSE_MS,
+  })
   const deviceAssigner = new DeviceAssigner(openStore, deps.log)
-  startLoop(deps, 'device assignment', () => deviceAssigner.poll())
+  startLoop(deps, 'device assignment', () => deviceAssigner.poll(), {
+    triggers: [store.watch((keys) => [keys.devices, keys.assignments])],
+    minPauseMs: BATCH_PAUSE_MS,
+  })
+  startLoop(deps, 'poller wake-up', () => wakePollerIfNeeded(deps.paths, openStore), {
+    triggers: [store.watch((keys) => [keys.devices]), new FileWatcher(deps.paths.pollerIdleMarker)],
+  })
 }
 
 /** Starts watching and renewing this server's HTTPS certificate. */
@@ -117,7 +158,12 @@ function startHttpsCertificates(
   const certificates = new HttpsCertificateManager(deps.paths, identity, deps.log, () =>
     listCertificateNames(addresses.address),
   )
-  startLoop(deps, 'HTTPS certificates', async () => certificates.poll(Date.now()))
+  const { operatorCertificate, operatorKey, installedCertificate } = deps.paths
+  startLoop(deps, 'HTTPS certificates', async () => certificates.poll(Date.now()), {
+    triggers: [new FileWatcher(operatorCertificate, operatorKey, installedCertificate)],
+    // A chain counts as complete once two polls have found the same files.
+    minPauseMs: 2 * BATCH_PAUSE_MS,
+  })
   addReportFields(() => certificates.reportFields)
   return certificates
 }
@@ -153,13 +199,18 @@ function startLoginLoops(
   control: ControlLoop,
   audit: AuditRecorder,
   notifier: NotifierSettings,
+  store: StoreWatcher,
 ): void {
   const { self, identity, local, controller, observer } = control
   const synchronizer = new AclSynchronizer({
     openAdmin: () => local.redisWithLongTimeout(),
     secrets: () => controller.secrets,
   })
-  startLoop(deps, 'Redis users', () => synchronizer.poll())
+  startLoop(deps, 'Redis users', () => synchronizer.poll(), {
+    // The server's report shows the setting, the keys in use, and an anonymous user with the wrong rights.
+    triggers: [store.watch((keys) => [keys.logins, keys.scalarsChanged]), controller.changed],
+    minPauseMs: BATCH_PAUSE_MS,
+  })
   const silencer = new ReplacedServerSilencer((host, server) =>
     notifier.changeWindows.openForReplacedServer(host, server),
   )
@@ -167,16 +218,28 @@ function startLoginLoops(
     const master = observer.last && findMasterReport([...collectReports(observer.last.view).values()])
     return (master?.protocol ?? 0) >= PROTOCOL_VERSIONS.serverJoin
   }
-  startLoop(deps, "servers' agents", () =>
-    tendServerAgents({
-      paths: deps.paths,
-      self,
-      fingerprint: identity.fingerprint,
-      silencer,
-      canMasterEnroll,
-      openStore: () => openLocalStore(control),
-      write: (edit) => editLogins(control, edit),
-      audit: (event) => audit.record(event),
-    }),
+  const { agentSecret, agentToken, agentStatus, nodeIdentity } = deps.paths
+  startLoop(
+    deps,
+    "servers' agents",
+    () =>
+      tendServerAgents({
+        paths: deps.paths,
+        self,
+        fingerprint: identity.fingerprint,
+        silencer,
+        canMasterEnroll,
+        openStore: () => openLocalStore(control),
+        write: (edit) => editLogins(control, edit),
+        audit: (event) => audit.record(event),
+      }),
+    {
+      triggers: [
+        new FileWatcher(agentSecret, agentToken, agentStatus, nodeIdentity),
+        store.watch((keys) => [keys.serverAgents, keys.serverHosts, keys.owners, keys.hosts, keys.departed]),
+        controller.changed,
+      ],
+      minPauseMs: BATCH_PAUSE_MS,
+    },
   )
 }

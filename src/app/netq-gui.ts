@@ -6,15 +6,20 @@ import { StaticFiles } from '../console/static-files.ts'
 import { CONSOLE_PORT } from '../contracts/protocol/console-api.ts'
 import { HttpsServer } from '../http/https-server.ts'
 import { Daemon, startLoop } from '../platform/daemon/daemon.ts'
+import { WATCHDOG_FEED_INTERVAL_MS } from '../platform/daemon/sd-notify.ts'
+import type { StandbyDaemonDeps } from '../platform/daemon/standby.ts'
+import { Standby } from '../platform/daemon/standby.ts'
 import { BUNDLE_DIR } from '../platform/daemon/supervisor.ts'
 import { VERSION } from '../version.ts'
 
-const REDIRECT_RETRY_MS = 5000
-
-/** netq-gui: the web console. It has no privileges of its own and forwards requests to netqd and cts-auth. */
-export class ConsoleDaemon extends Daemon {
+/**
+ * netq-gui: the web console. It has no privileges of its own and forwards requests to netqd and cts-auth. It
+ * goes on standby when idle.
+ */
+export class ConsoleDaemon extends Daemon<StandbyDaemonDeps> {
   async start(): Promise<void> {
     const { paths, address, bindAddress, log, systemd, shutdownHooks } = this.deps
+    const standby = new Standby(this.deps)
     const staticFiles = new StaticFiles(join(BUNDLE_DIR, 'web'))
     const manualDirectory = join(BUNDLE_DIR, 'docs')
     const sessions = new ConsoleSessionCache(paths)
@@ -28,21 +33,36 @@ export class ConsoleDaemon extends Daemon {
       manualDirectory,
       log,
     })
-    const httpsServer = new HttpsServer({ paths, address, bindAddress, port: CONSOLE_PORT, listener, log })
+    const httpsServer = new HttpsServer({
+      paths,
+      address,
+      bindAddress,
+      port: CONSOLE_PORT,
+      listener,
+      log,
+      standby,
+    })
     shutdownHooks.add('console HTTPS server', () => httpsServer.close())
     // Each port has its own retry loop, so a port in use blocks neither the other port nor startup.
-    const feedWatchdog = () => systemd.alive()
-    startLoop(this.deps, 'console HTTPS server', () => httpsServer.reloadCertificate(), feedWatchdog)
+    startLoop(this.deps, 'console HTTPS server', () => httpsServer.reloadCertificate(), {
+      triggers: [httpsServer.certificateFiles],
+    })
     let redirectServer: Awaited<ReturnType<typeof startConsoleRedirect>> | undefined
     shutdownHooks.add('HTTP redirect server', () => {
       redirectServer?.close()
       redirectServer?.closeAllConnections()
     })
     startLoop(this.deps, 'HTTP redirect server', async () => {
-      redirectServer ??= await startConsoleRedirect({ address, bindAddress })
-      return REDIRECT_RETRY_MS
+      redirectServer ??= await startConsoleRedirect({ address, bindAddress }, standby)
+      return Infinity
     })
     await systemd.ready()
-    log.info(`started, version ${VERSION}`)
+    log.info(standby.hasResumed ? 'resumed' : `started, version ${VERSION}`)
+    startLoop(this.deps, 'standby', async () => {
+      systemd.alive()
+      // A port that is not open yet could not wake the daemon.
+      const isNeeded = !httpsServer.isListening || sessions.hasPendingLogouts
+      return Math.min(WATCHDOG_FEED_INTERVAL_MS, isNeeded ? Infinity : standby.enterIfIdle())
+    })
   }
 }

@@ -20,16 +20,18 @@ import { HistoryBackfill } from '../history/sync/backfill.ts'
 import { createHistoryPeers } from '../history/sync/peer-client.ts'
 import { createHistoryRpcServer } from '../history/sync/rpc-handler.ts'
 import { Daemon, startLoop } from '../platform/daemon/daemon.ts'
+import { ChangeSignal } from '../platform/daemon/trigger.ts'
 import { listenOnGroupSocket } from '../platform/net/unix-listen.ts'
 import { createReaderConnection } from '../store/client/local-connection.ts'
 import { readSettledTime } from '../store/read/store-clock.ts'
 import { VERSION } from '../version.ts'
+import { startStoreWatcher } from './store-watcher.ts'
 
 const RETENTION_INTERVAL_MS = 60_000
 /** Shorter than the retention interval, because one host can send about 10 MB per second. */
 const SIZE_CHECK_INTERVAL_MS = 10_000
-/** Interval for checking the history directory for a backup to import. */
-const IMPORT_POLL_MS = 1000
+/** The changes that arrive within this time of a step share a transaction. */
+const INGEST_BATCH_MS = 500
 
 /** netq-history: records the change log of the local store in the history database. */
 export class HistoryDaemon extends Daemon {
@@ -55,8 +57,20 @@ export class HistoryDaemon extends Daemon {
         return 0
       }
     }
-    const ingest = withRecovery(() => consumer.step())
-    startLoop(this.deps, 'history ingest', ingest, () => systemd.alive())
+    // The backup that was staged for a restore is imported once the history has seen that restore.
+    const restored = new ChangeSignal()
+    const readRestoreId = () => file.metadata.readCheckpoint()?.restored
+    const ingest = withRecovery(async () => {
+      const before = readRestoreId()
+      const delayMs = await consumer.step()
+      if (readRestoreId() !== before) restored.notify()
+      return delayMs
+    })
+    startLoop(this.deps, 'history ingest', ingest, {
+      triggers: [startStoreWatcher(this.deps).watch((keys) => [keys.log])],
+      minPauseMs: INGEST_BATCH_MS,
+      afterStep: () => systemd.alive(),
+    })
     startLoop(this.deps, 'history retention', async () => {
       const store = await connection.get()
       const [limits, now] = await Promise.all([
@@ -91,9 +105,9 @@ export class HistoryDaemon extends Daemon {
       if (importWaitMs !== undefined) return importWaitMs
       if (performance.now() >= backfillDueMs)
         backfillDueMs = (await backfill.step(file, readRetentionCutoff(file, Date.now()))) + performance.now()
-      return Math.min(IMPORT_POLL_MS, backfillDueMs - performance.now())
+      return backfillDueMs - performance.now()
     })
-    startLoop(this.deps, 'history backfill', transfer)
+    startLoop(this.deps, 'history backfill', transfer, { triggers: [restored] })
     await systemd.ready()
     log.info(`started, version ${VERSION}`)
   }

@@ -1,6 +1,9 @@
 import { VENDORS } from '../collect/vendors/index.ts'
 import { requireServiceSecrets } from '../config/secrets.ts'
 import { Daemon, startLoop } from '../platform/daemon/daemon.ts'
+import { WATCHDOG_FEED_INTERVAL_MS } from '../platform/daemon/sd-notify.ts'
+import type { StandbyDaemonDeps } from '../platform/daemon/standby.ts'
+import { Standby } from '../platform/daemon/standby.ts'
 import { getBoundAddress } from '../platform/net/server-addresses.ts'
 import { listenOnGroupSocket } from '../platform/net/unix-listen.ts'
 import { StoredLoginLedger } from '../poller/commands/login-ledger.ts'
@@ -12,17 +15,27 @@ import { TrapRouter } from '../poller/trap-router.ts'
 import { listLocalAddresses } from '../server/peers/local-address.ts'
 import { createReaderConnection } from '../store/client/local-connection.ts'
 import { VERSION } from '../version.ts'
+import { startStoreWatcher } from './store-watcher.ts'
 
-const MASTER_CHECK_INTERVAL_MS = 500
+/** An import adds its devices one call after the other. */
+const DEVICE_BATCH_MS = 1000
 /** Below the unit's TimeoutStopSec. */
 const STOP_TIMEOUT_MS = 9000
 const FINISH_LOGINS_MS = 7000
 
-/** netq-poller: reads this server's share of the devices that have no agent, and pushes like an agent. */
-export class PollerDaemon extends Daemon {
+/**
+ * netq-poller: reads this server's share of the devices that have no agent, and pushes like an agent. Without
+ * devices it goes on standby, from which cts-auth wakes it.
+ */
+export class PollerDaemon extends Daemon<StandbyDaemonDeps> {
   async start(): Promise<void> {
     const { deps } = this
     const { paths, address, log, systemd, shutdownHooks } = deps
+    const standby = new Standby({
+      ...deps,
+      socketPath: paths.pollerSocket,
+      idleMarker: paths.pollerIdleMarker,
+    })
     const secrets = () => requireServiceSecrets(paths)
     const local = createReaderConnection({ paths, secrets, commandMs: 5000 })
     shutdownHooks.add('Redis connection', () => local.close())
@@ -39,30 +52,40 @@ export class PollerDaemon extends Daemon {
       findSelf: (servers) =>
         address ?? listLocalAddresses().find((ip) => servers.includes(ip)) ?? '127.0.0.1',
       onDevices(devices) {
-        traps.devices = devices
+        traps.setDevices(devices)
       },
     })
     shutdownHooks.add('devices', () => poller.stop())
+    const store = startStoreWatcher(deps)
     startLoop(
       deps,
-      'polling',
-      () => poller.step(),
-      () => systemd.alive(),
+      'master check',
+      async () => {
+        // The polling loop reports an outage of Redis.
+        if (link.current) await local.read((handle) => link.checkMaster(handle)).catch(() => {})
+        return Infinity
+      },
+      { triggers: [store.watch((keys) => [keys.roles])] },
     )
-    startLoop(deps, 'master check', async () => {
-      // The polling loop reports an outage of Redis.
-      if (link.current) await local.read((store) => link.checkMaster(store)).catch(() => {})
-      return MASTER_CHECK_INTERVAL_MS
-    })
-    startLoop(deps, 'traps', () => traps.step())
+    startLoop(deps, 'traps', () => traps.step(), { triggers: [traps.changed] })
     const server = createRequestServer(drivers, log)
-    await listenOnGroupSocket(server, paths.pollerSocket, undefined)
+    await standby.listen(server, () => listenOnGroupSocket(server, paths.pollerSocket, undefined))
     shutdownHooks.add('Unix socket', () => {
       server.close()
       server.closeAllConnections()
     })
     await systemd.ready()
-    log.info(`started, version ${VERSION}`)
+    log.info(standby.hasResumed ? 'resumed' : `started, version ${VERSION}`)
+    const poll = async (signal: AbortSignal) => {
+      const delayMs = await poller.step()
+      if (poller.hasDevices) standby.postpone()
+      return signal.aborted ? 0 : Math.min(delayMs, standby.enterIfIdle(), WATCHDOG_FEED_INTERVAL_MS)
+    }
+    startLoop(deps, 'polling', poll, {
+      triggers: [store.watch((keys) => [keys.devices, keys.pollerKey])],
+      minPauseMs: DEVICE_BATCH_MS,
+      afterStep: () => systemd.alive(),
+    })
   }
 
   override stop(): Promise<void> {

@@ -1,5 +1,6 @@
 import { readNetqConfig } from '../config/netq-yml.ts'
 import { Daemon, startLoop } from '../platform/daemon/daemon.ts'
+import { ChangeSignal } from '../platform/daemon/trigger.ts'
 import { errorMessage } from '../platform/log.ts'
 import { requireSupportedFileFormats } from '../platform/versioned-files.ts'
 import { ensureStatsPasswords, openStatsReadPort, openStatsStore } from '../stats/backend.ts'
@@ -10,6 +11,31 @@ import { createStatsPeers } from '../stats/peer-client.ts'
 import { StatsStreamReader } from '../stats/redis-stream-reader.ts'
 import { StatsWriter } from '../stats/writer.ts'
 import { VERSION } from '../version.ts'
+import { startStoreWatcher } from './store-watcher.ts'
+
+/** The samples that arrive within this time of a write share the next one. */
+const WRITE_BATCH_MS = 1000
+
+/** Wakes a backfill after a step that has recorded a gap. */
+class GapSignal extends ChangeSignal {
+  private readonly backfill: StatsBackfill
+  private hasGap = false
+
+  constructor(backfill: StatsBackfill) {
+    super()
+    this.backfill = backfill
+  }
+
+  readonly begin = (): void => {
+    this.backfill.reset()
+    this.hasGap = true
+  }
+
+  announce(): void {
+    if (this.hasGap) this.notify()
+    this.hasGap = false
+  }
+}
 
 /** netq-stats-pushd: copies counters, resources and optics from the local store into the local InfluxDB. */
 export class StatsDaemon extends Daemon {
@@ -23,11 +49,17 @@ export class StatsDaemon extends Daemon {
     shutdownHooks.add('Redis connection', () => stream.close())
     const peers = createStatsPeers(paths.ctsAuthSocket, 'counters')
     const backfill = new StatsBackfill({ store, peers, retentionDays, log })
-    const onGap = () => backfill.reset()
-    const writer = new StatsWriter({ stream, store, passwords, retentionDays, onGap, log })
-    const feedWatchdog = () => systemd.alive()
-    startLoop(this.deps, 'statistics', () => writer.step(), feedWatchdog)
-    startLoop(this.deps, 'statistics backfill', (signal) => backfill.step(signal))
+    const gaps = new GapSignal(backfill)
+    const writer = new StatsWriter({ stream, store, passwords, retentionDays, onGap: gaps.begin, log })
+    startLoop(this.deps, 'statistics', () => writer.step(), {
+      triggers: [startStoreWatcher(this.deps).watch((keys) => [keys.stats])],
+      minPauseMs: WRITE_BATCH_MS,
+      afterStep() {
+        systemd.alive()
+        gaps.announce()
+      },
+    })
+    startLoop(this.deps, 'statistics backfill', (signal) => backfill.step(signal), { triggers: [gaps] })
     this.startGaugeLoops(store.gauges, retentionDays, writer)
     try {
       const port = await openStatsReadPort(paths, address, log)
@@ -48,10 +80,12 @@ export class StatsDaemon extends Daemon {
     shutdownHooks.add('Redis connection for gauges', () => reader.close())
     const peers = createStatsPeers(paths.ctsAuthSocket, 'gauges')
     const backfill = new StatsBackfill({ store, peers, retentionDays, log })
-    const recorder = new GaugeRecorder({ reader, store, onGap: () => backfill.reset(), log })
-    startLoop(this.deps, 'resources and optics', async () =>
-      writer.isReady ? recorder.step() : GAUGE_POLL_INTERVAL_MS,
-    )
-    startLoop(this.deps, 'resources and optics backfill', (signal) => backfill.step(signal))
+    const gaps = new GapSignal(backfill)
+    const recorder = new GaugeRecorder({ reader, store, onGap: gaps.begin, log })
+    const record = async () => (writer.isReady ? recorder.step() : GAUGE_POLL_INTERVAL_MS)
+    startLoop(this.deps, 'resources and optics', record, { afterStep: () => gaps.announce() })
+    startLoop(this.deps, 'resources and optics backfill', (signal) => backfill.step(signal), {
+      triggers: [gaps],
+    })
   }
 }

@@ -11,11 +11,15 @@ import { PinnedServerCertificates } from '../http/pinned-certificates.ts'
 import { type HttpReply, toProblemReply } from '../http/reply.ts'
 import { ResponseMemoryBudget } from '../http/response-memory-budget.ts'
 import { isUnexpectedError } from '../http/unexpected-error.ts'
-import { Daemon, type DaemonDeps, startLoop } from '../platform/daemon/daemon.ts'
+import { Daemon, startLoop } from '../platform/daemon/daemon.ts'
+import { WATCHDOG_FEED_INTERVAL_MS } from '../platform/daemon/sd-notify.ts'
+import type { StandbyDaemonDeps } from '../platform/daemon/standby.ts'
 import { Standby } from '../platform/daemon/standby.ts'
+import { ChangeSignal } from '../platform/daemon/trigger.ts'
 import { loadPeerAccountReader, loadPeerCredentialsReader } from '../platform/native/ffi.ts'
 import { toVrfDevice } from '../platform/native/vrf.ts'
 import { callDaemon } from '../platform/net/rpc-client.ts'
+import { listenOnPublicSocket } from '../platform/net/unix-listen.ts'
 import { LoginForwarder } from '../query/access/login-forwarder.ts'
 import { ReadAuthorizer } from '../query/access/read-authorizer.ts'
 import { MetricsEndpoint } from '../query/metrics/endpoint.ts'
@@ -31,28 +35,25 @@ import { createQueryRpcListener, type QueryListenerDeps } from '../query/service
 import { QueryScheduler } from '../query/service/scheduler.ts'
 import { TokenAuthenticator, type TokenAuthenticatorDeps } from '../query/service/token-authenticator.ts'
 import { SiteFanOut } from '../query/sites/fan-out.ts'
+import { INDEX_BATCH_MS } from '../store/read/key-index.ts'
 import { readNamedRecords } from '../store/settings/read.ts'
 import type { QueryQueueClass } from '../tables/core/table.ts'
 import { VERSION } from '../version.ts'
+import { startStoreWatcher } from './store-watcher.ts'
 
-const SELF_CHECK_INTERVAL_MS = 2000
-const STORE_RETRY_MS = 5000
+/** The uses of tokens that arrive within this time of a report go into the next. */
+const TOKEN_USE_BATCH_MS = 1000
 /** The precision of a token's last use. Each report costs a write on the master. */
 const TOKEN_USE_INTERVAL_MS = 60_000
 
 /** Per local user. A script may start hundreds of `netq` processes. */
 const MAX_USER_REQUESTS_PER_SECOND = 500
 
-interface QueryDaemonDeps extends DaemonDeps {
-  /** The environment, if the daemon has the process to itself. Without it, it never goes on standby. */
-  readonly env?: NodeJS.ProcessEnv
-}
-
 /**
  * netqd: serves queries from the local store on a telemetry server. On a node it relays them, and goes on
  * standby when idle.
  */
-export class QueryDaemon extends Daemon<QueryDaemonDeps> {
+export class QueryDaemon extends Daemon<StandbyDaemonDeps> {
   private readonly dispatcher: QueryDispatcher
   private readonly scheduler = new QueryScheduler()
   private readonly sites: SiteFanOut
@@ -60,7 +61,7 @@ export class QueryDaemon extends Daemon<QueryDaemonDeps> {
   /** The server that answered last before the standby. */
   private lastServer: string | undefined
 
-  constructor(deps: QueryDaemonDeps) {
+  constructor(deps: StandbyDaemonDeps) {
     super(deps)
     this.dispatcher = new QueryDispatcher(deps.paths, deps.address, deps.log)
     this.sites = new SiteFanOut({
@@ -74,12 +75,10 @@ export class QueryDaemon extends Daemon<QueryDaemonDeps> {
   async start(): Promise<void> {
     const { paths, address, bindAddress, log, systemd, shutdownHooks } = this.deps
     const standby = new Standby({
-      log,
-      shutdownHooks,
+      ...this.deps,
       socketPath: paths.netqdSocket,
       idleMarker: paths.netqdIdleMarker,
       residentFile: paths.serviceSecrets,
-      env: this.deps.env ?? { NETQ_IDLE_SECONDS: '0' },
     })
     this.lastServer = standby.savedState
     shutdownHooks.add('Redis connection', () => this.dispatcher.close())
@@ -98,16 +97,24 @@ export class QueryDaemon extends Daemon<QueryDaemonDeps> {
     )
     // cts-auth may have stopped first.
     shutdownHooks.add('token use', () => tokenUse.flush().catch(() => {}))
-    startLoop(this.deps, 'token use report', () => tokenUse.poll())
+    const tokenUsed = new ChangeSignal()
+    startLoop(this.deps, 'token use report', () => tokenUse.poll(), {
+      triggers: [tokenUsed],
+      minPauseMs: TOKEN_USE_BATCH_MS,
+    })
     const tokenDeps: TokenAuthenticatorDeps = {
       log,
       token: (text) => this.dispatcher.token(text),
-      recordTokenUse: (use) => tokenUse.record(use),
+      recordTokenUse(use) {
+        tokenUse.record(use)
+        tokenUsed.notify()
+      },
     }
     const access = new ReadAuthorizer(this.dispatcher.readStore, new TokenAuthenticator(tokenDeps))
-    startLoop(this.deps, 'read access', async () =>
-      existsSync(paths.serviceSecrets) ? access.poll() : STORE_RETRY_MS,
-    )
+    const store = startStoreWatcher(this.deps)
+    startLoop(this.deps, 'read access', () => access.poll(), {
+      triggers: [store.watch((keys) => [keys.scalarsChanged])],
+    })
     const peerOf = await loadPeerCredentialsReader()
     const serviceUid = process.getuid?.()
     // Every local user may query; the client's name only serves fair queuing. The console runs as the service
@@ -123,7 +130,7 @@ export class QueryDaemon extends Daemon<QueryDaemonDeps> {
     const server = createServer(shared.latency.serve(access.anonymousReaders.serve(local)))
     limitConnectionsPerUser(server, peerOf, serviceUid, MAX_USER_REQUESTS_PER_SECOND)
     logThrottledClients(server, 'Unix socket', log)
-    await standby.listen(server)
+    await standby.listen(server, () => listenOnPublicSocket(server, paths.netqdSocket))
     shutdownHooks.add('Unix socket', () => {
       server.close()
       server.closeAllConnections()
@@ -146,14 +153,12 @@ export class QueryDaemon extends Daemon<QueryDaemonDeps> {
     const logins = new LoginForwarder(this.dispatcher.readStore, paths.ctsAuthSocket, log)
     const httpsServer = createQueryHttpsServer({ paths, address, bindAddress, log }, logins.serve(rpc), rest)
     shutdownHooks.add('HTTPS server', () => httpsServer.close())
-    startLoop(this.deps, 'HTTPS server', () => httpsServer.reloadCertificate())
-    startLoop(this.deps, 'key index', async () => {
-      if (!existsSync(paths.serviceSecrets)) return STORE_RETRY_MS
-      return this.dispatcher.maintainIndex().catch((error: unknown) => {
-        // Queries report an unavailable store.
-        if (isUnexpectedError(error)) throw error
-        return STORE_RETRY_MS
-      })
+    startLoop(this.deps, 'HTTPS server', () => httpsServer.reloadCertificate(), {
+      triggers: [httpsServer.certificateFiles],
+    })
+    startLoop(this.deps, 'key index', () => this.maintainIndex(), {
+      triggers: [store.watch((keys) => [keys.log])],
+      minPauseMs: INDEX_BATCH_MS,
     })
     await systemd.ready()
     log.info(standby.hasResumed ? 'resumed' : `started, version ${VERSION}`)
@@ -163,8 +168,19 @@ export class QueryDaemon extends Daemon<QueryDaemonDeps> {
       systemd.alive()
       if (signal.aborted) return 0
       const untilIdleMs = standby.enterIfIdle(this.relay?.preferredServer ?? this.lastServer)
-      return Math.min(untilIdleMs, SELF_CHECK_INTERVAL_MS)
+      return Math.min(untilIdleMs, WATCHDOG_FEED_INTERVAL_MS)
     })
+  }
+
+  private async maintainIndex(): Promise<number> {
+    if (!existsSync(this.deps.paths.serviceSecrets)) return Infinity
+    try {
+      return await this.dispatcher.maintainIndex()
+    } catch (error) {
+      // Queries report an unavailable store.
+      if (isUnexpectedError(error)) throw error
+      return Infinity
+    }
   }
 
   private showAsServer(request: QueryRequest, queryClass: QueryQueueClass): Promise<HttpReply> {

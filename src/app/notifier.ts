@@ -3,11 +3,15 @@ import { AlertStore } from '../alerting/engine/alert-store.ts'
 import { AlertEngine } from '../alerting/engine/engine.ts'
 import { ThresholdSource } from '../alerting/thresholds/threshold-source.ts'
 import { requireServiceSecrets } from '../config/secrets.ts'
+import { STEP_MS } from '../contracts/alerts/timing.ts'
+import type { ClusterViewRequest } from '../contracts/cluster/cluster-view-schema.ts'
 import { clusterViewSchema } from '../contracts/cluster/cluster-view-schema.ts'
 import type { ClusterView } from '../contracts/protocol/local-api.ts'
 import type { AgentRecord, StoreHealth } from '../contracts/queries/store-reader.ts'
+import { validationSetting } from '../contracts/settings/scheduled-validation.ts'
 import type { Event } from '../notifier/channels/types.ts'
 import { CheckScheduler } from '../notifier/check-scheduler.ts'
+import { ClusterChangeWatch } from '../notifier/cluster-change-watch.ts'
 import { formatOwnConsoleUrl } from '../notifier/dispatch/console-link.ts'
 import { DeliveryRecordBuffer } from '../notifier/dispatch/delivery-record-buffer.ts'
 import { NotificationDispatcher } from '../notifier/dispatch/dispatcher.ts'
@@ -47,10 +51,18 @@ import { replaceStatusFile } from '../platform/files.ts'
 import { errorMessage, type Logger, type LogLevel } from '../platform/log.ts'
 import { callDaemon } from '../platform/net/rpc-client.ts'
 import type { InstallPaths } from '../platform/paths.ts'
+import { StoreWatcher } from '../store/client/store-watcher.ts'
 import type { LocalStoreReader } from '../store/read/reader.ts'
 
-/** The interval for polling the servers, the agents and the settings. */
-const POLL_INTERVAL_MS = 2000
+/**
+ * The interval for reading the servers and the agents, whose silence nothing announces. It is the longer one
+ * while the cluster rests and no node is about to change its status.
+ */
+const POLL_INTERVAL_MS = { watchful: 2000, resting: 5000 }
+/** With the longer interval, a cts-auth that hangs in an outage still lets the alarm go out within 30 s. */
+const VIEW_TIMEOUT_MS = 4000
+/** A duty that keeps changing hands is read this often. */
+const DUTY_BATCH_MS = 200
 /** The longest that a slow disk may delay a notification. */
 const FLUSH_TIMEOUT_MS = 1000
 /** Alerts compare the times in the log with this server's clock. */
@@ -89,6 +101,7 @@ export interface NotifierDeps {
  */
 export class Notifier {
   private readonly deps: NotifierDeps
+  private readonly watcher: StoreWatcher
   private readonly local: NotifierRedisConnections
   private readonly masters: MasterConnections
   private readonly roster: DutyRoster
@@ -99,6 +112,7 @@ export class Notifier {
   private readonly dispatcher: NotificationDispatcher
   private readonly pendingRecords: DeliveryRecordBuffer
   private readonly checks: CheckSource
+  private readonly thresholds: ThresholdSource
   private readonly alerts: AlertEngine
   private readonly settings = new SettingsCache()
   private readonly fallbackSettings = new SettingsCache()
@@ -120,6 +134,10 @@ export class Notifier {
 
   constructor(deps: NotifierDeps) {
     this.deps = deps
+    this.watcher = new StoreWatcher(
+      { paths: deps.paths, secrets: () => requireServiceSecrets(deps.paths) },
+      deps.log,
+    )
     this.local = new NotifierRedisConnections(deps.paths)
     this.observer = new StatusChangeObserver(deps.getAgentStatus, deps.listUnreadableTables)
     this.pendingRecords = new DeliveryRecordBuffer(deps.paths.notifierUnrecorded, deps.log)
@@ -149,11 +167,18 @@ export class Notifier {
       flushStore: () => this.flushStore(),
       refreshSettings,
       getSettings: () => this.settings.current ?? this.fallbackSettings.current!,
+      watchLog: () => this.watcher.watch((keys) => [keys.log]),
       isRefuted: (event) => this.refuteAlarm(event),
     })
-    this.checks = createCheckSource(deps.paths, deps.log, () => this.roster.openMaster('alerts'))
+    this.checks = createCheckSource(
+      deps.paths,
+      deps.log,
+      () => this.roster.openMaster('alerts'),
+      this.watcher,
+    )
+    this.thresholds = new ThresholdSource(deps.paths, deps.log)
     this.alerts = new AlertEngine({
-      sources: [this.checks, new ThresholdSource(deps.paths, deps.log)],
+      sources: [this.checks, this.thresholds],
       checks: this.checks,
       openStore: async () => {
         const isOnDuty = await this.alertsDuty.review()
@@ -177,34 +202,71 @@ export class Notifier {
       { openIfOnDuty: () => this.openIfOnDuty(), readHealth: () => this.local.reader().health() },
       log,
     )
-    const step = async () => {
-      await this.poll()
-      return POLL_INTERVAL_MS
-    }
+    const { watcher, roster } = this
+    const cluster = new ClusterChangeWatch(paths.ctsAuthSocket)
+    const stepAlerts = async () =>
+      Math.min(await this.alerts.step(), this.alertsDuty.isInDoubt ? STEP_MS : Infinity)
     this.loops = [
-      new BackgroundLoop('cluster poll', log, step, () => this.deps.onPollEnd()),
-      new BackgroundLoop('scheduled checks', log, () => checks.runDueChecks()),
-      new BackgroundLoop('alerts', log, () => this.alerts.step()),
+      new BackgroundLoop('cluster watch', log, (signal) => cluster.step(signal)),
+      new BackgroundLoop('cluster poll', log, () => this.poll(), {
+        triggers: [
+          cluster.changed,
+          roster.changed,
+          watcher.watch((keys) => [keys.settings, keys.scalarsChanged, keys.labels, keys.hosts, keys.asking]),
+        ],
+        // A server's status counts once two polls agree, so they must not follow each other closely.
+        minPauseMs: POLL_INTERVAL_MS.watchful,
+        afterStep: () => this.deps.onPollEnd(),
+      }),
+      new BackgroundLoop('duties', log, () => roster.step(), {
+        triggers: [roster.enlisted, watcher.watch((keys) => [keys.cursors])],
+        minPauseMs: DUTY_BATCH_MS,
+      }),
+      new BackgroundLoop('scheduled checks', log, () => checks.runDueChecks(), {
+        triggers: [roster.changed, watcher.watch((keys) => [keys.namedSetting(validationSetting)])],
+        minPauseMs: STEP_MS,
+      }),
+      new BackgroundLoop('alerts', log, stepAlerts, {
+        triggers: [
+          ...[roster.changed, this.checks.changed, this.thresholds.changed],
+          watcher.watch((keys) => [keys.log, keys.settings, keys.scalarsChanged]),
+        ],
+        minPauseMs: STEP_MS,
+      }),
     ]
   }
 
   async stop(): Promise<void> {
     await Promise.all(this.loops.map((loop) => loop.stop()))
     await Promise.all([this.alerts.stop(), this.dispatcher.close()])
+    await this.watcher.close()
     this.masters.close()
     this.local.close()
     const files = [this.savedSettings, this.savedAlarm, this.peerProbe, this.pendingRecords]
     await Promise.all(files.map(({ written }) => written))
   }
 
-  /** Polls the state that is not in the change log. The alarm needs neither cts-auth nor Redis. */
-  private async poll(): Promise<void> {
-    this.netqd.ask()
+  /**
+   * Polls the state that is not in the change log. The alarm needs neither cts-auth nor Redis.
+   * @returns the delay until the next poll, in milliseconds
+   */
+  private async poll(): Promise<number> {
+    const isResting = await this.observe()
+    return POLL_INTERVAL_MS[isResting ? 'resting' : 'watchful']
+  }
+
+  /** @returns true if nothing is about to change */
+  private async observe(): Promise<boolean> {
+    if (!this.checks.hasJustAnswered() || this.netqd.problem !== undefined) this.netqd.ask()
     const options = { schema: clusterViewSchema }
-    const viewCall = callDaemon(this.deps.paths.ctsAuthSocket, '/v1/view', {}, undefined, options)
+    const request: ClusterViewRequest = { acceptsResting: true }
+    const viewCall = callDaemon(this.deps.paths.ctsAuthSocket, '/v1/view', request, VIEW_TIMEOUT_MS, options)
     const localRead = this.readLocalState()
     const [seen, local] = await Promise.all([viewCall.catch(() => {}), localRead.catch(() => {})])
-    if (seen?.servers.length === 0) return this.withdrawAlarm(seen.acceptsWrites === true)
+    if (seen?.servers.length === 0) {
+      await this.withdrawAlarm(seen.acceptsWrites === true)
+      return false
+    }
     this.replicaProblem = local?.master === false ? findReplicaProblem(seen ?? undefined, local) : undefined
     if (seen) this.peerProbe.updateMembers(seen, local?.members)
     let agents: Promise<AgentRecord[]> | undefined
@@ -219,17 +281,19 @@ export class Notifier {
     const { reader, health, master } = await localRead
     this.ownConsoleUrl = formatOwnConsoleUrl(view.reachableAt ?? view.self)
     this.writeStatus(master)
-    if (getWriteOutageReason(view) !== undefined) return
+    if (getWriteOutageReason(view) !== undefined) return false
     await this.pendingRecords.flush((records) =>
       callDaemon(this.deps.paths.ctsAuthSocket, '/v1/notifier/record', { do: 'record', records }),
     )
     const store = await this.openIfOnDuty()
-    if (!store) return
+    const isResting = view.isResting === true && this.netqd.problem === undefined
+    if (!store) return isResting
     const observed = await store.readObservations()
     const [current, asking, pollers] = await Promise.all([readAgents(), reader.asking(), store.readPollers()])
     const serverHosts = await store.readServerHosts()
     const snapshot = { agents: current, asking, pollers, serverHosts, health, view, now: Date.now() }
     await store.writeObservations(this.observer.findChanges(snapshot, observed))
+    return isResting && !this.observer.expectsChange(snapshot, POLL_INTERVAL_MS.resting)
   }
 
   /** Opens the master's store, if this server evaluates the alerts. */

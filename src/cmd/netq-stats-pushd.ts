@@ -1,5 +1,8 @@
 import { StatsDaemon } from '../app/netq-stats-pushd.ts'
 import { runDaemon } from '../platform/daemon/daemon.ts'
+import { releaseMemoryWhenIdle } from '../platform/daemon/idle-memory.ts'
 import { createLog } from '../platform/log.ts'
+
+releaseMemoryWhenIdle()
 
 runDaemon(createLog('netq-stats-pushd'), (deps) => new StatsDaemon(deps))

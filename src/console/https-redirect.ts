@@ -2,6 +2,7 @@ import { once } from 'node:events'
 import { createServer, type Server } from 'node:http'
 import { CONSOLE_PLAIN_PORT, CONSOLE_PORT } from '../contracts/protocol/console-api.ts'
 import { limitConnections, SLOW_REQUEST_CHECK_INTERVAL_MS } from '../http/connection-limiter.ts'
+import type { Standby } from '../platform/daemon/standby.ts'
 import { listenOnServerAddress, type ServerAddresses } from '../platform/net/server-addresses.ts'
 import { formatUrlHost } from '../text/net/endpoint.ts'
 import { normalizeIp } from '../text/net/ip.ts'
@@ -18,7 +19,10 @@ const REQUEST_TIMEOUT_MS = 5000
 const HOST_HEADER = /^([\w.-]+|\[[\da-fA-F:.]+\])(?::\d+)?$/
 
 /** Redirects all requests on NetQ's plain HTTP port to the HTTPS console. Rejects if the port is in use. */
-export async function startConsoleRedirect(addresses: ServerAddresses): Promise<Server> {
+export async function startConsoleRedirect(
+  addresses: ServerAddresses,
+  standby?: Pick<Standby, 'listen'>,
+): Promise<Server> {
   const limits = {
     requestTimeout: REQUEST_TIMEOUT_MS,
     connectionsCheckingInterval: SLOW_REQUEST_CHECK_INTERVAL_MS,
@@ -33,8 +37,10 @@ export async function startConsoleRedirect(addresses: ServerAddresses): Promise<
   })
   limitConnections(server, CONNECTION_LIMITS)
   server.setTimeout(REQUEST_TIMEOUT_MS)
-  await listenOnServerAddress(addresses, (host) =>
-    once(server.listen({ host, port: CONSOLE_PLAIN_PORT }), 'listening'),
-  )
+  const bind = () =>
+    listenOnServerAddress(addresses, (host) =>
+      once(server.listen({ host, port: CONSOLE_PLAIN_PORT }), 'listening'),
+    )
+  await (standby ? standby.listen(server, bind, 'http') : bind())
   return server
 }

@@ -57,6 +57,11 @@ export class ConsoleSessionCache {
     this.paths = paths
   }
 
+  /** True while this process alone knows of a logout. */
+  get hasPendingLogouts(): boolean {
+    return this.pendingLogouts.size > 0
+  }
+
   /** Rejects if cts-auth cannot verify the credentials either way. */
   async logIn(body: LoginRequest | LoginAnswerRequest, address: string): Promise<LoginResponse> {
     const result = await callCtsAuth<LoginResponse>(this.paths, '/v1/log-in', body, {

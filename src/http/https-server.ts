@@ -3,6 +3,9 @@ import type { RequestListener } from 'node:http'
 import { createServer, type Server } from 'node:https'
 import type { Duplex } from 'node:stream'
 import { createProblem, PROBLEM_CONTENT_TYPE } from '../contracts/messages/problem.ts'
+import { FileWatcher } from '../platform/daemon/file-watcher.ts'
+import type { Standby } from '../platform/daemon/standby.ts'
+import type { Trigger } from '../platform/daemon/trigger.ts'
 import type { Logger } from '../platform/log.ts'
 import { callDaemon } from '../platform/net/rpc-client.ts'
 import { listenOnServerAddress, type ServerAddresses } from '../platform/net/server-addresses.ts'
@@ -14,7 +17,6 @@ import {
 } from './connection-limiter.ts'
 import { HttpsCertificates } from './https-certificates.ts'
 
-const CERTIFICATE_POLL_INTERVAL_MS = 1000
 const CONNECTION_LIMITS = {
   maxConnections: 256,
   maxConnectionsPerClient: 48,
@@ -33,6 +35,8 @@ export interface HttpsServerOptions extends ServerAddresses {
   readonly servesNodes?: boolean
   readonly listener: RequestListener
   readonly log: Logger
+  /** Keeps the port open while the daemon is on standby. */
+  readonly standby?: Pick<Standby, 'listen'>
 }
 
 /**
@@ -40,13 +44,17 @@ export interface HttpsServerOptions extends ServerAddresses {
  * provides (see https-certificates.ts).
  */
 export class HttpsServer {
+  /** Fires when `reloadCertificate` has work. */
+  readonly certificateFiles: Trigger
   private readonly options: HttpsServerOptions
   private readonly certificates: HttpsCertificates
   private server: Server | undefined
   private currentPem: string | undefined
 
   constructor(options: HttpsServerOptions) {
+    const { httpsCertificate, generatedCertificate, installedCertificate } = options.paths
     this.options = options
+    this.certificateFiles = new FileWatcher(httpsCertificate, generatedCertificate, installedCertificate)
     this.certificates = new HttpsCertificates(options.paths, options.servesNodes === true, options.log)
   }
 
@@ -56,12 +64,16 @@ export class HttpsServer {
    */
   async reloadCertificate(): Promise<number> {
     const pem = this.certificates.reload()
-    if (pem === undefined || pem === this.currentPem) return CERTIFICATE_POLL_INTERVAL_MS
+    if (pem === undefined || pem === this.currentPem) return Infinity
     const keyPair = { key: pem, cert: pem }
     if (this.server) this.server.setSecureContext(keyPair)
     else this.server = await this.open(keyPair)
     this.currentPem = pem
-    return CERTIFICATE_POLL_INTERVAL_MS
+    return Infinity
+  }
+
+  get isListening(): boolean {
+    return this.server !== undefined
   }
 
   async close(): Promise<void> {
@@ -89,8 +101,10 @@ export class HttpsServer {
       callDaemon(this.options.paths.ctsAuthSocket, '/v1/crowded', { ip }).catch(() => {})
     })
     server.setTimeout(IDLE_SOCKET_TIMEOUT_MS)
-    const { port } = this.options
-    await listenOnServerAddress(this.options, (host) => once(server.listen({ host, port }), 'listening'))
+    const { port, standby } = this.options
+    const bind = () =>
+      listenOnServerAddress(this.options, (host) => once(server.listen({ host, port }), 'listening'))
+    await (standby ? standby.listen(server, bind, 'https') : bind())
     return server
   }
 }

@@ -15,7 +15,8 @@ import { CLUSTER_PSEUDO_HOST } from './status-change-observer.ts'
 import type { NotifierStore, ObservedStatusRow } from './store/notifier-store.ts'
 import { toValidationQuery, type ValidationOutcome } from './validation-queries.ts'
 
-const POLL_INTERVAL_MS = 2000
+/** A check that is due, but must wait for the agents, is tried again after this time. */
+const RETRY_INTERVAL_MS = 5000
 /** netqd aborts a check after 30 s, and other checks may be queued ahead of it. */
 const CHECK_TIMEOUT_MS = 120_000
 /**
@@ -48,7 +49,8 @@ export class CheckScheduler {
   /** Runs the due checks one at a time and returns the delay until the next poll, in milliseconds. */
   async runDueChecks(): Promise<number> {
     const store = await this.stores.openIfOnDuty()
-    if (!store) return POLL_INTERVAL_MS
+    if (!store) return Infinity
+    const startedAt = Date.now()
     const validations = withBuiltinValidations(await store.validations())
     const results = parseResults(await store.readObservations())
     const deleted = [...results.keys()].filter((name) =>
@@ -56,6 +58,7 @@ export class CheckScheduler {
     )
     await store.writeObservations(deleted.map((name) => toObservation(name, undefined)))
     const { writableSince, markerTime } = await this.stores.readHealth()
+    let isWaiting = false
     for (const validation of validations) {
       const last = results.get(validation.name)
       // Built-in validations do not run immediately, because a starting server is busy.
@@ -64,16 +67,25 @@ export class CheckScheduler {
       // `writableSince` is 0 until a newly promoted master has set it. A step of the clock resets it, but
       // only with the next heartbeat.
       const isSettled = writableSince > 0 && markerTime - writableSince > SETTLE_TIME_MS
-      if (!isValidationDue(validation, since, now) || (validation.created === 0 && !isSettled)) continue
-      const outcome = await this.runCheck(validation)
-      if (outcome.verdict === 'unknown' && !isSettled) continue
+      if (!isValidationDue(validation, since, now)) continue
+      const outcome = validation.created === 0 && !isSettled ? undefined : await this.runCheck(validation)
+      if (!outcome || (outcome.verdict === 'unknown' && !isSettled)) {
+        isWaiting = true
+        continue
+      }
       const result = toValidationResult(validation, outcome, last, now)
       // A check can take long enough for another server to take over, and to run it too.
       const current = await this.stores.openIfOnDuty()
       if (!current) break
       await current.writeObservations([toObservation(validation.name, result)])
     }
-    return POLL_INTERVAL_MS
+    const nextSlots = validations.map(
+      ({ created, every }) => startedAt + every - ((startedAt - created) % every),
+    )
+    return Math.max(
+      0,
+      Math.min(Math.min(...nextSlots) - Date.now(), isWaiting ? RETRY_INTERVAL_MS : Infinity),
+    )
   }
 
   /** Runs a check through netqd. A failed request gives an unknown result with the error as its reason. */

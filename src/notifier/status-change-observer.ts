@@ -155,6 +155,16 @@ export class StatusChangeObserver {
     return [...this.findRemovedRows(snapshot, observed), ...desired.values()].filter(isChanged)
   }
 
+  /** True if a row may change within this time, without any write that would announce it. */
+  expectsChange({ agents, health, now, pollers }: ObservedClusterState, withinMs: number): boolean {
+    const later = { ...health, markerTime: health.markerTime + withinMs }
+    const isExpiring = (agent: AgentRecord) => {
+      const { status } = this.getAgentStatus(agent, health, now)
+      return status === 'Waiting' || status !== this.getAgentStatus(agent, later, now + withinMs).status
+    }
+    return pollers !== undefined || agents.some(isExpiring)
+  }
+
   /** Returns the tables that became unreadable or recovered. */
   private findCollectionChanges(snapshot: ObservedClusterState, observed: StoredRows): AgentObservation[] {
     const unreadable = this.listUnreadableTables(snapshot.agents)

@@ -14,7 +14,7 @@ export interface NotifierStatus {
   readonly lanes: Readonly<Record<string, ReceiverStatus>>
 }
 
-/** Longer than a restart or upgrade takes. A running notifier updates its status every 2 s. */
+/** Longer than a restart or upgrade takes. A running notifier updates its status every 5 s. */
 const MAX_SILENCE_MS = 30_000
 
 /** Returns the age of a stale notifier status. A notifier that has not run since boot is not stale. */

@@ -94,6 +94,8 @@ export function resolvePaths(root: string) {
     historySocket: under('run/netq/netq-history.sock'),
     /** cts-auth has devices tested through this socket. */
     pollerSocket: under('run/netq/netq-poller.sock'),
+    /** Exists while the poller has no devices, and has released its memory. */
+    pollerIdleMarker: under('run/netq/netq-poller.idle'),
     influxConfig: under('etc/netq/influxdb.conf'),
     influxData: under('var/lib/cts/influxdb'),
     /** In a directory that only the service user and root can enter. */

@@ -11,6 +11,7 @@ import type { SessionOpener } from './drivers.ts'
 import type { MasterLink } from './master-link.ts'
 import { SecondOpinions } from './second-opinions.ts'
 
+/** While there are devices, each poller tells the master this often that it lives. */
 const STEP_INTERVAL_MS = 1000
 /** Between the first polls of devices that arrive together. */
 const START_SPACING_MS = 20
@@ -36,6 +37,8 @@ export interface PollerDeps {
 
 /** Reports to the master, and polls the devices that the local replica assigns to this server. */
 export class Poller {
+  /** True if the cluster had any device at the last step. */
+  hasDevices = false
   private readonly deps: PollerDeps
   private readonly directory = new DeviceDirectory()
   private readonly pushers = new Map<string, DevicePusher>()
@@ -64,11 +67,12 @@ export class Poller {
     const store = await local.get()
     const { redis, keys } = store
     const [count, key] = await Promise.all([redis.hlen(keys.devices), redis.hget(keys.pollerKey, 'key')])
+    this.hasDevices = count > 0
     if (count === 0 || key === null) {
       this.reconcile([])
       onDevices([])
       link.close()
-      return STEP_INTERVAL_MS
+      return Infinity
     }
     const [servers, markerTime] = await redis.hmget(keys.cluster, 'servers', 'marker-time')
     const self = findSelf(servers ? servers.split(' ') : [])

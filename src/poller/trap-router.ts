@@ -2,13 +2,13 @@ import { lookup } from 'node:dns/promises'
 import { isIP } from 'node:net'
 import { isSnmpLogin, type SnmpLogin } from '../contracts/devices/credential.ts'
 import { TRAP_PORT } from '../contracts/devices/poll-status.ts'
+import { ChangeSignal } from '../platform/daemon/trigger.ts'
 import { errorMessage, type Logger } from '../platform/log.ts'
 import { listenOnServerAddress, type ServerAddresses } from '../platform/net/server-addresses.ts'
 import { normalizeServerAddress } from '../text/net/ip.ts'
 import type { AssignedDevice } from './device-directory.ts'
 import { TrapReceiver } from './snmp/trap-receiver.ts'
 
-const STEP_INTERVAL_MS = 1000
 /** Names are resolved again, and a port that was taken is tried again, after this time. */
 const REFRESH_INTERVAL_MS = 5 * 60_000
 
@@ -16,8 +16,10 @@ type Sender = AssignedDevice & { readonly login: SnmpLogin }
 
 /** Maps the sender of a trap to its devices. The port is open only while there is a device. */
 export class TrapRouter {
-  /** The devices of all pollers, because a device cannot know which one reads it. */
-  devices: readonly AssignedDevice[] = []
+  /** Fires when `step` has work. */
+  readonly changed = new ChangeSignal()
+  private senders: readonly Sender[] = []
+  private version = ''
   private readonly addresses: ServerAddresses
   private readonly log: Logger
   private readonly trigger: (name: string) => void
@@ -31,18 +33,22 @@ export class TrapRouter {
     this.trigger = trigger
   }
 
+  /** Takes the devices of all pollers, because a device cannot know which one reads it. */
+  setDevices(devices: readonly AssignedDevice[]): void {
+    this.senders = devices.filter((device): device is Sender => !!device.login && isSnmpLogin(device.login))
+    this.version = this.senders.map(({ name, configured }) => `${name} ${configured}`).join()
+    if (this.version !== this.applied.version) this.changed.notify()
+  }
+
   /** Returns the delay until the next step, in milliseconds. */
   async step(): Promise<number> {
-    const senders = this.devices.filter(
-      (device): device is Sender => !!device.login && isSnmpLogin(device.login),
-    )
-    const version = senders.map(({ name, configured }) => `${name} ${configured}`).join()
-    if (version === this.applied.version && performance.now() - this.applied.at < REFRESH_INTERVAL_MS)
-      return STEP_INTERVAL_MS
+    const { senders, version } = this
+    const untilRefreshMs = this.applied.at + REFRESH_INTERVAL_MS - performance.now()
+    if (version === this.applied.version && untilRefreshMs > 0) return untilRefreshMs
     this.applied = { version, at: performance.now() }
     if (senders.length === 0) this.close()
     else await this.accept(senders)
-    return STEP_INTERVAL_MS
+    return REFRESH_INTERVAL_MS
   }
 
   close(): void {

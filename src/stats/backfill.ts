@@ -6,7 +6,6 @@ import type { SampleArchive, SampleTimeRange } from './sample-archive.ts'
 const MAX_POINTS_PER_FETCH = 10_000
 const MINUTE_MS = 60_000
 const DAY_MS = 24 * 3600 * 1000
-const IDLE_INTERVAL_MS = 5000
 
 /** A sample's time may exceed that of its stream entry by this much, due to agent clock error. */
 const MAX_SAMPLE_SKEW_MS = MINUTE_MS
@@ -84,7 +83,7 @@ export class StatsBackfill {
     const { generation } = this
     // There are no gaps until StatsWriter has created the database.
     const gap = Math.max(0, ...(await store.listGaps().catch(() => [])))
-    if (gap === 0) return IDLE_INTERVAL_MS
+    if (gap === 0) return Infinity
     const failures: string[] = []
     for (const server of await peers.list()) {
       if (this.completed.has(`${gap} ${server}`)) continue

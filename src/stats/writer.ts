@@ -5,8 +5,6 @@ import type { StatsStreamReader } from './redis-stream-reader.ts'
 import { RejectionLog } from './rejection-log.ts'
 import type { StatsCheckpoint, StatsStore } from './store.ts'
 
-/** The poll interval once the writer has caught up. */
-const IDLE_INTERVAL_MS = 1000
 /**
  * The writer rewinds this far after a change of master. It may have read entries that never reached the new
  * master, whose IDs can overlap with them by as much as the servers' clocks differ.
@@ -91,7 +89,7 @@ export class StatsWriter {
       log.info(
         `the statistics stream starts at ${formatEntryTime(gap)}; backfilling earlier samples from the other servers`,
       )
-    return isLastPage ? IDLE_INTERVAL_MS : 0
+    return isLastPage ? Infinity : 0
   }
 
   private async expireSamples(): Promise<void> {

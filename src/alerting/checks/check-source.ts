@@ -10,16 +10,21 @@ import {
   type TestReport,
 } from '../../contracts/alerts/continuous-checks.ts'
 import { NO_WIRING, type Wiring } from '../../contracts/alerts/diagnosis.ts'
-import { PAGE_DEADLINE_MS, STALE_MS, STEP_MS } from '../../contracts/alerts/timing.ts'
+import { PAGE_DEADLINE_MS, REFRESH_MS, STALE_MS, STEP_MS } from '../../contracts/alerts/timing.ts'
 import type { Outage } from '../../contracts/outages/outage.ts'
 import type { BaselineEdit } from '../../contracts/protocol/baseline.ts'
 import type { QueryRequest } from '../../contracts/protocol/local-api.ts'
 import { CONTINUOUS_CHECKS_QUERY, OUTAGE_CAUSE_QUERY } from '../../contracts/queries/specs.ts'
+import { suppressionSetting } from '../../contracts/settings/check-suppression.ts'
+import type { LoopStep } from '../../platform/daemon/background-loop.ts'
 import { BackgroundLoop, untilAborted } from '../../platform/daemon/background-loop.ts'
+import type { Trigger } from '../../platform/daemon/trigger.ts'
+import { ChangeSignal } from '../../platform/daemon/trigger.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
 import { callDaemon } from '../../platform/net/rpc-client.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
+import type { KeySelector, StoreWatcher } from '../../store/client/store-watcher.ts'
 import { applyBaselineEdit } from '../../store/settings/baseline.ts'
 import { LossFeed, type LossUpdate, NO_LOSS_UPDATE } from '../outages/loss-feed.ts'
 import { BaselineWriter } from './baseline-writer.ts'
@@ -38,30 +43,46 @@ const MAX_EXPLAINED_CONDITIONS = 50
 export interface CheckSourceIo {
   query<T>(request: QueryRequest): Promise<T>
   applyBaselineEdit(edit: BaselineEdit): Promise<unknown>
-  startLoop(step: (signal: AbortSignal) => Promise<number>): Pick<BackgroundLoop, 'stop'>
+  /** @param hurried ends the loop's sleep, as a change in the store must too */
+  startLoop(step: LoopStep, hurried: Trigger): Pick<BackgroundLoop, 'stop'>
 }
+
+/** The agents' heartbeats are not among them: a change of status is written to the log. */
+const listCheckInputs: KeySelector = (keys) => [
+  ...[keys.log, keys.hosts, keys.labels, keys.baseline],
+  ...[keys.checks, keys.intent, keys.namedSetting(suppressionSetting)],
+]
 
 /** @param connect returns a connection to the local Redis that may write the baseline */
 export function createCheckSource(
   paths: InstallPaths,
   log: Logger,
   connect: () => Promise<StoreHandle>,
+  store: Pick<StoreWatcher, 'watch'>,
 ): CheckSource {
   const limits = { maxBytes: MAX_RESPONSE_BYTES }
   const io: CheckSourceIo = {
     query: (request) => callDaemon(paths.netqdSocket, '/v1/show', request, QUERY_TIMEOUT_MS, limits),
     applyBaselineEdit: async (edit) => applyBaselineEdit((await connect()).redis, edit),
-    startLoop: (step) => new BackgroundLoop('continuous checks', log, step),
+    startLoop: (step, hurried) =>
+      new BackgroundLoop('continuous checks', log, step, {
+        triggers: [hurried, store.watch(listCheckInputs)],
+        minPauseMs: STEP_MS,
+      }),
   }
   return new CheckSource(io, log)
 }
 
 /**
  * Reports the failed checks as conditions. The local netqd follows the change log and runs the affected tests
- * whenever it is polled. A replica polls too, so that it has the model and its memories when it takes over.
+ * when it is asked: after a change, and at the deadline that it names. A replica asks too, so that it has the
+ * model and its memories when it takes over.
  */
 export class CheckSource implements ConditionSource {
   readonly name = 'check'
+  /** Fires after a poll that has brought something for the engine. */
+  readonly changed = new ChangeSignal()
+  private readonly hurried = new ChangeSignal()
   private readonly io: CheckSourceIo
   private readonly log: Logger
   private readonly baseline: BaselineWriter
@@ -94,14 +115,20 @@ export class CheckSource implements ConditionSource {
   /** Keeps a replica's results current, and forgets the losses that the master has recorded. */
   standBy(recordedUntil: number): void {
     this.losses.discardBefore(recordedUntil)
-    this.loop ??= this.io.startLoop((signal) => this.poll(signal))
+    this.loop ??= this.io.startLoop((signal) => this.poll(signal), this.hurried)
   }
 
   start(stored: readonly AlertCondition[]): void {
     this.conditions = new CheckConditions(stored)
     this.role = 'promoted'
     this.retryAt = this.watermark = 0
-    this.loop ??= this.io.startLoop((signal) => this.poll(signal))
+    this.hurry()
+    this.loop ??= this.io.startLoop((signal) => this.poll(signal), this.hurried)
+  }
+
+  /** Asks for a poll, because a page waits for the watermark to advance. */
+  hurry(): void {
+    this.hurried.notify()
   }
 
   async stop(): Promise<void> {
@@ -158,6 +185,11 @@ export class CheckSource implements ConditionSource {
     return coldMs > STALE_MS ? Math.round(coldMs / 1000) : undefined
   }
 
+  /** True if the last poll has succeeded, and no other is waiting for netqd. */
+  hasJustAnswered(): boolean {
+    return this.sequence > 0 && this.pollStartedAt === undefined
+  }
+
   private isLate(): boolean {
     return this.pollStartedAt !== undefined && performance.now() - this.pollStartedAt > STALE_MS
   }
@@ -210,7 +242,7 @@ export class CheckSource implements ConditionSource {
   /** Returns the delay until the next poll, in milliseconds. */
   private async poll(signal: AbortSignal): Promise<number> {
     const startedAt = performance.now()
-    if (startedAt < this.retryAt) return STEP_MS
+    if (startedAt < this.retryAt) return this.retryAt - startedAt
     const isMaster = this.role !== 'replica'
     this.pollStartedAt = startedAt
     try {
@@ -231,10 +263,11 @@ export class CheckSource implements ConditionSource {
         (id) => this.heldReports.has(id) && !this.heldReports.get(id)!.isPartial,
       )
       if (isMaster || isComplete) this.completedAt = this.ages.findOldestAwaited(performance.now())
+      if (isMaster && (progress.reports.length > 0 || progress.wiring)) this.changed.notify()
       if (progress.hasMore || this.role === 'promoted') return 0
       if (this.problem !== undefined) this.log.info('continuous checks: recovered')
       this.problem = undefined
-      return STEP_MS
+      return Math.max(STEP_MS, Math.min(progress.dueInMs ?? 0, REFRESH_MS))
     } catch (error) {
       const problem = `cannot run the checks: ${errorMessage(error)}`
       if (problem !== this.problem) this.log.warning(problem)
@@ -247,6 +280,7 @@ export class CheckSource implements ConditionSource {
       const wastedMs = this.startupMs + performance.now() - startedAt
       this.startupMs = 0
       this.retryAt = performance.now() + Math.min(PAUSE_PER_FAILED_WORK * wastedMs, PAGE_DEADLINE_MS)
+      this.changed.notify()
       return STEP_MS
     } finally {
       this.pollStartedAt = undefined

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto'
 import type { AlertingStatus } from '../../contracts/alerts/alert.ts'
 import type { ConditionSource } from '../../contracts/alerts/condition.ts'
 import { NO_WIRING } from '../../contracts/alerts/diagnosis.ts'
-import { AFTERMATH_MS, REFRESH_MS, STEP_MS } from '../../contracts/alerts/timing.ts'
+import { AFTERMATH_MS, ONSET_MS, REFRESH_MS, STABLE_MS, STEP_MS } from '../../contracts/alerts/timing.ts'
 import type { NotifierSettings } from '../../notifier/config/parse.ts'
 import type { Labels } from '../../text/net/labels.ts'
 import type { CheckSource } from '../checks/check-source.ts'
@@ -15,6 +15,7 @@ import { CauseSearch } from './cause-search.ts'
 import { MAX_CONDITIONS } from './condition-table.ts'
 import { EventSource } from './event-source.ts'
 import { NetworkGraph } from './network-graph.ts'
+import type { TrackedCondition } from './tracked-condition.ts'
 import { isOpen, listReported } from './tracked-condition.ts'
 import { AlertTracker } from './tracker.ts'
 import { Watermarks } from './watermarks.ts'
@@ -46,6 +47,8 @@ interface Term {
   readonly outages: OutageRecorder
   saved: AlertCheckpoint
   savedAt: number
+  /** When an alert, a condition or an outage last changed, or the term began. */
+  changedAt: number
   /** A write that has not been confirmed. The state does not advance until it is. */
   unsaved?: AlertCheckpoint | undefined
 }
@@ -77,7 +80,7 @@ export class AlertEngine {
       // Over a longer time, the losses of one path would merge into one.
       if (settings)
         this.deps.checks?.standBy(Math.max(outagesRecordedUntil, this.deps.getTime() - AFTERMATH_MS))
-      return STEP_MS
+      return settings ? REFRESH_MS : STEP_MS
     }
     const startedAt = this.deps.getTime()
     const term = await this.resumeTerm(store, startedAt)
@@ -85,12 +88,16 @@ export class AlertEngine {
     const getTime = () => Math.max(startedAt, this.deps.getTime())
     term.unsaved ??= await this.evaluate(term, store, settings, getTime)
     const now = getTime()
-    if (!hasSameRows(term.saved, term.unsaved) || Math.abs(now - term.savedAt) >= REFRESH_MS) {
+    const hasChanged = !hasSameRows(term.saved, term.unsaved)
+    if (hasChanged) term.changedAt = now
+    if (hasChanged || Math.abs(now - term.savedAt) >= REFRESH_MS) {
       await store.save(term.saved, term.unsaved, this.buildStatus(term, now))
       term.saved = term.unsaved
       term.savedAt = now
     }
     term.unsaved = undefined
+    if (!isBusy(term, now)) return Math.max(STEP_MS, term.savedAt + REFRESH_MS - now)
+    this.deps.checks?.hurry()
     return STEP_MS
   }
 
@@ -133,6 +140,7 @@ export class AlertEngine {
       outages: new OutageRecorder(record, now),
       saved,
       savedAt: 0,
+      changedAt: now,
     }
     return this.term
   }
@@ -205,4 +213,16 @@ export class AlertEngine {
       ...(this.clock.steps && { clockSteps: this.clock.steps }),
     }
   }
+}
+
+/** True while a wait may end at any moment. Later deadlines, such as a silence's end, can be seconds late. */
+function isBusy({ saved: { state }, events, tracker, changedAt }: Term, now: number): boolean {
+  const isClearing = ({ clearedAt = -Infinity }: TrackedCondition) => now - clearedAt <= STABLE_MS
+  return (
+    events.hasMore ||
+    tracker.untrackedCount > 0 ||
+    now - changedAt <= ONSET_MS + STEP_MS ||
+    state.alerts.values().some((alert) => alert.state === 'pending') ||
+    state.conditions.values().some(isClearing)
+  )
 }

@@ -2,6 +2,7 @@ import { requireServiceSecrets } from '../../config/secrets.ts'
 import type { AlertCondition, ConditionSource } from '../../contracts/alerts/condition.ts'
 import { REFRESH_MS } from '../../contracts/alerts/timing.ts'
 import { BackgroundLoop } from '../../platform/daemon/background-loop.ts'
+import { ChangeSignal } from '../../platform/daemon/trigger.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import { createReaderConnection, type LocalRedisConnection } from '../../store/client/local-connection.ts'
@@ -16,6 +17,8 @@ interface Run {
 /** Evaluates the threshold rules against the samples and tables in the local Redis. */
 export class ThresholdSource implements ConditionSource {
   readonly name = 'threshold'
+  /** Fires after each evaluation that finds a condition. */
+  readonly changed = new ChangeSignal()
   private readonly paths: InstallPaths
   private readonly log: Logger
   private run: Run | undefined
@@ -36,6 +39,7 @@ export class ThresholdSource implements ConditionSource {
       try {
         await poller.poll(await connection.get(), Date.now(), signal)
         this.problem = undefined
+        if (poller.evaluator.listActive(Date.now()).length > 0) this.changed.notify()
       } catch (error) {
         this.problem = `threshold rules cannot be evaluated: ${errorMessage(error)}`
         connection.drop()

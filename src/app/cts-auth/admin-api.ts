@@ -140,7 +140,7 @@ function createClusterApi(
     renewSentinel: (master, epoch) => executor.restartSentinel(master, epoch),
     acceptDataLoss: () => control.dataGuard.acceptLoss(),
     agents: () => readAgentSummary(health.store),
-    check: () => checkClusterHealth(health.snapshot()),
+    check: async () => checkClusterHealth(await health.snapshot()),
   })
 }
 

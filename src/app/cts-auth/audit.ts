@@ -1,4 +1,5 @@
 import type { ServerReport } from '../../contracts/cluster/server-report.ts'
+import { AUDIT_CATEGORIES } from '../../contracts/events/audit.ts'
 import type { SpooledAuditEntry } from '../../contracts/protocol/audit.ts'
 import { PROTOCOL_VERSIONS } from '../../contracts/protocol/version.ts'
 import { untilAborted } from '../../platform/daemon/background-loop.ts'
@@ -10,8 +11,12 @@ import { AuditForwarder } from '../../server/audit/syslog-forwarder.ts'
 import { collectReports, findMasterReport } from '../../server/control/decide/cluster-facts.ts'
 import type { ControlDecisionInput } from '../../server/control/decide/types.ts'
 import { buildStoreKeys } from '../../store/client/keys.ts'
+import type { StoreWatcher } from '../../store/client/store-watcher.ts'
 import type { ControlLoop } from './control-loop.ts'
 import type { ClusterDaemonDeps, LocalServer } from './local-server.ts'
+
+/** Each delivery syncs the disks of all servers. */
+const BATCH_PAUSE_MS = 1000
 
 /** @param getControl is first called once an entry has been recorded */
 export function createAuditRecorder(
@@ -55,7 +60,12 @@ const findMaster = ({ observer, state }: ControlLoop): ServerReport | undefined 
   findAuditMaster(observer.last?.view, state.desired !== undefined)
 
 /** Starts the delivery of this server's entries and, while it is the master, retention and forwarding. */
-export function startAuditLoops(daemon: ClusterDaemonDeps, control: ControlLoop, audit: AuditRecorder): void {
+export function startAuditLoops(
+  daemon: ClusterDaemonDeps,
+  control: ControlLoop,
+  audit: AuditRecorder,
+  store: StoreWatcher,
+): void {
   const { self, local, controller } = control
   const openMasterStore = async () => {
     if (findMaster(control)?.ip !== self) return undefined
@@ -64,12 +74,17 @@ export function startAuditLoops(daemon: ClusterDaemonDeps, control: ControlLoop,
     return redis && { redis, keys: buildStoreKeys(controller.secrets.prefix) }
   }
   const forwarder = new AuditForwarder(openMasterStore, daemon.log)
-  startLoop(daemon, 'audit delivery', () => audit.poll())
+  startLoop(daemon, 'audit delivery', () => audit.poll(), {
+    triggers: [audit.recorded],
+    minPauseMs: BATCH_PAUSE_MS,
+  })
+  const entries = store.watch((keys) => [keys.auditState, ...AUDIT_CATEGORIES.map(keys.audit)])
   // A frozen Redis must not delay a shutdown.
   startLoop(
     daemon,
     'audit forwarding',
     async (signal) => (await untilAborted(forwarder.poll(signal), signal)) ?? 0,
+    { triggers: [entries, controller.changed], minPauseMs: BATCH_PAUSE_MS },
   )
   startLoop(daemon, 'audit retention', async (signal) => {
     const expire = openMasterStore().then((store) => store && expireAuditEntries(store, Date.now()))

@@ -22,6 +22,7 @@ import { collectReports } from '../../server/control/decide/cluster-facts.ts'
 import { listRequiredCopies } from '../../server/control/decide/required-copies.ts'
 import type { ControlDecisionInput } from '../../server/control/decide/types.ts'
 import { createHostEnvironment } from '../../server/control/host-environment.ts'
+import type { InfoListener } from '../../server/control/observe/local-probe.ts'
 import { ControlLoopObserver } from '../../server/health/loop-observer.ts'
 import { PeerClient } from '../../server/peers/client.ts'
 import { ensureRedisCertificate } from '../../server/pki/service-certificates.ts'
@@ -55,6 +56,8 @@ export interface ControlLoop extends LocalServer {
   readonly flusher: DiskFlusher
   /** Adds a subsystem's fields to every report of this server. */
   addReportFields(read: () => Partial<ServerReport>): void
+  /** Shares the replies to INFO from which the reports are built. */
+  onInfo(listener: InfoListener): void
 }
 
 /** Repairs this server's secrets and builds the control loop, without starting it. */
@@ -88,6 +91,7 @@ export async function createControlLoop(
     stop: () => services.stop('redis'),
   })
   const unsaved = new UnsavedDataTracker(log, () => performance.now())
+  const infoListeners: InfoListener[] = []
   const environment = createHostEnvironment({
     paths,
     services,
@@ -97,6 +101,9 @@ export async function createControlLoop(
     handover,
     dataGuard,
     unsaved,
+    onInfo(...reply) {
+      for (const listener of infoListeners) listener(...reply)
+    },
     admin,
     log,
   })
@@ -140,6 +147,7 @@ export async function createControlLoop(
     },
     flushPeer: (ip, position) => peers!.flush(ip, position),
     isDamaged: () => dataGuard.reportFields.damage !== undefined,
+    onUnconfirmed: () => controller.restingView && controller.wakeUp(),
     onFlushed: () => dataGuard.recordFlush(),
   })
   const addReportFields = (read: () => Partial<ServerReport>) => void reportSources.push(read)
@@ -156,6 +164,7 @@ export async function createControlLoop(
     peers,
     flusher,
     addReportFields,
+    onInfo: (listener) => void infoListeners.push(listener),
   }
 }
 

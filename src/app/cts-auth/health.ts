@@ -24,7 +24,7 @@ const QUERY_LATENCY_TIMEOUT_MS = 1000
 /** The inputs of the health endpoints, `show server` and `netq config ts check`. */
 export interface HealthSources {
   readonly store: StoreStatsReader
-  snapshot(): HealthSnapshot
+  snapshot(needsServers?: boolean): Promise<HealthSnapshot>
 }
 
 export function createHealthSources(
@@ -34,7 +34,11 @@ export function createHealthSources(
 ): HealthSources {
   const store = new StoreStatsReader({ paths, secrets: () => controller.secrets }, evaluateLiveness)
   shutdownHooks.add('Redis health connection', () => store.close())
-  return { store, snapshot: () => buildHealthSnapshot(observer, controller, connectionLimiter.stats) }
+  const snapshot = async (needsServers = true) => {
+    if (needsServers) await controller.renewObservation()
+    return buildHealthSnapshot(observer, controller, connectionLimiter.stats)
+  }
+  return { store, snapshot }
 }
 
 export async function readAgentSummary(store: StoreStatsReader): Promise<AgentHealthSummary | undefined> {

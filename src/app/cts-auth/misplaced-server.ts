@@ -67,14 +67,19 @@ export async function isolateMisplacedServer(
 }
 
 /** Restarts cts-auth once a member's address has changed. The next process finds that it is misplaced. */
-export function startAddressChangeCheck(deps: ClusterDaemonDeps, { addresses, state }: ControlLoop): void {
+export function startAddressChangeCheck(
+  deps: ClusterDaemonDeps,
+  { addresses, state, controller }: ControlLoop,
+): void {
   const detector = new AddressChangeDetector(addresses, state)
-  startLoop(deps, 'address change check', async () => {
+  const step = async () => {
     const address = await detector.findNewAddress(performance.now())
     if (address !== undefined) {
       deps.log.warning(`restarting: this server has lost its address, and now has ${address}`)
       deps.restart()
     }
-    return ADDRESS_POLL_INTERVAL_MS
-  })
+    return detector.isMissing ? ADDRESS_POLL_INTERVAL_MS : Infinity
+  }
+  // A server without its address loses its peers.
+  startLoop(deps, 'address change check', step, { triggers: [controller.changed] })
 }

@@ -10,17 +10,22 @@ import { createLocalMasterStore, createRemoteMasterStore } from '../../notifier/
 import { type MasterStoreOperations, NotifierRedisConnections } from '../../notifier/store/notifier-store.ts'
 import { guardSettingsProtocol } from '../../notifier/store/protocol-guard.ts'
 import { NotifierSettingsSync } from '../../notifier/store/settings-sync.ts'
+import { startLoop } from '../../platform/daemon/daemon.ts'
+import { FileWatcher } from '../../platform/daemon/file-watcher.ts'
 import { pollCluster } from '../../server/api/core/cluster-poll.ts'
 import { listOlderServers, requireProtocol } from '../../server/api/core/require-protocol.ts'
 import { runTokenChange } from '../../server/api/core/token-change.ts'
 import { fetchClusterView } from '../../server/api/status/cluster-view.ts'
 import type { AuditRecorder } from '../../server/audit/recorder.ts'
+import type { StoreWatcher } from '../../store/client/store-watcher.ts'
 import { requireMasterAddress } from '../notifier.ts'
 import type { ControlLoop } from './control-loop.ts'
 import type { ClusterDaemonDeps } from './local-server.ts'
 
-/** Interval at which netq.yml is compared with the cluster-wide notifier settings. */
-const SETTINGS_SYNC_INTERVAL_MS = 1000
+/** After a sync has failed, as it does without a master or on a full disk. */
+const SYNC_RETRY_MS = 1000
+/** The duty to evaluate alerts shares its key with the pulses, so it is not watched. */
+const DUTIES_INTERVAL_MS = 5000
 
 /** Access to the cluster-wide notifier settings, which cts-auth keeps in sync with netq.yml. */
 export interface NotifierSettings {
@@ -28,8 +33,8 @@ export interface NotifierSettings {
   openLocalStore(): Promise<MasterStoreOperations>
   readonly changeWindows: ChangeWindowEditor
   registerRoutes(api: FastifyInstance, resolvePerson: SilenceApiDeps['resolvePerson']): void
-  /** @returns the delay until the next sync, in milliseconds */
-  sync(): Promise<number>
+  /** Starts to sync the settings, and to report the notifiers' duties. */
+  startLoops(store: StoreWatcher): void
 }
 
 export function createNotifierSettings(
@@ -64,6 +69,19 @@ export function createNotifierSettings(
     return guardSettingsProtocol(masterStore, (version) => requireProtocol({ controller }, version))
   }
   const deps = { paths, local: notifierStore, services, log, settingsSync, view, master }
+  // While Redis is down there is nothing to read, and the control loop reports the outage.
+  const openIfUp = () => notifierStore.store().catch(() => undefined)
+  const syncSettings = async () => {
+    const store = await openIfUp()
+    if (!store) return Infinity
+    await settingsSync.sync(store, async () => master(await view()))
+    return settingsSync.needsRetry ? SYNC_RETRY_MS : Infinity
+  }
+  const readDuties = async () => {
+    const store = await openIfUp()
+    duties = await store?.readDuties().then(selectReportedDuties, () => undefined)
+    return DUTIES_INTERVAL_MS
+  }
   return {
     openLocalStore,
     changeWindows: new ChangeWindowEditor(deps),
@@ -82,12 +100,18 @@ export function createNotifierSettings(
         runWithToken: (call, change) => runTokenChange({ controller, local, audit }, 'silence', call, change),
       })
     },
-    async sync() {
-      // While Redis is down there is nothing to compare, and the control loop reports the outage.
-      const store = await notifierStore.store().catch(() => undefined)
-      duties = await store?.readDuties().then(selectReportedDuties, () => undefined)
-      if (store) await settingsSync.sync(store, async () => master(await view()))
-      return SETTINGS_SYNC_INTERVAL_MS
+    startLoops(store) {
+      const daemon = { log, shutdownHooks }
+      startLoop(daemon, 'notifier settings sync', syncSettings, {
+        triggers: [
+          new FileWatcher(paths.netqConfig),
+          store.watch((keys) => [keys.settings, keys.scalarsChanged]),
+        ],
+      })
+      startLoop(daemon, 'notifier duties', readDuties, {
+        triggers: [store.watch((keys) => [keys.cursors])],
+        minPauseMs: SYNC_RETRY_MS,
+      })
     },
   }
 }

@@ -1,4 +1,6 @@
 import { BackgroundLoop } from '../../platform/daemon/background-loop.ts'
+import { startLoop } from '../../platform/daemon/daemon.ts'
+import { ChangeSignal } from '../../platform/daemon/trigger.ts'
 import { listLocalAddresses } from '../../server/peers/local-address.ts'
 import { PeerSources } from '../../server/peers/peer-sources.ts'
 import { ConnectionLimiter } from '../../server/ratelimit/connection-limiter.ts'
@@ -21,7 +23,7 @@ export interface RateLimits {
 
 export function createRateLimits(
   { paths, log, configuredAddress, bindAddress }: ClusterDaemonDeps,
-  { self, state, addresses, local, keys, handover, addReportFields }: ControlLoop,
+  { self, state, addresses, local, keys, handover, addReportFields, onInfo }: ControlLoop,
 ): RateLimits {
   const peerSources = new PeerSources()
   const members = () => [
@@ -39,6 +41,7 @@ export function createRateLimits(
     MAX_REDIS_CONNECTIONS,
     () => agentCounter.counts,
   )
+  onInfo((program, info, responseMs) => connectionLimiter.observe(program, info, responseMs))
   const policer = new NftablesRateLimiter({
     paths,
     ...addresses,
@@ -57,9 +60,24 @@ export function createRateLimits(
   return { peerSources, connectionLimiter, agentCounter, policer, throttled }
 }
 
-/** Installs the nftables rules and keeps them current until shutdown. */
-export function startPolicing({ log, shutdownHooks }: ClusterDaemonDeps, { policer }: RateLimits): void {
-  const policingLoop = new BackgroundLoop('policing', log, () => policer.poll())
+/** Starts the limiters, each of which wakes the next. The nftables rules last until shutdown. */
+export function startRateLimits(
+  deps: ClusterDaemonDeps,
+  { controller }: ControlLoop,
+  { connectionLimiter, policer, agentCounter }: RateLimits,
+): void {
+  const { log, shutdownHooks } = deps
+  const [limited, policed] = [new ChangeSignal(), new ChangeSignal()]
+  startLoop(deps, 'connection limiter', () => connectionLimiter.poll(), {
+    triggers: [connectionLimiter.loaded, controller.changed],
+    minPauseMs: 250,
+    afterStep: () => limited.notify(),
+  })
+  startLoop(deps, 'agent counter', () => agentCounter.poll(), { triggers: [policed] })
+  const policingLoop = new BackgroundLoop('policing', log, () => policer.poll(), {
+    triggers: [limited],
+    afterStep: () => policed.notify(),
+  })
   shutdownHooks.add('nftables rules', async () => {
     await policingLoop.stop()
     policer.stop()

@@ -1,6 +1,5 @@
 import { MAX_TOKEN_USES_PER_REPORT, type TokenUse } from '../protocol/token-use.ts'
 
-const POLL_INTERVAL_MS = 1000
 /** Anyone can send unknown tokens, so they have a limit of their own and cannot displace the others. */
 const MAX_CLIENTS = { known: 5000, unknown: 100 }
 
@@ -44,10 +43,13 @@ export class TokenUseAggregator {
     }
   }
 
-  /** Reports the clients that are due, and returns the pause in ms. If it rejects, the counts are kept. */
+  /** Reports the clients that are due, and returns the ms until the next is. A rejection keeps the counts. */
   async poll(): Promise<number> {
     await this.report(this.intervalMs)
-    return POLL_INTERVAL_MS
+    let oldestReportAt = Infinity
+    for (const tallies of Object.values(this.tallies))
+      for (const { reportedAt } of tallies.values()) oldestReportAt = Math.min(oldestReportAt, reportedAt)
+    return Math.max(0, oldestReportAt + this.intervalMs - performance.now())
   }
 
   /** Reports everything that is left, at shutdown. */

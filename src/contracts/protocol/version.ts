@@ -55,10 +55,12 @@ export const PROTOCOL_VERSIONS = {
   serverJoin: 20,
   /** Release 0.5.0. The limit `audit-days`, and devices that are held for an administrator. */
   tokenGuards: 21,
+  /** Release 0.5.0. A server wakes its peers when it sees a change, so that they can poll it rarely. */
+  wakeUps: 22,
 } as const
 
 /** The protocol version of this build. */
-export const PROTOCOL_VERSION: number = PROTOCOL_VERSIONS.tokenGuards
+export const PROTOCOL_VERSION: number = PROTOCOL_VERSIONS.wakeUps
 
 /**
  * Returns the protocol version of a server, a store or an agent.

@@ -1,5 +1,7 @@
 import { hostname } from 'node:os'
 import { BackgroundLoop } from '../../platform/daemon/background-loop.ts'
+import type { Trigger } from '../../platform/daemon/trigger.ts'
+import { ChangeSignal } from '../../platform/daemon/trigger.ts'
 import type { Logger } from '../../platform/log.ts'
 import { createChannel, listReceivers, type Receiver } from '../channels/index.ts'
 import type { Event } from '../channels/types.ts'
@@ -11,11 +13,13 @@ import { ClusterDamper } from './cluster-damper.ts'
 import { ReceiverQueue, type ReceiverQueueDeps, type ReceiverStatus } from './receiver-queue.ts'
 import { routeEvent } from './routing.ts'
 
-/** The delay before an idle queue reads the log again. */
-const IDLE_POLL_MS = 200
+/** The entries that arrive within this time of a queue's step are read together. */
+const READ_BATCH_MS = 200
 
 type QueueHooks = Pick<ReceiverQueueDeps, 'record' | 'flushStore' | 'refreshSettings' | 'getConsoleUrl'> & {
   getSettings(): NotifierSettings
+  /** Returns a trigger for new entries in the change log. */
+  watchLog(): Trigger
   /** Resolves to true if a direct failure, which is about to be sent, has turned out to be false. */
   isRefuted(event: Event): Promise<boolean>
 }
@@ -33,6 +37,8 @@ export class NotificationDispatcher {
   private readonly log: Logger
   private readonly logFile: string
   private readonly running = new Map<string, RunningQueue>()
+  /** Fires when the queues have direct events, or other rules. */
+  private readonly changed = new ChangeSignal()
   private prefersAlerts = false
   private isDirectOnly = false
   private readonly hooks: QueueHooks
@@ -58,6 +64,7 @@ export class NotificationDispatcher {
     prefersAlerts = false,
     isDirectOnly = false,
   ): Promise<void> {
+    if (prefersAlerts !== this.prefersAlerts || isDirectOnly !== this.isDirectOnly) this.changed.notify()
     this.prefersAlerts = prefersAlerts
     this.isDirectOnly = isDirectOnly
     const wanted = new Map(listReceivers(settings).map((receiver) => [receiver.name, receiver]))
@@ -85,6 +92,7 @@ export class NotificationDispatcher {
       const isIgnored = !event.recovers && !route
       if (isIgnored || damper.admit(event, this.isDamping(name), route?.silenced)) queue.enqueueDirect(event)
     }
+    this.changed.notify()
   }
 
   dropDirectFailures(): void {
@@ -105,6 +113,7 @@ export class NotificationDispatcher {
         if (event.recovers && !isWritable) continue
         damper.settle(event)
         this.running.get(name)?.queue.enqueueDirect(event)
+        this.changed.notify()
       }
     return this.dampers.values().some(({ isIdle }) => !isIdle)
   }
@@ -147,20 +156,24 @@ export class NotificationDispatcher {
       hasUntriedServer: () => duty.hasUntriedServer,
       isRefuted: (event) => this.dropIfRefuted(receiver.name, event),
     })
-    const loop = new BackgroundLoop(receiver.name, log, async (signal) => {
+    const step = async (signal: AbortSignal) => {
       if (!duty.isWaiting) await queue.flushDirect(signal)
-      if (this.isDirectOnly) return IDLE_POLL_MS
+      if (this.isDirectOnly) return queue.getDelayMs(false)
       const term = await duty.findTerm()
       if (term !== current?.term) {
         queue.resetCursor()
         current = term && { term, signal: AbortSignal.any([signal, term.signal]) }
       }
       if (!current && !duty.isFailing) queue.forgetFailures()
-      if (!current || duty.isSuspended) return IDLE_POLL_MS
+      if (!current || duty.isSuspended) return duty.isWaiting ? duty.getWaitMs() : queue.getDelayMs(false)
       const hasMore = await queue.step(await duty.openStore(current.term), current.signal)
       const outcome = queue.takeOutcome()
       if (outcome && !current.signal.aborted) await duty.report(outcome)
-      return hasMore ? 0 : IDLE_POLL_MS
+      return hasMore ? 0 : queue.getDelayMs(true)
+    }
+    const loop = new BackgroundLoop(receiver.name, log, step, {
+      triggers: [this.hooks.watchLog(), this.roster.changed, this.changed],
+      minPauseMs: READ_BATCH_MS,
     })
     return {
       queue,

@@ -29,6 +29,11 @@ export class AlertsDuty {
     return this.duty.term !== undefined
   }
 
+  /** True while a problem of this server may make it pass the duty on. */
+  get isInDoubt(): boolean {
+    return this.problemSince !== undefined
+  }
+
   /** Rejects if the local Redis does not respond. */
   async isHeld(): Promise<boolean> {
     await this.roster.refresh()

@@ -36,6 +36,11 @@ export class DeliveryDuty {
     return this.roster.getTime() < this.duty.waitUntil
   }
 
+  /** Returns what remains of the receiver's Retry-After. */
+  getWaitMs(): number {
+    return this.duty.waitUntil - this.roster.getTime()
+  }
+
   /** True if the latest attempt failed, on whichever server. */
   get isFailing(): boolean {
     return this.duty.record?.failingSince !== undefined

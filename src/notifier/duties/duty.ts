@@ -1,9 +1,13 @@
 import { ALERTS_DUTY, type DutyRecord } from '../../contracts/alerts/duties.ts'
 import { parseDutyRecord } from '../../store/read/duties.ts'
-import { decideDuty, omit, type Seat } from './rules.ts'
+import { decideDuty, omit, type Seat, SILENCE_MS } from './rules.ts'
 
 /** The holder stores what remains of a Retry-After this often, for a notifier that starts meanwhile. */
 const WAIT_UPDATE_MS = 5000
+/** A holder sends its pulse this often, and the others look for it as often. */
+export const PULSE_INTERVAL_MS = 2000
+/** A duty that has failed, or is away from the master, depends on this server's fitness over time. */
+const UNSETTLED_RECHECK_MS = 1000
 
 /** An unbroken time for which this notifier holds a duty. */
 export interface Term {
@@ -106,6 +110,18 @@ export class Duty {
       this.record?.waitMs !== undefined &&
       (this.isWaitVoid || this.textAge.getElapsedMs(now) >= WAIT_UPDATE_MS)
     return decided ?? (this.term && isWaitOutdated ? this.record : undefined)
+  }
+
+  /** Returns how long `decide` will give the same result, if the store does not change. */
+  getDelayMs({ master, reign }: Seat, now: number): number {
+    if (!this.isCandidate) return Infinity
+    if (this.record?.offer) return 0
+    const { server, failures = [], restarts, waitMs } = this.record ?? {}
+    const isSettled =
+      server === master && this.record?.reign === reign && failures.length === 0 && !restarts && !waitMs
+    const untilSilentMs = SILENCE_MS - this.silence.getElapsedMs(now)
+    const untilPulseMs = this.term ? Infinity : Math.min(untilSilentMs, PULSE_INTERVAL_MS)
+    return Math.min(untilPulseMs, isSettled ? Infinity : UNSETTLED_RECHECK_MS)
   }
 
   /** Formats a record with what remains of the Retry-After. */

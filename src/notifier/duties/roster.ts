@@ -1,16 +1,18 @@
 import { randomUUID } from 'node:crypto'
 import { ALERTS_DUTY, type DutyRecord } from '../../contracts/alerts/duties.ts'
+import { ChangeSignal } from '../../platform/daemon/trigger.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { RedisInfo } from '../../store/client/redis-info.ts'
 import { locateDuty, readDutyTexts } from '../../store/read/duties.ts'
 import type { ConnectionPurpose, MasterConnections } from '../store/master-connections.ts'
-import { Duty } from './duty.ts'
+import { Duty, PULSE_INTERVAL_MS } from './duty.ts'
 import { handBack, type Seat } from './rules.ts'
 
 /** The loops that ask within this time share one reading. */
 const MAX_READING_AGE_MS = 150
-const PULSE_INTERVAL_MS = 2000
+/** While a duty may move, its deadlines are checked this often. */
+const UNSETTLED_INTERVAL_MS = 200
 /** The holder and the master can both change a record, but not in a row. */
 const MAX_WRITE_ATTEMPTS = 3
 
@@ -24,11 +26,12 @@ export interface DutyRosterDeps {
   getTime(): number
 }
 
-/**
- * Keeps this notifier's duties in step with the store. It has no loop: those that do the duties refresh it,
- * so that the pulse stops when they all do.
- */
+/** Keeps this notifier's duties in step with the store. */
 export class DutyRoster {
+  /** Fires when a record or a term has changed. */
+  readonly changed = new ChangeSignal()
+  /** Fires when `step` has a new duty to look at. */
+  readonly enlisted = new ChangeSignal()
   private readonly deps: DutyRosterDeps
   private readonly duties = new Map<string, Duty>()
   private readonly process = randomUUID()
@@ -55,6 +58,7 @@ export class DutyRoster {
   enlist(name: string, isCandidate = true): Duty {
     const duty = this.duties.get(name) ?? new Duty(name)
     this.duties.set(name, duty)
+    if (duty.isCandidate !== isCandidate || !duty.record) this.enlisted.notify()
     duty.isCandidate = isCandidate
     return duty
   }
@@ -62,6 +66,21 @@ export class DutyRoster {
   /** Forgets the duty of a receiver that was removed. */
   remove(name: string): void {
     this.duties.delete(name)
+  }
+
+  /** Follows a change in the store, and sends the pulse. Returns the ms until either needs another look. */
+  async step(): Promise<number> {
+    await this.reading?.catch(() => {})
+    this.readAt = Number.NEGATIVE_INFINITY
+    await this.refresh()
+    const { seat } = this
+    // Nothing announces that a replica's link is up again.
+    if (!seat) return PULSE_INTERVAL_MS
+    const now = this.getTime()
+    const delays = [...this.duties.values()].map((duty) => duty.getDelayMs(seat, now))
+    const hasPulse = seat.members.length > 1 && this.duties.values().some(({ term }) => term)
+    const untilPulseMs = hasPulse ? this.pulsedAt + PULSE_INTERVAL_MS - now : Infinity
+    return Math.max(UNSETTLED_INTERVAL_MS, Math.min(untilPulseMs, ...delays))
   }
 
   /** Reads the duties, and takes those that are due. Rejects if the local Redis does not respond. */
@@ -112,6 +131,7 @@ export class DutyRoster {
     const { connectLocally, masters, getTime, log } = this.deps
     const startedAt = getTime()
     const duties = [...this.duties.values()]
+    const terms = duties.map(({ term }) => term)
     const local = await connectLocally()
     const seat = await this.readSeat(local)
     this.seat = seat
@@ -135,6 +155,7 @@ export class DutyRoster {
       duty.endTerm()
     }
     this.readAt = startedAt
+    if (duties.some(({ term }, i) => term !== terms[i])) this.changed.notify()
   }
 
   private async readSeat({ redis, keys }: StoreHandle): Promise<Seat | undefined> {
@@ -200,8 +221,9 @@ export class DutyRoster {
 
   private adopt(duty: Duty, text: string, seat: Seat): void {
     const { log, getTime } = this.deps
-    const previous = duty.record
+    const { record: previous, term } = duty
     duty.adopt(text, seat, getTime())
+    if (duty.record !== previous || duty.term !== term) this.changed.notify()
     const { name, record } = duty
     if (!record || !previous || record.server === previous.server || record.reign !== previous.reign) return
     // While every server fails, the duty moves with each attempt.

@@ -52,11 +52,8 @@ export class NotifierSettingsSync {
   private readonly log: Logger
   private readonly onFilePublished: (version: number) => void
   private lastSync: Promise<unknown> = Promise.resolve()
-  /**
-   * The inputs of the last sync if there were no settings anywhere, which is the common case. Skipping such
-   * syncs saves a fifth of cts-auth's idle CPU.
-   */
-  private idleFingerprint: string | undefined
+  /** True if the last sync has failed for another reason than a mistake in the file. */
+  needsRetry = false
   /** The problems with the file, one line each. The stored settings stay in effect meanwhile. */
   errors: readonly string[] = []
   /** The ignored YAML tags and the doubtful rules in the file, one line each. */
@@ -90,8 +87,10 @@ export class NotifierSettingsSync {
     const shared = version > 0 ? text : undefined
     try {
       await this.reconcile(localState, shared, (file) => this.publish(master, version, file))
+      this.needsRetry = false
       this.reportErrors([])
     } catch (error) {
+      this.needsRetry = !(error instanceof ConfigError)
       this.reportErrors(...this.explainFailure(error))
     }
   }
@@ -102,9 +101,6 @@ export class NotifierSettingsSync {
     publish: (file: string) => Promise<void>,
   ): Promise<void> {
     if ('problem' in localState) throw localState.problem
-    const fingerprint = JSON.stringify([localState, shared])
-    if (fingerprint === this.idleFingerprint) return
-    this.idleFingerprint = undefined
     const { sections, warnings } = await parseNotifierSections(localState.file, this.paths.netqConfig)
     for (const warning of warnings) if (!this.warnings.includes(warning)) this.log.warning(warning)
     this.warnings = warnings
@@ -117,7 +113,6 @@ export class NotifierSettingsSync {
       if (action === 'conflict') this.saveConflictingFile()
       if (action === 'conflict' || action === 'adopt') await this.write(shared!)
       if (file !== '') this.restrictPermissions()
-      else if (action === 'nothing' || action === 'agree') this.idleFingerprint = fingerprint
     } catch (error) {
       if (error instanceof ConfigError || isProgrammingError(error)) throw error
       throw new FileWriteError(errorMessage(error), { cause: error })

@@ -1,6 +1,7 @@
 import { describeError, describeUnexpectedError, type Logger } from '../log.ts'
 import { readServerAddresses, type ServerAddresses } from '../net/server-addresses.ts'
 import { type InstallPaths, resolvePaths } from '../paths.ts'
+import type { LoopOptions, LoopStep } from './background-loop.ts'
 import { BackgroundLoop } from './background-loop.ts'
 import { createSystemdNotifier, type SystemdNotifier } from './sd-notify.ts'
 import { onStopSignal, ShutdownHooks } from './shutdown-hooks.ts'
@@ -35,10 +36,10 @@ export abstract class Daemon<Deps extends Pick<DaemonDeps, 'log' | 'shutdownHook
 export function startLoop(
   { log, shutdownHooks }: Pick<DaemonDeps, 'log' | 'shutdownHooks'>,
   name: string,
-  step: (signal: AbortSignal) => Promise<number>,
-  afterStep?: () => void,
+  step: LoopStep,
+  options?: LoopOptions,
 ): void {
-  const loop = new BackgroundLoop(name, log, step, afterStep)
+  const loop = new BackgroundLoop(name, log, step, options)
   shutdownHooks.add(name, () => loop.stop())
 }
 

@@ -15,6 +15,9 @@ export interface SystemdNotifier {
   stopping(): void
 }
 
+/** A daemon without other work proves this often that it is alive. Its watchdog allows a minute. */
+export const WATCHDOG_FEED_INTERVAL_MS = 10_000
+
 const NOOP_NOTIFIER: SystemdNotifier = { ready: async () => {}, alive: () => {}, stopping: () => {} }
 
 /** Uses NOTIFY_SOCKET, and WATCHDOG_USEC and WATCHDOG_PID if the unit sets `WatchdogSec=`. */

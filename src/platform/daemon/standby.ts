@@ -1,3 +1,4 @@
+import { once } from 'node:events'
 import { accessSync, constants, existsSync, rmSync, writeFileSync } from 'node:fs'
 import type { Server, Socket } from 'node:net'
 import { join } from 'node:path'
@@ -6,13 +7,14 @@ import { BUNDLE_DIR } from '../install-location.ts'
 import { errorMessage } from '../log.ts'
 import { type ExecCalls, loadExecCalls } from '../native/exec.ts'
 import { loadPeerCredentialsReader } from '../native/ffi.ts'
-import { listenOnPublicSocket } from '../net/unix-listen.ts'
 import type { DaemonDeps } from './daemon.ts'
 
 const PERL = '/usr/bin/perl'
 const STANDBY_PROGRAM = join(BUNDLE_DIR, 'netq-standby.pl')
 /** Longer than a minute, so that a script that queries once a minute does not cause a start each time. */
 const DEFAULT_IDLE_MS = 120_000
+/** A daemon that no client has used since its start waits only this long, in which it caches its code. */
+const UNUSED_IDLE_MS = 20_000
 
 /** Reads NETQ_IDLE_SECONDS, where 0 means never. Throws if it is invalid. */
 function readIdleTimeoutMs({ NETQ_IDLE_SECONDS: text }: NodeJS.ProcessEnv): number {
@@ -24,67 +26,102 @@ function readIdleTimeoutMs({ NETQ_IDLE_SECONDS: text }: NodeJS.ProcessEnv): numb
   return 1000 * Number(text) || Number.POSITIVE_INFINITY
 }
 
-interface StandbyOptions extends Pick<DaemonDeps, 'log' | 'shutdownHooks'> {
-  readonly socketPath: string
-  /** This file tells clients to allow for the daemon's start. */
-  readonly idleMarker: string
+/** Parses `<name>=<descriptor>,...`. Release 0.4.0 passes the bare descriptor of its unix socket. */
+function parseDescriptors(text = ''): Map<string, number> {
+  const entries = text.split(',').filter((entry) => entry !== '')
+  return new Map(
+    entries.map((entry) => {
+      const [fd, name = UNIX_LISTENER] = entry.split('=').reverse()
+      return [name, Number(fd)]
+    }),
+  )
+}
+
+/** The name of the listener at `socketPath`. */
+const UNIX_LISTENER = 'unix'
+
+/** The dependencies of a daemon that can go on standby. */
+export interface StandbyDaemonDeps extends DaemonDeps {
+  /** The environment, if the daemon has the process to itself. Without it, it never goes on standby. */
+  readonly env?: NodeJS.ProcessEnv
+}
+
+interface StandbyOptions extends Pick<StandbyDaemonDeps, 'log' | 'shutdownHooks' | 'env'> {
+  /** The daemon's unix socket, if it has one. */
+  readonly socketPath?: string
+  /** This file exists during the standby. */
+  readonly idleMarker?: string
   /** The daemon stays in memory while this file exists, and resumes when it appears. */
-  readonly residentFile: string
-  /** The process's environment. The variables that the previous run passed in it are removed. */
-  readonly env: NodeJS.ProcessEnv
+  readonly residentFile?: string
 }
 
 /**
  * Frees the memory of an idle daemon: it replaces the process's program with netq-standby.pl, which executes
- * the daemon again when a client connects. The pid and the listening socket stay, so the supervisor sees one
- * running service, and a client that connects at any moment waits in the socket's backlog.
+ * the daemon again when a client connects. The pid and the listening sockets stay, so the supervisor sees one
+ * running service, and a client that connects at any moment waits in a socket's backlog.
  */
 export class Standby {
   /** What the previous run passed to `enterIfIdle`. */
   readonly savedState: string | undefined
   private readonly options: StandbyOptions
-  private readonly inheritedFd: number | undefined
+  private readonly env: NodeJS.ProcessEnv
+  /** The listening sockets of the previous run, and of this one, by name. */
+  private readonly inheritedFds: ReadonlyMap<string, number>
+  private readonly fds = new Map<string, number>()
   private timeoutMs: number
-  private listener: { readonly fd: number; readonly calls: ExecCalls } | undefined
+  private calls: ExecCalls | undefined
   private openConnections = 0
-  private lastUsedAt = 0
+  private idleAt = 0
 
+  /** Removes the variables that the previous run has passed from the environment. */
   constructor(options: StandbyOptions) {
-    const { env } = options
+    const { env = { NETQ_IDLE_SECONDS: '0' } } = options
     this.options = options
+    this.env = env
     this.timeoutMs = readIdleTimeoutMs(env)
-    this.inheritedFd = env.NETQ_STANDBY_FD ? Number(env.NETQ_STANDBY_FD) : undefined
+    this.inheritedFds = parseDescriptors(env.NETQ_STANDBY_FD)
     this.savedState = env.NETQ_STANDBY_STATE
     for (const name of ['NETQ_STANDBY_FD', 'NETQ_STANDBY_STATE']) delete env[name]
+    const isFirstWait = !this.hasResumed && this.timeoutMs === DEFAULT_IDLE_MS
+    this.idleAt = performance.now() + (isFirstWait ? UNUSED_IDLE_MS : this.timeoutMs)
   }
 
   get hasResumed(): boolean {
-    return this.inheritedFd !== undefined
+    return this.inheritedFds.size > 0
   }
 
-  /** Listens on the socket of the previous run, or else on a new one that is open to all users. */
-  async listen(server: Server): Promise<void> {
+  /**
+   * Listens on the socket that had this name in the previous run, or else on a new one.
+   * @param bind makes the server listen on a new socket
+   */
+  async listen(server: Server, bind: () => Promise<void>, name = UNIX_LISTENER): Promise<void> {
     const { socketPath, idleMarker, shutdownHooks } = this.options
     const [calls, peerOf] = await Promise.all([loadExecCalls(), loadPeerCredentialsReader()])
+    this.calls = calls
     server.on('connection', (socket: Socket) => {
       // The daemon's check of itself is no use.
-      if (peerOf(socket)?.pid === process.pid) return
+      if (name === UNIX_LISTENER && peerOf(socket)?.pid === process.pid) return
       this.openConnections++
       socket.once('close', () => {
         this.openConnections--
-        this.lastUsedAt = performance.now()
+        this.postpone()
       })
     })
-    const inherited = this.inheritedFd === undefined ? undefined : { fd: this.inheritedFd }
-    if (inherited) {
-      calls.closeOnExec(inherited.fd)
+    const fd = this.inheritedFds.get(name)
+    if (fd === undefined) await bind()
+    else {
+      calls.closeOnExec(fd)
       // Node removes only a socket that it has bound.
-      shutdownHooks.add('socket file', () => rmSync(socketPath, { force: true }))
+      if (socketPath) shutdownHooks.add('socket file', () => rmSync(socketPath, { force: true }))
+      await once(server.listen({ fd }), 'listening')
     }
-    await listenOnPublicSocket(server, socketPath, inherited)
-    rmSync(idleMarker, { force: true })
-    this.listener = { fd: (server as unknown as { _handle: { fd: number } })._handle.fd, calls }
-    this.lastUsedAt = performance.now()
+    if (idleMarker) rmSync(idleMarker, { force: true })
+    this.fds.set(name, (server as unknown as { _handle: { fd: number } })._handle.fd)
+  }
+
+  /** Counts as a use of the daemon. */
+  postpone(): void {
+    this.idleAt = performance.now() + this.timeoutMs
   }
 
   /**
@@ -93,27 +130,33 @@ export class Standby {
    * @param state becomes `savedState` of the next run
    * @returns the least time in ms until the daemon can be idle
    */
-  enterIfIdle(state: string | undefined): number {
-    const { listener, timeoutMs } = this
-    const { log, socketPath, idleMarker, residentFile, env } = this.options
-    if (!listener || existsSync(residentFile)) return Number.POSITIVE_INFINITY
+  enterIfIdle(state?: string): number {
+    const { calls, fds, timeoutMs } = this
+    const { log, socketPath = '', idleMarker = '', residentFile = '' } = this.options
+    if (!calls || fds.size === 0 || existsSync(residentFile)) return Number.POSITIVE_INFINITY
     if (this.openConnections > 0) return timeoutMs
-    const remainingMs = this.lastUsedAt + timeoutMs - performance.now()
+    const remainingMs = this.idleAt - performance.now()
     if (remainingMs > 0) return remainingMs
-    const { fd, calls } = listener
     const daemon = [process.execPath, ...process.execArgv, ...process.argv.slice(1)]
+    const descriptors = [...fds].map(([name, fd]) => `${name}=${fd}`).join()
     // PERL_BADLANG silences Perl's warning about a locale that is not installed.
-    const nextEnv = { ...env, NETQ_STANDBY_FD: String(fd), NETQ_STANDBY_STATE: state, PERL_BADLANG: '0' }
+    const nextEnv = {
+      ...this.env,
+      NETQ_STANDBY_FD: descriptors,
+      NETQ_STANDBY_STATE: state,
+      PERL_BADLANG: '0',
+    }
     try {
       accessSync(STANDBY_PROGRAM, constants.R_OK)
-      writeFileSync(idleMarker, '')
-      log.info(`idle for ${timeoutMs / 1000} s; releasing memory until the next query`)
-      const files = [socketPath, idleMarker, residentFile]
-      return calls.exec([PERL, STANDBY_PROGRAM, String(fd), ...files, ...daemon], nextEnv, fd)
+      if (idleMarker) writeFileSync(idleMarker, '')
+      log.info('idle; releasing memory until the next request')
+      const args = [[...fds.values()].join(), socketPath, idleMarker, residentFile]
+      return calls.exec([PERL, STANDBY_PROGRAM, ...args, ...daemon], nextEnv, [...fds.values()])
     } catch (error) {
-      rmSync(idleMarker, { force: true })
+      if (idleMarker) rmSync(idleMarker, { force: true })
       log.warning(`staying in memory: ${errorMessage(error)}`)
       this.timeoutMs = Number.POSITIVE_INFINITY
+      this.postpone()
       return this.timeoutMs
     }
   }

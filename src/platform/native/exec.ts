@@ -9,8 +9,8 @@ const STDIO_FDS = [0, 1, 2]
 export interface ExecCalls {
   /** Keeps a descriptor from being inherited by child processes. */
   closeOnExec(fd: number): void
-  /** Replaces this process's program, keeping standard I/O and `fd` open. Throws if it cannot be run. */
-  exec(argv: readonly string[], env: NodeJS.ProcessEnv, fd: number): never
+  /** Replaces this process's program, keeping standard I/O and `fds` open. Throws if it cannot be run. */
+  exec(argv: readonly string[], env: NodeJS.ProcessEnv, fds: readonly number[]): never
 }
 
 /** Loads execve(2). Node's `process.execve` keeps no other descriptor open, and aborts on a failure. */
@@ -21,14 +21,14 @@ export async function loadExecCalls(): Promise<ExecCalls> {
   const closeOnExec = (fd: number) => void fcntl(fd, F_SETFD, FD_CLOEXEC)
   return {
     closeOnExec,
-    exec: (argv, env, fd) => {
-      for (const kept of [...STDIO_FDS, fd]) fcntl(kept, F_SETFD, 0)
+    exec: (argv, env, fds) => {
+      for (const kept of [...STDIO_FDS, ...fds]) fcntl(kept, F_SETFD, 0)
       const variables = Object.entries(env).flatMap(([name, value]) =>
         value === undefined ? [] : `${name}=${value}`,
       )
       execve(argv[0], [...argv, null], [...variables, null])
       const reason = getSystemErrorMessage(-ffi.errno())
-      closeOnExec(fd)
+      for (const fd of fds) closeOnExec(fd)
       throw new Error(`cannot run ${argv[0]}: ${reason}`)
     },
   }

@@ -11,6 +11,7 @@ const MAX_RESPONSE_BYTES = 16_000_000
 interface CallOptions<T> {
   readonly headers?: Readonly<Record<string, string>>
   readonly maxBytes?: number
+  readonly signal?: AbortSignal
   /** Validates the response, which may come from another release. Without it, any JSON is accepted. */
   readonly schema?: { parse(value: unknown): T }
 }
@@ -21,13 +22,19 @@ export async function callDaemon<T>(
   path: string,
   body: object = {},
   timeoutMs = DEFAULT_TIMEOUT_MS,
-  { maxBytes = MAX_RESPONSE_BYTES, schema, headers: extraHeaders }: CallOptions<T> = {},
+  { maxBytes = MAX_RESPONSE_BYTES, schema, headers: extraHeaders, signal }: CallOptions<T> = {},
 ): Promise<T> {
   const headers = { 'content-type': 'application/json', ...extraHeaders }
   const fail = (error: Error): never => {
     throw toReadableError(error, socketPath, timeoutMs)
   }
-  const request = { path, headers, body: JSON.stringify(body), idleTimeoutMs: timeoutMs }
+  const request = {
+    path,
+    headers,
+    body: JSON.stringify(body),
+    idleTimeoutMs: timeoutMs,
+    ...(signal && { signal }),
+  }
   const response = await requestUnixSocket(socketPath, request).catch(fail)
   const text = await readBodyText(response.body, maxBytes).catch(fail)
   if (text === undefined)

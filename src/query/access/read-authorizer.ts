@@ -13,8 +13,6 @@ import type { TokenAuthenticator } from '../service/token-authenticator.ts'
 import { AnonymousReaderLog } from './anonymous-reader-log.ts'
 import { NodeRecognizer, type StoreRead } from './node-recognizer.ts'
 
-/** Keeps the last known setting current on a server that gets no queries. */
-const POLL_INTERVAL_MS = 1000
 /** A Redis that hangs counts as down after this long, well before a node gives up on this server. */
 const SETTING_TIMEOUT_MS = 1000
 
@@ -59,10 +57,10 @@ export class ReadAuthorizer {
     }
   }
 
-  /** Rereads the setting. Returns the pause in ms. */
+  /** Renews the last known setting, for a server that gets no queries. It has no deadline. */
   async poll(): Promise<number> {
     await this.fetchMode()
-    return POLL_INTERVAL_MS
+    return Infinity
   }
 
   /** Returns the last known setting while Redis is down, and undefined if there is none. */

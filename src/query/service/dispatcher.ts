@@ -22,7 +22,7 @@ import { parseAroundTime } from '../core/time-range.ts'
 import type { ScrapeRequest } from '../metrics/scrape.ts'
 import { QueryExecutor, type TimestampedQuery } from './executor.ts'
 import type { IndexSelector } from './index-proxy.ts'
-import { noteNodeCount } from './memory.ts'
+import { noteNodeCount, scheduleMemoryControl } from './memory.ts'
 import { queryHandlers } from './registry.ts'
 import { DEFAULT_LIMITS, QueryWorker } from './worker-client.ts'
 import { WorkerPool } from './worker-pool.ts'
@@ -30,7 +30,7 @@ import { WorkerPool } from './worker-pool.ts'
 /** The rows that a streamed result typically holds, for the budget of responses in flight. */
 const STREAM_CHARS = 16 * 2 ** 20
 
-/** Without a notifier, which polls it constantly, the model is kept for this long after a check. */
+/** Without a notifier, which keeps asking for its results, the model is kept for this long after a check. */
 const MODEL_IDLE_MS = 3_600_000
 
 const listLineCodes = (warnings: readonly QueryWarning[]) =>
@@ -78,6 +78,8 @@ export class QueryDispatcher {
       if (!(error instanceof ApiError)) throw error
       const hasVerdict = queryHandlers.get(params.question)?.hasVerdict === true
       return toProblemReply(errorToProblem(error), hasVerdict ? { exitStatus: EXIT_STATUS.failed } : {})
+    } finally {
+      scheduleMemoryControl()
     }
   }
 
@@ -98,7 +100,7 @@ export class QueryDispatcher {
   scrape(request: ScrapeRequest): Promise<Uint8Array> {
     return this.pool.run('scrape', (worker) => {
       worker.selectIndexed = undefined
-      return worker.scrape(request)
+      return worker.scrape(request).finally(scheduleMemoryControl)
     })
   }
 

@@ -1,7 +1,7 @@
 /** Keeps netqd small on a small network, and fast on a large one. */
 
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
-import { runInNewContext } from 'node:vm'
+import { collectGarbage } from '../../platform/daemon/idle-memory.ts'
 import { loadMallocControl } from '../../platform/native/malloc.ts'
 
 const MIB = 2 ** 20
@@ -16,20 +16,35 @@ const MAX_GROWTH_BYTES = { light: 8 * MIB, heavy: 128 * MIB }
 const LARGE_PROCESS_BYTES = 512 * MIB
 /** With more, netqd needs its full speed from the start. */
 const MAX_SMALL_NODES = 50
-const CONTROL_INTERVAL_MS = 500
+/** The main thread is tidied this long after work has begun. */
+const CONTROL_DELAY_MS = 500
 /** Only a compacting collection returns fragmented pages. */
 const COMPACTION_INTERVAL_MS = 30_000
+/** A compaction costs 50 ms, so it waits until the heap has grown by this much. */
+const MIN_COMPACTED_BYTES = 2 * MIB
 
 let nodeCount = 0
 let keptBytes = 0
 let compactedAt = performance.now()
-let collect: ((options: object) => void) | undefined
+let compactedBytes = 0
+let control: (() => void) | undefined
+let controlTimer: NodeJS.Timeout | undefined
 
 export const isProcessSmall = (): boolean =>
   nodeCount <= MAX_SMALL_NODES && process.memoryUsage.rss() < LARGE_PROCESS_BYTES
 
 export function noteNodeCount(count: number): void {
   nodeCount = count
+  scheduleMemoryControl()
+}
+
+/** Call it in the main thread whenever it or a worker has done some work. */
+export function scheduleMemoryControl(): void {
+  if (!control || controlTimer) return
+  controlTimer = setTimeout(() => {
+    controlTimer = undefined
+    control?.()
+  }, CONTROL_DELAY_MS).unref()
 }
 
 export function measureHeap(): number {
@@ -46,14 +61,16 @@ export function releaseGarbage(isRecurring: boolean): void {
   const isLight = keptBytes < HEAVY_HEAP_BYTES / 2
   const isBloated =
     (!isRecurring && heap.total_heap_size + heap.external_memory >= HEAVY_HEAP_BYTES) ||
-    (isLight && performance.now() - compactedAt > COMPACTION_INTERVAL_MS)
+    (isLight &&
+      performance.now() - compactedAt > COMPACTION_INTERVAL_MS &&
+      heap.total_physical_size > compactedBytes + MIN_COMPACTED_BYTES)
   keptBytes = Math.min(keptBytes, measureHeap())
   if (!isBloated && measureHeap() < keptBytes + MAX_GROWTH_BYTES[isLight ? 'light' : 'heavy']) return
-  if (!collect) setFlagsFromString('--expose-gc')
-  collect ??= runInNewContext('gc') as NonNullable<typeof collect>
-  collect({ type: 'major', execution: 'sync', flavor: isBloated ? 'last-resort' : 'regular' })
+  collectGarbage(isBloated)
   keptBytes = measureHeap()
-  if (isBloated) compactedAt = performance.now()
+  if (!isBloated) return
+  compactedAt = performance.now()
+  compactedBytes = getHeapStatistics().total_physical_size
 }
 
 /** Call it once, in the main thread. The settings apply to all threads. */
@@ -62,7 +79,7 @@ export async function startMemoryControl(): Promise<void> {
   setYoungGrowth(1)
   const malloc = await loadMallocControl()
   let wasSmall: boolean | undefined
-  setInterval(() => {
+  control = () => {
     const isSmall = isProcessSmall()
     if (isSmall) {
       releaseGarbage(true)
@@ -72,5 +89,6 @@ export async function startMemoryControl(): Promise<void> {
     wasSmall = isSmall
     setYoungGrowth(isSmall ? 1 : 2)
     malloc.setThreshold(isSmall ? MIB / 4 : 8 * MIB)
-  }, CONTROL_INTERVAL_MS).unref()
+  }
+  control()
 }

@@ -37,7 +37,7 @@ import {
   readMasterChanges,
   toFailoverHistoryJson,
 } from '../control/observe/failover-history.ts'
-import { findReachableAddress, nameStandaloneServer } from '../peers/reachable-address.ts'
+import { nameStandaloneServer } from '../peers/reachable-address.ts'
 import { applyServerList, type ServerListChange, waitForPendingLeave } from './cluster/add-server.ts'
 import { createBackupNow } from './cluster/backup.ts'
 import { cancelPendingChanges } from './cluster/cancel-changes.ts'
@@ -60,7 +60,7 @@ import { decommissionHosts } from './settings/decommission.ts'
 import { acceptAgents, parseAcceptRequest, readEnrollmentStatus } from './settings/enrollment.ts'
 import { listSettingNames } from './settings/named-settings.ts'
 import { fetchReadAccessStatus, formatReadAccessStatus } from './settings/read-access.ts'
-import { fetchClusterView, serializeClusterView } from './status/cluster-view.ts'
+import { registerClusterViewRoutes } from './status/cluster-view.ts'
 import { fetchConsoleOverview } from './status/console-overview.ts'
 import { buildServerConfigRows, formatServerConfigTable } from './status/server-config-table.ts'
 import { renderServerStatus, type ServerStatusDeps } from './status/show-servers.ts'
@@ -77,7 +77,7 @@ export interface AdminApiDeps extends ServerStatusDeps {
   renewSentinel(master: string, epoch: number): Promise<void>
   acceptDataLoss(): Promise<string | undefined>
   /** Evaluates the overall health of the cluster. */
-  check(): ClusterHealth
+  check(): Promise<ClusterHealth>
   /** Rereads the backup directories, so that `netq check cluster` sees a new backup at once. */
   refreshBackupStatus(): Promise<unknown>
 }
@@ -210,7 +210,8 @@ export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
   })
   registerSecurityReportRoute(server, deps)
   server.post<{ Body: JsonFlagRequest }>('/v1/check', async (request, reply) => {
-    const health = deps.address === undefined ? nameStandaloneServer(deps.check(), deps.paths) : deps.check()
+    const checked = await deps.check()
+    const health = deps.address === undefined ? nameStandaloneServer(checked, deps.paths) : checked
     const output = formatClusterHealth(health, request.body?.json === true)
     return reply.type('text/plain').send(`${output}${EXIT_LINE_PREFIX}${health.exit}\n`)
   })
@@ -226,10 +227,7 @@ export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
     }
   })
   server.post('/v1/console', async () => fetchConsoleOverview(deps))
-  server.post('/v1/view', async () => {
-    const reachableAt = deps.address === undefined ? findReachableAddress(deps.paths) : undefined
-    return serializeClusterView({ ...(await fetchClusterView(deps)), ...(reachableAt && { reachableAt }) })
-  })
+  registerClusterViewRoutes(server, deps)
   server.post('/v1/notifier/flush', () => deps.flusher.flushMajority().then(() => ({})))
   server.post('/v1/others', async () => ({ servers: listPeers(deps) }))
   server.post<{ Body: RelayRequest }>('/v1/stats/ask', async (request) => {

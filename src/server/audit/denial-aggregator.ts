@@ -40,6 +40,11 @@ export class DenialAggregator {
     }
   }
 
+  /** Returns the time until the counted repetitions are due. */
+  getDelayMs(nowMs: number): number {
+    return this.repetitions.size > 0 ? this.windowEndMs - nowMs : Infinity
+  }
+
   flushIfDue(nowMs: number): void {
     if (nowMs >= this.windowEndMs) this.flush()
   }

@@ -2,12 +2,13 @@ import { randomUUID } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { AuditArguments, AuditEntry, AuditEvent } from '../../contracts/events/audit.ts'
 import { MAX_AUDIT_BATCH_ENTRIES, type SpooledAuditEntry } from '../../contracts/protocol/audit.ts'
+import { ChangeSignal } from '../../platform/daemon/trigger.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
 import { toPrintable } from '../../text/format/table.ts'
 import { DenialAggregator } from './denial-aggregator.ts'
 import { AuditSpool } from './spool.ts'
 
-const POLL_INTERVAL_MS = 1000
+const RETRY_INTERVAL_MS = 1000
 const MAX_NAME_CHARS = 100
 const MAX_VALUE_CHARS = 256
 /** With the limits above, an entry stays below MAX_AUDIT_ENTRY_CHARS even if every character is escaped. */
@@ -40,6 +41,8 @@ type AuditStoreWriter = (entries: readonly SpooledAuditEntry[]) => Promise<unkno
 
 /** Records events in the audit log: first on this server's disk, and from there in the replicated store. */
 export class AuditRecorder {
+  /** Fires when `poll` has work. */
+  readonly recorded = new ChangeSignal()
   private readonly self: string
   private readonly spool: AuditSpool
   private readonly delivery: AuditDelivery
@@ -102,7 +105,7 @@ export class AuditRecorder {
       const loss = { action: 'audit spool', result: 'failed', code: 'entries-lost', count } as const
       this.append({ user: 'netq', source: 'system', ...loss })
     }
-    return POLL_INTERVAL_MS
+    return this.backlog > 0 ? RETRY_INTERVAL_MS : this.denials.getDelayMs(performance.now())
   }
 
   /** Spools the denials that have only been counted so far. */
@@ -132,6 +135,7 @@ export class AuditRecorder {
       count,
     }
     this.spool.add(entry)
+    this.recorded.notify()
     return entry
   }
 }

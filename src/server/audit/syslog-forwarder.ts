@@ -6,7 +6,7 @@ import { type AuditState, readAuditPage, readAuditState } from '../../store/read
 import { truncatePrintable } from '../../text/format/table.ts'
 import { sendAuditEntries } from './syslog-sender.ts'
 
-const POLL_INTERVAL_MS = 1000
+const RETRY_INTERVAL_MS = 1000
 const MAX_PROBLEM_CHARS = 300
 
 /**
@@ -31,16 +31,16 @@ export class AuditForwarder {
     this.previous = undefined
     // The control loop reports a Redis that does not respond.
     const state = store && (await readAuditState(store).catch(() => undefined))
-    if (!store || !state) return POLL_INTERVAL_MS
+    if (!store || !state) return Infinity
     const { syslog } = state
     this.previous = syslog
-    if (!syslog && !previous) return POLL_INTERVAL_MS
+    if (!syslog && !previous) return Infinity
     const { entries, cursors } = await readUnforwarded(store, state)
-    if (entries.length === 0) return POLL_INTERVAL_MS
+    if (entries.length === 0) return Infinity
     // A server that is replaced or removed still learns who did that.
     if (previous && JSON.stringify(previous) !== JSON.stringify(syslog))
       await sendAuditEntries(previous, entries, signal).catch(() => {})
-    if (!syslog) return POLL_INTERVAL_MS
+    if (!syslog) return Infinity
     const problem = await sendAuditEntries(syslog, entries, signal).then(
       () => undefined,
       (error: unknown) => {
@@ -58,7 +58,7 @@ export class AuditForwarder {
       this.log.warning(`cannot forward the audit log to ${syslog.host}: ${problem}`)
       await saveState('problem', problem)
     }
-    return POLL_INTERVAL_MS
+    return RETRY_INTERVAL_MS
   }
 }
 

@@ -1,6 +1,7 @@
 import type { Server, Socket } from 'node:net'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { TOKEN_CHANGE_GATE_PATH } from '../../contracts/change-gate/requests.ts'
+import { VIEW_CHANGE_PATH } from '../../contracts/cluster/cluster-view-schema.ts'
 import type { AuditActor } from '../../contracts/events/audit.ts'
 import { ApiError, apiErrors } from '../../contracts/messages/errors.ts'
 import { AGENT_LOGIN_PATH } from '../../contracts/protocol/agent-login.ts'
@@ -60,7 +61,7 @@ export const OPERATOR_ROUTES: readonly string[] = [
 ]
 
 /**
- * Routes for netq's own services, not for users: the notifier flushes the store and records deliveries, the
+ * Routes for netq's own services, not for users: the notifier waits, flushes and records deliveries, the
  * console authenticates users, netq-history and netq-stats-pushd backfill from peers (up to 100 MB through
  * cts-auth), listeners report throttled clients, and netqd passes on logins and the REST API's writes.
  */
@@ -68,6 +69,7 @@ export const INTERNAL_SERVICE_ROUTES: readonly string[] = [
   ...['/v1/notifier/record', '/v1/log-in', '/v1/log-in/session', '/v1/log-in/end'],
   ...['/v1/past/ask', '/v1/stats/ask', '/v1/crowded', '/v1/notifier/flush', '/v1/tokens/used'],
   ...[SSO_METHODS_PATH, SSO_START_PATH, SSO_FINISH_PATH],
+  VIEW_CHANGE_PATH,
   AGENT_LOGIN_PATH,
   TOKEN_ACKNOWLEDGMENT_PATH,
   TOKEN_SILENCE_PATH,

@@ -4,6 +4,7 @@ import { type ControllerReason, controllerReasons } from '../../contracts/messag
 import { MASTER_CHANGE_CAUSES } from '../../contracts/messages/failover-causes.ts'
 import { PROTOCOL_VERSION } from '../../contracts/protocol/version.ts'
 import { isUnexpectedError } from '../../http/unexpected-error.ts'
+import { ChangeSignal, waitForTrigger } from '../../platform/daemon/trigger.ts'
 import { describeUnexpectedError, errorMessage, type Logger } from '../../platform/log.ts'
 import type { ClusterState } from '../peers/cluster-state.ts'
 import type { ActionExecutor } from './act/executor.ts'
@@ -17,19 +18,31 @@ import {
   listProposedServers,
   type ProposalOutcome,
 } from './decide/proposal-outcome.ts'
-import type { ControlDecision, ControlDecisionInput } from './decide/types.ts'
+import type { ControlAction, ControlDecision, ControlDecisionInput } from './decide/types.ts'
 import type { ControlEnvironment } from './environment.ts'
 import { ConditionTimers } from './observe/condition-timers.ts'
 import { PathTester } from './observe/path-tester.ts'
+import { RestDetector } from './observe/rest-detector.ts'
 import { buildServerStatusRows } from './observe/server-status-table.ts'
 import { StatusAgeTracker } from './observe/status-age-tracker.ts'
 
 const AFTER_ACTION_INTERVAL_MS = 50
-const IDLE_INTERVAL_MS = 500
+/** Interval while something is not in order, or has just changed. */
+const WATCHFUL_INTERVAL_MS = 500
+/** At rest, this server is read at the first interval. All are at the second, in case a wake-up was lost. */
+const RESTING_INTERVAL_MS = { self: 2000, all: 10_000 }
+/** After a slower round at rest, the next one reads this server, whose Redis may be overloaded. */
+const SLOW_ROUND_MS = 100
+/** How old an observation may be, and how long its renewal may take, for a caller of `renewObservation`. */
+const RENEWAL_MS = { maxAge: 500, maxWait: 2000 }
 /** Interval while there is no master, when every delay extends the write outage. */
 const FAST_POLL_INTERVAL_MS = 60
 /** store/lua/cluster.lua relies on this interval. */
 const HEARTBEAT_INTERVAL_MS = 1000
+/** What is due this soon is done in the current round. */
+const HEARTBEAT_JITTER_MS = 100
+/** Writes wait for the round after these, and the effect of each is visible as soon as it returns. */
+const URGENT_ACTIONS: readonly string[] = ['take-over']
 
 /** Report fields that come from outside the control loop: rate limiting and the state of other services. */
 type ExtraReportFields = Pick<
@@ -50,6 +63,8 @@ type ExtraReportFields = Pick<
 export interface ControlLoopListener {
   /** @param at the start of the observation, by the monotonic clock */
   onObserved(view: ControlDecisionInput, at: number): void
+  /** Called instead in a round that has read only this server, and has found it unchanged. */
+  onRested?(self: string, mine: ServerReport): void
   onRoundEnd(): void
 }
 
@@ -69,7 +84,8 @@ interface ControllerDeps extends ControlEnvironment {
 
 /**
  * The control loop of cts-auth: observe, decide, act, repeat. Only timers persist between rounds; everything
- * else is observed afresh, so a restart at any point loses nothing.
+ * else is observed afresh, so a restart at any point loses nothing. While the cluster is at rest, most rounds
+ * only check this server and write the heartbeat.
  */
 export class ClusterController {
   private readonly deps: ControllerDeps
@@ -79,6 +95,7 @@ export class ClusterController {
   private wakeRequested = false
   private round: Promise<void> = Promise.resolve()
   private readonly timers: ConditionTimers
+  private selfReadAt = Number.NEGATIVE_INFINITY
   private lastHeartbeatAt = Number.NEGATIVE_INFINITY
   private proposedServers: readonly string[] = []
   private joiningServers: readonly string[] = []
@@ -87,6 +104,12 @@ export class ClusterController {
   readonly statusAges = new StatusAgeTracker()
   private readonly outcomes = new Map<string, ProposalOutcome>()
   private lastLoggedReason = ''
+  private readonly rest = new RestDetector()
+  private readonly observed = new ChangeSignal()
+  /** The last view of all servers, and the start of its round. */
+  private lastObservation: { readonly view: ControlDecisionInput; readonly at: number } | undefined
+  /** Fires after a round in which the state of any server has changed. */
+  readonly changed = new ChangeSignal()
   /** Set by the step-down command. `until` is a time of the monotonic clock. */
   stepsDown: { readonly to?: string; readonly until: number } | undefined
   /** The last decision, shown to operators. */
@@ -120,6 +143,20 @@ export class ClusterController {
   wakeUp(): void {
     this.wakeRequested = true
     if (this.cancelTimer) this.schedule(0)
+  }
+
+  /** The last view of the servers, if they are at rest, so that a poll would find the same. */
+  get restingView(): ControlDecisionInput | undefined {
+    const isResting = !this.wakeRequested && this.rest.isResting(this.deps.clock.monotonicNow())
+    return isResting ? this.lastObservation?.view : undefined
+  }
+
+  /** Makes a resting loop poll all servers, for a caller that needs their counters and clocks. */
+  async renewObservation(): Promise<void> {
+    const now = this.deps.clock.monotonicNow()
+    if (!this.rest.isResting(now) || now - this.lastObservation!.at <= RENEWAL_MS.maxAge) return
+    this.wakeUp()
+    await waitForTrigger(this.observed, RENEWAL_MS.maxWait)
   }
 
   get secrets(): ClusterSecrets {
@@ -210,11 +247,15 @@ export class ClusterController {
 
   /** Starts a round on both replicas, because either may be the successor and needs the other's report. */
   private onMasterLost(master: string, silentMs: number | undefined): void {
-    const { self, state, peers } = this.deps
-    if (silentMs !== undefined) peers?.markSilent(master, silentMs)
+    if (silentMs !== undefined) this.deps.peers?.markSilent(master, silentMs)
     this.wakeUp()
+    this.wakePeers(master)
+  }
+
+  private wakePeers(except?: string): void {
+    const { self, state, peers } = this.deps
     for (const ip of state.desired?.order ?? [])
-      if (ip !== self && ip !== master) void peers?.wakeUp(ip).catch(() => {})
+      if (ip !== self && ip !== except) void peers?.wakeUp(ip).catch(() => {})
   }
 
   private schedule(ms: number): void {
@@ -222,48 +263,32 @@ export class ClusterController {
     this.cancelTimer?.()
     this.cancelTimer = this.deps.clock.setTimer(ms, () => {
       this.cancelTimer = undefined
+      const { restingView } = this
       this.wakeRequested = false
-      this.round = this.runRound().then((next) => this.schedule(this.wakeRequested ? 0 : next))
+      this.round = this.runRound(restingView).then((next) => this.schedule(this.wakeRequested ? 0 : next))
     })
   }
 
-  /** @returns the delay until the next round, in milliseconds */
-  private async runRound(): Promise<number> {
-    const { self, clock, executor, rotator, listener, log, decide = decideNextAction } = this.deps
-    let acted = false
+  /**
+   * @param restingView the last view, if nothing has called for a new one
+   * @returns the delay until the next round, in milliseconds
+   */
+  private async runRound(restingView: ControlDecisionInput | undefined): Promise<number> {
+    const { self, clock, listener } = this.deps
     const startedAt = clock.monotonicNow()
+    const { view: lastView, at: observedAt = 0 } = this.lastObservation ?? {}
+    // The timers date a master's loss from the last view in which it ran, and a rest has shown no loss.
+    if (lastView && this.rest.isResting(startedAt)) this.timers.buildView(self, lastView.mine, lastView.peers)
+    const isPollDue = startedAt - observedAt >= RESTING_INTERVAL_MS.all - HEARTBEAT_JITTER_MS
     try {
-      const [mine, peers] = await Promise.all([this.report(), this.pollPeers()])
-      this.finalizeProposal(mine, peers)
-      this.paths.update(mine, peers)
-      const seen = this.timers.buildView(self, mine, peers)
-      const view: ControlDecisionInput = executor.isAofCorrupt ? { ...seen, isAofCorrupt: true } : seen
-      if (mine.redis?.role === 'replica') executor.promotionCause = MASTER_CHANGE_CAUSES.failover
-      listener.onObserved(view, startedAt)
-      this.statusAges.update(
-        buildServerStatusRows({ mine, peers, roles: new Map(), now: clock.now() }),
-        clock.now(),
-      )
-      this.decision = decide(view)
-      const { action, reason } = this.decision
-      const message = controllerReasons.format(reason)
-      if (message !== this.lastLoggedReason) log.info(`${action.do}: ${message}`)
-      this.lastLoggedReason = message
-      rotator.recordHolders(view)
-      acted = await rotator.execute(decideKeyStep(view, action), view)
-      if (action.do === 'heartbeat') {
-        if (clock.monotonicNow() - this.lastHeartbeatAt < HEARTBEAT_INTERVAL_MS - 100)
-          return acted ? AFTER_ACTION_INTERVAL_MS : this.nextInterval()
-        await executor.execute(action, view)
-        this.lastHeartbeatAt = clock.monotonicNow()
-      } else {
-        await executor.execute(action, view)
-        acted ||= action.do !== 'nothing'
-        this.timers.recordAction(action, mine)
-      }
-      if (this.problem) log.info('control loop recovered')
+      const hasRested =
+        restingView !== undefined && !isPollDue && (await this.keepResting(restingView, startedAt))
+      const action = hasRested ? undefined : await this.observeAndAct(startedAt)
+      if (this.problem) this.deps.log.info('control loop recovered')
       this.problem = undefined
+      if (action !== undefined) return URGENT_ACTIONS.includes(action) ? 0 : AFTER_ACTION_INTERVAL_MS
     } catch (error) {
+      this.rest.disturb()
       this.timers.recordFailure(this.decision.action)
       const problem = errorMessage(error)
       if (!this.problem || problem !== controllerReasons.format(this.problem)) this.logFailure(error)
@@ -271,7 +296,82 @@ export class ClusterController {
     } finally {
       listener.onRoundEnd()
     }
-    return acted ? AFTER_ACTION_INTERVAL_MS : this.nextInterval()
+    return this.nextInterval()
+  }
+
+  /**
+   * Reads this server alone if that is due, and repeats the heartbeat if the last decision was to write it.
+   * @returns false if something has changed, so that all servers must be read
+   */
+  private async keepResting(view: ControlDecisionInput, startedAt: number): Promise<boolean> {
+    const { self, clock, listener } = this.deps
+    if (startedAt - this.selfReadAt >= RESTING_INTERVAL_MS.self - HEARTBEAT_JITTER_MS) {
+      this.selfReadAt = startedAt
+      const mine = await this.report()
+      this.rest.observeOwn(mine, clock.monotonicNow())
+      if (this.paths.isFailing) this.rest.disturb()
+      if (!this.rest.isResting(clock.monotonicNow())) return false
+      this.paths.update(mine, view.peers)
+      listener.onRested?.(self, mine)
+    }
+    const { action } = this.decision
+    if (action.do === 'heartbeat') await this.writeHeartbeatIfDue(action, view)
+    if (clock.monotonicNow() - startedAt > SLOW_ROUND_MS) this.selfReadAt = Number.NEGATIVE_INFINITY
+    return true
+  }
+
+  /** @returns the kind of action that has changed something, if any */
+  private async observeAndAct(startedAt: number): Promise<ControlAction['do'] | 'key-step' | undefined> {
+    const { executor, rotator, log, decide = decideNextAction } = this.deps
+    const view = await this.observe(startedAt)
+    this.decision = decide(view)
+    const { action, reason } = this.decision
+    const message = controllerReasons.format(reason)
+    if (message !== this.lastLoggedReason) log.info(`${action.do}: ${message}`)
+    this.lastLoggedReason = message
+    rotator.recordHolders(view)
+    const keyStep = decideKeyStep(view, action)
+    const isRoutine = action.do === 'heartbeat' || action.do === 'nothing'
+    if (keyStep || !isRoutine || this.paths.isFailing) this.rest.disturb()
+    const hasRotated = await rotator.execute(keyStep, view)
+    if (action.do === 'heartbeat') await this.writeHeartbeatIfDue(action, view)
+    else {
+      await executor.execute(action, view)
+      this.timers.recordAction(action, view.mine)
+    }
+    if (!isRoutine) return action.do
+    return hasRotated ? 'key-step' : undefined
+  }
+
+  private async observe(startedAt: number): Promise<ControlDecisionInput> {
+    const { self, clock, executor, listener } = this.deps
+    this.selfReadAt = startedAt
+    const [mine, peers] = await Promise.all([this.report(), this.pollPeers()])
+    this.rest.observeOwn(mine, clock.monotonicNow())
+    this.finalizeProposal(mine, peers)
+    this.paths.update(mine, peers)
+    const seen = this.timers.buildView(self, mine, peers)
+    const view: ControlDecisionInput = executor.isAofCorrupt ? { ...seen, isAofCorrupt: true } : seen
+    if (mine.redis?.role === 'replica') executor.promotionCause = MASTER_CHANGE_CAUSES.failover
+    listener.onObserved(view, startedAt)
+    const rows = buildServerStatusRows({ mine, peers, roles: new Map(), now: clock.now() })
+    this.statusAges.update(rows, clock.now())
+    this.lastObservation = { view, at: startedAt }
+    const wasQuiet = this.rest.mayPeersRest(clock.monotonicNow())
+    if (this.rest.observeCluster(view, rows, clock.monotonicNow())) {
+      this.changed.notify()
+      if (wasQuiet && mine.desired?.formed) this.wakePeers()
+    }
+    this.observed.notify()
+    return view
+  }
+
+  private async writeHeartbeatIfDue(action: ControlAction, view: ControlDecisionInput): Promise<void> {
+    const { clock, executor } = this.deps
+    const now = clock.monotonicNow()
+    if (now - this.lastHeartbeatAt < HEARTBEAT_INTERVAL_MS - HEARTBEAT_JITTER_MS) return
+    await executor.execute(action, view)
+    this.lastHeartbeatAt = now
   }
 
   /** A bug is logged with its stack; an operational failure, such as a full disk, needs only its message. */
@@ -282,9 +382,16 @@ export class ClusterController {
   }
 
   private nextInterval(): number {
-    const formed = this.deps.state.desired?.formed === true
-    const isUrgent = this.timers.needsFastPoll(formed, this.masterProbe.isSuspect)
-    return isUrgent ? FAST_POLL_INTERVAL_MS : IDLE_INTERVAL_MS
+    const { state, clock } = this.deps
+    const now = clock.monotonicNow()
+    if (this.timers.needsFastPoll(state.desired?.formed === true, this.masterProbe.isSuspect))
+      return FAST_POLL_INTERVAL_MS
+    if (!this.rest.isResting(now)) return WATCHFUL_INTERVAL_MS
+    const isMaster = this.decision.action.do === 'heartbeat'
+    const dueAt = isMaster
+      ? this.lastHeartbeatAt + HEARTBEAT_INTERVAL_MS
+      : this.selfReadAt + RESTING_INTERVAL_MS.self
+    return Math.max(0, dueAt - now)
   }
 
   /** Records the outcome of a finished local proposal and drops it. */
@@ -316,6 +423,7 @@ export function withWatchdog(listener: ControlLoopListener, feedWatchdog: () => 
       hasObserved = true
       listener.onObserved(view, at)
     },
+    onRested: (self, mine) => listener.onRested?.(self, mine),
     onRoundEnd: () => {
       listener.onRoundEnd()
       if (hasObserved) feedWatchdog()

@@ -35,6 +35,7 @@ import { requireAddressDependency } from './act/deps.ts'
 import { LimitsAndRetentionUpdater } from './act/limits-and-retention.ts'
 import { getPeerTlsOptions, PeerCaBundle } from './act/redis-tls.ts'
 import type { ControlEnvironment, RedisFiles } from './environment.ts'
+import type { InfoListener } from './observe/local-probe.ts'
 import { probeLocalServices } from './observe/local-probe.ts'
 import { MasterLossDetector } from './observe/master-loss-detector.ts'
 import { probePath } from './observe/path-probe.ts'
@@ -48,6 +49,7 @@ interface HostDeps {
   readonly handover: RedisFileHandover
   readonly dataGuard: RedisDataGuard
   readonly unsaved: UnsavedDataTracker
+  readonly onInfo: InfoListener
   /** Admin password of the local Redis and Sentinel. */
   readonly admin: string
   readonly log: Logger
@@ -77,7 +79,7 @@ export function createHostEnvironment(deps: HostDeps): ControlEnvironment {
         ...getPeerTlsOptions({ files, state }, host, port === toTlsPort(REDIS_PORT)),
       }),
     async probeLocal(prefix) {
-      const result = await probeLocalServices(services, local, prefix, relay)
+      const result = await probeLocalServices(services, local, prefix, relay, deps.onInfo)
       const unsaved = deps.unsaved.observe(result)
       const diskProblem = disk.poll(unsaved !== undefined || !isWriting(result.redis))
       return { ...result, ...(unsaved && { unsaved }), ...(diskProblem && { diskProblem }) }

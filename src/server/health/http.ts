@@ -37,7 +37,8 @@ const PROBE_PATHS: Readonly<Record<string, HealthProbe>> = {
 export interface HealthServerDeps {
   readonly version: string
   readonly log: Pick<Logger, 'error'>
-  snapshot(): HealthSnapshot
+  /** @param needsServers false if only the control loop's progress is read, which then causes no poll */
+  snapshot(needsServers?: boolean): HealthSnapshot | Promise<HealthSnapshot>
   readonly store: {
     readStats(): Promise<StoreStats>
     readRoleSince(ip: string, role: string, epoch: number): Promise<number | undefined>
@@ -94,7 +95,7 @@ export function createHealthServer(deps: HealthServerDeps): FastifyInstance {
     route(url, (request, reply) => handleProbe(deps, probe, request, reply))
   route('/metrics', async (request, reply) => {
     if (request.method === 'OPTIONS') return allowMethods(reply).send()
-    const snapshot = deps.snapshot()
+    const snapshot = await deps.snapshot()
     const [stats, history, latencies] = await Promise.all([
       isRedisUp(snapshot) ? deps.store.readStats().catch(omitMetrics) : undefined,
       deps.readHistoryStats().catch(omitMetrics),
@@ -118,7 +119,7 @@ async function handleProbe(
       reason: `lag must be a number of seconds or a duration (${DURATION_EXAMPLES}), as in /replica?lag=10`,
     })
   }
-  const snapshot = deps.snapshot()
+  const snapshot = await deps.snapshot(probe !== 'liveness')
   const { ok, reason } = evaluateProbe(probe, snapshot, maxLagMs)
   reply.code(ok ? 200 : 503).header('cache-control', 'no-store')
   if (request.method === 'OPTIONS') return allowMethods(reply).send()

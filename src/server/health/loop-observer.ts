@@ -38,8 +38,12 @@ export class ControlLoopObserver<View extends ObservedView> {
   /** @param at the start of the observation, from performance.now() */
   onObserved(view: View, at: number): void {
     this.seen = { view, at }
-    const { redis } = view.mine
-    const by = redis?.role === 'master' ? view.self : redis?.follows
+    this.onRested(view.self, view.mine)
+  }
+
+  /** Follows the master's heartbeats, also in the rounds that read only this server. */
+  onRested(self: string, { redis }: ObservedView['mine']): void {
+    const by = redis?.role === 'master' ? self : redis?.follows
     if (!redis || by === undefined) return
     const heartbeat = { n: redis.marker, time: redis.markerTime, clusterId: redis.clusterId, by }
     const previous = this.heartbeat

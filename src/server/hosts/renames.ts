@@ -9,7 +9,8 @@ import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { readStoredLabels } from '../../store/read/labels.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
 
-const POLL_INTERVAL_MS = 500
+/** A request waits for its old name to fall silent. */
+const RETRY_INTERVAL_MS = 500
 /** A waiting agent repeats its request several times per second. */
 const REQUEST_LIFETIME_MS = 3000
 /** After a failover, a living original may not have connected yet. */
@@ -21,18 +22,19 @@ const LOGGED_BYTES_PER_MS = 100
 export async function grantRenames(store: StoreHandle | undefined): Promise<number> {
   // The control loop reports an outage of Redis.
   const hosts = (await store?.redis.hkeys(store.keys.renames).catch(() => undefined)) ?? []
-  if (!store || hosts.length === 0) return POLL_INTERVAL_MS
+  if (!store || hosts.length === 0) return Infinity
   const { redis, keys } = store
   const reader = new LocalStoreReader({ get: async () => store })
   const { isMaster, writableSince } = await reader.health()
-  if (!isMaster || Math.abs(Date.now() - writableSince) < RECONNECT_TIME_MS) return POLL_INTERVAL_MS
+  if (!isMaster) return Infinity
+  if (Math.abs(Date.now() - writableSince) < RECONNECT_TIME_MS) return RETRY_INTERVAL_MS
   const connectionNames = (await listClients(redis, 'normal')).map(({ name }) => name)
   for (const from of hosts) {
     const [to = '', , askedAt = 0] = (await redis.hget(keys.renames, from))?.split(' ') ?? []
     if (Math.abs(Date.now() - Number(askedAt)) > REQUEST_LIFETIME_MS) await redis.hdel(keys.renames, from)
     else if (await mayRetire(store, from, connectionNames)) await renameHost(store, reader, from, to)
   }
-  return POLL_INTERVAL_MS
+  return RETRY_INTERVAL_MS
 }
 
 /** A perfect clone has its original's secret, so the old name must also be out of use. */

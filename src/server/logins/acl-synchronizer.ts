@@ -9,7 +9,7 @@ import { readLoginRevision, readLogins, readStoreAccess } from '../../store/sett
 import { buildAgentAcl, buildDefaultUserAcl, buildPollerAcl, listPasswordHashes } from '../redis/acl.ts'
 import { readDefaultUser } from '../redis/default-user.ts'
 
-const POLL_INTERVAL_MS = 500
+const RETRY_INTERVAL_MS = 500
 /** Redis needs 0.2 ms to create and save a user, and serves no client meanwhile. */
 const MAX_USERS_PER_STEP = 200
 const STEP_PAUSE_MS = 20
@@ -41,7 +41,7 @@ export class AclSynchronizer {
     const secrets = this.deps.secrets()
     // The control loop reports a Redis that is down or loading, and enables its default user.
     const observed = await this.observe(secrets).catch(() => undefined)
-    if (!observed) return POLL_INTERVAL_MS
+    if (!observed) return RETRY_INTERVAL_MS
     const { store, mode, revision, isOpen } = observed
     const { redis } = store
     const inputs = mode === 'open' ? mode : [revision, ...listPasswordHashes(secrets, 'poller')].join()
@@ -59,7 +59,7 @@ export class AclSynchronizer {
       await redis.call('CONFIG', 'REWRITE')
       this.isUnsaved = false
     }
-    return isComplete ? POLL_INTERVAL_MS : STEP_PAUSE_MS
+    return isComplete ? Infinity : STEP_PAUSE_MS
   }
 
   private async observe({ prefix }: ClusterSecrets) {

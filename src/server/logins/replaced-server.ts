@@ -19,6 +19,11 @@ export class ReplacedServerSilencer {
     this.silence = silence
   }
 
+  /** Returns the time until the next silence is due. */
+  getDelayMs(): number {
+    return Math.min(...this.leftAt.values()) + TAKEOVER_WAIT_MS - performance.now()
+  }
+
   async update({ redis, keys }: StoreHandle, { members }: Membership, isMaster: boolean): Promise<void> {
     const now = performance.now()
     const replaced = members.length > 1 ? this.members.filter((ip) => !members.includes(ip)) : []

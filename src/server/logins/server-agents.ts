@@ -4,7 +4,7 @@ import { formatServerAgent, readStoreAccess } from '../../store/settings/logins.
 import { enrollOwnAgent, hashFile, type OwnAgentDeps } from './own-agent.ts'
 import type { ReplacedServerSilencer } from './replaced-server.ts'
 
-const POLL_INTERVAL_MS = 1000
+const RETRY_INTERVAL_MS = 1000
 
 interface ServerAgentDeps extends OwnAgentDeps {
   readonly silencer: ReplacedServerSilencer
@@ -19,12 +19,12 @@ type Observation = Awaited<ReturnType<typeof observe>>
 export async function tendServerAgents(deps: ServerAgentDeps): Promise<number> {
   // The control loop reports an outage of Redis.
   const observed = await observe(deps).catch(() => undefined)
-  if (!observed) return POLL_INTERVAL_MS
+  if (!observed) return RETRY_INTERVAL_MS
   const { store, members, isListed, isMaster, requiresLogins } = observed
   if (requiresLogins) await tendLogins(deps, observed)
   if (isListed && members.length > 1 && deps.canMasterEnroll()) await enrollOwnAgent(deps, store, observed)
   await deps.silencer.update(store, observed, isMaster)
-  return POLL_INTERVAL_MS
+  return deps.silencer.getDelayMs()
 }
 
 /**

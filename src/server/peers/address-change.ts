@@ -22,6 +22,11 @@ export class AddressChangeDetector {
     this.initialAddresses = initialAddresses
   }
 
+  /** True while this member lacks its address. */
+  get isMissing(): boolean {
+    return this.missingSince !== undefined
+  }
+
   /**
    * Returns the new address from which this server now reaches the others, once its own is gone.
    * @param now from a monotonic clock, in milliseconds

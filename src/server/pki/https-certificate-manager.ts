@@ -42,8 +42,9 @@ export class HttpsCertificateManager {
 
   /** @returns the delay until the next poll, in milliseconds */
   poll(now: number): number {
-    const delayMs = this.installed.poll(now)
-    if (Math.abs(now - this.namesCheckedMs) < NAME_CHECK_INTERVAL_MS) return delayMs
+    const untilCheckMs = NAME_CHECK_INTERVAL_MS - Math.abs(now - this.namesCheckedMs)
+    const delayMs = Math.min(this.installed.poll(now), NAME_CHECK_INTERVAL_MS)
+    if (untilCheckMs > 0) return Math.min(delayMs, untilCheckMs)
     this.namesCheckedMs = now
     const { paths, identity, log, generated: previous } = this
     try {

@@ -16,7 +16,8 @@ import {
 } from './certificate-validation.ts'
 import { writeHttpsPem } from './service-certificates.ts'
 
-const POLL_INTERVAL_MS = 1000
+/** The source files must stay the same for this long. */
+const SETTLE_MS = 1000
 const EXPIRY_REMINDER_INTERVAL_MS = 86_400_000
 
 /**
@@ -32,6 +33,7 @@ export class InstalledCertificate {
   private readonly paths: InstallPaths
   private readonly log: Logger
   private previousSources: string | undefined
+  private isChanging = false
   /** The source files and the copy when they last agreed, which spares parsing them at each poll. */
   private settledState: string | undefined
   private nextReminderMs = 0
@@ -92,20 +94,21 @@ export class InstalledCertificate {
         `the installed HTTPS certificate ${status === 'expired' ? 'expired' : 'expires'} on ${formatIsoSeconds(this.details!.validUntil)}. To replace it: netq config ts add certificate <file> key <file>`,
       )
     }
-    return POLL_INTERVAL_MS
+    return this.isChanging ? SETTLE_MS : Infinity
   }
 
   private reload(now: number): void {
     const { operatorCertificate, operatorKey, installedCertificate } = this.paths
+    this.isChanging = false
     const copy = readIfRegularFile(installedCertificate)
     if (copy === undefined) this.details = undefined
     else this.details ??= describeIfValid(copy)
     const [certificate, key] = [operatorCertificate, operatorKey].map(readSource)
     const sources = JSON.stringify([certificate, key])
-    const isChanging = this.previousSources !== undefined && sources !== this.previousSources
+    this.isChanging = this.previousSources !== undefined && sources !== this.previousSources
     this.previousSources = sources
     // A chain that is being written can be valid before it is complete, so wait until it stops changing.
-    if (isChanging) return
+    if (this.isChanging) return
     if (sources + copy !== this.settledState && (certificate ?? key ?? copy) !== undefined) {
       if (certificate === undefined) throw new Error(`${operatorCertificate} is missing`)
       if (key === undefined) throw new Error(`${operatorKey} is missing`)

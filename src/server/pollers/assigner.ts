@@ -6,6 +6,7 @@ import { readAssignments, readDeviceReach, readPollers } from '../../store/read/
 import { removeHosts } from '../../store/settings/remove-hosts.ts'
 import { type PollerCandidate, planMoves } from './plan.ts'
 
+/** While there are devices. A poller that has stopped writes nothing. */
 const POLL_INTERVAL_MS = 1000
 /** A poller that keeps restarting must not pull devices back and forth. */
 const SETTLE_MS = 10_000
@@ -33,7 +34,7 @@ export class DeviceAssigner {
     // The control loop reports an outage of Redis.
     const store = await this.openStore().catch(() => undefined)
     const isInUse = await store?.redis.exists(store.keys.devices, store.keys.assignments).catch(() => 0)
-    if (!store || !isInUse || (await store.redis.role())[0] !== 'master') return POLL_INTERVAL_MS
+    if (!store || !isInUse || (await store.redis.role())[0] !== 'master') return Infinity
     const { redis, keys } = store
     const [servers, fence, digest] = await redis.hmget(keys.cluster, 'servers', 'fence', 'poller-key')
     if (fence) return POLL_INTERVAL_MS

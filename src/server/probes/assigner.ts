@@ -30,7 +30,8 @@ import { selectFlowProbes } from './flow-probes.ts'
 import { mergePairs, pairEndpoints } from './pairing.ts'
 import { forEachInSlices } from './time-slices.ts'
 
-const POLL_INTERVAL_MS = 2000
+/** The shortest time between two runs. */
+export const PROBE_ASSIGNMENT_PAUSE_MS = 2000
 /** The pause after a run, as a multiple of its duration. This limits CPU use to 5% of a core. */
 const COOLDOWN_FACTOR = 20
 /** A withdrawn pair stays this long, in case the cause is a fault that the agent is about to detect. */
@@ -46,24 +47,32 @@ export class ProbeAssigner {
   private readonly openStore: () => Promise<StoreHandle>
   /** When each pair was first no longer wanted, in ms since the epoch. Keyed by host and pair. */
   private withdrawnAt: ReadonlyMap<string, number> = new Map()
+  /** In performance.now() time. */
+  private cooledAt = 0
 
   constructor(openStore: () => Promise<StoreHandle>) {
     this.openStore = openStore
+  }
+
+  /** Returns the time that the last run's cost still calls for, in milliseconds. */
+  getCooldownMs(): number {
+    return this.cooledAt - performance.now()
   }
 
   /** Returns the delay until the next poll, in milliseconds. */
   async poll(now = Date.now()): Promise<number> {
     // The control loop reports an outage of Redis.
     const store = await this.openStore().catch(() => undefined)
-    if (!store) return POLL_INTERVAL_MS
+    if (!store) return Infinity
     const { redis, keys } = store
     const [setting, servers] = await redis.hmget(keys.cluster, 'probes', 'servers').catch(() => [])
-    if (setting !== 'on' || (await redis.role())[0] !== 'master') return POLL_INTERVAL_MS
+    if (setting !== 'on' || (await redis.role())[0] !== 'master') return Infinity
     const startedAt = performance.now()
     const changes = await this.findChanges(store, servers?.split(' ') ?? [], now)
     for (let i = 0; i < changes.length; i += HOSTS_PER_WRITE)
       await redis.call('FCALL', 'netq_assign_probes', 0, ...changes.slice(i, i + HOSTS_PER_WRITE).flat())
-    return Math.max(POLL_INTERVAL_MS, COOLDOWN_FACTOR * (performance.now() - startedAt))
+    this.cooledAt = performance.now() + COOLDOWN_FACTOR * (performance.now() - startedAt)
+    return this.withdrawnAt.size > 0 ? PROBE_ASSIGNMENT_PAUSE_MS : Infinity
   }
 
   /** Returns the hosts whose assignment changes, each with the new text. */

@@ -4,6 +4,7 @@ import {
   REDIS_PROCESS_NAMES,
   type RedisProcess,
 } from '../../contracts/cluster/connection-stats.ts'
+import { ChangeSignal } from '../../platform/daemon/trigger.ts'
 import type { Logger } from '../../platform/log.ts'
 import { isAnonymousOrAgent, listClients, type RedisClientInfo } from '../../store/client/client-list.ts'
 import { RedisConnectError } from '../../store/client/connection.ts'
@@ -15,8 +16,10 @@ import { type ExcessClients, groupBySubnet, selectExcessClients } from '../redis
 import { killTopClientSockets } from '../redis/ports-and-sockets.ts'
 import { OverloadDetector } from './overload-detector.ts'
 
-/** A poll is one short request. The client list is read only above the eviction threshold. */
-const POLL_INTERVAL_MS = 250
+/** The interval while a program is under load. The client list is read only above the eviction threshold. */
+const LOADED_INTERVAL_MS = 250
+/** A program is under load beyond any of these. An idle one responds in 2 ms. */
+const LOAD_THRESHOLDS = { capacityFraction: 0.1, responseMs: 50, receivedBytesPerSecond: 250_000 }
 /** Fraction of the connection or client memory limit above which the largest holders lose connections. */
 const EVICTION_THRESHOLD = 0.5
 /** Each CLIENT KILL scans all clients; a batch of this size blocks Redis for only a few milliseconds. */
@@ -33,12 +36,14 @@ const ALL_PROGRAMS = Object.keys(REDIS_PROCESS_NAMES) as RedisProcess[]
 /**
  * Keeps connection capacity available in the local Redis and Sentinel. Neither has a per-address limit, and
  * their idle timeout does not close blocked or trickling clients. So while capacity is scarce, and only then,
- * the addresses with the most connections lose some.
+ * the addresses with the most connections lose some. It sleeps until the control loop's reads show a load.
  */
 export class ConnectionLimiter {
   private readonly local: AdminConnections
   private readonly log: Logger
   private readonly states = { redis: new ProgramState(), sentinel: new ProgramState() }
+  /** Fires when a program may be under load. */
+  readonly loaded = new ChangeSignal()
   private readonly maxConnections: number
   private readonly countAgents: () => ReadonlyMap<string, number>
 
@@ -55,18 +60,36 @@ export class ConnectionLimiter {
     this.log = log
   }
 
+  /** Takes a reply to the control loop's INFO; undefined if the program has given none. */
+  observe(program: RedisProcess, info: RedisInfo | undefined, responseMs: number): void {
+    if (info) this.recordStats(program, info)
+    const isSlow = !info || responseMs > LOAD_THRESHOLDS.responseMs
+    if (isSlow || this.states[program].isUnderLoad) this.loaded.notify()
+  }
+
   /** Checks Redis and Sentinel once. @returns the delay until the next poll, in milliseconds */
   async poll(): Promise<number> {
+    let isUnderLoad = false
     for (const program of ALL_PROGRAMS) {
+      const state = this.states[program]
       const startedAt = performance.now()
       // A stopped or unresponsive program is handled by the control loop.
-      await this.local[program]().then(
-        (connection) => this.enforceLimits(program, connection).catch(() => {}),
-        (error) => this.killViaKernel(program, error).catch(() => {}),
+      const isRead = await this.local[program]().then(
+        (connection) =>
+          this.enforceLimits(program, connection).then(
+            () => true,
+            () => false,
+          ),
+        (error) =>
+          this.killViaKernel(program, error).then(
+            () => false,
+            () => false,
+          ),
       )
-      this.states[program].overload.responseMs = performance.now() - startedAt
+      state.overload.responseMs = performance.now() - startedAt
+      isUnderLoad ||= state.overload.responseMs > LOAD_THRESHOLDS.responseMs || (isRead && state.isUnderLoad)
     }
-    return POLL_INTERVAL_MS
+    return isUnderLoad ? LOADED_INTERVAL_MS : Infinity
   }
 
   /** The program that recently refused connections at its limit, if any. */
@@ -107,17 +130,32 @@ export class ConnectionLimiter {
     )
   }
 
-  private async enforceLimits(program: RedisProcess, connection: Redis): Promise<void> {
+  /** @param bytesMax the limit of the clients' memory, which only Redis has and INFO does not report */
+  private recordStats(program: RedisProcess, info: RedisInfo, bytesMax?: number): ConnectionStats {
     const state = this.states[program]
     const previous = state.stats
-    const { info, ...current } = await readConnectionStats(program, connection)
+    const memoryLimit = bytesMax ?? previous?.bytesMax
     state.overload.recordTraffic(info.number('total_net_input_bytes'), info.number('master_repl_offset'))
-    const stats = { ...current, ended: previous?.ended ?? 0 }
+    const stats = {
+      connections: info.number('connected_clients'),
+      connectionsMax: info.number('maxclients'),
+      ...(memoryLimit !== undefined && { bytes: info.number('mem_clients_normal'), bytesMax: memoryLimit }),
+      refused: info.number('rejected_connections'),
+      evicted: info.number('evicted_clients'),
+      ended: previous?.ended ?? 0,
+    }
     state.stats = stats
     // A counter that decreased means that the program restarted.
     if (previous && stats.refused > previous.refused) this.onRefused(program, stats)
     if (previous && stats.evicted > previous.evicted)
       this.onEvicted(program, stats.evicted - previous.evicted)
+    return stats
+  }
+
+  private async enforceLimits(program: RedisProcess, connection: Redis): Promise<void> {
+    const state = this.states[program]
+    const { info, maxBytes } = await readConnectionInfo(program, connection)
+    const stats = this.recordStats(program, info, maxBytes)
     const { connections, connectionsMax, bytes = 0, bytesMax = 0 } = stats
     const hasTooMany = connections > EVICTION_THRESHOLD * connectionsMax
     const usesTooMuchMemory = bytesMax > 0 && bytes > EVICTION_THRESHOLD * bytesMax
@@ -181,12 +219,22 @@ class ProgramState {
   refusedAt = Number.NEGATIVE_INFINITY
   loggedAt = Number.NEGATIVE_INFINITY
   killedSinceRecovery = 0
+
+  get isUnderLoad(): boolean {
+    const { capacityFraction, receivedBytesPerSecond } = LOAD_THRESHOLDS
+    const { connections = 0, connectionsMax = Infinity, bytes = 0, bytesMax } = this.stats ?? {}
+    return (
+      connections > capacityFraction * connectionsMax ||
+      bytes > capacityFraction * (bytesMax || Infinity) ||
+      this.overload.receivedBytesPerSecond > receivedBytesPerSecond
+    )
+  }
 }
 
-async function readConnectionStats(
+async function readConnectionInfo(
   program: RedisProcess,
   connection: Redis,
-): Promise<Omit<ConnectionStats, 'ended'> & { readonly info: RedisInfo }> {
+): Promise<{ readonly info: RedisInfo; readonly maxBytes: number | undefined }> {
   const pipeline = connection.pipeline()
   pipeline.info('clients', 'stats', ...(program === 'redis' ? ['memory', 'replication'] : []))
   if (program === 'redis') pipeline.config('GET', 'maxmemory-clients')
@@ -194,18 +242,8 @@ async function readConnectionStats(
     if (error) throw error
     return value
   })
-  const info = new RedisInfo(replies[0])
   const [, maxBytes] = (program === 'redis' ? replies.at(-1) : []) as string[]
-  return {
-    info,
-    connections: info.number('connected_clients'),
-    connectionsMax: info.number('maxclients'),
-    ...(maxBytes === undefined
-      ? {}
-      : { bytes: info.number('mem_clients_normal'), bytesMax: Number(maxBytes) }),
-    refused: info.number('rejected_connections'),
-    evicted: info.number('evicted_clients'),
-  }
+  return { info: new RedisInfo(replies[0]), maxBytes: maxBytes === undefined ? undefined : Number(maxBytes) }
 }
 
 async function killClients(connection: Redis, excess: readonly ExcessClients[]): Promise<void> {

@@ -3,7 +3,6 @@ import { formatConnectionName, parseConnectionName } from '../../contracts/proto
 import { isAnonymousOrAgent, listClients } from '../../store/client/client-list.ts'
 import { buildStoreKeys } from '../../store/client/keys.ts'
 
-const POLL_INTERVAL_MS = 500
 /** Listing the clients blocks Redis for 3 µs each, so it is rare unless an address is being throttled. */
 const COUNT_INTERVAL_MS = { throttling: 2000, calm: 30_000 }
 /** An address keeps its count this long, so that its agents can all reconnect at once after an outage. */
@@ -39,15 +38,15 @@ export class EnrolledAgentCounter {
   /** Counts if that is due. @returns the delay until the next poll, in milliseconds */
   async poll(): Promise<number> {
     const now = performance.now()
-    if (now - this.countedAt < COUNT_INTERVAL_MS[this.deps.isThrottling() ? 'throttling' : 'calm'])
-      return POLL_INTERVAL_MS
+    const intervalMs = COUNT_INTERVAL_MS[this.deps.isThrottling() ? 'throttling' : 'calm']
+    if (now - this.countedAt < intervalMs) return this.countedAt + intervalMs - now
     this.countedAt = now
     // The control loop reports a Redis that is down.
     const counts = await this.count().catch(() => new Map<string, number>())
     for (const [ip, { at }] of this.peaks) if (now - at > COUNT_LIFETIME_MS) this.peaks.delete(ip)
     for (const [ip, agents] of counts)
       if (agents >= (this.peaks.get(ip)?.agents ?? getMinAgents(ip))) this.peaks.set(ip, { agents, at: now })
-    return POLL_INTERVAL_MS
+    return intervalMs
   }
 
   private async count(): Promise<Map<string, number>> {

@@ -28,9 +28,8 @@ import {
   toSharedAddressSet,
 } from './nft-rules.ts'
 
-/** Interval for checking whether Redis and Sentinel respond slowly. */
-const POLL_INTERVAL_MS = 250
-const LIST_INTERVAL_MS = 2000
+/** The kernel does not announce a throttled source, but keeps it in its set for a minute. */
+const LIST_INTERVAL_MS = { throttling: 2000, calm: 10_000 }
 /** Delay before the next attempt when nftables is unavailable. */
 const RETRY_INTERVAL_MS = 600_000
 const LOOPBACK = { ip: '127.0.0.1', ip6: '::1' } as const
@@ -72,6 +71,7 @@ export class NftablesRateLimiter {
   private loggedAt = Number.NEGATIVE_INFINITY
   private listedAt = Number.NEGATIVE_INFINITY
   private strictAt = Number.NEGATIVE_INFINITY
+  private retryAt = 0
 
   constructor(deps: RateLimiterDeps, program = 'nft') {
     this.deps = deps
@@ -88,19 +88,23 @@ export class NftablesRateLimiter {
   }
 
   /**
-   * Installs the rules if necessary and reads the throttled sources.
+   * Installs the rules if necessary and reads the throttled sources. Call it early when a program is under
+   * load, or the members have changed.
    * @returns the delay until the next poll, in milliseconds
    */
   async poll(): Promise<number> {
+    const now = performance.now()
+    if (now < this.retryAt) return this.retryAt - now
     try {
       this.tightenLimits(this.deps.slowPrograms())
-      if (performance.now() - this.listedAt < LIST_INTERVAL_MS) return POLL_INTERVAL_MS
-      this.listedAt = performance.now()
+      const untilListMs = this.listedAt + LIST_INTERVAL_MS.throttling - now
+      if (untilListMs > 0) return untilListMs
+      this.listedAt = now
       const held = await this.readThrottled()
       this.logThrottled(held.filter(({ name }) => this.held.every((previous) => previous.name !== name)))
       this.held = held
       this.state = { held: [...new Set(held.map(({ ip }) => ip))].slice(0, MAX_THROTTLED_ADDRESSES) }
-      return POLL_INTERVAL_MS
+      return LIST_INTERVAL_MS[held.length > 0 ? 'throttling' : 'calm']
     } catch (error) {
       this.stop()
       const off = errorMessage(error)
@@ -108,6 +112,7 @@ export class NftablesRateLimiter {
         // Not a warning: most containers lack the permission, which is normal.
         this.deps.log.info(`per-address rate limiting for Redis and Sentinel is disabled: ${off}`)
       this.state = { held: [], off }
+      this.retryAt = now + RETRY_INTERVAL_MS
       return RETRY_INTERVAL_MS
     }
   }

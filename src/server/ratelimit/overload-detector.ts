@@ -35,6 +35,12 @@ export class OverloadDetector {
     return this.responseMs > (this.isStoring() ? SLOW_RESPONSE_WHILE_STORING_MS : SLOW_RESPONSE_MS)
   }
 
+  get receivedBytesPerSecond(): number {
+    const [first, last] = [this.samples[0], this.samples.at(-1)]
+    if (!first || !last) return 0
+    return (1000 * (last.receivedBytes - first.receivedBytes)) / Math.max(WINDOW_MS, last.at - first.at)
+  }
+
   private isStoring(): boolean {
     const [first, last] = [this.samples[0], this.samples.at(-1)]
     if (!first || !last) return false

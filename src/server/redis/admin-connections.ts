@@ -48,29 +48,28 @@ export class AdminConnections {
 
   /**
    * @param secrets returns the current secrets; the connections reopen when they change, as after a join
-   * @param onRedisLost called when the Redis connection closes, which may mean that Redis died
+   * @param onLost called when the connection to Redis or Sentinel closes, which may mean that it died
    */
   constructor(
     paths: InstallPaths,
     address: string | undefined,
     secrets: () => ClusterSecrets,
-    onRedisLost: () => void = () => {},
+    onLost: () => void = () => {},
     bindAddress?: string,
   ) {
     this.address = address ?? '127.0.0.1'
     this.boundAddress = getBoundAddress({ address, bindAddress })
     this.paths = paths
-    const createConnection = (service: 'redis' | 'sentinel', timeouts: { commandMs: number }) =>
-      new LocalRedisConnection(secrets, (secrets) =>
-        connectAsAdmin({ paths, address, secrets }, service, timeouts),
-      )
-    this.toRedis = new LocalRedisConnection(secrets, async (secrets) => {
-      const redis = await connectAsAdmin({ paths, address, secrets }, 'redis', TIMEOUTS)
-      redis.once('end', onRedisLost)
-      return redis
-    })
-    this.toRedisSlow = createConnection('redis', LONG_TIMEOUTS)
-    this.toSentinel = createConnection('sentinel', TIMEOUTS)
+    const createWatchedConnection = (service: 'redis' | 'sentinel') =>
+      new LocalRedisConnection(secrets, async (secrets) => {
+        const redis = await connectAsAdmin({ paths, address, secrets }, service, TIMEOUTS)
+        return redis.once('end', onLost)
+      })
+    this.toRedis = createWatchedConnection('redis')
+    this.toSentinel = createWatchedConnection('sentinel')
+    this.toRedisSlow = new LocalRedisConnection(secrets, (secrets) =>
+      connectAsAdmin({ paths, address, secrets }, 'redis', LONG_TIMEOUTS),
+    )
   }
 
   async redis(): Promise<Redis> {

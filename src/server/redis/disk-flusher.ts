@@ -36,6 +36,8 @@ interface DiskFlusherDeps {
   isDamaged?(): boolean
   /** Called when this server has on disk what the master had. */
   onFlushed?(): void
+  /** Called when a server has not confirmed the periodic flush. */
+  onUnconfirmed?(): void
 }
 
 /**
@@ -137,6 +139,7 @@ export class DiskFlusher {
     if (!heartbeat) return
     const flushes = this.startFlushes(await readReplicationPosition(redis))
     const results = await Promise.allSettled(flushes)
+    if (results.some(({ status }) => status === 'rejected')) this.deps.onUnconfirmed?.()
     await waitForMajority(flushes)
     const isOnAll = results.length > 1 && results.every((r) => r.status === 'fulfilled' && r.value)
     await callStoreFunction(redis, 'netq_flushed', ...heartbeat, isOnAll ? 'all' : 'majority')

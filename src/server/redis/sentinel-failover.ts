@@ -45,7 +45,7 @@ export async function announceMaster(local: LocalAdminConnections, epoch: number
 }
 
 /** Interval at which Sentinel polls the Redis servers with INFO. The setting is lost on restart. */
-export const SENTINEL_INFO_PERIOD_MS = 500
+export const SENTINEL_INFO_PERIOD_MS = 1000
 
 /** By default Sentinel refreshes roles and priorities every 10 s, which would delay a switchover. */
 export async function setSentinelInfoPeriod(local: LocalAdminConnections): Promise<void> {

@@ -9,7 +9,7 @@ const LASTING_FAILURE_MS = 20_000
 /** Rewriting a gigabyte takes about 10 s. */
 const LASTING_REWRITE_MS = 600_000
 /** A longer gap between two reports is a pause of this process, which says nothing about the disk. */
-const MAX_REPORT_GAP_MS = 1000
+const MAX_REPORT_GAP_MS = 2200
 /** The master asks for a flush at least this often, even while it waits for a silent server. */
 const MAX_FLUSH_GAP_MS = 7000
 

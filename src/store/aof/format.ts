@@ -1,6 +1,6 @@
 /** The on-disk format of the append-only file (AOF), as Redis 7, Redis 8 and Valkey write it. */
 import { execFile } from 'node:child_process'
-import { closeSync, lstatSync, read, readSync } from 'node:fs'
+import { closeSync, fstatSync, lstatSync, read, readSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { attempt, succeeds } from '../../attempt.ts'
@@ -109,7 +109,7 @@ export function readUnlessDamaged<T>(read: () => T): T | undefined {
 function readStart(path: string, maxBytes: number): string {
   const file = openUntrustedFile(path, true)
   try {
-    const buffer = Buffer.alloc(maxBytes)
+    const buffer = Buffer.allocUnsafe(Math.min(maxBytes, fstatSync(file).size))
     return buffer.toString('latin1', 0, readSync(file, buffer))
   } finally {
     closeSync(file)

@@ -55,6 +55,8 @@ export function buildStoreKeys(prefix: string) {
     auditState: `${prefix}c:audit-state`,
     settings: `${prefix}c:settings`,
     namedSetting: ({ key }: { readonly key: string }) => `${prefix}c:${key}`,
+    /** Written and deleted whenever a scalar setting changes, for those who watch it. */
+    scalarsChanged: `${prefix}c:scalars-changed`,
     checks: `${prefix}c:checks`,
     intent: `${prefix}c:intent`,
     labels: `${prefix}c:labels`,

@@ -108,6 +108,7 @@ local function set_cluster(_, args)
   end
   call('HSET', CONTROL .. 'cluster', 'id', args[1], 'generation', args[2], 'servers', args[3], 'alone', args[4] or '',
     'format', FORMAT_VERSION, 'former', previous_ids(fields, args[1]))
+  announce_scalars()
   return 'OK'
 end
 
@@ -132,6 +133,7 @@ for i = 1, #SCALAR_SETTINGS do
     -- A restore keeps an operator's choice.
     call('HSET', CONTROL .. setting.hash, setting.field, args[1], setting.field .. '-chosen', '1')
     if SIDE_EFFECTS[setting.name] then SIDE_EFFECTS[setting.name](args[1]) end
+    announce_scalars()
     return 'OK'
   end, 'allow-oom')
 end

@@ -211,6 +211,13 @@ local function log_changes(host, prev, seq, time, text, previous_text, resent, c
   return #host + #text + (previous_text and #previous_text or 0) + ENTRY_OVERHEAD_BYTES
 end
 
+-- Wakes the processes that watch the scalar settings. Those share a hash with the heartbeat, which changes
+-- every second. The key exists only within this call, so it is no part of the stored format.
+local function announce_scalars()
+  call('SET', CONTROL .. 'scalars-changed', '')
+  call('DEL', CONTROL .. 'scalars-changed')
+end
+
 -- Registers a function. Globals are cached on the first call, because they are unavailable while the library
 -- loads. Pass the flag 'allow-oom' for small writes that must work when memory is full: without it, Redis
 -- rejects even a function that would free memory. Functions that add rows must not have it.

@@ -155,6 +155,7 @@ local function swap(id, name)
   if call('EXISTS', STAGED .. 'c:baseline') == 1 then call('UNLINK', CONTROL .. 'baseline') end
   merge_staged_audit()
   prepare_settings(mode ~= 'data')
+  announce_scalars()
   for _, key in ipairs(call('KEYS', STAGED .. '*')) do
     local target = sub(key, #STAGED + 1)
     local rule = rules[target]

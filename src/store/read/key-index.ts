@@ -23,7 +23,8 @@ const MIN_BACKLOG_CHANGES = 100_000
 const [WORK_SLICE_MS, IDLE_TO_WORK_RATIO] = [100, 4]
 /** Leaves the thread to the lookup that found the index missing. */
 const HURRY_DELAY_MS = 3000
-const MAINTENANCE_INTERVAL_MS = 2000
+/** The background work follows the log in batches of this long, and looks as often for a load's end. */
+export const INDEX_BATCH_MS = 2000
 /** A table that exceeded the limits of an index is tried again after this time. */
 const RETRY_UNUSABLE_MS = 600_000
 
@@ -78,6 +79,7 @@ export class KeyIndex implements IndexSource {
   /** From this performance.now() time, the background work does not pause, because lookups need it. */
   private hurriedFrom = Infinity
   private previousRowCount = 0
+  private isLoading = false
   /** Shared by the builds of one table. The background work drops it when it has nothing to build. */
   private parser: (EntryParser & { readonly table: IndexedTable }) | undefined
 
@@ -133,7 +135,8 @@ export class KeyIndex implements IndexSource {
     }
     if (this.unprepared.length === 0) this.parser = undefined
     const pauseMs = startedAt > this.hurriedFrom ? 0 : IDLE_TO_WORK_RATIO * (performance.now() - startedAt)
-    return isCurrent && this.unprepared.length === 0 ? Math.max(pauseMs, MAINTENANCE_INTERVAL_MS) : pauseMs
+    if (!isCurrent || this.unprepared.length > 0) return pauseMs
+    return this.isLoading ? Math.max(pauseMs, INDEX_BATCH_MS) : Infinity
   }
 
   /** Lists the large tables without an index, but none during a bulk load, which needs the CPU more. */
@@ -149,9 +152,9 @@ export class KeyIndex implements IndexSource {
       unindexed.push(...(await countRows(handle, table, missing)))
     }
     const rowCount = unindexed.reduce((sum, { rows }) => sum + rows, 0)
-    const isLoading = rowCount > 1.01 * this.previousRowCount
+    this.isLoading = rowCount > 1.01 * this.previousRowCount
     this.previousRowCount = rowCount
-    return isLoading ? [] : unindexed.filter(({ rows }) => rows >= MIN_PREPARED_ROWS)
+    return this.isLoading ? [] : unindexed.filter(({ rows }) => rows >= MIN_PREPARED_ROWS)
   }
 
   /** Resolves once the table has been scanned, by this call or an earlier one. */

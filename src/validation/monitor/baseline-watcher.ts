@@ -43,8 +43,12 @@ export class BaselineWatcher {
   }
 
   isDue(now: number, agentCount: number): boolean {
-    const isWanted = this.isChanged || now >= Math.min(this.learner.dueAt, this.retryAt)
-    return isWanted && now - this.learnedAt >= INTERVAL_PER_AGENT_MS * agentCount
+    return now >= this.findDueTime(agentCount)
+  }
+
+  findDueTime(agentCount: number): number {
+    const wantedAt = this.isChanged ? -Infinity : Math.min(this.learner.dueAt, this.retryAt)
+    return Math.max(0, wantedAt, this.learnedAt + INTERVAL_PER_AGENT_MS * agentCount)
   }
 
   /** @param snapshot has the rows of `selectReachabilityRows` */

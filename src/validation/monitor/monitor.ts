@@ -132,6 +132,7 @@ export class CheckMonitor {
    */
   async poll(sequence: number, sources: CheckSources, at: number): Promise<CheckProgress> {
     const { clock } = this
+    const startedAt = clock.now()
     if (sequence !== this.nextSequence) this.reset()
     this.nextSequence = sequence
     const model = await this.followChanges()
@@ -199,7 +200,21 @@ export class CheckMonitor {
       ...(wiring && { wiring }),
       ...(coverage && { coverage }),
       hasMore: hasMore || this.isLearningTurn,
+      dueInMs: Math.ceil(this.findDueTime(startedAt) - clock.now()),
     }
+  }
+
+  /** Returns when the next poll has work even if the log has no new entry. It may be in the past. */
+  private findDueTime(startedAt: number): number {
+    const { readAt, agents, signature } = this.context!
+    // The change that caused this poll may have been one of the settings.
+    const isContextOld = readAt < startedAt || signature === ''
+    return Math.min(
+      this.schedule.findDueTime(),
+      this.baseline.findDueTime(agents.length),
+      this.wiring.findDueTime(agents.length),
+      isContextOld ? readAt + CONTEXT_AGE_PER_AGENT_MS * agents.length : startedAt + REFRESH_MS,
+    )
   }
 
   /** Ranks the changes before these failures as `explain` does, if the budget allows. Skips slow tests. */

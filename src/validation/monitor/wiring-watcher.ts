@@ -32,7 +32,11 @@ export class WiringWatcher {
   }
 
   isDue(now: number, agentCount: number): boolean {
-    return this.isChanged && now - this.describedAt >= INTERVAL_PER_AGENT_MS * agentCount
+    return now >= this.findDueTime(agentCount)
+  }
+
+  findDueTime(agentCount: number): number {
+    return this.isChanged ? Math.max(0, this.describedAt + INTERVAL_PER_AGENT_MS * agentCount) : Infinity
   }
 
   /** Returns undefined if the notifier has this wiring already. */

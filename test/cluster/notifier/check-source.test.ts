@@ -2,9 +2,11 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { createLabAgent } from '../../../lab/cluster/synthetic-agent.ts'
 import { createCheckSource } from '../../../src/alerting/checks/check-source.ts'
+import { requireServiceSecrets } from '../../../src/config/secrets.ts'
 import { NotifierRedisConnections } from '../../../src/notifier/store/notifier-store.ts'
 import { createLog } from '../../../src/platform/log.ts'
 import { callDaemon } from '../../../src/platform/net/rpc-client.ts'
+import { StoreWatcher } from '../../../src/store/client/store-watcher.ts'
 import type { Row, Table } from '../../../src/tables/core/table.ts'
 import { linkTable } from '../../../src/tables/link/link.ts'
 import { lldpTable } from '../../../src/tables/link/lldp.ts'
@@ -50,9 +52,10 @@ test('follows a fault and its repair through netqd, and clears nothing while net
   startNode(cluster, 'spine01', 'leaf01')
   const connections = new NotifierRedisConnections(server.paths)
   onTestFinished(() => connections.close())
-  const source = createCheckSource(server.paths, createLog('notifier', 'error'), () =>
-    connections.connectForAlerts(),
-  )
+  const [{ paths }, log] = [server, createLog('notifier', 'error')]
+  const watcher = new StoreWatcher({ paths, secrets: () => requireServiceSecrets(paths) }, log)
+  onTestFinished(() => watcher.close())
+  const source = createCheckSource(paths, log, () => connections.connectForAlerts(), watcher)
   source.start([])
   onTestFinished(() => source.stop())
   const getMtuResult = () => source.listResults().find(({ check }) => check === 'mtu')

@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { CheckSource, createCheckSource } from '../../../src/alerting/checks/check-source.ts'
 import type { CheckProgress } from '../../../src/contracts/alerts/continuous-checks.ts'
+import { ChangeSignal } from '../../../src/platform/daemon/trigger.ts'
 import { createLog } from '../../../src/platform/log.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
 
@@ -17,6 +18,7 @@ test('reports a late poll, an incomplete test and an unsaved baseline as problem
     { ...resolvePaths(root), netqdSocket },
     createLog('notifier', 'error'),
     () => Promise.reject(new Error('Redis is down')),
+    { watch: () => new ChangeSignal() },
   )
   const clock = vi.spyOn(performance, 'now').mockReturnValue(0)
   onTestFinished(async () => {

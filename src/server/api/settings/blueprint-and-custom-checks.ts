@@ -26,9 +26,6 @@ import {
 } from '../core/forward-to-master.ts'
 import { parseUpload } from './parse-worker.ts'
 
-/** How often the custom checks directory is read. */
-const POLL_INTERVAL_MS = 5000
-
 /** Registers the routes of `netq config ts add|show|del blueprint` and `netq config ts show checks`. */
 export function registerCheckInputRoutes(
   server: FastifyInstance,
@@ -100,18 +97,18 @@ export class CustomCheckPublisher {
     this.log = log
   }
 
-  /** @returns the delay until the next poll, in milliseconds */
+  /** Call it when the directory or the stored checks have changed. It has no deadline. */
   async poll(): Promise<number> {
     const checks = await this.loadValidChecks()
     const store = await openLocalStore(this.deps).catch(() => undefined)
-    if (!checks || !store) return POLL_INTERVAL_MS
+    if (!checks || !store) return Infinity
     const name = formatCustomChecksField(this.deps.self)
     const text = checks.length === 0 ? '' : JSON.stringify(checks)
-    if (((await store.redis.hget(store.keys.checks, name)) ?? '') === text) return POLL_INTERVAL_MS
+    if (((await store.redis.hget(store.keys.checks, name)) ?? '') === text) return Infinity
     await writeSetting(this.deps, 'named', { do: 'set-basis', name, text })
     this.log.info(`published this server's custom checks to all servers (${checks.length} in total)`)
     for (const line of (await this.readCoverage(checks)).flatMap(listProblems)) this.log.warning(line)
-    return POLL_INTERVAL_MS
+    return Infinity
   }
 
   private async loadValidChecks(): Promise<readonly CustomCheck[] | undefined> {

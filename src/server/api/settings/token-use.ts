@@ -4,17 +4,19 @@ import { validateRequest } from '../../../contracts/messages/error-http.ts'
 import type { SettingEdit } from '../../../contracts/protocol/setting-writes.ts'
 import { TOKEN_USE_PATH, type TokenUse, tokenUseReportSchema } from '../../../contracts/protocol/token-use.ts'
 import { apiTokenSetting } from '../../../contracts/settings/api-token.ts'
+import { ChangeSignal } from '../../../platform/daemon/trigger.ts'
 import type { AuditRecorder } from '../../audit/recorder.ts'
 
 /** A client that polls all day adds 24 entries to the audit log. */
 const AUDIT_INTERVAL_MS = 3_600_000
-const POLL_INTERVAL_MS = 1000
 const RETRY_INTERVAL_MS = 10_000
 
 type LastUseEdit = SettingEdit<'tokenUse'>
 
 /** Takes netqd's reports of token use, audits them, and stores each token's last use on the master. */
 export class TokenUseTracker {
+  /** Fires when `poll` has work. */
+  readonly added = new ChangeSignal()
   private readonly write: (edit: LastUseEdit) => Promise<unknown>
   /** By token name. Kept while there is no master, or it is of an older release. */
   private readonly unsaved = new Map<string, LastUseEdit['uses'][number]>()
@@ -46,6 +48,7 @@ export class TokenUseTracker {
 
   add(use: TokenUse): void {
     this.unaudited.record(use)
+    this.added.notify()
     const { token, refusal, address, at } = use
     if (!token || !address || refusal || at < (this.unsaved.get(token.name)?.at ?? 0)) return
     if (this.unsaved.has(token.name) || this.unsaved.size < apiTokenSetting.maxRecords)
@@ -59,9 +62,9 @@ export class TokenUseTracker {
 
   /** Returns the pause in ms. */
   async poll(): Promise<number> {
-    await this.unaudited.poll()
+    const delayMs = await this.unaudited.poll()
     const uses = [...this.unsaved.values()]
-    if (uses.length === 0) return POLL_INTERVAL_MS
+    if (uses.length === 0) return delayMs
     try {
       await this.write({ uses })
     } catch {
@@ -69,6 +72,6 @@ export class TokenUseTracker {
       return RETRY_INTERVAL_MS
     }
     for (const use of uses) if (this.unsaved.get(use.name) === use) this.unsaved.delete(use.name)
-    return POLL_INTERVAL_MS
+    return delayMs
   }
 }

@@ -1,17 +1,52 @@
+import type { FastifyInstance } from 'fastify'
+import type { ClusterViewRequest } from '../../../contracts/cluster/cluster-view-schema.ts'
+import { MAX_VIEW_WAIT_MS, VIEW_CHANGE_PATH } from '../../../contracts/cluster/cluster-view-schema.ts'
 import { encodeServerStatus } from '../../../contracts/messages/server-status.ts'
 import type { ClusterView } from '../../../contracts/protocol/local-api.ts'
+import { waitForTrigger } from '../../../platform/daemon/trigger.ts'
+import type { InstallPaths } from '../../../platform/paths.ts'
+import { collectReports } from '../../control/decide/cluster-facts.ts'
+import type { ControlDecisionInput } from '../../control/decide/types.ts'
 import { readLastMasterChange } from '../../control/observe/failover-history.ts'
 import { buildServerStatusRows } from '../../control/observe/server-status-table.ts'
+import { findReachableAddress } from '../../peers/reachable-address.ts'
 import { parseCertificateValidity } from '../../pki/x509.ts'
 import { pollCluster } from '../core/cluster-poll.ts'
 import type { AdminCommandDeps } from '../core/deps.ts'
 
-/** Builds the cluster status that the other daemons on this server consume. */
+type ViewDeps = Pick<AdminCommandDeps, 'self' | 'controller' | 'local'>
+
+/** Registers the routes through which the other daemons on this server follow the cluster. */
+export function registerClusterViewRoutes(
+  server: FastifyInstance,
+  deps: ViewDeps & { readonly address: string | undefined; readonly paths: InstallPaths },
+): void {
+  const { controller, address, paths } = deps
+  server.post<{ Body: ClusterViewRequest | null }>('/v1/view', async ({ body }) => {
+    const shared = body?.acceptsResting === true ? controller.restingView : undefined
+    const reachableAt = address === undefined ? findReachableAddress(paths) : undefined
+    return serializeClusterView({
+      ...(await fetchClusterView(deps, shared)),
+      ...(reachableAt && { reachableAt }),
+      ...(shared && { isResting: true }),
+    })
+  })
+  server.post(VIEW_CHANGE_PATH, async () => ({
+    hasChanged: !controller.restingView || (await waitForTrigger(controller.changed, MAX_VIEW_WAIT_MS)),
+  }))
+}
+
+/**
+ * Builds the cluster status that the other daemons on this server consume.
+ * @param observed the reports to use; by default the servers are polled
+ */
 export async function fetchClusterView(
-  deps: Pick<AdminCommandDeps, 'self' | 'controller' | 'local'>,
+  deps: ViewDeps,
+  observed?: Pick<ControlDecisionInput, 'mine' | 'peers'>,
 ): Promise<ClusterView> {
   const { controller, local, self } = deps
-  const { mine: localReport, peers, reports } = await pollCluster({ controller })
+  const { mine: localReport, peers } = observed ?? (await pollCluster({ controller }))
+  const reports = [...collectReports({ mine: localReport, peers }).values()]
   const rows = buildServerStatusRows({ mine: localReport, peers, roles: new Map(), now: Date.now() })
   const { prefix } = controller.secrets
   // The view matters most when Redis is down or hangs, so it neither needs nor waits for it.

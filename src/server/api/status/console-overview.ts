@@ -12,12 +12,12 @@ import { type AgentHealthSummary, readServerStatusRows, type ServerStatusDeps } 
 
 /** Builds the console's overview: the data of `show server` and `check`, with supporting details. */
 export async function fetchConsoleOverview(
-  deps: ServerStatusDeps & { check(): ClusterHealth },
+  deps: ServerStatusDeps & { check(): Promise<ClusterHealth> },
 ): Promise<ConsoleClusterStatus> {
   const [poll, agents, sites] = await Promise.all([pollCluster(deps), deps.agents(), listSiteNames(deps)])
   const now = Date.now()
   const rows = await readServerStatusRows(deps, poll, now)
-  const { state, writesTaken, reasons } = deps.check()
+  const { state, writesTaken, reasons } = await deps.check()
   return {
     self: deps.self,
     at: now / 1000,

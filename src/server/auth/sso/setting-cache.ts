@@ -1,7 +1,5 @@
 import type { SsoSetting } from '../../../contracts/settings/sso.ts'
 
-const POLL_INTERVAL_MS = 5000
-
 /** Reads the setting from the local store, and remembers it for the times when Redis is down or loading. */
 export class SsoSettingCache {
   private readonly read: () => Promise<SsoSetting | undefined>
@@ -22,10 +20,10 @@ export class SsoSettingCache {
     return this.last.setting
   }
 
-  /** Keeps the remembered setting current. Returns the delay until the next call. */
+  /** Renews the remembered setting. It has no deadline. */
   async poll(): Promise<number> {
     // The control loop reports an unreachable Redis.
     await this.fetch().catch(() => {})
-    return POLL_INTERVAL_MS
+    return Infinity
   }
 }

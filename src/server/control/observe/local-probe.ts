@@ -1,6 +1,7 @@
 import { realpath, statfs } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import type { Redis } from 'ioredis'
+import type { RedisProcess } from '../../../contracts/cluster/connection-stats.ts'
 import type { RedisReport, SentinelReport, UnsavedData } from '../../../contracts/cluster/server-report.ts'
 import type { ServiceSupervisor } from '../../../platform/daemon/supervisor.ts'
 import { readIfRegularFile } from '../../../platform/files.ts'
@@ -32,17 +33,23 @@ export interface LocalProbeResult {
   readonly sentinelProblem?: string
 }
 
+/** Gets each reply to INFO, or undefined if a running program has given none. */
+export type InfoListener = (program: RedisProcess, info: RedisInfo | undefined, responseMs: number) => void
+
 export async function probeLocalServices(
   services: ServiceSupervisor,
   local: AdminConnections,
   prefix: string,
   relay?: RelayLookup,
+  onInfo: InfoListener = () => {},
 ): Promise<LocalProbeResult> {
   const [redis, sentinel, disk] = await Promise.all([
-    probeService(services, 'redis', async () =>
-      readRedisReport(await local.redis(), prefix, local.paths.redisData, relay),
+    probeService(services, 'redis', onInfo, async (onReply) =>
+      readRedisReport(await local.redis(), prefix, local.paths.redisData, onReply, relay),
     ),
-    probeService(services, 'sentinel', async () => readSentinelReport(await local.sentinel(), local)),
+    probeService(services, 'sentinel', onInfo, async (onReply) =>
+      readSentinelReport(await local.sentinel(), local, onReply),
+    ),
     // The directory does not exist before the first start.
     statfs(local.paths.redisData).catch(() => undefined),
   ])
@@ -59,13 +66,16 @@ export async function probeLocalServices(
 
 async function probeService<T>(
   services: ServiceSupervisor,
-  name: 'redis' | 'sentinel',
-  read: () => Promise<T>,
+  name: RedisProcess,
+  onInfo: InfoListener,
+  read: (onReply: (info: RedisInfo) => void) => Promise<T>,
 ): Promise<{ report?: T; problem?: string }> {
   if (!(await services.running(name))) return {}
+  const startedAt = performance.now()
   try {
-    return { report: await read() }
+    return { report: await read((info) => onInfo(name, info, performance.now() - startedAt)) }
   } catch (error) {
+    onInfo(name, undefined, performance.now() - startedAt)
     return { problem: `${name} is running, but the status check failed: ${errorMessage(error)}` }
   }
 }
@@ -80,6 +90,7 @@ async function readRedisReport(
   redis: Redis,
   prefix: string,
   dataDirectory: string,
+  onReply: (info: RedisInfo) => void,
   relay?: RelayLookup,
 ): Promise<RedisReport> {
   const keys = buildStoreKeys(prefix)
@@ -97,6 +108,7 @@ async function readRedisReport(
   })
   const [info, config, cluster, applied, legacyAdmin] = replies
   const fields = new RedisInfo(info)
+  onReply(fields)
   const master = fields.text('role') === 'master'
   const settings = parseFieldPairs((config as string[] | undefined) ?? [])
   const stored = (cluster as (string | null)[] | undefined) ?? []
@@ -204,11 +216,12 @@ function parseRestoreFields(
 async function readSentinelReport(
   sentinel: Redis,
   { address: self, paths }: AdminConnections,
+  onReply: (info: RedisInfo) => void,
 ): Promise<Omit<SentinelReport, 'noQuorumMs'> | undefined> {
   const pipeline = sentinel.pipeline()
   pipeline.call('SENTINEL', 'MASTER', SENTINEL_MASTER_NAME)
   pipeline.call('SENTINEL', 'CKQUORUM', SENTINEL_MASTER_NAME)
-  pipeline.info('sentinel')
+  pipeline.info('sentinel', 'clients', 'stats')
   pipeline.call('SENTINEL', 'REPLICAS', SENTINEL_MASTER_NAME)
   pipeline.call('SENTINEL', 'SENTINELS', SENTINEL_MASTER_NAME)
   pipeline.call('SENTINEL', 'DEBUG')
@@ -216,6 +229,8 @@ async function readSentinelReport(
   // After SENTINEL REMOVE it monitors nothing. Report it as absent, so that it is restarted.
   if (/No such master/.test(master?.[0]?.message ?? '')) return undefined
   if (master?.[0]) throw master[0]
+  const fields = new RedisInfo(info?.[1])
+  onReply(fields)
   const masterFields = parseFieldPairs(master![1] as string[])
   const flags = (masterFields.get('flags') ?? '').split(',')
   const members = (reply: typeof replicas) =>
@@ -240,7 +255,7 @@ async function readSentinelReport(
     quorum: !quorum?.[0],
     ...(localPriority === undefined ? {} : { ownPriority: Number(localPriority) }),
     ...(Number(infoPeriod) > SENTINEL_INFO_PERIOD_MS ? { slow: true } : {}),
-    tilt: new RedisInfo(info?.[1]).text('sentinel_tilt') === '1',
+    tilt: fields.text('sentinel_tilt') === '1',
     failover: flags.includes('failover_in_progress'),
     masterDown: flags.includes('s_down') || flags.includes('o_down'),
     ...(onlyTls ? { onlyTls } : {}),

@@ -5,7 +5,8 @@ import type { Clock } from '../../../platform/clock.ts'
 import { REDIS_PORT, SENTINEL_PORT, toTlsPort } from '../../../store/client/constants.ts'
 import type { ControlEnvironment } from '../environment.ts'
 
-const TEST_INTERVAL_MS = 4000
+/** From start to start. A resting loop looks every 2 s, so this makes it 4 s. */
+const TEST_INTERVAL_MS = 3800
 const FAILING_TEST_INTERVAL_MS = 1000
 /** A path is blocked after this many failures in a row, which a restart or a stall does not cause. */
 const BLOCKED_AFTER_FAILURES = 3
@@ -40,7 +41,7 @@ export class PathTester {
     this.clock = clock
   }
 
-  /** Starts the tests that are due. Called in every round of the control loop. */
+  /** Starts the tests that are due. Called with each report of this server. */
   update(mine: ServerReport, polls: ReadonlyMap<string, PeerPollResult>): void {
     const previous = this.peers
     this.peers = new Map()
@@ -63,6 +64,11 @@ export class PathTester {
         if (this.clock.monotonicNow() >= state.nextTestAt)
           void this.test(ip, port, state, findKnownProblem(mine, report, ip, port))
     }
+  }
+
+  /** True from the first failure of a path, long before it counts as blocked. */
+  get isFailing(): boolean {
+    return this.peers.values().some(({ paths }) => paths.values().some(({ failure }) => failure))
   }
 
   get blockedPaths(): BlockedPath[] {
@@ -89,7 +95,9 @@ export class PathTester {
     const hasFailed = problem !== undefined && (!isTlsPort || this.hasTlsPortWorked)
     state.failure = hasFailed ? { since, count: count + 1, problem } : undefined
     state.isConfirmed = hasFailed && state.isConfirmed === true
-    state.nextTestAt = this.clock.monotonicNow() + (hasFailed ? FAILING_TEST_INTERVAL_MS : TEST_INTERVAL_MS)
+    state.nextTestAt = hasFailed
+      ? this.clock.monotonicNow() + FAILING_TEST_INTERVAL_MS
+      : startedAt + TEST_INTERVAL_MS
   }
 }
 

@@ -110,7 +110,7 @@ test('feeds the watchdog of systemd and of a container while idle, and stops cle
     start({ NOTIFY_SOCKET: systemd.path, NETQ_HEARTBEAT_FILE: heartbeat })
     await until('the heartbeat changes', () => readFileSync(heartbeat, 'utf8').startsWith('idle'))
     expect(systemd.count('WATCHDOG=1')).toBeGreaterThan(0)
-    expect(systemd.lines).toContain('STATUS=Idle; resumes with the next query')
+    expect(systemd.lines).toContain('STATUS=Idle; resumes with the next request')
     expect([await netqd.stop(), readdirSync(dirname(paths.netqdSocket))]).toEqual([0, []])
   } finally {
     systemd.close()

@@ -1,9 +1,10 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import type { ServerReport } from '../../../../src/contracts/cluster/server-report.ts'
 import { controllerReasons } from '../../../../src/contracts/messages/controller-reasons.ts'
+import { PROTOCOL_VERSION, PROTOCOL_VERSIONS } from '../../../../src/contracts/protocol/version.ts'
 import { SYSTEM_CLOCK } from '../../../../src/platform/clock.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { ClusterController } from '../../../../src/server/control/controller.ts'
@@ -18,6 +19,8 @@ let executed: string[]
 /** Determines the outcome of the next actions. */
 let onAction: () => Promise<void>
 let rounds: number
+/** The requests to the peers, in order. */
+let requests: string[]
 /** The reports that this server sees, its own first. */
 let reports: readonly ServerReport[]
 let controller: ClusterController
@@ -40,13 +43,20 @@ beforeEach(() => {
   executed = []
   onAction = async () => {}
   rounds = 0
+  requests = []
   reports = standalone()
   const record = (line: string) => void logged.push(line)
   controller = new ClusterController({
     self: A,
     ...environment,
     state,
-    peers: { report: async (ip: string) => ({ report: reports.find((report) => report.ip === ip) }) },
+    peers: {
+      async report(ip: string) {
+        requests.push(`report ${ip}`)
+        return { report: reports.find((report) => report.ip === ip) }
+      },
+      wakeUp: async (ip: string) => void requests.push(`wake ${ip}`),
+    },
     executor: {
       execute: async (action: { do: string }) => {
         executed.push(action.do)
@@ -173,4 +183,70 @@ test('polls no peers while the server has candidates but no address yet', async 
   >[0])
   vi.spyOn(unaddressed, 'candidates').mockReturnValue(ORDER)
   expect(await unaddressed.pollPeers()).toEqual(new Map())
+})
+
+describe('a replica of a healthy cluster', () => {
+  let hasHeartbeats: boolean
+  const change = (ip: string, changed: (report: ServerReport) => Partial<ServerReport>) => {
+    reports = reports.map((report) => (report.ip === ip ? { ...report, ...changed(report) } : report))
+  }
+  const countPolls = () => requests.filter((request) => request === `report ${B}`).length
+
+  /** Runs the loop until it would rest. */
+  async function settle(protocol = PROTOCOL_VERSION): Promise<void> {
+    state.setDesired({ order: ORDER, clusterId: 'cluster', generation: 1, formed: true })
+    reports = healthy(B)(A).map((report) => ({
+      ...report,
+      protocol,
+      doing: controllerReasons.create('replica'),
+      redis: { ...report.redis!, markerTime: Date.now() },
+    }))
+    hasHeartbeats = true
+    let markerTime = 0
+    vi.mocked(controller.report).mockImplementation(async () => {
+      if (hasHeartbeats) markerTime = Date.now() + performance.now()
+      return { ...reports[0]!, redis: { ...reports[0]!.redis!, markerTime } }
+    })
+    controller.start()
+    await advance(5000)
+    expect(controller.restingView !== undefined).toBe(protocol === PROTOCOL_VERSION)
+    requests = []
+  }
+
+  test('polls its peers only every ten seconds', async () => {
+    await settle()
+    await advance(30_000)
+    expect(countPolls()).toBe(3)
+  })
+
+  test('keeps polling peers of a release that would not wake it', async () => {
+    await settle(PROTOCOL_VERSIONS.wakeUps - 1)
+    await advance(10_000)
+    expect(countPolls()).toBe(20)
+  })
+
+  test('wakes its peers within two seconds of a change of its own', async () => {
+    await settle()
+    change(A, ({ redis }) => ({ redis: { ...redis!, diskOk: false } }))
+    await advance(2000)
+    expect(requests).toEqual(expect.arrayContaining([`wake ${B}`, `wake ${C}`]))
+    expect(controller.restingView).toBeUndefined()
+  })
+
+  test('stops resting when the heartbeats stop', async () => {
+    await settle()
+    hasHeartbeats = false
+    await advance(4000)
+    expect(controller.restingView).toBeUndefined()
+  })
+
+  test("finds a peer's change whose wake-up was lost", async () => {
+    await settle()
+    const onChange = vi.fn()
+    controller.changed.subscribe(onChange)
+    change(C, () => ({ sentinel: undefined }))
+    await advance(10_000)
+    expect(onChange).toHaveBeenCalledOnce()
+    expect(controller.restingView).toBeUndefined()
+  })
 })
