@@ -250,6 +250,8 @@ export class ReceiverQueue {
     // An unsent event may outdate a held one.
     if (!hasMore && !events.some(({ event }) => isTrackedByDamper(event))) await this.sendHeld(store, signal)
     if (events.length === 0) {
+      // A changed filter may have taken the events away that were being gathered.
+      this.gatheringSince = undefined
       // Save an idle queue's cursor only occasionally, to avoid a write per log entry.
       const unsavedMs = parseEntryTime(end.entry) - parseEntryTime((this.savedCursor ?? this.cursor).entry)
       if (unsavedMs > IDLE_SAVE_INTERVAL_MS) await this.advanceCursor(store, end, [])

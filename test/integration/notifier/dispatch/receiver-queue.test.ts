@@ -609,3 +609,16 @@ test.each([
   }
   expect(receiver.accepted).toEqual(['a', 'b', 'broken', 'c', 'd'])
 })
+
+test('a queue sleeps again when a changed filter takes away the events that it was gathering', async () => {
+  let isRouted = true
+  const queue = createQueue(new FakeChannel(), 'refiltered', (event) => (isRouted ? toAll(event) : undefined))
+  await rotten('earlier01')
+  await queue.step(store, neverAborted)
+  expect(queue.getDelayMs(true)).toBe(Infinity)
+  await rotten('refiltered01')
+  await stepUntil(queue, 'the event is gathered', () => queue.getDelayMs(true) < Infinity)
+  isRouted = false
+  await queue.step(store, neverAborted)
+  expect(queue.getDelayMs(true)).toBe(Infinity)
+})
