@@ -33,8 +33,12 @@ const WATCHFUL_INTERVAL_MS = 500
 const RESTING_INTERVAL_MS = { self: 2000, all: 10_000 }
 /** After a slower round at rest, the next one reads this server, whose Redis may be overloaded. */
 const SLOW_ROUND_MS = 100
-/** How old an observation may be, and how long its renewal may take, for a caller of `renewObservation`. */
-const RENEWAL_MS = { maxAge: 500, maxWait: 2000 }
+/**
+ * `renewObservation` accepts an observation of the first age. It waits only briefly to replace one of up to
+ * the second, which the health endpoints still trust, because a peer that hangs delays a poll by seconds.
+ */
+const OBSERVATION_AGE_MS = { current: 500, usable: 4000 }
+const RENEWAL_WAIT_MS = { brief: 500, full: 3000 }
 /** Interval while there is no master, when every delay extends the write outage. */
 const FAST_POLL_INTERVAL_MS = 60
 /** store/lua/cluster.lua relies on this interval. */
@@ -108,6 +112,7 @@ export class ClusterController {
   private readonly observed = new ChangeSignal()
   /** The last view of all servers, and the start of its round. */
   private lastObservation: { readonly view: ControlDecisionInput; readonly at: number } | undefined
+  private hasRestedSinceObservation = false
   /** Fires after a round in which the state of any server has changed. */
   readonly changed = new ChangeSignal()
   /** Set by the step-down command. `until` is a time of the monotonic clock. */
@@ -151,12 +156,17 @@ export class ClusterController {
     return isResting ? this.lastObservation?.view : undefined
   }
 
-  /** Makes a resting loop poll all servers, for a caller that needs their counters and clocks. */
+  /** Polls all servers if a rest has let the last view age, for a caller that needs counters and clocks. */
   async renewObservation(): Promise<void> {
     const now = this.deps.clock.monotonicNow()
-    if (!this.rest.isResting(now) || now - this.lastObservation!.at <= RENEWAL_MS.maxAge) return
+    if (!this.hasRestedSinceObservation && !this.rest.isResting(now)) return
+    const ageMs = now - this.lastObservation!.at
+    if (ageMs <= OBSERVATION_AGE_MS.current) return
     this.wakeUp()
-    await waitForTrigger(this.observed, RENEWAL_MS.maxWait)
+    await waitForTrigger(
+      this.observed,
+      RENEWAL_WAIT_MS[ageMs <= OBSERVATION_AGE_MS.usable ? 'brief' : 'full'],
+    )
   }
 
   get secrets(): ClusterSecrets {
@@ -305,6 +315,7 @@ export class ClusterController {
    */
   private async keepResting(view: ControlDecisionInput, startedAt: number): Promise<boolean> {
     const { self, clock, listener } = this.deps
+    this.hasRestedSinceObservation = true
     if (startedAt - this.selfReadAt >= RESTING_INTERVAL_MS.self - HEARTBEAT_JITTER_MS) {
       this.selfReadAt = startedAt
       const mine = await this.report()
@@ -357,6 +368,7 @@ export class ClusterController {
     const rows = buildServerStatusRows({ mine, peers, roles: new Map(), now: clock.now() })
     this.statusAges.update(rows, clock.now())
     this.lastObservation = { view, at: startedAt }
+    this.hasRestedSinceObservation = false
     const wasQuiet = this.rest.mayPeersRest(clock.monotonicNow())
     if (this.rest.observeCluster(view, rows, clock.monotonicNow())) {
       this.changed.notify()

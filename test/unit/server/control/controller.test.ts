@@ -240,6 +240,23 @@ describe('a replica of a healthy cluster', () => {
     expect(controller.restingView).toBeUndefined()
   })
 
+  test('lets a health probe wait for the poll that follows a long rest', async () => {
+    await settle()
+    await advance(4000)
+    vi.spyOn(controller, 'pollPeers').mockImplementation(
+      () => new Promise((resolve) => setTimeout(resolve, 2400, new Map())),
+    )
+    change(A, ({ redis }) => ({ redis: { ...redis!, diskOk: false } }))
+    await advance(2000)
+    const [onChange, onRenewed] = [vi.fn(), vi.fn()]
+    controller.changed.subscribe(onChange)
+    void controller.renewObservation().then(onRenewed)
+    await advance(2400)
+    expect(onRenewed).toHaveBeenCalledAfter(onChange)
+    vi.mocked(controller.pollPeers).mockRestore()
+    await advance(2400)
+  })
+
   test("finds a peer's change whose wake-up was lost", async () => {
     await settle()
     const onChange = vi.fn()
