@@ -15,7 +15,8 @@ const PROBES: Partial<Record<ServiceName, (paths: InstallPaths) => boolean | Pro
   // A connection would keep netqd from going on standby. It connects to its own socket before each heartbeat.
   netqd: (paths) => existsSync(paths.netqdSocket),
   'netq-history': (paths) => isSocketInUse(paths.historySocket),
-  'netq-poller': (paths) => isSocketInUse(paths.pollerSocket),
+  // The poller goes on standby too. Its heartbeat shows that it runs.
+  'netq-poller': (paths) => existsSync(paths.pollerSocket),
 }
 
 /** Returns those of the services that have a socket and do not respond on it. */

@@ -51,3 +51,14 @@ test('a service replaces a stale socket file, but not the socket of a running in
   await expect(listen(paths.netqdSocket)).rejects.toThrow('in use by another instance')
   expect(await isSocketInUse(paths.netqdSocket)).toBe(true)
 })
+
+test('does not connect to the services that go on standby, which would keep them in memory', async () => {
+  const connections: string[] = []
+  for (const path of [paths.netqdSocket, paths.pollerSocket, paths.historySocket]) {
+    const server = createServer((socket) => connections.push(path) && socket.destroy())
+    await listenOnPublicSocket(server, path)
+    onTestFinished(() => void server.close())
+  }
+  expect(await findSilentServices(paths, ['netqd', 'netq-poller', 'netq-history'])).toEqual([])
+  await expect.poll(() => connections).toEqual([paths.historySocket])
+})
