@@ -1,12 +1,16 @@
+import type { ServerReport } from '../../../contracts/cluster/server-report.ts'
 import { EXIT_STATUS } from '../../../contracts/messages/exit-status.ts'
 import { type EmitProgress, progressSteps } from '../../../contracts/messages/progress.ts'
 import { EXIT_NEEDS_CONFIRMATION } from '../../../contracts/protocol/local-api.ts'
 import { findMasterReport } from '../../control/decide/cluster-facts.ts'
-import { pollCluster } from '../core/cluster-poll.ts'
+import { pollClusterFor } from '../core/cluster-poll.ts'
 import { listAbsentServers } from '../core/convergence.ts'
 import type { AdminCommandDeps, ClientConnectedCheck } from '../core/deps.ts'
 import { awaitChangeOutcome, emitFinalSteps, ProgressReporter } from '../core/progress.ts'
 import { proposeChange } from './propose-change.ts'
+
+/** A poll that falls into a switchover finds no master, although the cluster is healthy. */
+const MASTER_WAIT_MS = 3000
 
 /**
  * Runs `netq config ts del server`. The master becomes a standalone server with all the data, and the others
@@ -28,7 +32,7 @@ export async function disableHa(
     emit(progressSteps.create('ha-off-before', { waited }))
     return EXIT_STATUS.success
   }
-  const { reports } = await pollCluster(deps)
+  const reports = await pollUntilMaster(deps)
   const master = findMasterReport(reports)?.ip
   if (master === undefined)
     return emitFinalSteps(emit, EXIT_STATUS.negative, progressSteps.create('none-to-go-on'))
@@ -58,4 +62,10 @@ export async function disableHa(
   emit(progressSteps.create('not-done-yet', { reason: controller.activity }))
   emit(progressSteps.create('goes-on-or-back'))
   return EXIT_STATUS.indeterminate
+}
+
+async function pollUntilMaster(deps: AdminCommandDeps): Promise<readonly ServerReport[]> {
+  for await (const { reports } of pollClusterFor(deps, MASTER_WAIT_MS))
+    if (findMasterReport(reports)) return reports
+  return []
 }
