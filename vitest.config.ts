@@ -1,7 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { defaultExclude, defineConfig } from 'vitest/config'
-import { SLOW_TIER } from './scripts/slow-tier.mjs'
+import { defineConfig } from 'vitest/config'
 import { TIERS } from './scripts/tiers.mjs'
 import { toTestTimeout } from './test/setup/background.ts'
 import BudgetReporter from './test/setup/budget-reporter.ts'
@@ -48,7 +47,6 @@ export default defineConfig({
       test: {
         name: tier,
         include: [`test/${tier}/**/*.test.ts`],
-        exclude: [...defaultExclude, ...(isQuick ? SLOW_TIER : [])],
         setupFiles: [
           ...(GROUP[tier] === GROUP.cluster ? ['test/setup/admission.ts'] : []),
           'test/setup/cpu-share.ts',

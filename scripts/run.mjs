@@ -95,8 +95,9 @@ const targets = {
     needs: [],
     run(args) {
       // CI, and a developer who names a path, get all its files and all their cases.
-      if (!args.some(findTier)) process.env.NETQ_TEST_QUICK = '1'
-      return testTarget(DEFAULT_PATHS).run(args)
+      if (args.some(findTier)) return testTarget(DEFAULT_PATHS).run(args)
+      process.env.NETQ_TEST_QUICK = '1'
+      return testTarget(DEFAULT_PATHS).run([...SLOW_TIER.map((file) => `--exclude=${file}`), ...args])
     },
   },
   'test:slow': testTarget(SLOW_TIER),
