@@ -53,13 +53,13 @@ describe('stepping down', () => {
 
 describe('a process with an outdated configuration', () => {
   test('a Sentinel that cts-auth did not start gets the fast polling interval', async () => {
-    expect(await readInfoPeriod('ts02')).toBe(500)
+    expect(await readInfoPeriod('ts02')).toBe(1000)
     const { services } = cluster.getServer('ts02')
     // Otherwise cts-auth could notice the restart and replace this Sentinel with its own.
     await services.stop('cts-auth')
     await services.restart('sentinel')
     await services.start('cts-auth')
-    await until('the interval is restored', async () => (await readInfoPeriod('ts02')) === 500)
+    await until('the interval is restored', async () => (await readInfoPeriod('ts02')) === 1000)
   })
 
   test('is restarted one server at a time, without losing data', async () => {
