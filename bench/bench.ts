@@ -9,6 +9,7 @@ import { checks } from './checks.ts'
 import { cli } from './cli.ts'
 import { consoles } from './console.ts'
 import { devices } from './devices.ts'
+import { fabricServer } from './fabric-server.ts'
 import { failover, processLost, switchover } from './failover.ts'
 import { formation } from './formation.ts'
 import { fullTable } from './full-table.ts'
@@ -46,6 +47,7 @@ const benches: Record<string, Bench> = {
   process: processLost,
   formation,
   idle,
+  'fabric-server': fabricServer,
   ingest,
   latency,
   'bgp-latency': bgpLatency,

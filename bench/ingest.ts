@@ -20,7 +20,8 @@ const PIPELINE_DEPTH = 64
 export const ingest: Bench = {
   usage:
     '  ingest [single|burst|table] [trials] [--agents N]   acknowledged changes per second, alternating with raw XADD',
-  async run({ parts, trials = 5, agents: count = 4 }, report) {
+  comparison: 'repeated',
+  async run({ parts, build, trials = 5, agents: count = 4 }, report) {
     await withFormedCluster(async (cluster) => {
       const master = await cluster.master()
       const { redis, keys } = await connectToStore(master)
@@ -80,7 +81,7 @@ export const ingest: Bench = {
       } finally {
         redis.disconnect()
       }
-    })
+    }, build?.program)
   },
 }
 
