@@ -110,7 +110,7 @@ export class ChangeLogConsumer {
     return (await this.compactNext(handle)) ? 0 : IDLE_WAIT_MS
   }
 
-  /** Returns the entries after the newest stored one, or 'gap' if it was trimmed, or 'fork' if never there. */
+  /** Returns what follows the newest stored entry; 'gap' if that was trimmed, 'fork' if never logged. */
   private async findNewEntries(
     handle: StoreHandle,
     { atCursor, entries }: CheckedLogPage,

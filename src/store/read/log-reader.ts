@@ -45,8 +45,8 @@ export class ChangeLog {
 
 /**
  * Reads the change log in pages of bounded size, for the history, the alert engine, the receivers and the
- * models. It never waits: a StoreWatcher says when there is more. Each caller keeps its own cursor, because it
- * must store that together with what it has made of the entries. Calls must not overlap.
+ * models. It never waits: a StoreWatcher says when there is more. Each caller keeps its own cursor, because
+ * it must store that together with what it has made of the entries. Calls must not overlap.
  */
 export class LogReader {
   private readonly pageSize: AdaptivePageSize
@@ -64,8 +64,8 @@ export class LogReader {
   }
 
   /**
-   * Also reads the entry at the cursor again, after the page. If it is still the same, no entry between it and
-   * the page was trimmed, and no failover has discarded it.
+   * Also reads the entry at the cursor again, after the page. If it is still the same, no entry between it
+   * and the page was trimmed, and no failover has discarded it.
    */
   async readChecked(log: ChangeLog, cursor: string): Promise<CheckedLogPage> {
     const [page, atCursor] = await Promise.all([this.read(log, cursor), log.readEntry(cursor)])
