@@ -1,4 +1,5 @@
 import type { Redis } from 'ioredis'
+import { isEntryBefore } from '../../src/contracts/protocol/entry-id.ts'
 import { buildStoreKeys } from '../../src/store/client/keys.ts'
 import { type RawLogEntry, readLog } from './read-log.ts'
 
@@ -47,12 +48,25 @@ export async function dumpStore(
   }
   return {
     server,
-    length: await redis.xlen(keys.log),
-    log: await readLog(redis, keys.log, after),
+    ...(await readLogSnapshot(redis, keys.log, after)),
     applied,
     appliedSeqs,
     states,
   }
+}
+
+/** The notifier writes while a long log is read, so the entries end where the length was taken. */
+async function readLogSnapshot(
+  redis: Redis,
+  key: string,
+  after: string,
+): Promise<Pick<StoreDump, 'length' | 'log'>> {
+  if (!(await redis.exists(key))) return { length: 0, log: [] }
+  const info = (await redis.xinfo('STREAM', key)) as unknown[]
+  const readField = (name: string) => info[info.indexOf(name) + 1]
+  const [length, endId] = [Number(readField('length')), String(readField('last-generated-id'))]
+  const log = await readLog(redis, key, after)
+  return { length, log: log.filter(({ id }) => !isEntryBefore(endId, id)) }
 }
 
 /** Returns one message per difference between two servers. */
