@@ -98,6 +98,7 @@
 |                          |        | expired               | entries before this time were deleted as too old
 |                          |        | full:<category>       | entries before this time were deleted to make room
 | CONTROL settings         | HASH   | version text          | the notifier's sections of netq.yml
+| CONTROL scalars-changed  | -      |                       | never stored: it exists only within announce_scalars
 | CONTROL limits           | HASH   | <limit>               | an operator's override (contracts/settings/limits.ts)
 | CONTROL tokens           | HASH   | <SHA-256 of a token>  | an API token's metadata, as JSON
 | CONTROL recipients       | HASH   | <name>                | a recipient of encrypted backups, as JSON
@@ -212,7 +213,7 @@ local function log_changes(host, prev, seq, time, text, previous_text, resent, c
 end
 
 -- Wakes the processes that watch the scalar settings. Those share a hash with the heartbeat, which changes
--- every second. The key exists only within this call, so it is no part of the stored format.
+-- every second.
 local function announce_scalars()
   call('SET', CONTROL .. 'scalars-changed', '')
   call('DEL', CONTROL .. 'scalars-changed')
