@@ -38,6 +38,7 @@ describe('a healthy device', () => {
   it.each([
     ['Switch', 1518, 1500, false],
     ['Switch', 9054, 9000, false],
+    ['Switch', 9055, 9000, true],
     ['Switch', 9000 + readLimit('MAX_HEADER_BYTES') + 1, 9000, true],
     ['Switch', 1518, 9000, true],
     ['Switch', 1500, 1450, true],

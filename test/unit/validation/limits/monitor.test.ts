@@ -147,6 +147,7 @@ describe('the schedule', () => {
   })
 
   it('only delays a test that has used up MAX_SAVED_MS', () => {
+    expect(MAX_SAVED_MS.incremental).toBe(10_000)
     expect(createSchedule(0, MAX_SAVED_MS.incremental - 1).findNext('quick', 0)).toBe('test')
     const spent = createSchedule(0, MAX_SAVED_MS.incremental)
     expect([spent.findNext('quick', 0), spent.findNext('quick', 1)]).toEqual([undefined, 'test'])

@@ -43,6 +43,7 @@ test('repeats a partial run MAX_IMMEDIATE_RETRIES times at once, and then waits'
   const run = { costMs: 15_000, inputs: INPUTS, refreshMs: 60_000, settleMs: undefined, isPartial: true }
   let runs = 0
   for (; runs < 10 && schedule.findNext('quick', 0); runs++) schedule.recordRun('paths', run, 0)
+  expect(runs).toBe(4)
   expect(runs).toBe(1 + readLimit('MAX_IMMEDIATE_RETRIES'))
   expect(schedule.findNext('quick', 60_000)).toBe('paths')
 })

@@ -393,6 +393,7 @@ describe('the outside', () => {
     }
     // The default route takes a slot too.
     const slots = readLimit('MAX_OUTSIDE_PAIRS') / 200
+    expect(slots).toBe(500)
     expect((await check(await create(slots - 1))).outcome).toBe('passed')
     const network = await create(slots)
     expect(await check(network)).toMatchObject({
