@@ -57,7 +57,8 @@ export async function withSeededServer(
     const rows = await seedStore(server, nodes)
     report.note(`${rows} rows`)
     const writer = new RowWriter(await connectToStore(server))
-    const [{ paths }, log] = [server, createLog('notifier', 'warning')]
+    const { paths } = server
+    const log = createLog('notifier', 'warning')
     const watcher = new StoreWatcher({ paths, secrets: () => requireServiceSecrets(paths) }, log)
     const source = createSource(paths, log, async () => writer.store, watcher)
     try {

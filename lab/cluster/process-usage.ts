@@ -51,7 +51,8 @@ export interface SchedulerUsage {
 
 /** Adds up a process's living threads. The scheduler counts nanoseconds, where `readUsage` has 10 ms. */
 export function readSchedulerUsage(pid: number): SchedulerUsage {
-  let [cpuSeconds, wakeUps] = [0, 0]
+  let cpuSeconds = 0
+  let wakeUps = 0
   for (const id of readdirSync(`/proc/${pid}/task`)) {
     const read = (name: string) => readFileIfExists(`/proc/${pid}/task/${id}/${name}`) ?? ''
     cpuSeconds += Number(read('schedstat').split(' ')[0]) / 1e9

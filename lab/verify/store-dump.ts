@@ -64,7 +64,8 @@ async function readLogSnapshot(
   if (!(await redis.exists(key))) return { length: 0, log: [] }
   const info = (await redis.xinfo('STREAM', key)) as unknown[]
   const readField = (name: string) => info[info.indexOf(name) + 1]
-  const [length, endId] = [Number(readField('length')), String(readField('last-generated-id'))]
+  const length = Number(readField('length'))
+  const endId = String(readField('last-generated-id'))
   const log = await readLog(redis, key, after)
   return { length, log: log.filter(({ id }) => !isEntryBefore(endId, id)) }
 }

@@ -67,7 +67,8 @@ export function startRateLimits(
   { connectionLimiter, policer, agentCounter }: RateLimits,
 ): void {
   const { log, shutdownHooks } = deps
-  const [limited, policed] = [new ChangeSignal(), new ChangeSignal()]
+  const limited = new ChangeSignal()
+  const policed = new ChangeSignal()
   startLoop(deps, 'connection limiter', () => connectionLimiter.poll(), {
     triggers: [connectionLimiter.loaded, controller.changed],
     minPauseMs: 250,

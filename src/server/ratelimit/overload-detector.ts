@@ -36,7 +36,8 @@ export class OverloadDetector {
   }
 
   get receivedBytesPerSecond(): number {
-    const [first, last] = [this.samples[0], this.samples.at(-1)]
+    const first = this.samples[0]
+    const last = this.samples.at(-1)
     if (!first || !last) return 0
     return (1000 * (last.receivedBytes - first.receivedBytes)) / Math.max(WINDOW_MS, last.at - first.at)
   }
