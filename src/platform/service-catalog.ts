@@ -35,6 +35,13 @@ interface ServiceDeclaration {
   readonly watchdogS?: number
 }
 
+/**
+ * For a daemon that calls `releaseMemoryWhenIdle`. V8 would otherwise collect the old generation several
+ * times after the start, when nearly all of it is in use, which costs up to 30 % of the start's CPU time
+ * (measured).
+ */
+const IDLE_RELEASE_OPTIONS = ['--initial-old-space-size=64', '--no-memory-reducer']
+
 /** All services in start order: each comes after its dependencies. */
 export const SERVICE_CATALOG = {
   redis: {
@@ -67,7 +74,7 @@ export const SERVICE_CATALOG = {
     unit: 'cts-auth',
     log: 'var/log/cts/cts-auth.log',
     // V8 keeps growing the young generation of a process that polls, up to 128 MB of garbage.
-    nodeOptions: ['--max-semi-space-size=4'],
+    nodeOptions: ['--max-semi-space-size=4', ...IDLE_RELEASE_OPTIONS],
     rootGroup: 'netqd',
     umask: '0027',
     stopTimeoutS: 15,
@@ -89,7 +96,7 @@ export const SERVICE_CATALOG = {
     unit: 'netq-notifier',
     log: 'var/log/cts/netq-notifier.log',
     // As for cts-auth, with room for a batch of samples.
-    nodeOptions: ['--max-semi-space-size=8'],
+    nodeOptions: ['--max-semi-space-size=8', ...IDLE_RELEASE_OPTIONS],
     optional: true,
     directories: { '/var/lib/cts/notifier': 0o755 },
     stopTimeoutS: 10,
