@@ -1,8 +1,11 @@
 import type { Redis } from 'ioredis'
 import { Decoder } from 'ioredis/built/resp/decoder.js'
+import { attempt } from '../../attempt.ts'
 import { BackgroundLoop } from '../../platform/daemon/background-loop.ts'
+import { FileWatcher } from '../../platform/daemon/file-watcher.ts'
 import { ChangeSignal, type Trigger } from '../../platform/daemon/trigger.ts'
 import type { Logger } from '../../platform/log.ts'
+import type { InstallPaths } from '../../platform/paths.ts'
 import {
   createReaderConnection,
   type LocalRedisConnection,
@@ -18,6 +21,10 @@ const FIRST_RECONNECT_MS = 50
 
 /** Picks the keys that a loop reads. */
 export type KeySelector = (keys: StoreHandle['keys']) => readonly string[]
+
+interface StoreWatcherOptions extends Pick<LocalRedisOptions, 'secrets'> {
+  readonly paths: Pick<InstallPaths, 'redisSocket' | 'serviceSecrets'>
+}
 
 interface Watch {
   readonly select: KeySelector
@@ -41,15 +48,17 @@ interface Session {
  */
 export class StoreWatcher {
   private readonly connection: LocalRedisConnection
+  private readonly readSecrets: LocalRedisOptions['secrets']
   private readonly watches = new Set<Watch>()
   private readonly disconnected = new ChangeSignal()
   private readonly loop: BackgroundLoop
   private session: Session | undefined
 
-  constructor(options: Pick<LocalRedisOptions, 'paths' | 'secrets'>, log: Logger) {
+  constructor(options: StoreWatcherOptions, log: Logger) {
+    this.readSecrets = options.secrets
     this.connection = createReaderConnection({ ...options, commandMs: COMMAND_TIMEOUT_MS })
     this.loop = new BackgroundLoop('store watch', log, () => this.connect(), {
-      triggers: [this.disconnected],
+      triggers: [this.disconnected, new FileWatcher(options.paths.serviceSecrets)],
       minPauseMs: FIRST_RECONNECT_MS,
     })
   }
@@ -84,7 +93,8 @@ export class StoreWatcher {
       return Infinity
     } catch {
       this.dropSession()
-      return RECONNECT_INTERVAL_MS
+      // A node has neither Redis nor its secrets, unless it becomes a server.
+      return attempt(this.readSecrets, undefined) ? RECONNECT_INTERVAL_MS : Infinity
     }
   }
 

@@ -1,3 +1,4 @@
+import { readFileSync, writeFileSync } from 'node:fs'
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { BackgroundLoop, SWEEP_INTERVAL_MS } from '../../../../src/platform/daemon/background-loop.ts'
 import { READER_USER } from '../../../../src/store/client/constants.ts'
@@ -95,4 +96,22 @@ test('a loop whose notification is suppressed finds the change at its sweep', as
   vi.advanceTimersByTime(SWEEP_INTERVAL_MS)
   await stepEnd.promise
   expect(seen).toEqual([null, 'added'])
+})
+
+test('on a node it waits for the secrets of a server, and does not try to connect every second', async () => {
+  await watcher.close()
+  const paths = { ...store.paths, serviceSecrets: `${store.paths.redisSocket}.secrets` }
+  const secrets = vi.fn(() => {
+    readFileSync(paths.serviceSecrets)
+    return store.secrets
+  })
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] })
+  watcher = new StoreWatcher({ paths, secrets }, recordingLog())
+  await vi.advanceTimersByTimeAsync(0)
+  secrets.mockClear()
+  await vi.advanceTimersByTimeAsync(SWEEP_INTERVAL_MS / 2)
+  expect(secrets).not.toHaveBeenCalled()
+  vi.useRealTimers()
+  writeFileSync(paths.serviceSecrets, '')
+  await (await watch(keys.devices)).expectWakeUp(() => store.admin.hset(keys.devices, 'sw1', '{}'))
 })
