@@ -73,23 +73,28 @@ export class ConnectionLimiter {
     for (const program of ALL_PROGRAMS) {
       const state = this.states[program]
       const startedAt = performance.now()
-      // A stopped or unresponsive program is handled by the control loop.
-      const isRead = await this.local[program]().then(
-        (connection) =>
-          this.enforceLimits(program, connection).then(
-            () => true,
-            () => false,
-          ),
-        (error) =>
-          this.killViaKernel(program, error).then(
-            () => false,
-            () => false,
-          ),
-      )
+      const isRead = await this.limitConnections(program)
       state.overload.responseMs = performance.now() - startedAt
       isUnderLoad ||= state.overload.responseMs > LOAD_THRESHOLDS.responseMs || (isRead && state.isUnderLoad)
     }
     return isUnderLoad ? LOADED_INTERVAL_MS : Infinity
+  }
+
+  /** Returns false if the program is stopped or does not respond, which the control loop handles. */
+  private async limitConnections(program: RedisProcess): Promise<boolean> {
+    let connection: Redis
+    try {
+      connection = await this.local[program]()
+    } catch (error) {
+      await this.killViaKernel(program, error).catch(() => {})
+      return false
+    }
+    try {
+      await this.enforceLimits(program, connection)
+      return true
+    } catch {
+      return false
+    }
   }
 
   /** The program that recently refused connections at its limit, if any. */
