@@ -1,6 +1,6 @@
 /**
- * Holds a cluster or system file back while two others run and the CPU is busy. A cluster at rest takes up to
- * a third of a slow core, so a third one there slows the whole run, and starves the others into failovers.
+ * Holds a cluster or system file back while two others run and the CPU is busy. A third cluster would then
+ * slow the whole run, and starve the others into failovers.
  */
 import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { cpus, tmpdir } from 'node:os'
@@ -10,9 +10,12 @@ import { afterAll } from 'vitest'
 import { TICKET_DIRECTORY } from './leaks.ts'
 
 const ALWAYS_ADMITTED_FILES = 2
-/** A further file starts once the others have left this many cores unused for a whole window. */
-const MIN_SPARE_CORES = 0.7
-const WINDOW_MS = 10_000
+/**
+ * A further file starts once the others have left this many cores unused for a whole window. A cluster at
+ * rest takes a sixth of a slow core, and one that forms takes a whole one for some seconds.
+ */
+const MIN_SPARE_CORES = 0.5
+const WINDOW_MS = 6000
 const POLL_INTERVAL_MS = 200
 
 const directory = join(tmpdir(), TICKET_DIRECTORY)
