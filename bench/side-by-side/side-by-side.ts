@@ -1,28 +1,18 @@
 import { randomInt } from 'node:crypto'
-import { mkdtempSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { dirname, join } from 'node:path'
+import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { LabCluster } from '../../lab/cluster/cluster.ts'
 import { formCluster } from '../../lab/cluster/form.ts'
-import { AGENTS_ADDRESS, createNamespacedCluster } from '../../lab/cluster/netns.ts'
-import { createFirstBackups } from '../../lab/demo/backups.ts'
 import { Progress } from '../../lab/demo/progress.ts'
 import { turnProbesOn, waitForProbes } from '../../lab/fabric/agent-probes.ts'
-import { AlertReceivers } from '../../lab/fabric/alert-receivers.ts'
-import { AlertRunner } from '../../lab/fabric/alert-run.ts'
+import type { AlertReceivers } from '../../lab/fabric/alert-receivers.ts'
 import { churnFabric } from '../../lab/fabric/churn.ts'
-import { evpn } from '../../lab/fabric/evpn.ts'
-import { FabricNetwork, findFabricBlocker } from '../../lab/fabric/network.ts'
-import { OutageRunner } from '../../lab/fabric/outage-run.ts'
+import type { FabricNetwork } from '../../lab/fabric/network.ts'
 import { deadSwitch, outages } from '../../lab/fabric/outages.ts'
-import { withoutKernelNexthops } from '../../lab/fabric/random-faults.ts'
-import { DEFAULT_SIZES } from '../../lab/fabric/topology.ts'
 import { Random } from '../../lab/faults/random.ts'
 import { ChangeChooser } from '../../lab/random/changes/chooser.ts'
-import { removeFolder, runCleanups } from '../../lab/util/cleanup.ts'
-import { waitForStopSignal } from '../../lab/util/wait-signal.ts'
 import type { Bench, BenchOptions, BenchReport } from '../report.ts'
+import { withWatchedFabric } from '../watched-fabric.ts'
 import { findPingMesh, listEndpoints } from './ping-mesh.ts'
 import { type Page, PrometheusStack } from './stack.ts'
 import {
@@ -80,71 +70,47 @@ export const sideBySide: Bench = {
 }
 
 async function withContest(
-  { parts }: BenchOptions,
+  options: BenchOptions,
   run: (contest: Contest, cluster: LabCluster) => Promise<void>,
 ): Promise<void> {
-  const blocker = findFabricBlocker()
-  if (blocker !== undefined) throw new Error(blocker)
-  const [checkout, folder] = [dirname(import.meta.dirname), mkdtempSync(join(tmpdir(), 'netq-beside-'))]
-  const { cluster, network } = createNamespacedCluster(
-    `nq${process.pid}-${folder.slice(-3)}-`,
-    folder,
-    join(checkout, 'dist/netq.cjs'),
-  )
-  const management = { network, servers: cluster.addresses, checkout, stats: true }
-  const fabric = new FabricNetwork(
-    withoutKernelNexthops(evpn),
-    DEFAULT_SIZES,
-    join(folder, 'nodes'),
-    management,
-  )
-  const netq = (...words: string[]) => cluster.netq('ts01', ...words)
-  const [receivers, stack] = [new AlertReceivers(), new PrometheusStack()]
-  const runner = new AlertRunner(fabric, netq, receivers, { deadlineMs: DEADLINE_MS, holdMs: 0 })
-  const listPages = (since: number) => {
-    const select = (pages: readonly Page[]) =>
-      pages
-        .filter(({ receivedAt }) => receivedAt > since)
-        .map(({ text, receivedAt }) => ({ text, receivedAt: receivedAt - since }))
-    const sent = receivers.notifications.filter(
-      ({ receiver, isResolution, text }) => receiver === 'webhook' && !isResolution && !/^info/i.test(text),
-    )
-    return { netq: select(sent), Prometheus: select(stack.pages) }
-  }
-  const start = async () => {
-    network.create()
+  const hasProbes = options.parts.includes('probes')
+  await withWatchedFabric(DEADLINE_MS, options, async (watched) => {
+    const { cluster, fabric, network, netq } = watched
+    const stack = new PrometheusStack()
     for (const server of cluster.servers) server.extras = ['netq-history', 'netq-notifier']
     await cluster.start()
     await formCluster(cluster, new Progress(process.stderr))
-    if (parts.includes('probes')) await turnProbesOn(netq)
-    await fabric.create()
-    await fabric.waitForConvergence()
-    await createFirstBackups(cluster)
-    const outageRunner = new OutageRunner(fabric, netq, DEADLINE_MS)
-    await outageRunner.waitUntilHealthy()
-    const contest = { fabric, runner, stack, listPages, mesh: await findPingMesh(fabric) }
-    await stack.start(fabric, network, contest.mesh, join(folder, 'prometheus'))
+    if (hasProbes) await turnProbesOn(netq)
+    await watched.startNodes()
+    const contest = {
+      fabric,
+      runner: watched.alertRunner,
+      stack,
+      listPages: (since: number) => listPages(watched.receivers, stack, since),
+      mesh: await findPingMesh(fabric),
+    }
+    watched.onRemove(() => stack.stop())
+    await stack.start(fabric, network, contest.mesh, join(watched.folder, 'prometheus'))
     // Prometheus's first scrapes and evaluations take about as long as netq's first probes.
-    await Promise.all([delay(25_000), parts.includes('probes') && waitForProbes(fabric.topology, netq)])
-    await outageRunner.learnBaseline()
+    await Promise.all([delay(25_000), hasProbes && waitForProbes(fabric.topology, netq)])
+    await watched.outageRunner.learnBaseline()
     await waitUntilQuiet(contest)
-    await receivers.start(network, AGENTS_ADDRESS, netq)
+    await watched.startReceivers()
     console.error(`Prometheus pings ${contest.mesh.length} pairs.`)
     await run(contest, cluster)
-  }
-  await Promise.race([
-    start(),
-    waitForStopSignal().then(() => Promise.reject(new Error('interrupted'))),
-  ]).finally(() =>
-    runCleanups(
-      () => stack.stop(),
-      () => receivers.stop(),
-      () => fabric.remove(),
-      () => cluster.stop(),
-      () => network.remove(),
-      () => removeFolder(folder),
-    ),
+  })
+}
+
+/** Lists each tool's pages after a time, with their delays. */
+function listPages(receivers: AlertReceivers, stack: PrometheusStack, since: number) {
+  const select = (pages: readonly Page[]) =>
+    pages
+      .filter(({ receivedAt }) => receivedAt > since)
+      .map(({ text, receivedAt }) => ({ text, receivedAt: receivedAt - since }))
+  const sent = receivers.notifications.filter(
+    ({ receiver, isResolution, text }) => receiver === 'webhook' && !isResolution && !/^info/i.test(text),
   )
+  return { netq: select(sent), Prometheus: select(stack.pages) }
 }
 
 /** The changes of the random networks, made to the fabric. */

@@ -1,7 +1,10 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { readFileIfExists } from '../../src/platform/files.ts'
 import { PACKAGE_ROOT } from '../../src/platform/install-location.ts'
+import type { ServiceName } from '../../src/platform/service-catalog.ts'
+import { getServiceDeclaration } from '../../src/platform/service-catalog.ts'
 import { ensureLabCache } from '../machines/base-image.ts'
 
 /** An earlier commit, built with its own scripts and locked dependencies. */
@@ -56,4 +59,12 @@ function resolveCommit(revision: string, clone: string): string {
       `Commit ${revision} is not in this clone. Nothing was built. In a shallow clone, run: git fetch --unshallow`,
     )
   return stdout.trim()
+}
+
+/** Returns the options with which a build starts Node. They change what a benchmark measures of it. */
+export function listNodeOptions(programs: string, service: ServiceName): readonly string[] {
+  const { unit, nodeOptions = [] } = getServiceDeclaration(service)
+  const text = readFileIfExists(join(programs, '../packaging/units', `${unit}.service`))
+  const command = text && /^ExecStart=\S+\/node (.*)$/m.exec(text)?.[1]
+  return command ? command.split(' ').filter((word) => word.startsWith('--')) : nodeOptions
 }

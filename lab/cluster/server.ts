@@ -15,6 +15,7 @@ import { filterServices, listServicesInStopOrder } from '../../src/platform/serv
 import { renderInfluxConfig } from '../../src/stats/influx/config.ts'
 import { isAnotherTerminalJob, killProcessesUnder } from '../util/cleanup.ts'
 import { until } from '../util/until.ts'
+import { listNodeOptions } from './commit-build.ts'
 import { type RunningCommand, spawnCommand } from './run-cli.ts'
 import { transcript } from './transcript.ts'
 
@@ -59,6 +60,7 @@ export class LabServer {
       inside,
       undefined,
       programs,
+      (service) => listNodeOptions(programs, service),
     )
   }
 

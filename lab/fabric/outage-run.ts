@@ -141,7 +141,7 @@ export class OutageRunner {
   }
 
   /** The kernel collects the neighbor entry of a silent server, and EVPN then withdraws the exit's route. */
-  private async announceServers(): Promise<void> {
+  async announceServers(): Promise<void> {
     const gateway = `$(ip -4 -o address show eth1 | sed -E 's/.* inet ([0-9.]+)\\.[0-9]+\\/.*/\\1.1/; q')`
     const servers = this.fabric.nodes.filter(({ name }) => name.startsWith('server'))
     await Promise.all(servers.map((node) => node.run('sh', '-c', `ping -n -c1 -W1 ${gateway}`)))

@@ -46,6 +46,7 @@ const REMOVE_PID_FILE_SCRIPT = `exec 9< "\${0%/*}" && flock 9 && read -r known <
  * @param commandPrefix wrapper that enters the target environment and execs the command, e.g. `nsenter ...`
  * @param prepareLaunch runs before each start; by default a service runs as the current user
  * @param bundleDir the build whose daemons to run
+ * @param listNodeOptions returns the options with which that build starts Node
  */
 export function createChildProcessSupervisor(
   paths: InstallPaths,
@@ -53,9 +54,11 @@ export function createChildProcessSupervisor(
   commandPrefix: readonly string[] = [],
   prepareLaunch: (name: ServiceName) => Partial<LaunchSettings> = () => ({}),
   bundleDir: string = BUNDLE_DIR,
+  listNodeOptions = (name: ServiceName) => getServiceDeclaration(name).nodeOptions ?? [],
 ): ServiceSupervisor {
   const toArgv = (name: ServiceName) => {
-    const { nodeOptions = [], command = [process.execPath, ...nodeOptions, join(bundleDir, `${name}.js`)] } =
+    const nodeOptions = listNodeOptions(name)
+    const { command = [process.execPath, ...nodeOptions, join(bundleDir, `${name}.js`)] } =
       getServiceDeclaration(name)
     return command.map((arg) => (typeof arg === 'string' ? arg : paths[arg.file]))
   }
