@@ -6,6 +6,7 @@ import type { VrfPrefix } from '../expectations/route-holdings.ts'
 import { getExampleAddress } from '../expectations/route-paths.ts'
 import type { RoutingTables } from '../forwarding/route-lookup.ts'
 import type { RouteAction, RoutePrefix } from '../forwarding/route-registry.ts'
+import { getTraits } from '../forwarding/stop-traits.ts'
 import { type Decision, State } from '../graph/elements.ts'
 import { findSubnetOwners, listInterfaceSubnets } from '../graph/endpoints.ts'
 import { type FlowSolver, PING } from '../graph/flow-solver.ts'
@@ -17,8 +18,6 @@ import { CHANGE, listAssessedEndpoints, listChanges } from './pair-impact.ts'
 import type { Port } from './port-map.ts'
 import { getKnownLinks } from './port-roles.ts'
 
-/** The model stops for these reasons within the monitored network. */
-const BLIND_CODES: readonly string[] = ['not-followed', 'not-modeled', 'not-read', 'no-interface']
 const ANY_ADDRESSES = { 4: '0.0.0.0', 6: '::' }
 
 const ROUTE_CHANGES = [
@@ -175,13 +174,9 @@ class RouteAssessor {
   private findBlindSpot(hostname: string, decisions: Iterable<Decision>): string | undefined {
     for (const { edges } of decisions)
       for (const { to, legs } of edges) {
-        const reason = to instanceof State ? undefined : to.stop?.reason
-        if (
-          reason &&
-          BLIND_CODES.includes(reason.code) &&
-          this.context.failed.isAdjacent(legs.at(-1)?.to ?? hostname)
-        )
-          return reason.sentence
+        const stop = to instanceof State ? undefined : to.stop
+        if (!stop || !getTraits(stop).isBlindSpot) continue
+        if (this.context.failed.isAdjacent(legs.at(-1)?.to ?? hostname)) return stop.reason.sentence
       }
     return undefined
   }

@@ -1,4 +1,4 @@
-import { isMissingData } from '../forwarding/path-outcomes.ts'
+import { isMissingData } from '../forwarding/stop-traits.ts'
 import { type Decision, type Edge, type HopLeg, State } from '../graph/elements.ts'
 import type { Flow } from '../graph/flow.ts'
 import type { FlowSolver } from '../graph/flow-solver.ts'

@@ -4,7 +4,7 @@ import { formatIp, type IpPrefix, isLinkLocal, toNetworkAddress } from '../../te
 import { isManagementPort } from '../../text/net/management-port.ts'
 import { getIpVersion } from '../forwarding/packet.ts'
 import type { PathStop } from '../forwarding/path.ts'
-import { isMissingData } from '../forwarding/path-outcomes.ts'
+import { getTraits, isMissingData } from '../forwarding/stop-traits.ts'
 import type { FlowOutcome, FlowSolver } from '../graph/flow-solver.ts'
 import type { NetworkPaths } from '../graph/path-model.ts'
 import { SourceNames, SourceSet } from '../graph/source-set.ts'
@@ -15,8 +15,6 @@ import { findExactRoute, type VrfPrefix } from './route-holdings.ts'
 
 /** Addresses for documentation, which only a default route covers. */
 const OUTSIDE_ADDRESSES = { 4: '198.51.100.1', 6: '2001:db8::1' }
-/** One address stands for a prefix, so the drops that may concern only that address do not count. */
-const FAILING_CODES: readonly string[] = ['routing-loop', 'rule-discards']
 
 /** Returns an address that a host in the prefix could have. */
 export function getExampleAddress(prefix: IpPrefix, forDefaultRoute = OUTSIDE_ADDRESSES): string {
@@ -83,7 +81,7 @@ export class RoutePathFollower {
     const stops = [...ends].flatMap(([{ hostname, stop }, members]) =>
       stop ? { hostname, members, stop } : [],
     )
-    const failing = stops.filter(({ stop }) => FAILING_CODES.includes(stop.reason.code))
+    const failing = stops.filter(({ stop }) => getTraits(stop).coversPrefix)
     failing.sort((a, b) => naturalCompare(a.stop.reason.sentence, b.stop.reason.sentence))
     for (const { hostname, members, stop } of failing) fail(members, stop.reason.sentence, hostname, stop)
     // A silent node may hide a failure that has always been there.

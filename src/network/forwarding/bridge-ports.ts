@@ -3,6 +3,7 @@ import { formatPort, type PortRef, type TraceInterface } from '../cabling/ports.
 import type { ForwardingView } from './forwarding-view.ts'
 import type { PathStop, TracePath } from './path.ts'
 import { toDrop } from './path-outcomes.ts'
+import { getTraits } from './stop-traits.ts'
 
 /**
  * Most copies of a flooded frame are meant to be dropped. A clue marks a drop that may explain why none
@@ -16,7 +17,7 @@ export const BRIDGE_TYPES: readonly string[] = ['bridge', 'vlan', 'macvlan']
 
 /** True if the frame left by a port that is up, to a device without an agent. */
 export const isLeaving = ({ end }: TracePath): boolean =>
-  end.verdict === 'unknown' && ['no-agent', 'no-cable', 'mac-unmonitored'].includes(end.reason.code)
+  end.verdict === 'unknown' && getTraits(end).isLeaving === true
 
 /** Returns why a bridge port passes no frames in either direction, if so. */
 export function findPortStateDrop(
@@ -142,15 +143,9 @@ export function explainFlood(
   const switches = [...cabled, ...network.recall(mac).listPorts(mac)].map(({ hostname }) => hostname)
   const isVisited = visited.values().some((key) => switches.includes(key.split(' ')[0]!))
   const hasTunnelDrop = ended.some(({ clue, end }) => clue === 'tunnel' && end.verdict === 'dropped')
-  const unrelatedCodes =
-    switches.length === 0
-      ? []
-      : isVisited || hasTunnelDrop
-        ? ['no-cable', 'no-agent', 'mac-unmonitored']
-        : ['no-cable']
-  const related = ended.filter(
-    ({ end }) => end.verdict === 'delivered' || !unrelatedCodes.includes(end.reason.code),
-  )
+  const isUnrelated = (path: TracePath) =>
+    isLeaving(path) && (isVisited || hasTunnelDrop || (path.end as PathStop).reason.code === 'no-cable')
+  const related = switches.length === 0 ? ended : ended.filter((path) => !isUnrelated(path))
   return (
     ended.find(({ clue }) => clue === 'owner') ??
     related.find(({ end }) => end.verdict === 'unknown') ??

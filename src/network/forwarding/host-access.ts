@@ -10,9 +10,6 @@ import { startPath } from './path.ts'
 import { markDropped } from './path-outcomes.ts'
 import { findAnsweringMac } from './polled-switch.ts'
 
-/** The drops that concern one direction. The packets to the host, or between the VTEPs, show the others. */
-export const ONE_WAY_CODES: readonly string[] = ['flooding-off', 'sent-back', 'port-locked']
-
 /** Follows a frame of a host without an agent. It yields nothing if the host may no longer be at the port. */
 export function* sendToGateway(
   network: ForwardingView,

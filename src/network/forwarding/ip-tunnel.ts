@@ -19,7 +19,6 @@ import {
 } from './path.ts'
 import {
   addPathWarning,
-  isFilterDrop,
   markDropped,
   markUntraceable,
   pathWarnings,
@@ -28,6 +27,7 @@ import {
   untraceableReasons,
 } from './path-outcomes.ts'
 import { UNBOUND_SOURCE } from './policy-rules.ts'
+import { isFilterDrop, isMissingData } from './stop-traits.ts'
 import { findIpTunnelEnd, findWireguardEnd, type TunnelEnd, toPortFacts, toTunnelEnd } from './tunnel-ends.ts'
 import type { Underlay } from './vxlan-tunnel.ts'
 
@@ -44,8 +44,6 @@ interface Encapsulation {
 
 const IP_PROTOCOLS = new Map<unknown, number>(Object.entries({ gre: 47, ipip: 4, sit: 41 }))
 const VISIT_PREFIX = 'tunnel '
-/** The reasons that concern only the data, not the underlay. */
-const MISSING_DATA_CODES: readonly string[] = ['not-current', 'not-read']
 
 /**
  * Follows a packet through WireGuard, GRE and IP-in-IP. As in traceroute, a tunnel is one hop. The underlay's
@@ -146,7 +144,7 @@ export class IpTunnels {
     const last = getLastHop(outer).hostname
     if (
       (end.verdict === 'dropped' && !this.mayPassAsReply(tunnel, end, last)) ||
-      (end.verdict === 'unknown' && MISSING_DATA_CODES.includes(end.reason.code))
+      (end.verdict === 'unknown' && isMissingData(end))
     )
       return { ...addPathWarning(outer, pathWarnings.create('in-underlay', facts)), end }
     const routers = outer.hops.slice(path.hops.length, -1).filter(({ inRouterIf }) => inRouterIf !== null)

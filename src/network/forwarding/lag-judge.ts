@@ -17,14 +17,12 @@ import type { NetworkTables } from './network-tables.ts'
 import type { PathStop } from './path.ts'
 import { toUnknown, untraceableReasons } from './path-outcomes.ts'
 import type { RoutingTables } from './route-lookup.ts'
+import { getTraits } from './stop-traits.ts'
 
 interface CabledNetwork extends NetworkTables {
   readonly cabling: Cabling
   getRoutes(hostname: string): RoutingTables | undefined
 }
-
-/** The drops at a node to which a device's outdated route may have sent the packet. */
-const MISROUTED_CODES: readonly string[] = ['no-route', 'route-to-nowhere', 'routing-loop']
 
 /** The routes of a node that can be recent, however soon after the last of them the snapshot is. */
 const listNewestRoutes = memoizeByHost([routeTable], (snapshot, hostname) => {
@@ -59,7 +57,7 @@ export class LagJudge {
     // Inside a tunnel, the address without a route is that of a VTEP.
     const { ip, hostname: named = hostname, interface: port } = facts as Record<string, string | undefined>
     const ips = [destination, ip].filter((one) => one !== undefined)
-    const senders = MISROUTED_CODES.includes(code) ? this.listPolledSenders(hostname, ips) : []
+    const senders = getTraits(stop).mayBeMisrouted ? this.listPolledSenders(hostname, ips) : []
     const [link] =
       code === 'interface-down' ? this.snapshot.findRows(linkTable, named, 'interface', port) : []
     const device = [hostname, named, ...senders].find(

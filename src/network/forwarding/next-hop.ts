@@ -30,13 +30,12 @@ import {
   untraceableReasons,
 } from './path-outcomes.ts'
 import { findAnsweringMac } from './polled-switch.ts'
+import { getTraits } from './stop-traits.ts'
 import type { Underlay } from './vxlan-tunnel.ts'
 
 /** An IP address that is reached directly through a port. */
 type Neighbor = NetworkExit
 
-/** The drops of a frame that found no interface with its destination MAC address. */
-const UNCLAIMED_CODES: readonly string[] = ['mac-elsewhere', 'mac-nowhere']
 /** An MLAG pair may share a gateway address without sharing a MAC address. */
 const MAX_OWNER_MACS = 4
 /** With this `arp_ignore`, an interface answers no request. */
@@ -111,7 +110,7 @@ export class NextHopSender {
 
   private *sendThroughVni({ gateway, overlay }: Nexthop, path: PartialPath): L2Stream {
     for (const result of this.l2.transmitRouted(gateway!, overlay!, path)) {
-      const isUnclaimed = result && 'end' in result && UNCLAIMED_CODES.includes(getDropCode(result))
+      const isUnclaimed = result && 'end' in result && isUnclaimedFrame(result)
       yield isUnclaimed && overlay!.routerMac ? this.doubtDrop(result, overlay!.routerMac) : result
     }
   }
@@ -341,7 +340,7 @@ export class NextHopSender {
         yield this.doubtVrf(result, neighbor.ip) ?? result
         continue
       }
-      const isUnclaimed = result && UNCLAIMED_CODES.includes(getDropCode(result))
+      const isUnclaimed = result && isUnclaimedFrame(result)
       yield (result && this.leave(neighbor, frame.mac, result)) ??
         (isUnclaimed ? this.explainUnclaimed(neighbor, frame.mac, path, result) : result)
     }
@@ -422,3 +421,5 @@ export class NextHopSender {
 const toFacts = ({ hostname, interface: name, ip }: Neighbor) => ({ hostname, interface: name, ip })
 
 const getDropCode = ({ end }: TracePath) => (end.verdict === 'dropped' ? end.reason.code : '')
+
+const isUnclaimedFrame = ({ end }: TracePath) => end.verdict === 'dropped' && getTraits(end).isUnclaimed

@@ -1,5 +1,6 @@
 /** The message catalogs of a trace. Messages are phrases without a final period. */
 
+import { isDeepStrictEqual } from 'node:util'
 import { type CatalogValue, defineCatalog, defineMessage } from '../../contracts/messages/catalog.ts'
 import { numberFactSchema, optionalField, safeNameSchema, safeTextSchema } from '../../contracts/schemas.ts'
 import { IMPLICIT_BRIDGE } from '../state/polled-links.ts'
@@ -469,28 +470,7 @@ export const pathWarnings = defineCatalog({
 
 export type UntraceableReason = CatalogValue<typeof untraceableReasons>
 export type PathWarning = CatalogValue<typeof pathWarnings>
-type DropReason = CatalogValue<typeof dropReasons>
-
-/** With one of these warnings, a delivered packet may in fact be dropped. */
-const UNVERIFIED_CODES: readonly string[] = [
-  'filter-unverified',
-  'resolution-doubtful',
-  'filter-unreadable',
-  'acl-unknown',
-  'filter-present',
-  'filter-drops',
-  'exceeds-mtu',
-  'provider-crossed',
-  'target-not-seen',
-  'gap-crossed',
-  'switch-crossed',
-  'hairpin-on',
-  'answered-locally',
-  'maybe-local',
-]
-
-export const findUnverifiedWarning = ({ warnings }: PartialPath) =>
-  warnings.find(({ code }) => UNVERIFIED_CODES.includes(code))
+export type DropReason = CatalogValue<typeof dropReasons>
 
 /** Names the first router or switch without an agent that a path crosses, and the node before it. */
 export function findGap({ warnings }: PartialPath): { hostname: string; device: string } | undefined {
@@ -498,13 +478,6 @@ export function findGap({ warnings }: PartialPath): { hostname: string; device: 
   const facts = warning?.facts as { hostname: string; ip?: string; peer?: string } | undefined
   return facts && { hostname: facts.hostname, device: facts.ip ?? facts.peer! }
 }
-
-export const isFilterDrop = ({ reason }: PathStop): boolean =>
-  reason.code === 'filter-rule' || reason.code === 'resolution-filtered'
-
-/** True if a path ends only because data is stale, or a limit kept it from being read. */
-export const isMissingData = ({ reason }: PathStop): boolean =>
-  reason.code === 'not-current' || reason.code === 'not-read'
 
 export function markDelivered(path: PartialPath, name: string): TracePath {
   return { ...path, end: { verdict: 'delivered', interface: name } }
@@ -538,6 +511,8 @@ export const markNotProvided = (path: PartialPath, hostname: string, what: strin
 
 export function addPathWarning(path: PartialPath, warning: PathWarning): PartialPath {
   const message = pathWarnings.toMessage(warning)
-  const isDuplicate = path.warnings.some(({ sentence }) => sentence === message.sentence)
+  const isDuplicate = path.warnings.some(
+    ({ code, facts }) => code === message.code && isDeepStrictEqual(facts, message.facts),
+  )
   return isDuplicate ? path : { ...path, warnings: [...path.warnings, message] }
 }

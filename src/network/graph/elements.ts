@@ -4,6 +4,7 @@ import type { RoutingPoint } from '../forwarding/packet.ts'
 import type { PathStop } from '../forwarding/path.ts'
 import type { FilteredPort } from '../forwarding/port-filters.ts'
 import type { RoutePrefix } from '../forwarding/route-registry.ts'
+import { identifyStop } from '../forwarding/stop-traits.ts'
 
 /** Something that a kept result depends on. Times are ticks of the graph's own clock. */
 export interface Dependency {
@@ -162,9 +163,6 @@ export function withEdges(decision: Omit<Decision, 'edges' | 'slots'>, edges: re
 export const isGuarded = ({ arrival, ports }: Edge): boolean =>
   Boolean(ports || arrival?.validatesSources || arrival?.checkSource)
 
-export const describeExit = (stop: PathStop | undefined): string =>
-  stop?.exit ? `${stop.exit.hostname} ${stop.exit.interface} ${stop.exit.ip}` : ''
-
 /** Equal for the ends that mean the same. */
 export const describeEnd = ({
   hostname,
@@ -175,4 +173,4 @@ export const describeEnd = ({
   needsRequest,
   mark,
 }: FlowEnd): string =>
-  `${hostname} ${stop?.reason.sentence} ${describeExit(stop)} ${isTranslated} ${translatedTo} ${needsTrace} ${needsRequest} ${mark}`
+  `${hostname} ${stop && identifyStop(stop)} ${isTranslated} ${translatedTo} ${needsTrace} ${needsRequest} ${mark}`

@@ -13,7 +13,7 @@ import {
 } from '../forwarding/gaps.ts'
 import { getIpVersion, type RoutingPoint } from '../forwarding/packet.ts'
 import type { NetworkExit } from '../forwarding/path.ts'
-import { isFilterDrop } from '../forwarding/path-outcomes.ts'
+import { isFilterDrop } from '../forwarding/stop-traits.ts'
 import type { AgentlessGateway } from '../state/edge-memory.ts'
 import type { FlowEnd } from './elements.ts'
 import type { PacketKind } from './filter-guards.ts'

@@ -1,15 +1,15 @@
 import { addressTable } from '../../tables/l3/address.ts'
 import type { Nexthop } from '../../tables/l3/route.ts'
 import type { PortRef } from '../cabling/ports.ts'
-import { ONE_WAY_CODES, sendToGateway } from '../forwarding/host-access.ts'
+import { sendToGateway } from '../forwarding/host-access.ts'
 import { NextHopSender } from '../forwarding/next-hop.ts'
 import { getIpVersion, type RoutingPoint } from '../forwarding/packet.ts'
 import { getLastHop, type PartialPath, startPath } from '../forwarding/path.ts'
 import { findGap, toUnknown, untraceableReasons } from '../forwarding/path-outcomes.ts'
 import { listFilteredPorts, markTunneledCables } from '../forwarding/port-filters.ts'
+import { getFact, getTraits, identifyStop } from '../forwarding/stop-traits.ts'
 import type { Underlay } from '../forwarding/vxlan-tunnel.ts'
 import {
-  describeExit,
   type Edge,
   type FlowEnd,
   type FlowStop,
@@ -105,7 +105,7 @@ export class HopCache {
       return this.get({ node, nextHop, version: getIpVersion(ip), ip, isFromHost: true }).map(({ to }) => to)
     })
     const isDrop = (end: Edge['to']): end is FlowStop =>
-      !(end instanceof State) && ONE_WAY_CODES.includes(end.stop?.reason.code ?? '')
+      !(end instanceof State) && end.stop !== undefined && getTraits(end.stop).isOneWay === true
     return ends.every(isDrop) ? ends[0] : undefined
   }
 
@@ -259,8 +259,8 @@ function listLegs({ hops, tunnels }: PartialPath): HopLeg[] {
 
 /** Leaves out the age of stale data. */
 export function describeStop({ hostname, stop }: FlowEnd): string {
-  const isStale = stop?.reason.code === 'not-current'
-  return `${hostname} ${isStale ? (stop.reason.facts as { hostname: string }).hostname : stop?.reason.sentence}${describeExit(stop)}`
+  if (!stop) return hostname
+  return `${hostname} ${stop.reason.code === 'not-current' ? getFact(stop, 'hostname') : identifyStop(stop)}`
 }
 
 function describeTarget({ to, arrival, ports }: Edge): string {

@@ -1,5 +1,5 @@
 import { getLastHop, getPathMtu, type TraceHop, type TracePath } from '../../network/forwarding/path.ts'
-import { findUnverifiedWarning } from '../../network/forwarding/path-outcomes.ts'
+import { findUnverifiedWarning } from '../../network/forwarding/stop-traits.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import { formatTable, toPrintable } from '../../text/format/table.ts'

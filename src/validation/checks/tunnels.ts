@@ -4,6 +4,7 @@ import { IpTunnels } from '../../network/forwarding/ip-tunnel.ts'
 import type { L2Stream } from '../../network/forwarding/l2-forwarding.ts'
 import { L3Forwarder } from '../../network/forwarding/l3-forwarding.ts'
 import { startPath } from '../../network/forwarding/path.ts'
+import { getTraits } from '../../network/forwarding/stop-traits.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
 import type { PartialTableLoader } from '../../network/state/network-model.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
@@ -32,8 +33,6 @@ import { reachabilityCheck } from './reachability.ts'
 
 /** A node can report an underlay with paths without bound. */
 const MAX_STEPS_PER_TUNNEL = 20_000
-/** The first is the subject of another test. Peers without an endpoint may never be meant to meet. */
-const IGNORED_CODES: readonly string[] = ['wireguard-down', 'wireguard-no-endpoint']
 
 const toSubject = (row: Row) => ({ interface: `${row.interface}`, peer: `${row.peer ?? row.remote ?? '-'}` })
 
@@ -97,8 +96,10 @@ function findDrop(results: L2Stream): RowProblem {
   const stops = steps.flatMap((result) =>
     result && 'end' in result && result.end.verdict !== 'delivered' ? result.end : [],
   )
+  // A peer that does not answer is the subject of another test. One without an endpoint may never be meant
+  // to.
   const [drop] = stops
-    .filter(({ verdict, reason }) => verdict === 'dropped' && !IGNORED_CODES.includes(reason.code))
+    .filter((stop) => stop.verdict === 'dropped' && !getTraits(stop).isPeerAbsent)
     .map(({ reason }) => reason.sentence)
     .sort(naturalCompare)
   if (!drop && steps.length > MAX_STEPS_PER_TUNNEL) return toLimitProblem('the underlay has too many paths')

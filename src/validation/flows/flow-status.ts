@@ -7,7 +7,7 @@ import type { RuleProblem, RuleSource } from '../../network/expectations/intent/
 import { isListening } from '../../network/expectations/socket-usage.ts'
 import type { Transport } from '../../network/forwarding/packet.ts'
 import type { TracePath } from '../../network/forwarding/path.ts'
-import { findUnverifiedWarning } from '../../network/forwarding/path-outcomes.ts'
+import { findUnverifiedWarning } from '../../network/forwarding/stop-traits.ts'
 import { getEndpointName } from '../../network/graph/endpoints.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
 import { traceSteps } from '../../network/graph/round-trip.ts'

@@ -4,6 +4,7 @@ import { type EvaluatedRule, RuleEvaluator } from '../../network/expectations/in
 import type { RuleProblem } from '../../network/expectations/intent/rule-parts.ts'
 import { labelFlow, type RulePlan, RulePlanner } from '../../network/expectations/intent/rule-plan.ts'
 import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
+import { getFact, getTraits } from '../../network/forwarding/stop-traits.ts'
 import { getEndpointName } from '../../network/graph/endpoints.ts'
 import { viewLoadedNetwork } from '../../network/graph/loaded-network.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
@@ -16,7 +17,7 @@ import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { parsePrefix } from '../../text/net/ip.ts'
 import type { CheckTest, FindingPart, TestFinding } from '../engine/types.ts'
 import { createTally } from '../reachability/forwarding-paths.ts'
-import { diagnoseDrop, getFact, isGap, listDistinct, listStopNodes } from '../reachability/stop-diagnosis.ts'
+import { diagnoseDrop, isGap, listDistinct, listStopNodes } from '../reachability/stop-diagnosis.ts'
 import { isAwaitingData, toUnverifiedPart } from '../reachability/unverified-paths.ts'
 import { listLostPairs, toExamplePacket, toFailedFlows } from './failed-flows.ts'
 import { applyProbes, describeRefuted, NOT_PROBED, type ProbedRule } from './probe-verdicts.ts'
@@ -234,10 +235,10 @@ function toRuleFinding(
       ...toExamplePacket(rule, problems[0]),
     },
     listPairs: () => problems.flatMap((one) => listLostPairs(plan, one)),
-    ...(problems.some((one) => one.stop?.reason.code === 'not-sampled') && { isPending: true }),
+    ...(problems.some(({ stop }) => stop && getTraits(stop).awaitsPoll) && { isPending: true }),
     ...(isPartlySeen(rule, problems[0]!) && { isAdvisory: true }),
     ...(problems.some((one) => one.isLimit) && { cutShortBy: 'limit' }),
-    ...(problems.some((one) => one.stop?.reason.code === 'not-read') && { cutShortBy: 'deadline' }),
+    ...(problems.some(({ stop }) => stop && getTraits(stop).isCutShort) && { cutShortBy: 'deadline' }),
     // Without it, an unknown finding keeps the rule's condition open.
     ...(stop &&
       (verdict === 'failed' || isPartlySeen(rule, problems[0]!)) && { pathStop: { code: stop.reason.code } }),

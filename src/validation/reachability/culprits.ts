@@ -11,7 +11,8 @@ import { Baseline, formatLossId, type Loss } from '../../network/expectations/ba
 import type { BaselineSource, DestinationKey } from '../../network/expectations/baseline-keys.ts'
 import type { LagJudge } from '../../network/forwarding/lag-judge.ts'
 import type { PathStop } from '../../network/forwarding/path.ts'
-import { isMissingData, toUnknown, untraceableReasons } from '../../network/forwarding/path-outcomes.ts'
+import { toUnknown, untraceableReasons } from '../../network/forwarding/path-outcomes.ts'
+import { getFact, getTraits, identifyStop, isMissingData } from '../../network/forwarding/stop-traits.ts'
 import type { FlowStop } from '../../network/graph/elements.ts'
 import { type FlowEndpoint, findEndpoints, getEndpointName } from '../../network/graph/endpoints.ts'
 import { findLastEdges } from '../../network/graph/last-edges.ts'
@@ -28,7 +29,6 @@ import {
   diagnoseDrop,
   findExpectedPrefix,
   formatSentence,
-  getFact,
   groupIntoParts,
   isGap,
   isMissingRoute,
@@ -361,7 +361,7 @@ function describeStop(stop: PathStop, snapshot: NetworkState): string {
 }
 
 function describeStops(flows: readonly FailedFlow[], snapshot: NetworkState): string {
-  const stops = new Map(flows.map(({ end: { stop } }) => [stop.reason.sentence, stop]))
+  const stops = new Map(flows.map(({ end: { stop } }) => [identifyStop(stop), stop]))
   const sentences = new Set(stops.values().map((stop) => describeStop(stop, snapshot)))
   const [first, ...others] = [...sentences].sort(naturalCompare)
   const lead = flows.every(({ isReply }) => isReply) ? 'on the return path, ' : ''
@@ -398,7 +398,7 @@ function toFinding(flows: readonly FailedFlow[], reason: string, key: string): T
   const pathStop = { code: end.stop.reason.code }
   const examplePath = { from: getEndpointName(source), to: destination.ip, vrf: source.vrf, ...flow?.packet }
   const about = { pairs: String(pairs), example }
-  if (pathStop.code === 'not-sampled')
+  if (getTraits(end.stop).awaitsPoll)
     return { verdict, about, reason, pathStop, examplePath, isPending: true }
   // Missing data is not a loss. Accepting it would remove pairs that may well work.
   const losses = isMissingData(end.stop) ? [] : flows.flatMap(listLosses)

@@ -12,6 +12,7 @@ import {
 import { getExampleAddress, RoutePathFollower } from '../../network/expectations/route-paths.ts'
 import type { LagJudge } from '../../network/forwarding/lag-judge.ts'
 import { ROUTING_TABLES } from '../../network/forwarding/network-tables.ts'
+import { getTraits } from '../../network/forwarding/stop-traits.ts'
 import { findPaths, type NetworkPaths } from '../../network/graph/path-model.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { formatVrfSuffix } from '../../tables/core/event-builder.ts'
@@ -185,7 +186,7 @@ function groupProblems(
 
 function toRouteFinding(problems: readonly RouteProblem[]): TestFinding {
   const { code, vrf, prefix, nodes, reason, stop } = problems[0]!
-  const isPending = problems.some(({ stop }) => stop?.reason.code === 'not-sampled')
+  const isPending = problems.some(({ stop }) => stop && getTraits(stop).awaitsPoll)
   const isSingle = problems.length === 1
   const to = getExampleAddress(prefix)
   const about = {

@@ -1,7 +1,7 @@
 import type { BaselineSource, DestinationKey } from '../../network/expectations/baseline-keys.ts'
 import { getIpVersion } from '../../network/forwarding/packet.ts'
 import type { PathStop } from '../../network/forwarding/path.ts'
-import { isFilterDrop } from '../../network/forwarding/path-outcomes.ts'
+import { getTraits, isFilterDrop } from '../../network/forwarding/stop-traits.ts'
 import type { FlowEnd } from '../../network/graph/elements.ts'
 import type { FlowEndpoint } from '../../network/graph/endpoints.ts'
 import type { FlowOutcome, FlowSolver } from '../../network/graph/flow-solver.ts'
@@ -13,16 +13,8 @@ import { PairGroup } from './pair-groups.ts'
 import { checkReplies, type SolvedTarget } from './replies.ts'
 import { isGap } from './stop-diagnosis.ts'
 
-/** The drops with which networks are kept apart on purpose. Between default routes, that ends in a loop. */
-const ISOLATING_CODES: readonly string[] = [
-  ...['no-route', 'sent-outside', 'route-to-nowhere', 'rule-discards', 'routing-loop'],
-  ...['rp-filter', 'forwarding-off', 'ports-isolated', 'taken-locally'],
-  ...['wireguard-no-peer', 'wireguard-source', 'wireguard-no-endpoint'],
-]
-
 /** True if the routes offer a path that a port, a VLAN, a tunnel or a neighbor entry then breaks. */
-const isMalfunction = ({ verdict, reason }: PathStop) =>
-  verdict === 'dropped' && !ISOLATING_CODES.includes(reason.code)
+const isMalfunction = (stop: PathStop) => stop.verdict === 'dropped' && !getTraits(stop).mayIsolate
 
 const toKey = ({ hostname, vrf, ip }: FlowEndpoint) => `${hostname} ${vrf} ${ip}`
 

@@ -1,11 +1,10 @@
 import type { ForwardingView } from '../../network/forwarding/forwarding-view.ts'
 import type { PathStop } from '../../network/forwarding/path.ts'
+import { getTraits } from '../../network/forwarding/stop-traits.ts'
 import { macTable } from '../../tables/l2/mac.ts'
 import { vxlanTable } from '../../tables/l2/vxlan.ts'
 import { neighborTable } from '../../tables/l3/neighbor.ts'
 import { isMissingRoute } from './stop-diagnosis.ts'
-
-const MISSING_MAC_CODES: readonly string[] = ['port-cut-off', 'mac-nowhere', 'sent-back', 'bridging-loop']
 
 /**
  * True if a packet for a host without an agent stops only because its entries have aged out. EVPN then
@@ -13,7 +12,7 @@ const MISSING_MAC_CODES: readonly string[] = ['port-cut-off', 'mac-nowhere', 'se
  */
 export function isIdleStop(network: ForwardingView, ip: string, stop: PathStop): boolean {
   const isRouted = isMissingRoute(stop)
-  if (!isRouted && !MISSING_MAC_CODES.includes(stop.reason.code)) return false
+  if (!isRouted && !getTraits(stop).lacksMacEntry) return false
   const isIdleOn = (hostname: string, mac = '') => {
     if (!network.findRows(vxlanTable, hostname, 'protocol', 'EVPN').length) return false
     const entries = network.findRows(macTable, hostname, 'macAddress', mac)

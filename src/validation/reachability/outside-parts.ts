@@ -8,14 +8,13 @@ import { type DestinationKey, toDiscardKey } from '../../network/expectations/ba
 import { hasRuleFeed, listRuleDiscards, RULES_TABLE } from '../../network/expectations/discarding-rules.ts'
 import { getExampleAddress } from '../../network/expectations/route-paths.ts'
 import { getIpVersion } from '../../network/forwarding/packet.ts'
+import { getFact, getTraits } from '../../network/forwarding/stop-traits.ts'
 import { containsSubnet, type IpPrefix, isInSubnet, isPrivate, parsePrefix } from '../../text/net/ip.ts'
 import { CulpritTally, type FailedFlow } from './culprits.ts'
 import { evaluateEdgePairs } from './edge-pairs.ts'
 import type { PairContext } from './pair-context.ts'
 import { PairGroup, type PairTarget } from './pair-groups.ts'
-import { getFact } from './stop-diagnosis.ts'
 
-const RULE_CODES: readonly string[] = ['rule-discards', 'filter-rule']
 /** The learner leaves further new rules to its next step, since it stores nothing past its deadline. */
 const MAX_LEARNED_PARTS = 100
 
@@ -48,7 +47,7 @@ export function evaluateOutsideParts(
     const flows = isFollowed ? followPart(context, groups, whole!, key.prefix) : []
     for (const flow of flows) {
       const { stop } = flow.end
-      if (!RULE_CODES.includes(stop.reason.code) || !added.has(getFact(stop, 'hostname'))) continue
+      if (!getTraits(stop).isRule || !added.has(getFact(stop, 'hostname'))) continue
       // Packets never get to the same rule on a later node, which would be the next loss.
       tally.add({ ...flow, loss: [key, added] })
       tally.lostParts.set(whole!.end.name!, key.prefix)

@@ -3,13 +3,12 @@ import type { Baseline, Loss } from '../../network/expectations/baseline.ts'
 import type { Observations } from '../../network/expectations/baseline-learner.ts'
 import { isHandedOver } from '../../network/forwarding/gaps.ts'
 import type { PathStop } from '../../network/forwarding/path.ts'
-import { isFilterDrop } from '../../network/forwarding/path-outcomes.ts'
+import { getFact, isFilterDrop } from '../../network/forwarding/stop-traits.ts'
 import type { NetworkPaths } from '../../network/graph/path-model.ts'
 import type { SourceSet } from '../../network/graph/source-set.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { hasOldAgent } from '../engine/old-agents.ts'
 import { type CulpritTally, type FailedFlow, listLosses, type PairMemory } from './culprits.ts'
-import { getFact } from './stop-diagnosis.ts'
 
 /** True if a node asks for the MAC address of a destination that is not on that link. */
 const isUnresolved = (stop: PathStop, ip: string): boolean =>

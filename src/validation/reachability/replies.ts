@@ -1,6 +1,6 @@
 import type { Loss } from '../../network/expectations/baseline.ts'
 import type { PathStop, TracePath } from '../../network/forwarding/path.ts'
-import { isFilterDrop } from '../../network/forwarding/path-outcomes.ts'
+import { isFilterDrop } from '../../network/forwarding/stop-traits.ts'
 import type { FlowEnd, FlowStop } from '../../network/graph/elements.ts'
 import type { FlowEndpoint, HostEndpoint } from '../../network/graph/endpoints.ts'
 import type { FlowOutcome, FlowSolver } from '../../network/graph/flow-solver.ts'

@@ -4,7 +4,7 @@ import { Baseline } from '../../network/expectations/baseline.ts'
 import { toDiscardKey, toRouteKey } from '../../network/expectations/baseline-keys.ts'
 import type { RoutingPoint } from '../../network/forwarding/packet.ts'
 import type { PathStop } from '../../network/forwarding/path.ts'
-import { isFilterDrop } from '../../network/forwarding/path-outcomes.ts'
+import { getFact, getTraits, isFilterDrop } from '../../network/forwarding/stop-traits.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { formatVrfSuffix } from '../../tables/core/event-builder.ts'
@@ -16,13 +16,8 @@ const MAX_PARTS = 20
 /** Linux trusts an entry for up to 45 s, waits 5 s, and then sends three requests. */
 const NEIGHBOR_TIMEOUT_MS = 53_000
 
-/** The drops that show that something is missing, but not why. Routers also loop while they converge. */
-const GAP_CODES: readonly string[] = ['mac-nowhere', 'routing-loop']
 /** The facts that name the object that drops. The others describe one packet. */
 const OBJECT_FACTS = ['vrf', 'prefix', 'chain', 'rule', 'version', 'vni', 'vlan', 'ports', 'bridge']
-
-export const getFact = ({ reason }: PathStop, name: string): string =>
-  String((reason.facts as Record<string, unknown>)[name] ?? '')
 
 const NODE_FACTS = ['hostname', 'peerHostname', 'peer', 'owner', 'nodes']
 
@@ -34,12 +29,12 @@ export const listStopNodes = (stop: PathStop | undefined): string[] =>
 
 /** VRFs usually end in an unreachable default route. */
 export const isMissingRoute = (stop: PathStop): boolean =>
-  ['no-route', 'sent-outside'].includes(stop.reason.code) ||
+  getTraits(stop).lacksRoute === true ||
   (stop.reason.code === 'route-to-nowhere' && getFact(stop, 'prefix').endsWith('/0'))
 
 /** The discard route of an aggregate is normal, and is matched only once a longer route is gone. */
 export function isGap(stop: PathStop, { baseline }: NetworkState): boolean {
-  if (isMissingRoute(stop) || GAP_CODES.includes(stop.reason.code)) return true
+  if (isMissingRoute(stop) || getTraits(stop).isSymptom) return true
   const prefix = getFact(stop, 'prefix')
   const isLearnedAs = (toKey: typeof toRouteKey | typeof toDiscardKey) =>
     Baseline.of(baseline)

@@ -2,12 +2,12 @@
 
 import type { TrafficLoss } from '../../contracts/alerts/diagnosis.ts'
 import type { PathStop } from '../../network/forwarding/path.ts'
-import { isMissingData } from '../../network/forwarding/path-outcomes.ts'
+import { getTraits, isMissingData } from '../../network/forwarding/stop-traits.ts'
 import type { FindingPart } from '../engine/types.ts'
 
 /** True if a silent agent, an unreadable table or a limit ends the path, which have alerts of their own. */
 export const isAwaitingData = (stop: PathStop | undefined): boolean =>
-  stop !== undefined && (isMissingData(stop) || stop.reason.code === 'not-sampled')
+  stop !== undefined && (isMissingData(stop) || getTraits(stop).awaitsPoll === true)
 
 /**
  * @param what the paths or the rule, and the reason

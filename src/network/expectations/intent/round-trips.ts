@@ -3,7 +3,7 @@ import { SIZE_MATCH } from '../../filtering/ruleset.ts'
 import { isHandedOver } from '../../forwarding/gaps.ts'
 import type { LagJudge } from '../../forwarding/lag-judge.ts'
 import type { PathStop, TracePath } from '../../forwarding/path.ts'
-import { isFilterDrop } from '../../forwarding/path-outcomes.ts'
+import { getFact, getTraits, isFilterDrop } from '../../forwarding/stop-traits.ts'
 import type { FlowEnd, FlowStop } from '../../graph/elements.ts'
 import { getEndpointName } from '../../graph/endpoints.ts'
 import type { PacketKind } from '../../graph/filter-guards.ts'
@@ -24,10 +24,7 @@ import {
 } from './rule-pairs.ts'
 import type { RuleDestination, RuleSource } from './rule-parts.ts'
 import type { RuleSenders } from './rule-senders.ts'
-import { getFact, isOnSubnet } from './violation-search.ts'
-
-/** The packet was sent to a device without an agent. */
-const LEAVING_CODES: readonly string[] = ['no-agent', 'no-cable', 'mac-unmonitored']
+import { isOnSubnet } from './violation-search.ts'
 
 export interface RoundTripContext extends NetworkPaths {
   readonly agentless: { readonly gateways: readonly AgentlessGateway[] }
@@ -166,8 +163,7 @@ export class RoundTripChecker {
       const why = owner.ip === ip ? `also has ${ip}` : `does not translate it to ${owner.ip}`
       return { verdict: 'failed', culprit: hostname, reason: `delivered to ${hostname}, which ${why}` }
     }
-    if (isAtHost(stop, ip) || (isOutside && (stop.exit || LEAVING_CODES.includes(stop.reason.code))))
-      return undefined
+    if (isAtHost(stop, ip) || (isOutside && (stop.exit || getTraits(stop).isLeaving))) return undefined
     if (prefix && isOutside && this.isUnusedPart(stop, prefix.length)) return undefined
     if (prefix && isOnSubnet(stop, ip)) return doubtWiderSubnet({ hostname, stop }, destination)
     return toPairResult({ hostname, stop: this.context.lag.doubt(hostname, stop, ip) })

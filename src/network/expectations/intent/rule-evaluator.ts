@@ -2,6 +2,7 @@ import { ALL_PORTS } from '../../../contracts/settings/intent.ts'
 import { packetFilterTable } from '../../../tables/l3/packet-filter.ts'
 import { rulesetTable } from '../../../tables/l3/ruleset.ts'
 import { getTransport } from '../../forwarding/packet.ts'
+import { getFact } from '../../forwarding/stop-traits.ts'
 import type { Dependency, FlowEnd } from '../../graph/elements.ts'
 import { getEndpointName } from '../../graph/endpoints.ts'
 import type { PacketKind } from '../../graph/filter-guards.ts'
@@ -22,7 +23,7 @@ import {
 import type { RuleDestination, RuleProblem, RuleSource } from './rule-parts.ts'
 import type { RulePlan } from './rule-plan.ts'
 import { SenderIndex } from './rule-senders.ts'
-import { getFact, isOnSubnet, mayEnter, ViolationSearch } from './violation-search.ts'
+import { isOnSubnet, mayEnter, ViolationSearch } from './violation-search.ts'
 
 export type EvaluatedRule = RulePlan & Readonly<RuleResult>
 

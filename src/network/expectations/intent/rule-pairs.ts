@@ -1,4 +1,5 @@
 import type { NetworkExit, PathStop } from '../../forwarding/path.ts'
+import { getFact } from '../../forwarding/stop-traits.ts'
 import type { Dependency, FlowEnd, FlowStop } from '../../graph/elements.ts'
 import type { PacketKind } from '../../graph/filter-guards.ts'
 import type { FlowOutcome } from '../../graph/flow-solver.ts'
@@ -8,7 +9,6 @@ import type { RulePacket } from './rule-packets.ts'
 import type { RuleDestination, RuleProblem, RuleSource } from './rule-parts.ts'
 import type { RulePlan } from './rule-plan.ts'
 import type { RuleSenders, RuleSides } from './rule-senders.ts'
-import { getFact } from './violation-search.ts'
 
 export type PairResult = Pick<RuleProblem, 'verdict' | 'culprit' | 'reason' | 'stop' | 'isAcrossGap'>
 

@@ -3,23 +3,18 @@ import type { ForwardingView } from '../../forwarding/forwarding-view.ts'
 import { L3Forwarder } from '../../forwarding/l3-forwarding.ts'
 import type { Transport } from '../../forwarding/packet.ts'
 import { getLastHop, type PathStop, startPath, type TracePath } from '../../forwarding/path.ts'
-import { findUnverifiedWarning, isMissingData } from '../../forwarding/path-outcomes.ts'
+import { findUnverifiedWarning, getFact, getTraits, isMissingData } from '../../forwarding/stop-traits.ts'
 import type { RuleEntrance } from './entrances.ts'
 import type { RuleProblem, RuleSource } from './rule-parts.ts'
 
 /** Bounds the search of one rule for a delivered path without a packet filter. */
 const MAX_TRACE_STEPS = 50_000
-/** Whatever the destination, a packet that ends with one of these may go anywhere. */
-const OPEN_CODES: readonly string[] = ['nat-unknown', 'rule-unknown', 'filter-limit']
 
 /** What a `never` rule with a protocol forbids, and the packets that NAT might turn into that. */
 interface ForbiddenService {
   readonly ports: readonly string[] | undefined
   readonly transports: readonly Transport[]
 }
-
-export const getFact = ({ reason }: PathStop, name: string): string =>
-  String((reason.facts as Record<string, unknown>)[name])
 
 /** True if the packet got to the router of its subnet, which knows no host with that address. */
 export const isOnSubnet = (stop: PathStop, ip: string): boolean =>
@@ -37,7 +32,7 @@ export function mayEnter(
 ): boolean {
   if (stop?.verdict === 'dropped') return false
   if (ip === destination.ip) return true
-  return stop !== undefined && (isLocal || isMissingData(stop) || OPEN_CODES.includes(stop.reason.code))
+  return stop !== undefined && (isLocal || isMissingData(stop) || getTraits(stop).isUndecided === true)
 }
 
 /**

@@ -2,11 +2,8 @@ import { hash } from 'node:crypto'
 import type { MessageJson } from '../../../contracts/messages/catalog.ts'
 import type { PathState } from '../../../contracts/protocol/trace-history.ts'
 import { getLastHop, type TracePath } from '../../../network/forwarding/path.ts'
-import {
-  findUnverifiedWarning,
-  type UntraceableReason,
-  untraceableReasons,
-} from '../../../network/forwarding/path-outcomes.ts'
+import { type UntraceableReason, untraceableReasons } from '../../../network/forwarding/path-outcomes.ts'
+import { findUnverifiedWarning } from '../../../network/forwarding/stop-traits.ts'
 import { formatPlainPath } from '../render.ts'
 import { toVerdict } from '../request.ts'
 import type { TraceResult } from '../trace.ts'
