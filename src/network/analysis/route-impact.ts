@@ -10,6 +10,9 @@ import { getTraits } from '../forwarding/stop-traits.ts'
 import { type Decision, State } from '../graph/elements.ts'
 import { findSubnetOwners, listInterfaceSubnets } from '../graph/endpoints.ts'
 import { type FlowSolver, PING } from '../graph/flow-solver.ts'
+import type { GraphStore } from '../graph/graph-store.ts'
+import { IdentityCache } from '../memo/identity-cache.ts'
+import { Memo } from '../memo/memo.ts'
 import { OUTSIDE } from './cabling-islands.ts'
 import { FATE, isDoubtful, uniteEnds } from './failed-graph.ts'
 import type { ImpactFinding } from './failure.ts'
@@ -55,10 +58,8 @@ export function* assessRoutes(
 }
 
 /** A node's routes to a gateway, without those through an L3 VNI, of which a leaf has a thousand. */
-const directRoutes = new WeakMap<
-  RoutingTables,
-  { readonly state: State; readonly at: number; readonly decisions: ReadonlyMap<RouteAction, Decision> }
->()
+const directRoutes = new IdentityCache<State, { tables: RoutingTables; decisions: Memo<DirectRoutes> }>()
+type DirectRoutes = ReadonlyMap<RouteAction, Decision>
 
 class RouteAssessor {
   private readonly context: ImpactContext
@@ -182,20 +183,14 @@ class RouteAssessor {
   }
 
   /** The pairs of VTEPs stand for the routes through an L3 VNI. */
-  private listDirectRoutes(state: State, tables: RoutingTables): ReadonlyMap<RouteAction, Decision> {
-    const { nodes, hops, decider } = this.context.graphs
-    const known = directRoutes.get(tables)
-    if (known?.state === state && known.at >= state.node.changedAt) return known.decisions
-    const actions = tables
-      .listGatewayActions()
-      .filter(
-        (action) =>
-          !decider.crossVni(state, action) && action.nextHops.some((hop) => hops.isFixed(state.node, hop)),
-      )
-    const destination = { ip: ANY_ADDRESSES[4], isPrefix: false }
-    const decisions = new Map(actions.map((action) => [action, decider.follow(state, destination, action)]))
-    directRoutes.set(tables, { state, at: nodes.clock, decisions })
-    return decisions
+  private listDirectRoutes(state: State, tables: RoutingTables): DirectRoutes {
+    const { graphs } = this.context
+    if (directRoutes.find(state)?.tables !== tables)
+      directRoutes.set(state, {
+        tables,
+        decisions: new Memo(followDirectRoutes.bind(null, graphs, state, tables)),
+      })
+    return directRoutes.find(state)!.decisions.get()
   }
 
   /** Returns an address of a prefix; undefined if its loss needs no report. */
@@ -209,6 +204,22 @@ class RouteAssessor {
     }
     return this.examples.get(prefix)
   }
+}
+
+function followDirectRoutes(
+  { hops, decider }: GraphStore,
+  state: State,
+  tables: RoutingTables,
+): DirectRoutes {
+  state.node.markRead()
+  const actions = tables
+    .listGatewayActions()
+    .filter(
+      (action) =>
+        !decider.crossVni(state, action) && action.nextHops.some((hop) => hops.isFixed(state.node, hop)),
+    )
+  const destination = { ip: ANY_ADDRESSES[4], isPrefix: false }
+  return new Map(actions.map((action) => [action, decider.follow(state, destination, action)]))
 }
 
 /** Lists the subnets that exist only on a failed cable. */

@@ -10,6 +10,8 @@ type DestinationFields =
   | { readonly kind: 'router'; readonly ip: string }
   /** Its address is left out, because a lease may change it. A source is another host. */
   | { readonly kind: 'host'; readonly hostname: string; readonly interface: string; readonly subnet: string }
+  /** A further address of a host. Its sources are those of an `endpoint`. */
+  | { readonly kind: 'address'; readonly vrf: string; readonly ip: string }
   /** A source is a node that has a route for it, or that node's path. */
   | { readonly kind: 'route'; readonly vrf: string; readonly prefix: string }
   /** A source is a node on which a discard route for it is normal. */
@@ -92,6 +94,7 @@ function formatName(fields: Fields): string {
       return `${fields.hostname} ${fields.vrf} ${fields.version}`
     case 'redundancy':
       return fields.target
+    case 'address':
     case 'endpoint':
       return `${fields.vrf} ${fields.ip}`
     case 'outside':
@@ -115,6 +118,9 @@ export const toRouterKey = (ip: string): DestinationKey<'router'> => intern({ ki
 
 export const toHostKey = (hostname: string, port: string, subnet: string): DestinationKey<'host'> =>
   intern({ kind: 'host', hostname, interface: port, subnet })
+
+export const toAddressKey = (vrf: string, ip: string): DestinationKey<'address'> =>
+  intern({ kind: 'address', vrf, ip })
 
 export const toRouteKey = (vrf: string, prefix: string): DestinationKey<'route'> =>
   intern({ kind: 'route', vrf, prefix })
@@ -198,6 +204,7 @@ export function parseStoredKey(text: string): DestinationKey | undefined {
   const joinFrom = (start: number) => words.slice(start, -1).join(' ')
   if (kind === 'router' && words.length === 1) return toRouterKey(last)
   if (kind === 'host' && words.length > 2) return toHostKey(first, joinFrom(1), last)
+  if (kind === 'address' && words.length > 1) return toAddressKey(joinFrom(0), last)
   if (kind === 'route' && words.length > 1) return toRouteKey(joinFrom(0), last)
   if (kind === 'discard' && words.length > 1) return toDiscardKey(joinFrom(0), last)
   if (kind === 'adjacency' && words.length > 3) return toAdjacencyKey(first, second, joinFrom(2), last)

@@ -86,7 +86,9 @@ async function loadSelection(
   const baseline = Baseline.of(small.baseline)
   const remembered = baseline.edges.hosts
   const ips = [
-    ...[...endpoints.routers, ...endpoints.hosts, ...remembered].map(({ ip }) => ip),
+    ...[...endpoints.routers, ...endpoints.hosts, ...endpoints.furtherAddresses, ...remembered].map(
+      ({ ip }) => ip,
+    ),
     ...small.keep(HostCensus).addresses,
     ...Object.values(INTERNET_ADDRESSES),
     ...listTunnelEndpoints(small),

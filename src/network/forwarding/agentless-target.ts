@@ -3,8 +3,10 @@ import { wireguardTable } from '../../tables/l3/wireguard.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { isLinkLocal, isPrivate } from '../../text/net/ip.ts'
 import type { PortRef } from '../cabling/ports.ts'
+import { formatPort } from '../cabling/ports.ts'
 import type { ForwardingView } from './forwarding-view.ts'
 import {
+  findBounce,
   findLeak,
   isInside,
   isTransit,
@@ -122,10 +124,11 @@ function isProvider(
 function* crossGap(
   network: ForwardingView,
   exit: NetworkExit,
-  { destination }: Packet,
+  packet: Packet,
   path: TracePath,
   receive: FrameReceiver,
 ): PathStream {
+  const { destination } = packet
   const { end: _, ...left } = path
   const warning = pathWarnings.create('gap-crossed', {
     hostname: exit.hostname,
@@ -142,7 +145,30 @@ function* crossGap(
     const arrived = appendHop(entered, { hostname: at.hostname, inPort: at.interface, inVlan: null })
     return receive(toStream({ ...arrived, interface: at.interface }), arrived.hops.length - 1)
   })
-  yield* (yield* selectBranches(branches)) ?? [path]
+  const resumed = yield* selectBranches(branches)
+  if (resumed) return yield* resumed
+  const bounce = hasEnteredBy(network, exit, packet, path) && findBounce(network, exit, destination)
+  yield bounce ? { ...left, end: bounce } : path
+}
+
+/** True if the router behind an exit has handed in a packet from the outside by that same interface. */
+function hasEnteredBy(
+  network: ForwardingView,
+  exit: NetworkExit,
+  { source }: Packet,
+  path: TracePath,
+): boolean {
+  const entry = path.hops.find(({ inRouterIf }) => inRouterIf !== null)
+  const { gateways } = network.recall()
+  return (
+    entry?.hostname === exit.hostname &&
+    entry.inRouterIf === exit.interface &&
+    entry.hostname === path.hops[0]!.hostname &&
+    gateways.length <= MAX_REENTRIES &&
+    source !== undefined &&
+    isInside(network, source) === false &&
+    listExitsTo(network, source).some((one) => formatPort(one) === formatPort(exit))
+  )
 }
 
 /** WireGuard's handshakes show that a provider carries packets between the two endpoints, and no others. */

@@ -93,6 +93,15 @@ export function findLeak(
     )
   }
   if (network.listSubnetPorts(ip)?.filter(hasOwnExit).length !== 0) return undefined
+  return findBounce(network, exit, ip)
+}
+
+/**
+ * Returns the drop of a packet that a router would only hand in again by the same port, if a default route
+ * sends it there. For example, the reply from the Internet to a server for which the exit has lost its route.
+ */
+export function findBounce(network: ForwardingView, exit: NetworkExit, ip: string): PathStop | undefined {
+  if (findExitRoute(network, exit, ip)?.prefix.length !== 0) return undefined
   const { vrf } = network.findInterface(exit)!
   return toDrop('sent-outside', { hostname: exit.hostname, vrf, ip, gateway: exit.ip })
 }

@@ -1,6 +1,7 @@
 import { getIpVersion, type Packet } from '../forwarding/packet.ts'
 import { toDrop } from '../forwarding/path-outcomes.ts'
 import { isPlainRule, selectsOn } from '../forwarding/policy-rules.ts'
+import type { RoutingTables } from '../forwarding/route-lookup.ts'
 import type { RouteAction, RoutePrefix } from '../forwarding/route-registry.ts'
 import { toBits, toBounds } from './address-index.ts'
 import {
@@ -154,6 +155,26 @@ export class Decider {
     for (const state of node.states.values()) {
       const compiled = this.compiled[state.id]
       if (compiled) compiled.lookUp = undefined
+    }
+  }
+
+  /**
+   * Returns a test of whether a change of a node's routes may change what a state does for a destination. A
+   * leaf that loses its default route still sends the packets for 10.1.2.0/24 along the route for that
+   * prefix.
+   * @param before the node's routes until now
+   */
+  createRerouteTest(state: State, before: RoutingTables): (destination: Destination) => boolean {
+    const compiled = this.compile(state)
+    const { actions } = this.nodes.network.routes.registry
+    const lookUpBefore = before.createLookup(compiled.leadingTables)
+    return ({ ip, subnet }) => {
+      if (compiled.isBlocked) return false
+      const code = this.lookUp(state, compiled, ip, subnet?.length)
+      if (code !== lookUpBefore(ip, subnet?.length)) return true
+      const action = actions[code >> 2]
+      if (!action) return !compiled.hasPlainRules
+      return action.type !== 'unicast' && !compiled.facts.addresses.get(ip)?.includes(state.at.vrf)
     }
   }
 

@@ -5,11 +5,7 @@ import type { PathStop } from '../forwarding/path.ts'
 import type { FilteredPort } from '../forwarding/port-filters.ts'
 import type { RoutePrefix } from '../forwarding/route-registry.ts'
 import { identifyStop } from '../forwarding/stop-traits.ts'
-
-/** Something that a kept result depends on. Times are ticks of the graph's own clock. */
-export interface Dependency {
-  changedAt: number
-}
+import { Input } from '../memo/memo.ts'
 
 /** Where packets end: `stop` is undefined if they are delivered. */
 export interface FlowEnd {
@@ -34,17 +30,18 @@ export type FlowStop = Required<Pick<FlowEnd, 'hostname' | 'stop'>>
 /** The ends that a state leads to, and the junctions at which a packet's own headers decide the rest. */
 export type Fate = readonly (FlowEnd | State)[]
 
-export class GraphNode implements Dependency {
+/** As an input, it stands for its facts, where its next hops lead and, on a host, its routes. */
+export class GraphNode extends Input {
   readonly hostname: string
   readonly states = new Map<string, State>()
-  changedAt = 0
   /** Any of its rows that paths read, apart from its routes. */
-  readonly rows: Dependency = { changedAt: 0 }
+  readonly rows = new Input()
   /** Its routes to the sources, if `rp_filter` has read them. */
-  reverseRoutes: Dependency | undefined
+  reverseRoutes: Input | undefined
   isRouter = false
 
   constructor(hostname: string) {
+    super()
     this.hostname = hostname
   }
 }

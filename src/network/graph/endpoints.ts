@@ -10,7 +10,14 @@ import { ospfTable } from '../../tables/routing/ospf.ts'
 import { ROUTING_PROTOCOL_TABLES } from '../../tables/routing/protocols.ts'
 import { vrrpTable } from '../../tables/routing/vrrp.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
-import { formatIp, type IpPrefix, isLinkLocal, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
+import {
+  formatIp,
+  type IpPrefix,
+  isInSubnet,
+  isLinkLocal,
+  parsePrefix,
+  toNetworkAddress,
+} from '../../text/net/ip.ts'
 import { memoizeText } from '../../text/text-cache.ts'
 import { getIpVersion } from '../forwarding/packet.ts'
 import { memoizeByHost } from '../state/host-memo.ts'
@@ -44,9 +51,17 @@ export interface HostEndpoint extends FlowEndpoint {
   readonly subnetText: string
 }
 
+/** An address that a host has besides the oldest of a subnet, or holds through VRRP. */
+export interface FurtherAddress extends FlowEndpoint {
+  /** The host's own address on that interface, whose gateways it shares. */
+  readonly main: HostEndpoint
+  readonly isVirtual: boolean
+}
+
 export interface Endpoints {
   readonly routers: readonly RouterEndpoint[]
   readonly hosts: readonly HostEndpoint[]
+  readonly furtherAddresses: readonly FurtherAddress[]
   /** The nodes that run a routing protocol, or terminate a tunnel of the fabric. */
   readonly routerNames: ReadonlySet<string>
 }
@@ -134,12 +149,22 @@ function combineNodes(nodes: readonly NodeEndpoints[]): FoundEndpoints {
   const addresses = nodes.flatMap((node) => node.addresses)
   const byIp = Map.groupBy(addresses, ({ ip }) => ip)
   const virtualIps = new Set(nodes.flatMap((node) => node.virtualIps))
-  const isUnique = ({ ip, hostname }: FlowEndpoint) =>
-    !virtualIps.has(ip) && byIp.get(ip)!.every((other) => other.hostname === hostname)
+  const hasOneOwner = ({ ip, hostname }: FlowEndpoint) =>
+    byIp.get(ip)!.every((other) => other.hostname === hostname)
+  const isUnique = (endpoint: FlowEndpoint) => !virtualIps.has(endpoint.ip) && hasOneOwner(endpoint)
   const routers = nodes.flatMap((node) => listRouterEndpoints(node, isUnique))
-  const hosts = nodes.flatMap((node) =>
-    node.isHost ? listHostEndpoints(node.addresses.filter(isUnique)) : [],
-  )
+  const hosts: HostEndpoint[] = []
+  const furtherAddresses: FurtherAddress[] = []
+  for (const node of nodes.filter(({ isHost }) => isHost)) {
+    const mains = listHostEndpoints(node.addresses.filter(isUnique))
+    for (const main of mains) hosts.push(main)
+    for (const address of node.addresses.filter(hasOneOwner)) {
+      const { hostname, vrf, ip } = address
+      const main = findMainAddress(mains, address)
+      if (main && main.ip !== ip)
+        furtherAddresses.push({ hostname, vrf, ip, main, isVirtual: virtualIps.has(ip) })
+    }
+  }
   const bySubnet = Map.groupBy(addresses, ({ subnetText }) => subnetText)
   const subnetOwners = new Map<string, readonly string[]>()
   for (const [text, members] of bySubnet) {
@@ -149,7 +174,7 @@ function combineNodes(nodes: readonly NodeEndpoints[]): FoundEndpoints {
     if (owners.length > 0) subnetOwners.set(text, [...new Set(owners.map(({ hostname }) => hostname))])
   }
   const routerNames = new Set(nodes.flatMap(({ hostname, isRouter }) => (isRouter ? hostname : [])))
-  return { endpoints: { routers, hosts, routerNames }, subnetOwners }
+  return { endpoints: { routers, hosts, furtherAddresses, routerNames }, subnetOwners }
 }
 
 const NODE_TABLES = [
@@ -231,7 +256,17 @@ function listRouterEndpoints(
   }))
 }
 
-/** Returns the oldest address of each interface and subnet. Further ones take the same paths. */
+/** A VRRP address may be a /32, or on a macvlan of the interface that has its subnet. */
+function findMainAddress(mains: readonly HostEndpoint[], address: NodeAddress): HostEndpoint | undefined {
+  const isSame = (main: HostEndpoint) =>
+    main.interface === address.interface && main.subnetText === address.subnetText
+  return (
+    mains.find(isSame) ??
+    mains.find((main) => main.vrf === address.vrf && isInSubnet(main.subnetText, address.ip))
+  )
+}
+
+/** Returns the oldest address of each interface and subnet, from which the host sends. */
 function listHostEndpoints(addresses: readonly NodeAddress[]): HostEndpoint[] {
   const sorted = addresses.filter((address) => address.interface !== 'lo').sort(compareByAge)
   const groups = Map.groupBy(sorted, (address) => `${address.interface} ${address.subnetText}`)

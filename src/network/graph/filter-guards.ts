@@ -3,6 +3,7 @@ import type { FilterStep } from '../forwarding/node-filter.ts'
 import { getPacketSize, getTransport, isEveryPacket, type Packet } from '../forwarding/packet.ts'
 import type { PathStop } from '../forwarding/path.ts'
 import { toUnknown, untraceableReasons } from '../forwarding/path-outcomes.ts'
+import { IdentityCache } from '../memo/identity-cache.ts'
 import { countUpTo } from './address-index.ts'
 import type { Edge, GraphNode, State } from './elements.ts'
 import type { NodeFacts, NodeIndex } from './node-index.ts'
@@ -45,7 +46,7 @@ interface NodeMemory {
   /** Rules can tell a node's own addresses from their neighbors. */
   readonly ownPositions: ReadonlyMap<string, number>
   /** By state, kind of packet, and place. */
-  readonly results: Map<State, WeakMap<PacketKind, Map<string, KnownResults>>>
+  readonly results: Map<State, IdentityCache<PacketKind, Map<string, KnownResults>>>
 }
 
 /** By pair of address positions. */
@@ -169,8 +170,8 @@ function toResult(
 }
 
 function findResults({ results }: NodeMemory, state: State, kind: PacketKind, place: string): KnownResults {
-  const byKind = results.get(state) ?? results.set(state, new WeakMap()).get(state)!
-  const byPlace = byKind.get(kind) ?? byKind.set(kind, new Map()).get(kind)!
+  const byKind = results.get(state) ?? results.set(state, new IdentityCache()).get(state)!
+  const byPlace = byKind.get(kind, () => new Map())
   return byPlace.get(place) ?? byPlace.set(place, new Map()).get(place)!
 }
 

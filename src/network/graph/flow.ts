@@ -2,7 +2,8 @@ import { isEveryPacket, type NodeRule, type Packet, VXLAN_UDP_PORT } from '../fo
 import type { PathStop } from '../forwarding/path.ts'
 import { toDrop, toUnknown, untraceableReasons } from '../forwarding/path-outcomes.ts'
 import { crossPort } from '../forwarding/port-filters.ts'
-import type { Decision, Dependency, Edge, Fate, FlowEnd } from './elements.ts'
+import type { Input } from '../memo/memo.ts'
+import type { Decision, Edge, Fate, FlowEnd } from './elements.ts'
 import { State, toEndDecision } from './elements.ts'
 import {
   type FilterGuards,
@@ -23,6 +24,8 @@ export interface FlowContext {
   readonly nodes: NodeIndex
   readonly guards: FilterGuards
   getGraph(ip: string): ForwardingGraph
+  /** Returns the input that stands for all routes to an address. */
+  watchRoutes(ip: string): Input
 }
 
 /** The sources that arrive at a junction, and those of them that get across one of its edges. */
@@ -46,8 +49,6 @@ const MAX_NESTED_GUESSES = 4
 export class Flow {
   readonly ends = new Map<FlowEnd, SourceSet>()
   readonly crossings = new Map<State, Crossing>()
-  /** What the result depends on. */
-  readonly dependencies: Set<Dependency>
   private readonly context: FlowContext
   private readonly graph: ForwardingGraph
   private readonly sources: SourceList
@@ -72,7 +73,7 @@ export class Flow {
     this.kind = kind
     this.origin = origin
     this.destination = { ip: graph.destination.ip, bits: graph.bits }
-    this.dependencies = (origin?.flow.dependencies ?? new Set<Dependency>()).add(graph)
+    graph.markRead()
   }
 
   send(fate: Fate, sources: SourceSet): void {
@@ -117,7 +118,7 @@ export class Flow {
     if (fresh.isEmpty) return
     if (known) known.arrived.addAll(fresh)
     else this.crossings.set(state, { arrived: fresh.clone(), passed: new Map() })
-    this.dependencies.add(state.node)
+    state.node.markRead()
     this.filter(state, 'receive', undefined, fresh, mark, { isSent: false })
   }
 
@@ -256,7 +257,6 @@ export class Flow {
     const { addressBounds, addressKey, readsRoutes } = this.context.nodes.getFacts(node).ruleset!
     if (readsRoutes && at.ingress !== undefined) {
       const byRoute = this.sources.classifyByRoute(node, at, this.destination)
-      this.dependencies.add(node.reverseRoutes!)
       const byAddress = this.sources
         .classify(addressBounds, addressKey)
         .filter((all) => sources.findFirst(all) !== undefined)
@@ -282,7 +282,7 @@ export class Flow {
       const { hostname } = port
       // During an update, a tunnel may be followed over edges that are about to be replaced.
       const ruleset = nodes.network.getFilter(hostname)?.ruleset
-      this.dependencies.add(nodes.getNode(hostname))
+      nodes.getNode(hostname).markRead()
       if (!ruleset) continue
       const classes = this.sources.classify(ruleset.addressBounds, ruleset.addressKey)
       const passed = groups.flatMap(([nodeMark, some]) =>
@@ -332,9 +332,7 @@ export class Flow {
     if (!arrival?.validatesSources) return undefined
     const node = this.context.nodes.getNode(arrival.hostname)
     if (this.context.nodes.getFacts(node).blocker) return undefined
-    const rejected = this.sources.findRejected(node, arrival, this.destination)
-    this.dependencies.add(node).add(node.reverseRoutes!)
-    return rejected
+    return this.sources.findRejected(node, arrival, this.destination)
   }
 
   /** Follows the branches of an undecided rule. A drop stands only for the sources that each branch drops. */
@@ -393,7 +391,7 @@ export class Flow {
         : new SourceList(context.nodes, [{ hostname: '', vrf: '', ip }], sources.version)
     const moving = ip === undefined ? members : list.createSet().add(0)
     // `rp_filter` reads the routes to the new source.
-    if (ip !== undefined) this.dependencies.add(context.getGraph(ip))
+    if (ip !== undefined) context.watchRoutes(ip).markRead()
     const flow = new Flow(
       context,
       this.findGraph(destination),

@@ -2,10 +2,10 @@ import { naturalCompare } from '../../text/format/natural-sort.ts'
 import type { Packet } from '../forwarding/packet.ts'
 import { toDrop } from '../forwarding/path-outcomes.ts'
 import { UNBOUND_SOURCE } from '../forwarding/policy-rules.ts'
+import { Input } from '../memo/memo.ts'
 import { toBits } from './address-index.ts'
 import {
   type Decision,
-  type Dependency,
   type Destination,
   type Fate,
   type FlowEnd,
@@ -47,12 +47,11 @@ const FLAGS = {
  * The decisions of all nodes for one destination. Each is made when it is first needed, and kept until
  * `invalidate` names its state.
  */
-export class ForwardingGraph implements Dependency {
+export class ForwardingGraph extends Input {
   readonly destination: Destination
   /** Those of the destination's address. */
   readonly bits: bigint
   readonly alteration: Alteration | undefined
-  changedAt = 0
   private readonly source: DecisionSource
   readonly slots: readonly State[]
   private readonly decisions: StateMap<Decision>
@@ -64,6 +63,8 @@ export class ForwardingGraph implements Dependency {
   /** The decisions with which the states that have since changed last worked. */
   private replaced: Map<State, Decision> | undefined
   private unfiltered: ForwardingGraph | undefined
+  /** The last round of changes that has dropped a decision. */
+  private changedIn = 0
 
   /** @param slots the states that have one, in its IP version */
   constructor(
@@ -72,6 +73,7 @@ export class ForwardingGraph implements Dependency {
     slots: readonly State[],
     alteration?: Alteration,
   ) {
+    super()
     this.destination = destination
     this.bits = toBits(destination.ip)
     this.source = source
@@ -138,14 +140,13 @@ export class ForwardingGraph implements Dependency {
   listRoutedEnds(from: State | Decision): readonly FlowEnd[] {
     const fate = from instanceof State ? this.findFate(from) : this.uniteFates(from)
     if (!fate.some((exit) => exit instanceof State)) return fate as readonly FlowEnd[]
-    if (this.unfiltered?.changedAt !== this.changedAt) {
+    if (!this.unfiltered) {
       const packet = { source: UNBOUND_SOURCE, destination: this.destination.ip }
       const decide = (state: State) => {
         const decision = this.decide(state)
         return { ...(decision.kind === 'rules' ? this.decide(state, packet) : decision), isJunction: false }
       }
       this.unfiltered = new ForwardingGraph(this.destination, { decide }, this.slots)
-      this.unfiltered.changedAt = this.changedAt
     }
     return this.unfiltered.listRoutedEnds(from)
   }
@@ -246,13 +247,19 @@ export class ForwardingGraph implements Dependency {
   }
 
   /** Drops the decisions of these states, and the fates that may follow from them. */
-  invalidate(states: readonly State[], now: number, isOutdated?: (decision: Decision) => boolean): void {
+  invalidate(
+    states: readonly State[],
+    round: number,
+    isOutdated?: (decision: Decision, state: State) => boolean,
+  ): void {
     let hasTarget = false
+    this.unfiltered = undefined
     for (const state of states) {
       const decision = this.decisions.get(state)
-      if (!decision || isOutdated?.(decision) === false) continue
-      if (this.changedAt < now) this.forgetRecovered()
-      this.changedAt = now
+      if (!decision || isOutdated?.(decision, state) === false) continue
+      if (this.changedIn < round) this.forgetRecovered()
+      this.changedIn = round
+      this.markChanged()
       if (!this.replaced?.has(state)) this.replaced = (this.replaced ?? new Map()).set(state, decision)
       this.decisions.set(state, undefined)
       this.fates.set(state, undefined)

@@ -1,17 +1,19 @@
 import { formatIp, toNetworkAddress } from '../../text/net/ip.ts'
 import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import { getIpVersion } from '../forwarding/packet.ts'
+import type { RoutingTables } from '../forwarding/route-lookup.ts'
 import type { RouteAction, RoutePrefix } from '../forwarding/route-registry.ts'
+import { Input } from '../memo/memo.ts'
+import type { InputRecorder } from '../memo/tracked-cache.ts'
 import { AddressIndex, toBits } from './address-index.ts'
 import { Decider } from './decider.ts'
-import type { Decision, GraphNode } from './elements.ts'
+import type { Decision, Destination, GraphNode, State } from './elements.ts'
 import type { Endpoints, FlowEndpoint } from './endpoints.ts'
 import { FilterGuards } from './filter-guards.ts'
 import { FlowSolver, type SolverContext } from './flow-solver.ts'
 import { ForwardingGraph } from './forwarding-graph.ts'
 import { HopCache, type HopQuery } from './hop-cache.ts'
 import { NodeIndex } from './node-index.ts'
-import type { InputRecorder } from './tracked-cache.ts'
 import { TunnelUnderlay } from './tunnel-underlay.ts'
 
 /** The input of a hop that has traced a packet to an address. */
@@ -27,7 +29,19 @@ interface AddressGraphs {
   readonly version: 4 | 6
   readonly bits: bigint
   readonly graphs: (ForwardingGraph | undefined)[]
+  /** The subnet whose graph the address shares; null if it shares none. Undefined until that is needed. */
+  subnet?: RoutePrefix | null
+  /** Stands for all routes to the address, once a result has needed that. */
+  routes?: Input
   lastUpdate: number
+}
+
+/** The routes that differ from those of the last snapshot. */
+export interface RouteChanges {
+  /** The nodes on which the route for each prefix has changed. */
+  readonly nodesByPrefix: ReadonlyMap<RoutePrefix, readonly GraphNode[]>
+  /** The earlier routes of those nodes, if both they and the current ones are known. */
+  readonly before: ReadonlyMap<GraphNode, RoutingTables>
 }
 
 /** Keeps the graphs, and what they are made of. A change drops only the decisions that it touches. */
@@ -39,8 +53,8 @@ export class GraphStore implements SolverContext {
   readonly recorder: InputRecorder
   hasFilters = false
   private vteps: readonly FlowEndpoint[] = []
-  /** The last time at which a packet came to be forwarded in another way. */
-  changedAt = 0
+  /** Counts the changes that may make a node forward a packet in another way. */
+  changeCount = 0
   private readonly underlay: TunnelUnderlay
   private readonly addresses = new Map<string, AddressGraphs>()
   private readonly hostRoutes = new Set<RoutePrefix>()
@@ -62,11 +76,12 @@ export class GraphStore implements SolverContext {
   }
 
   getGraph(ip: string, isPrefix = false): ForwardingGraph {
-    const { graphs, version } = this.watch(ip)
+    const entry = this.watch(ip)
+    const { graphs, version } = entry
     if (!graphs[Number(isPrefix)]) {
       const source = isPrefix
         ? this.decider
-        : { decide: this.decide, findSubnetGraph: () => this.findSubnetGraph(ip) }
+        : { decide: this.decide, findSubnetGraph: () => this.findSubnetGraph(entry) }
       graphs[Number(isPrefix)] = new ForwardingGraph({ ip, isPrefix }, source, this.nodes.slots[version])
     }
     return graphs[Number(isPrefix)]!
@@ -75,11 +90,23 @@ export class GraphStore implements SolverContext {
   private readonly decide: Decider['decide'] = (state, destination, packet) =>
     this.decider.decide(state, destination, packet)
 
+  watchRoutes(ip: string): Input {
+    const entry = this.watch(ip)
+    entry.routes ??= new Input()
+    return entry.routes
+  }
+
   /** The class of an address is the longest prefix that covers it, apart from its owner's local route. */
-  private findSubnetGraph(ip: string): ForwardingGraph | undefined {
+  private findSubnet(ip: string): RoutePrefix | null {
     const covering = this.nodes.network.routes.registry.listCovering(ip)
     const subnet = covering.find((prefix) => !prefix.isHost || this.hostRoutes.has(prefix))
-    if (!subnet || subnet.isHost) return undefined
+    return !subnet || subnet.isHost ? null : subnet
+  }
+
+  private findSubnetGraph(entry: AddressGraphs): ForwardingGraph | undefined {
+    if (entry.subnet === undefined) entry.subnet = this.findSubnet(entry.ip)
+    const { subnet } = entry
+    if (!subnet) return undefined
     const { graphs, version, ip: first } = this.watch(subnet.text, subnet)
     graphs[0] ??= new ForwardingGraph(
       { ip: first, isPrefix: false, subnet },
@@ -129,7 +156,7 @@ export class GraphStore implements SolverContext {
   /** Starts the changes of a new snapshot. */
   begin(network: ForwardingView): void {
     this.nodes.network = network
-    this.nodes.clock++
+    this.nodes.round++
     this.updateCount++
     this.vtepSolvers = {}
     for (const [text, { lastUpdate }] of this.solvers)
@@ -158,23 +185,45 @@ export class GraphStore implements SolverContext {
     const byVersion = Map.groupBy(states, ({ version }) => version)
     for (const { version, graphs } of states.length > 0 ? this.addresses.values() : [])
       for (const graph of graphs)
-        graph?.invalidate(byVersion.get(version) ?? [], this.nodes.clock, isOutdated)
+        graph?.invalidate(byVersion.get(version) ?? [], this.nodes.round, isOutdated)
   }
 
-  /** Drops the decisions for the addresses in each prefix, and adds the inputs of those addresses. */
-  changeRoutes(changes: ReadonlyMap<RoutePrefix, readonly GraphNode[]>, inputs: Set<string>): void {
-    for (const [prefix, nodes] of changes) {
+  /**
+   * Drops the decisions that another route may change, and adds the inputs of the addresses in each prefix.
+   */
+  changeRoutes({ nodesByPrefix, before }: RouteChanges, inputs: Set<string>): void {
+    const tests = new Map<State, (destination: Destination) => boolean>()
+    const isRerouted = (state: State, destination: Destination) => {
+      const tables = before.get(state.node)
+      if (!tables) return true
+      if (!tests.has(state)) tests.set(state, this.decider.createRerouteTest(state, tables))
+      return tests.get(state)!(destination)
+    }
+    for (const [prefix, nodes] of nodesByPrefix) {
       const { version } = prefix
+      const hosts = nodes.filter(({ isRouter }) => !isRouter)
       for (const node of nodes) this.decider.forgetRoutes(node)
-      for (const node of nodes) if (!node.isRouter) node.changedAt = this.nodes.clock
+      for (const node of hosts) node.markChanged()
       this.indexes[version] ??= new AddressIndex(
         this.addresses.values().filter((entry) => entry.version === version),
         ({ bits }) => bits,
       )
-      const covered = this.indexes[version].listWithin(prefix)
-      for (const { ip } of covered) inputs.add(toRouteInput(ip))
-      const deciders = prefix.isHost && this.subnetTakers.size > 0 ? [...nodes, ...this.subnetTakers] : nodes
-      for (const entry of covered) this.changeAddress(entry, deciders)
+      const states = listStates(nodes, version)
+      const takers = prefix.isHost ? listStates([...this.subnetTakers], version) : []
+      // A host with a route of its own for an address no longer sends to it like the rest of its group.
+      const isSingledOut = hosts.length > 0 && prefix.length > 0
+      for (const entry of this.indexes[version].listWithin(prefix)) {
+        const isReclassified = entry.subnet !== undefined && entry.subnet !== this.findSubnet(entry.ip)
+        if (isReclassified) delete entry.subnet
+        inputs.add(toRouteInput(entry.ip))
+        entry.routes?.markChanged()
+        this.changeCount++
+        for (const graph of entry.graphs) {
+          graph?.invalidate(states, this.nodes.round, (_, state) => isRerouted(state, graph.destination))
+          graph?.invalidate(takers, this.nodes.round)
+          if (isReclassified || isSingledOut) graph?.markChanged()
+        }
+      }
       const validators = nodes.flatMap(({ reverseRoutes }) => reverseRoutes ?? [])
       const hasSource = ({ solver: { list } }: { solver: FlowSolver }) =>
         list.version === version && list.byAddress.listWithin(prefix).length > 0
@@ -190,7 +239,7 @@ export class GraphStore implements SolverContext {
     let changed = [...inputs, ...this.dropIdleGraphs()]
     do {
       const hops = this.hops.refresh(changed)
-      this.nodes.clock++
+      this.nodes.round++
       this.changeHops(hops)
       changed = this.underlay.listChanged()
     } while (changed.length > 0)
@@ -201,47 +250,48 @@ export class GraphStore implements SolverContext {
     this.changeNodes(nodes, createGatewayTest(hops.filter(({ node, ip }) => node && ip === undefined)))
     for (const { node, ip } of hops) {
       const entry = ip === undefined ? undefined : this.addresses.get(ip)
-      if (entry) this.changeAddress(entry, [node!])
+      if (entry) this.changeAddress(entry, node!)
     }
     const shared = hops.filter(({ node }) => !node)
     if (shared.length === 0) return
     this.decider.forgetVnis()
-    this.changedAt = this.nodes.clock
+    this.changeCount++
     const isOutdated = createGatewayTest(shared)
     for (const { version, graphs } of this.addresses.values())
-      graphs[1]?.invalidate(this.nodes.slots[version], this.nodes.clock, isOutdated)
+      graphs[1]?.invalidate(this.nodes.slots[version], this.nodes.round, isOutdated)
   }
 
   /** A graph does not keep the decisions of the hosts that only send, so it changes in any case. */
-  private changeAddress({ version, graphs }: AddressGraphs, nodes: readonly GraphNode[]): void {
-    const states = nodes.flatMap((node) =>
-      [...node.states.values()].filter((state) => state.version === version),
-    )
+  private changeAddress({ version, graphs }: AddressGraphs, node: GraphNode): void {
+    const states = listStates([node], version)
     for (const graph of graphs) {
-      graph?.invalidate(states, this.nodes.clock)
+      graph?.invalidate(states, this.nodes.round)
       if (graph) this.markChanged(graph)
     }
   }
 
-  private markChanged(dependency: { changedAt: number }): void {
-    dependency.changedAt = this.nodes.clock
-    this.changedAt = this.nodes.clock
+  private markChanged(input: Input): void {
+    input.markChanged()
+    this.changeCount++
   }
 
   /** Returns the inputs that stood for their routes, which are no longer watched. */
   private dropIdleGraphs(): string[] {
     if (this.updateCount % MAX_IDLE_GRAPH_UPDATES !== 0) return []
-    return [...this.addresses].flatMap(([key, { ip, graphs, lastUpdate }]) => {
+    return [...this.addresses].flatMap(([key, { ip, graphs, routes, lastUpdate }]) => {
       // The addresses of a subnet use its graph without asking for it.
       if (this.updateCount - lastUpdate < MAX_IDLE_GRAPH_UPDATES || key !== ip) return []
       this.addresses.delete(key)
       this.indexes = {}
       this.hops.forget(key)
-      for (const graph of graphs) if (graph) graph.changedAt = Infinity
+      for (const input of [...graphs, routes]) input?.markChanged()
       return toRouteInput(ip)
     })
   }
 }
+
+const listStates = (nodes: readonly GraphNode[], version: 4 | 6): State[] =>
+  nodes.flatMap((node) => [...node.states.values()].filter((state) => state.version === version))
 
 /** Returns a test of whether a decision may use one of these hops. */
 function createGatewayTest(hops: readonly HopQuery[]): (decision: Decision) => boolean {

@@ -9,6 +9,9 @@ import { findGap, toUnknown, untraceableReasons } from '../forwarding/path-outco
 import { listFilteredPorts, markTunneledCables } from '../forwarding/port-filters.ts'
 import { getFact, getTraits, identifyStop } from '../forwarding/stop-traits.ts'
 import type { Underlay } from '../forwarding/vxlan-tunnel.ts'
+import { IdentityCache } from '../memo/identity-cache.ts'
+import type { InputRecorder } from '../memo/tracked-cache.ts'
+import { TrackedCache } from '../memo/tracked-cache.ts'
 import {
   type Edge,
   type FlowEnd,
@@ -21,7 +24,6 @@ import {
 } from './elements.ts'
 import type { NodeIndex } from './node-index.ts'
 import { listVniExits } from './routed-vnis.ts'
-import { type InputRecorder, TrackedCache } from './tracked-cache.ts'
 
 /** A node can report bridges and tunnels that multiply the paths of one hop without bound. */
 const MAX_STEPS_PER_HOP = 20_000
@@ -57,7 +59,7 @@ export class HopCache {
   private readonly underlay: Underlay
   private readonly hops: TrackedCache<Hop>
   private readonly recorder: InputRecorder
-  private readonly senders = new WeakMap<object, NextHopSender>()
+  private readonly senders = new IdentityCache<object, NextHopSender>()
 
   constructor(nodes: NodeIndex, underlay: Underlay, recorder: InputRecorder) {
     this.nodes = nodes
@@ -180,10 +182,9 @@ export class HopCache {
       const arrival = { hostname: from, vrf: out.name }
       return [toEdge(NO_LEGS, this.nodes.getState(arrival, version), arrival)]
     }
-    if (!this.senders.has(network)) this.senders.set(network, new NextHopSender(network, this.underlay))
     const edges: Edge[] = []
     let steps = 0
-    const sender = this.senders.get(network)!
+    const sender = this.senders.get(network, () => new NextHopSender(network, this.underlay))
     const paths = isFromHost
       ? sendToGateway(network, sender, { hostname: from, interface: nextHop!.interface }, ip)
       : sender.send(nextHop, ip, startPath(from))

@@ -1,4 +1,5 @@
 import { addressTable } from '../../tables/l3/address.ts'
+import { forwardingTable } from '../../tables/l3/forwarding.ts'
 import { ipRuleTable } from '../../tables/l3/ip-rule.ts'
 import { wireguardTable } from '../../tables/l3/wireguard.ts'
 import type { Ruleset } from '../filtering/ruleset.ts'
@@ -6,6 +7,7 @@ import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import type { RoutingPoint } from '../forwarding/packet.ts'
 import type { PathStop } from '../forwarding/path.ts'
 import { toUnknown } from '../forwarding/path-outcomes.ts'
+import { readTtl } from '../forwarding/ttl.ts'
 import { GraphNode, State } from './elements.ts'
 import { mapRoutedVnis } from './routed-vnis.ts'
 
@@ -18,6 +20,8 @@ export interface NodeFacts {
   readonly addresses: ReadonlyMap<string, readonly (string | undefined)[]>
   readonly wireguardInterfaces: ReadonlySet<unknown>
   readonly routedVnis: ReadonlyMap<string, number>
+  /** The TTLs below `AMPLE_TTL`, by `<interface> <IP version>`. */
+  readonly lowTtls: ReadonlyMap<string, number>
   /** Equal for nodes that select a table in the same way. */
   readonly ruleText: string
 }
@@ -40,8 +44,23 @@ export function readNodeFacts(network: ForwardingView, hostname: string): NodeFa
     ),
     wireguardInterfaces: new Set(network.rowsIfKnown(wireguardTable, hostname).map((row) => row.interface)),
     routedVnis: mapRoutedVnis(network, hostname),
+    lowTtls: mapLowTtls(network, hostname),
     ruleText: `${vrfs} ${rules} ${JSON.stringify(network.getRouter(hostname).marks)}`,
   }
+}
+
+/** No monitored path has this many routers. */
+const AMPLE_TTL = 32
+const NO_TTLS: ReadonlyMap<string, number> = new Map()
+
+function mapLowTtls(network: ForwardingView, hostname: string): ReadonlyMap<string, number> {
+  const ttls = new Map<string, number>()
+  for (const row of network.rowsIfKnown(forwardingTable, hostname))
+    for (const version of [4, 6] as const) {
+      const ttl = readTtl(row, version)
+      if (ttl !== undefined && ttl < AMPLE_TTL) ttls.set(`${row.interface} ${version}`, ttl)
+    }
+  return ttls.size > 0 ? ttls : NO_TTLS
 }
 
 const NO_OWNERS: readonly GraphNode[] = []
@@ -50,13 +69,16 @@ const NO_FACTS = {
   addresses: new Map(),
   wireguardInterfaces: new Set(),
   routedVnis: new Map(),
+  lowTtls: NO_TTLS,
 }
 
 /** The nodes and their states. They outlive a snapshot, so they hold nothing of one. */
 export class NodeIndex {
   network: ForwardingView
-  /** Advances with each change. */
-  clock = 0
+  /** Counts the rounds in which changes are applied. */
+  round = 0
+  /** The nodes that give their packets a TTL which a path may use up. */
+  readonly lowTtlNodes = new Set<GraphNode>()
   /** The states of routers, by slot. */
   readonly slots: Readonly<Record<4 | 6, State[]>> = { 4: [], 6: [] }
   private readonly nodes = new Map<string, GraphNode>()
@@ -90,6 +112,8 @@ export class NodeIndex {
     }
     for (const ip of facts.addresses.keys()) this.owners.set(ip, [...this.listOwners(ip), node])
     this.facts.set(node, facts)
+    if (facts.lowTtls.size > 0) this.lowTtlNodes.add(node)
+    else this.lowTtlNodes.delete(node)
   }
 
   listOwners(ip: string): readonly GraphNode[] {

@@ -10,6 +10,7 @@ import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import { PER_NODE_TABLES } from '../forwarding/network-tables.ts'
 import type { RoutingTables } from '../forwarding/route-lookup.ts'
 import type { RoutePrefix, RouteRegistry } from '../forwarding/route-registry.ts'
+import { InputRecorder } from '../memo/tracked-cache.ts'
 import { ChangeTracker } from '../state/change-tracker.ts'
 import type { EdgeMemory } from '../state/edge-memory.ts'
 import { toStoredRows } from '../state/host-tables.ts'
@@ -19,11 +20,11 @@ import type { HeldRows } from '../state/packed-rows.ts'
 import { POLLED_LINK_TABLES } from '../state/polled-tables.ts'
 import type { GraphNode } from './elements.ts'
 import { type Endpoints, findEndpoints } from './endpoints.ts'
+import type { RouteChanges } from './graph-store.ts'
 import { GraphStore, toRouteInput } from './graph-store.ts'
 import type { HopCache } from './hop-cache.ts'
 import { viewLoadedNetwork } from './loaded-network.ts'
 import { type NodeFacts, readNodeFacts } from './node-index.ts'
-import { InputRecorder } from './tracked-cache.ts'
 
 /** A host's name, as an input, stands for these tables of it. Its routes are tracked by prefix. */
 const HOST_TABLES = [...PER_NODE_TABLES.filter((table) => table !== probeTable), neighborTable, macTable]
@@ -38,6 +39,8 @@ interface SeenNode {
   /** In the order of `HOST_TABLES`. */
   readonly pages: readonly (readonly HeldRows[] | undefined)[]
 }
+
+const UNSEEN_NODE: SeenNode = { agent: '', addresses: [], links: [], pages: [] }
 
 /** The paths through the network of one snapshot. It is valid until the model sees another. */
 export interface NetworkPaths {
@@ -79,32 +82,33 @@ class PathModel {
 
   private update(snapshot: NetworkState): NetworkPaths {
     const [network, endpoints] = [this.viewNetwork(snapshot), findEndpoints(snapshot)]
-    const changes = this.tracker.update(snapshot)
-    const polledChanges = snapshot.polledHostnames.length > 0 && this.polledTracker.update(snapshot)
+    const changes = this.tracker.update(snapshot, true)
+    const polledChanges = snapshot.polledHostnames.length > 0 && this.polledTracker.update(snapshot, true)
     const isDetailChanged = (name: string) =>
       polledChanges !== false && snapshot.isPolled(name) && polledChanges?.has(name) !== false
     const isReset = !this.graphs || !changes || network.routes.registry !== this.registry
     const graphs = isReset ? this.reset(network) : this.graphs!
     // If the update fails halfway, the next one starts over.
     this.registry = undefined
-    const { changedAt } = graphs
+    const { changeCount } = graphs
     graphs.begin(network)
     if (endpoints !== this.last?.paths.endpoints || isReset) graphs.setEndpoints(endpoints)
     const [inputs, nodes] = [new Set<string>(), new Set<GraphNode>()]
     for (const hostname of snapshot.hostnames)
       if (isReset || changes.has(hostname) || isDetailChanged(hostname))
-        this.compareNode(snapshot, hostname, inputs, nodes)
+        this.compareNode(snapshot, hostname, isReset ? undefined : inputs, nodes)
     const memory = network.recall()
     for (const address of memory.listDifferences(this.memory ?? memory)) inputs.add(toOwnerInput(address))
     this.memory = memory
-    const routes = this.compareRoutes(snapshot, inputs, nodes)
+    const routes = this.compareRoutes(snapshot, isReset, inputs, nodes)
     if (!isReset) {
       graphs.changeNodes(nodes)
       graphs.changeRoutes(routes, inputs)
       graphs.changeInputs(inputs)
     }
     if (nodes.size > 0) graphs.hasFilters = graphs.nodes.facts.values().some(({ ruleset }) => ruleset)
-    if (isReset || graphs.changedAt !== changedAt || endpoints !== this.last?.paths.endpoints) this.revision++
+    if (isReset || graphs.changeCount !== changeCount || endpoints !== this.last?.paths.endpoints)
+      this.revision++
     this.registry = network.routes.registry
     const getRevision = () => this.revision
     return {
@@ -143,35 +147,37 @@ class PathModel {
     })
   }
 
-  /** Adds the inputs of a changed node: its name, and the values for which a search found or finds it. */
+  /**
+   * Adds the inputs of a changed node: its name, and the values for which a search found or finds it.
+   * @param inputs undefined if nothing has been computed yet
+   */
   private compareNode(
     snapshot: NetworkState,
     hostname: string,
-    inputs: Set<string>,
+    inputs: Set<string> | undefined,
     changed: Set<GraphNode>,
   ): void {
     const { nodes } = this.graphs!
     const readRows = (table: Table) => snapshot.rows(table, hostname) ?? []
-    const [before, seen] = [
-      this.seen.get(hostname),
-      {
-        agent: snapshot.identifyAgent(hostname),
-        addresses: readRows(addressTable),
-        links: readRows(linkTable),
-        pages: HOST_TABLES.map((table) => snapshot.identifyRows(table, hostname)),
-      },
-    ]
-    const [node, facts] = [nodes.getNode(hostname), readNodeFacts(nodes.network, hostname)]
+    const before = this.seen.get(hostname) ?? UNSEEN_NODE
+    const seen = {
+      agent: snapshot.identifyAgent(hostname),
+      addresses: readRows(addressTable),
+      links: readRows(linkTable),
+      pages: HOST_TABLES.map((table) => snapshot.identifyRows(table, hostname)),
+    }
+    const node = nodes.getNode(hostname)
+    const facts = readNodeFacts(nodes.network, hostname)
     this.seen.set(hostname, seen)
     // Rules also see the ports beneath an interface, and NAT the subnets on it.
-    const isRewired = facts.ruleset && (seen.links !== before?.links || seen.addresses !== before.addresses)
-    const hasNewReason = facts.blocker && seen.agent !== before?.agent
+    const isRewired = facts.ruleset && (seen.links !== before.links || seen.addresses !== before.addresses)
+    const hasNewReason = facts.blocker && seen.agent !== before.agent
     if (isRewired || hasNewReason || !areSame(facts, nodes.facts.get(node))) {
       nodes.setFacts(node, facts)
       changed.add(node)
     }
-    if (!before) return
-    node.rows.changedAt = nodes.clock
+    if (!inputs) return
+    node.rows.markChanged()
     inputs.add(hostname)
     for (const [table, fields] of this.searched) {
       const [old = [], current = []] = [before, seen].map(({ pages }) => pages[HOST_TABLES.indexOf(table)])
@@ -185,27 +191,33 @@ class PathModel {
     }
   }
 
-  /** Returns the nodes on which the route for each prefix has changed. */
-  private compareRoutes(snapshot: NetworkState, inputs: Set<string>, changed: Set<GraphNode>) {
+  private compareRoutes(
+    snapshot: NetworkState,
+    isReset: boolean,
+    inputs: Set<string>,
+    changed: Set<GraphNode>,
+  ): RouteChanges {
     const { nodes } = this.graphs!
-    const byPrefix = new Map<RoutePrefix, GraphNode[]>()
+    const nodesByPrefix = new Map<RoutePrefix, GraphNode[]>()
+    const earlierRoutes = new Map<GraphNode, RoutingTables>()
     for (const hostname of snapshot.hostnames) {
-      const [before, tables] = [this.routes.get(hostname), nodes.network.getRoutes(hostname)]
+      const before = this.routes.get(hostname)
+      const tables = nodes.network.getRoutes(hostname)
       if (tables === before) continue
       const node = nodes.getNode(hostname)
-      const isFirst = !this.routes.has(hostname)
       this.routes.set(hostname, tables)
       tables?.forEachDifference(before, (_, prefix, action) => {
         this.graphs!.noteRoute(node, prefix, action)
-        if (!isFirst) (byPrefix.get(prefix) ?? byPrefix.set(prefix, []).get(prefix)!).push(node)
+        if (!isReset) (nodesByPrefix.get(prefix) ?? nodesByPrefix.set(prefix, []).get(prefix)!).push(node)
       })
-      if (!(tables && before) && (!isFirst || !changed.has(node))) {
+      if (tables && before) earlierRoutes.set(node, before)
+      else if (!isReset) {
         nodes.setFacts(node, readNodeFacts(nodes.network, hostname))
         changed.add(node)
         inputs.add(hostname)
       }
     }
-    return byPrefix
+    return { nodesByPrefix, before: earlierRoutes }
   }
 }
 

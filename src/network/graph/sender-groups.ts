@@ -2,9 +2,10 @@ import { hash } from 'node:crypto'
 import { neighborTable } from '../../tables/l3/neighbor.ts'
 import { selectsOn } from '../forwarding/policy-rules.ts'
 import type { RoutePrefix } from '../forwarding/route-registry.ts'
+import { Memo } from '../memo/memo.ts'
 import { countUpTo } from './address-index.ts'
 import type { Decider } from './decider.ts'
-import { type Dependency, type Edge, type GraphNode, type HopLeg, State } from './elements.ts'
+import { type Edge, type GraphNode, type HopLeg, State } from './elements.ts'
 import type { FilterGuards, PacketKind } from './filter-guards.ts'
 import type { ForwardingGraph } from './forwarding-graph.ts'
 import type { HopCache } from './hop-cache.ts'
@@ -26,12 +27,15 @@ export interface SenderGroup {
   readonly isUniform: boolean
   /** Set if they are many addresses of one router, and so start at one state. */
   readonly set?: SourceSet | undefined
-  /** Stands for the rows of its members. */
-  readonly members: Dependency
+  /** The current profiles of its members, by position. Only a uniform group has them. */
+  readonly members?: Memo<ReadonlyMap<number, SenderProfile>>
 }
 
 /** How one host sends. */
 export interface SenderProfile {
+  readonly start: State
+  /** That of `start`, which gets one when its node becomes a router. */
+  readonly slot: number
   /** Equal for hosts whose routes to gateways do the same. Undefined if it is like no other. */
   readonly text: string | undefined
   /** True if no filter on the way to a gateway stops it, whatever the destination. */
@@ -44,126 +48,138 @@ export interface SenderProfile {
   readonly neighbors: ReadonlyMap<unknown, string>
   /** The bridged interface on which it reaches the last subnet that was asked for. */
   direct?: { readonly subnet: object | undefined; readonly name: string | undefined }
-  readonly dependencies: readonly Dependency[]
-  readonly at: number
 }
 
-/** Groups the hosts among a list of sources, which mostly send everything to the gateway of their subnet. */
-export class SenderGroups implements Dependency {
-  /** When a source last came to send in another way. */
-  changedAt = 0
-  /** When `all` was last built. */
-  readonly layout: Dependency = { changedAt: 0 }
-  all: readonly SenderGroup[] = []
-  starts: readonly State[] = []
+/** The groups of a list of sources. It is immutable. */
+export class SenderLayout {
+  readonly all: readonly SenderGroup[]
+  /** By position. Their ports and neighbors may be outdated, unlike those in `SenderGroup.members`. */
+  readonly profiles: readonly SenderProfile[]
+  readonly starts: readonly State[]
   /** Those of `starts`. */
-  slots: readonly number[] = []
-  profiles: readonly SenderProfile[] = []
-  private readonly context: GroupContext
-  private readonly sources: SourceList
-  private readonly kind: PacketKind
-  private byOwnPrefix = new Map<RoutePrefix, readonly SenderGroup[]>()
-  private byNode = new Map<GraphNode, readonly SenderGroup[]>()
-  private readonly members = new Map<string | undefined, Dependency>()
-  private checkedAt = -1
+  readonly slots: readonly number[]
+  private readonly nodes: NodeIndex
+  private readonly byOwnPrefix = new Map<RoutePrefix, SenderGroup[]>()
+  private readonly byNode = new Map<GraphNode, SenderGroup[]>()
 
-  constructor(context: GroupContext, sources: SourceList, kind: PacketKind) {
-    this.context = context
-    this.sources = sources
-    this.kind = kind
-  }
-
-  refresh(): void {
-    const { nodes } = this.context
-    if (this.checkedAt === nodes.clock) return
-    const { items, version } = this.sources
-    const before = this.profiles
-    const isCurrent = (one?: SenderProfile) => one?.dependencies.every(({ changedAt }) => changedAt <= one.at)
-    // The state of an interface changes with the node's rules and settings.
-    const isOutdated = (i: number) =>
-      !this.starts[i] || (items[i]!.ingress !== undefined && !isCurrent(before[i]))
-    const starts = this.starts
-    this.starts = items.map((item, i) => (isOutdated(i) ? nodes.getState(item, version) : starts[i]!))
-    this.profiles = this.starts.map((state, i) =>
-      isCurrent(before[i]) ? before[i]! : this.describe(state, i),
-    )
-    this.checkedAt = nodes.clock
-    const changed = [...this.profiles.keys()].filter((i) => this.profiles[i] !== before[i])
-    const differs = (toValue: (profile: SenderProfile) => unknown) =>
-      changed.some((i) => !before[i] || toValue(before[i]) !== toValue(this.profiles[i]!))
-    for (const i of changed) this.getMembers(this.profiles[i]!.text).changedAt = nodes.clock
-    if (changed.length > 0) this.slots = this.starts.map(({ slot }) => slot)
-    const hasMoved = changed.some((i) => this.starts[i] !== starts[i])
-    if (hasMoved || differs(({ text, isUnfiltered }) => `${isUnfiltered} ${text}`))
-      this.changedAt = nodes.clock
-    else if (!differs(({ ownPrefixes }) => ownPrefixes.map(({ id }) => id).join())) return
-    this.regroup()
+  constructor(nodes: NodeIndex, profiles: readonly SenderProfile[], all: readonly SenderGroup[]) {
+    this.nodes = nodes
+    this.all = all
+    this.profiles = profiles
+    this.starts = profiles.map(({ start }) => start)
+    this.slots = profiles.map(({ slot }) => slot)
+    for (const group of all.filter(({ isUniform }) => isUniform))
+      for (const i of group.indexes) {
+        addGroup(this.byNode, profiles[i]!.start.node, group)
+        for (const prefix of profiles[i]!.ownPrefixes) addGroup(this.byOwnPrefix, prefix, group)
+      }
   }
 
   /** Returns the groups whose members may differ from each other in this graph. */
   listExceptions({ destination, alteration }: ForwardingGraph): ReadonlySet<SenderGroup> {
     const exceptions = new Set<SenderGroup>()
-    for (const prefix of this.context.nodes.network.routes.registry.listCovering(destination.ip))
+    for (const prefix of this.nodes.network.routes.registry.listCovering(destination.ip))
       if (prefix.length <= (destination.subnet?.length ?? Infinity))
         for (const group of this.byOwnPrefix.get(prefix) ?? []) exceptions.add(group)
     for (const node of alteration?.nodes ?? [])
       for (const group of this.byNode.get(node) ?? []) exceptions.add(group)
     return exceptions
   }
+}
 
-  private getMembers(text: string | undefined): Dependency {
-    return this.members.get(text) ?? this.members.set(text, { changedAt: 0 }).get(text)!
+function addGroup<K>(groupsByKey: Map<K, SenderGroup[]>, key: K, group: SenderGroup): void {
+  const groups = groupsByKey.get(key)
+  if (!groups) groupsByKey.set(key, [group])
+  else if (groups.at(-1) !== group) groups.push(group)
+}
+
+const isSameList = <T>(a: readonly T[], b: readonly T[]): boolean =>
+  a.length === b.length && a.every((item, i) => item === b[i])
+
+/** True if two profiles put a source in the same place of a layout. */
+const isAlike = (a: SenderProfile, b: SenderProfile): boolean =>
+  a === b ||
+  (a.start === b.start &&
+    a.slot === b.slot &&
+    a.text === b.text &&
+    a.isUnfiltered === b.isUnfiltered &&
+    isSameList(a.ownPrefixes, b.ownPrefixes))
+
+/**
+ * Groups the hosts among a list of sources.
+ *
+ * Example: 10.1.2.7 and 10.1.2.8 send everything to 10.1.2.1 on like ports of one switch. For any address
+ * outside their subnet they are one source, and only the first is followed.
+ */
+export class SenderGroups {
+  private readonly context: GroupContext
+  private readonly sources: SourceList
+  private readonly kind: PacketKind
+  private readonly profiles: readonly Memo<SenderProfile>[]
+  private readonly layout = new Memo<SenderLayout>((previous) => this.arrange(previous))
+
+  constructor(context: GroupContext, sources: SourceList, kind: PacketKind) {
+    this.context = context
+    this.sources = sources
+    this.kind = kind
+    this.profiles = sources.items.map((_, i) => new Memo(() => this.describe(i)))
   }
 
-  private regroup(): void {
-    const byText = Map.groupBy(this.profiles.keys(), (i) => this.profiles[i]!.text)
-    for (const text of this.members.keys()) if (!byText.has(text)) this.members.delete(text)
-    this.all = [...byText].map(([text, indexes]) => ({
-      indexes,
-      isUniform: text !== undefined,
-      members: this.getMembers(text),
-    }))
-    this.all = this.all.flatMap((group) => (group.isUniform ? group : this.splitByRouter(group)))
-    this.layout.changedAt = this.context.nodes.clock
-    this.byOwnPrefix = new Map()
-    this.byNode = new Map()
-    const add = <K>(map: Map<K, readonly SenderGroup[]>, key: K, group: SenderGroup) => {
-      const groups = map.get(key) ?? []
-      if (groups.at(-1) !== group) map.set(key, [...groups, group])
-    }
-    for (const group of this.all.filter(({ isUniform }) => isUniform))
-      for (const i of group.indexes) {
-        add(this.byNode, this.starts[i]!.node, group)
-        for (const prefix of this.profiles[i]!.ownPrefixes) add(this.byOwnPrefix, prefix, group)
-      }
+  getLayout(): SenderLayout {
+    return this.layout.get()
   }
 
-  private splitByRouter(group: SenderGroup): SenderGroup[] {
-    const bySlot = Map.groupBy(group.indexes, (i) => this.slots[i]!)
+  /** A group whose members are the same stays the same object, and so do the results for it. */
+  private arrange(previous: SenderLayout | undefined): SenderLayout {
+    const profiles = this.profiles.map((profile) => profile.get())
+    if (previous && profiles.every((profile, i) => isAlike(profile, previous.profiles[i]!))) return previous
+    const known = new Map(previous?.all.map((group) => [previous.profiles[group.indexes[0]!]?.text, group]))
+    const byText = Map.groupBy(profiles.keys(), (i) => profiles[i]!.text)
+    const all = [...byText].flatMap(([text, indexes]) => {
+      if (text === undefined) return this.splitByRouter(indexes, profiles)
+      const group = known.get(text)
+      return group && isSameList(group.indexes, indexes) ? group : this.createGroup(indexes)
+    })
+    return new SenderLayout(this.context.nodes, profiles, all)
+  }
+
+  private createGroup(indexes: readonly number[]): SenderGroup {
+    const members = new Memo<ReadonlyMap<number, SenderProfile>>(
+      () => new Map(indexes.map((i) => [i, this.profiles[i]!.get()])),
+    )
+    return { indexes, isUniform: true, members }
+  }
+
+  private splitByRouter(indexes: readonly number[], profiles: readonly SenderProfile[]): SenderGroup[] {
+    const bySlot = Map.groupBy(indexes, (i) => profiles[i]!.slot)
     // Adding a set takes as long as adding one source for each of its words.
     const large = [...bySlot].filter(
-      ([slot, { length }]) => slot >= 0 && length > Math.max(1, this.starts.length / 32),
+      ([slot, { length }]) => slot >= 0 && length > Math.max(1, profiles.length / 32),
     )
     const slots = new Set(large.map(([slot]) => slot))
     return [
-      { ...group, indexes: group.indexes.filter((i) => !slots.has(this.slots[i]!)) },
-      ...large.map(([, indexes]) => ({
-        ...group,
-        indexes,
-        set: indexes.reduce((set, i) => set.add(i), this.sources.createSet()),
+      { isUniform: false, indexes: indexes.filter((i) => !slots.has(profiles[i]!.slot)) },
+      ...large.map(([, members]) => ({
+        isUniform: false,
+        indexes: members,
+        set: members.reduce((set, i) => set.add(i), this.sources.createSet()),
       })),
     ]
   }
 
-  private describe(state: State, index: number): SenderProfile {
+  private describe(index: number): SenderProfile {
     const { nodes, hops, decider } = this.context
-    const [{ node, version }, { network, clock: at }] = [state, nodes]
+    const { network } = nodes
+    const source = this.sources.items[index]!
+    const { ip } = source
+    const state = nodes.getState(source, this.sources.version)
+    const { node, version, slot } = state
     const facts = nodes.getFacts(node)
-    if (this.sources.items[index]!.name) return { ...UNIQUE_PROFILE, dependencies: [node, node.rows], at }
-    if (state.slot >= 0 || facts.blocker || decider.dependsOnPacket(state))
-      return { ...UNIQUE_PROFILE, dependencies: [node], at }
-    const { ip } = this.sources.items[index]!
-    const dependencies = new Set<Dependency>([node, node.rows])
+    const isUnique = source.name || slot >= 0 || facts.blocker || decider.dependsOnPacket(state)
+    node.markRead()
+    // The state of an interface changes with the node's settings.
+    if (source.name || !isUnique) node.rows.markRead()
+    if (isUnique) return { ...UNIQUE_PROFILE, start: state, slot }
     const ownPrefixes = [...facts.addresses.keys()].flatMap(
       (own) => network.routes.registry.register(`${own}/${own.includes(':') ? 128 : 32}`) ?? [],
     )
@@ -176,9 +192,9 @@ export class SenderGroups implements Dependency {
         return void ownPrefixes.push(prefix)
       for (const hop of action.nextHops) {
         const edges = hops.listEdges(node, hop, ip)
-        const filters = edges.map((edge) => this.describeFilters(state, edge, index, dependencies))
+        const filters = edges.map((edge) => this.describeFilters(state, edge, index))
         const ways = edges.map(describeWay)
-        const ports = edges.map(({ legs }) => this.describeBridgePort(legs, dependencies))
+        const ports = edges.map(({ legs }) => this.describeBridgePort(legs))
         isUnfiltered &&= filters.every((text) => text === '')
         if (!ports.includes(undefined))
           bridged.set(
@@ -199,6 +215,8 @@ export class SenderGroups implements Dependency {
     })
     const entries = Map.groupBy(network.rowsIfKnown(neighborTable, node.hostname), (row) => row.ipAddress)
     return {
+      start: state,
+      slot,
       text: lines.includes(undefined) ? undefined : hash('sha256', lines.sort().join('\n'), 'base64'),
       isUnfiltered,
       ownPrefixes,
@@ -209,19 +227,16 @@ export class SenderGroups implements Dependency {
           `${rows.map((row) => [row.interface, row.macAddress])}`,
         ]),
       ),
-      dependencies: [...dependencies],
-      at,
     }
   }
 
   /** Returns '' for an edge that stops none of a source's packets, and undefined if nothing can be said. */
-  private describeFilters(state: State, edge: Edge, index: number, dependencies: Set<Dependency>) {
+  private describeFilters(state: State, edge: Edge, index: number): string | undefined {
     const { arrival, nextHop } = edge
     if (edge.ports || arrival?.checkSource) return undefined
     if (arrival?.validatesSources) {
       const node = this.context.nodes.getNode(arrival.hostname)
       const rejected = this.sources.findRejected(node, arrival, ANY_ADDRESS)
-      dependencies.add(node).add(node.reverseRoutes!)
       // In the reverse lookup, a `from` rule selects on the destination.
       const { rules } = this.context.nodes.network.getRouter(node.hostname)
       if (rejected?.has(index) || selectsOn(rules[4], 'from')) return undefined
@@ -232,11 +247,11 @@ export class SenderGroups implements Dependency {
   }
 
   /** Describes all that a bridge knows of the port that a host's frames enter; undefined for another port. */
-  private describeBridgePort([leg]: readonly HopLeg[], dependencies: Set<Dependency>): string | undefined {
+  private describeBridgePort([leg]: readonly HopLeg[]): string | undefined {
     const { nodes } = this.context
     const { network } = nodes
     if (!leg?.to || !leg.inPort || !leg.outPort || network.isPolled(leg.to)) return undefined
-    dependencies.add(nodes.getNode(leg.to).rows)
+    nodes.getNode(leg.to).rows.markRead()
     // Without LLDP, the far end is inferred for each frame.
     if (network.cabling.listLldpPeers({ hostname: leg.from, interface: leg.outPort }).length !== 1)
       return undefined

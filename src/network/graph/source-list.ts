@@ -1,6 +1,8 @@
 import type { SourceCheck } from '../forwarding/ip-tunnel.ts'
 import type { RoutePrefix } from '../forwarding/route-registry.ts'
 import type { ReverseRoute, Router } from '../forwarding/router.ts'
+import { IdentityCache } from '../memo/identity-cache.ts'
+import { Input, Memo } from '../memo/memo.ts'
 import { AddressIndex, countUpTo, toBits, toBounds } from './address-index.ts'
 import type { GraphNode, HopArrival } from './elements.ts'
 import type { FlowEndpoint } from './endpoints.ts'
@@ -12,12 +14,11 @@ type Range = readonly [from: number, to: number]
 
 /** A node's routes back to the sources, and what each of its interfaces rejects. */
 interface ReverseRoutes {
-  readonly at: number
   readonly byVrf: Map<string, ReadonlyMap<ReverseRoute, readonly Range[]>>
   /** The bounds of its `from` rules, which see the destination of a packet in the reverse lookup. */
   readonly bounds: readonly bigint[]
   /** By the position of the destination among those. */
-  readonly rejected: WeakMap<HopArrival, SourceSet | undefined>[]
+  readonly rejected: IdentityCache<HopArrival, SourceSet | undefined>[]
 }
 
 /** The sources of one IP version, and the classes into which rules and routes divide their addresses. */
@@ -29,8 +30,8 @@ export class SourceList {
   private readonly nodes: NodeIndex
   private readonly classes = new Map<string, readonly SourceSet[]>()
   private readonly ranges = new Map<RoutePrefix, readonly number[]>()
-  private readonly reverseRoutes = new Map<GraphNode, ReverseRoutes>()
-  private readonly refused = new WeakMap<SourceCheck, SourceSet>()
+  private readonly reverseRoutes = new Map<GraphNode, Memo<ReverseRoutes>>()
+  private readonly refused = new IdentityCache<SourceCheck, SourceSet>()
 
   constructor(nodes: NodeIndex, items: readonly FlowEndpoint[], version: 4 | 6) {
     this.nodes = nodes
@@ -61,27 +62,21 @@ export class SourceList {
 
   /** Returns the sources that the far end of a tunnel does not accept. */
   findRefused(check: SourceCheck): SourceSet {
-    if (!this.refused.has(check))
-      this.refused.set(
-        check,
-        SourceSet.of(this.items, ({ ip }) => check(ip) !== undefined),
-      )
-    return this.refused.get(check)!
+    return this.refused.get(check, () => SourceSet.of(this.items, ({ ip }) => check(ip) !== undefined))
   }
 
   /** Returns the sources that `rp_filter` rejects on arrival at a node; undefined if there are none. */
   findRejected(node: GraphNode, arrival: HopArrival, destination: FlowAddress): SourceSet | undefined {
     const known = this.recall(node)
     const position = countUpTo(known.bounds, destination.bits)
-    known.rejected[position] ??= new WeakMap()
-    if (known.rejected[position].has(arrival)) return known.rejected[position].get(arrival)
-    const router = this.nodes.network.getRouter(node.hostname)
-    const ranges = [...this.findReverseRoutes(node, arrival, destination)].flatMap(([route, some]) =>
-      router.acceptsReverseRoute(arrival, route) ? [] : some,
-    )
-    const rejected = ranges.length > 0 ? this.toSet(ranges) : undefined
-    known.rejected[position].set(arrival, rejected)
-    return rejected
+    known.rejected[position] ??= new IdentityCache()
+    return known.rejected[position].get(arrival, () => {
+      const router = this.nodes.network.getRouter(node.hostname)
+      const ranges = [...this.findReverseRoutes(node, arrival, destination)].flatMap(([route, some]) =>
+        router.acceptsReverseRoute(arrival, route) ? [] : some,
+      )
+      return ranges.length > 0 ? this.toSet(ranges) : undefined
+    })
   }
 
   /** Groups the sources to which a node has the same route. */
@@ -90,14 +85,18 @@ export class SourceList {
   }
 
   private recall(node: GraphNode): ReverseRoutes {
-    node.reverseRoutes ??= { changedAt: 0 }
-    const known = this.reverseRoutes.get(node)
-    if (known && known.at >= Math.max(node.changedAt, node.reverseRoutes.changedAt)) return known
-    const router = this.nodes.network.getRouter(node.hostname)
-    const bounds = listRuleBounds(router, this.version, 'from').sort((a, b) => Number(a - b))
-    return this.reverseRoutes
-      .set(node, { at: this.nodes.clock, byVrf: new Map(), bounds, rejected: [] })
-      .get(node)!
+    if (!this.reverseRoutes.has(node)) this.reverseRoutes.set(node, new Memo(() => this.startOver(node)))
+    return this.reverseRoutes.get(node)!.get()
+  }
+
+  private startOver(node: GraphNode): ReverseRoutes {
+    node.reverseRoutes ??= new Input()
+    node.reverseRoutes.markRead()
+    node.markRead()
+    // A reader that is being checked may have read this before the node fell silent.
+    const router = this.nodes.getFacts(node).blocker ? undefined : this.nodes.network.getRouter(node.hostname)
+    const bounds = router ? listRuleBounds(router, this.version, 'from') : []
+    return { byVrf: new Map(), bounds: bounds.sort((a, b) => Number(a - b)), rejected: [] }
   }
 
   private findReverseRoutes(node: GraphNode, at: HopArrival, { ip, bits }: FlowAddress) {

@@ -1,3 +1,5 @@
+import { IdentityCache } from '../memo/identity-cache.ts'
+
 /** A set of source numbers, as a bit mask. All sets of one solver have the same size. */
 export class SourceSet {
   /** Not a typed array, which takes ten times as long to allocate. */
@@ -74,6 +76,14 @@ export class SourceSet {
     return this.combine(other, -1)
   }
 
+  /** Returns a set without these members, or this set itself if it has none of them. */
+  without(indexes: readonly number[]): SourceSet {
+    if (!indexes.some((index) => this.has(index))) return this
+    const rest = this.clone()
+    for (const index of indexes) rest.words[index >> 5]! &= ~(1 << index)
+    return rest
+  }
+
   /** Like `intersect`, but may return this set itself. */
   restrictTo(other: SourceSet): SourceSet {
     return this.isSubsetOf(other) ? this : this.intersect(other)
@@ -141,7 +151,7 @@ export function partition(sets: readonly SourceSet[]): SourceSet[] {
 export class SourceNames<T = string> {
   private readonly names: readonly (T | undefined)[]
   private readonly byKey = new Map<string, ReadonlySet<T>>()
-  private readonly byNames = new WeakMap<object, SourceSet>()
+  private readonly byNames = new IdentityCache<object, SourceSet>()
 
   /** @param names undefined for a source that has no lasting name */
   constructor(names: readonly (T | undefined)[]) {
@@ -165,11 +175,8 @@ export class SourceNames<T = string> {
 
   /** The caller must not change the result. */
   toSources(names: ReadonlySet<unknown>): SourceSet {
-    if (!this.byNames.has(names))
-      this.byNames.set(
-        names,
-        SourceSet.of(this.names, (name) => name !== undefined && names.has(name)),
-      )
-    return this.byNames.get(names)!
+    return this.byNames.get(names, () =>
+      SourceSet.of(this.names, (name) => name !== undefined && names.has(name)),
+    )
   }
 }

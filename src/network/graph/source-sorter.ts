@@ -1,9 +1,11 @@
 import { type Fate, State } from './elements.ts'
-import type { Flow } from './flow.ts'
+import type { Flow, FlowContext } from './flow.ts'
 import type { ForwardingGraph } from './forwarding-graph.ts'
-import type { GroupContext, SenderGroup, SenderGroups } from './sender-groups.ts'
+import type { GroupContext, SenderGroup, SenderLayout } from './sender-groups.ts'
 import type { SourceList } from './source-list.ts'
 import type { SourceSet } from './source-set.ts'
+
+export type SortingContext = FlowContext & GroupContext
 
 /** Sorts sources by the fate of their first decision in one graph. */
 export class SourceSorter {
@@ -11,7 +13,7 @@ export class SourceSorter {
   /** The sources that have a route for exactly this address; undefined if none has. */
   hostRouted: SourceSet | undefined
   private readonly graph: ForwardingGraph
-  private readonly groups: SenderGroups
+  private readonly groups: SenderLayout
   private readonly sources: SourceList
   private readonly only: SourceSet | undefined
   private lastFate: Fate | undefined
@@ -19,7 +21,7 @@ export class SourceSorter {
 
   constructor(
     graph: ForwardingGraph,
-    groups: SenderGroups,
+    groups: SenderLayout,
     sources: SourceList,
     only: SourceSet | undefined,
   ) {
@@ -31,10 +33,9 @@ export class SourceSorter {
 
   /**
    * Sorts the sources in the graph of a subnet, as far as they treat all its addresses alike.
-   * @param onSender is called for each host whose own decision is used
    * @returns the others
    */
-  sortForSubnet(onSender: (state: State) => void): SenderGroup[] {
+  sortForSubnet(): SenderGroup[] {
     const { graph, groups } = this
     const exceptions = groups.listExceptions(graph)
     /** Returns false if the source depends on the address. */
@@ -51,7 +52,7 @@ export class SourceSorter {
       if (exceptions.has(group)) return group
       if (isUniform) return !this.hasWanted(indexes) || sort(indexes[0]!, indexes) ? [] : group
       const wanted = indexes.filter((i) => this.only?.has(i) !== false)
-      for (const i of wanted) if (groups.slots[i]! < 0) onSender(groups.starts[i]!)
+      for (const i of wanted) if (groups.slots[i]! < 0) groups.starts[i]!.node.markRead()
       return { ...group, set: undefined, indexes: wanted.filter((i) => !sort(i, [i])) }
     })
   }
@@ -98,10 +99,12 @@ export class SourceSorter {
   ): number[] {
     const { graph, groups } = this
     const { ip } = graph.destination
-    flow.dependencies.add(members)
-    const [owners, subnet] = [nodes.listOwners(ip), graph.findSubnetGraph()?.destination]
+    const profiles = members!.get()
+    const owners = nodes.listOwners(ip)
+    const subnet = graph.findSubnetGraph()?.destination
     const byEntry = Map.groupBy(indexes, (i) => {
-      const [state, profile] = [groups.starts[i]!, groups.profiles[i]!]
+      const state = groups.starts[i]!
+      const profile = profiles.get(i)!
       if (owners.includes(state.node) || graph.alteration?.nodes.includes(state.node)) return undefined
       // All addresses of a subnet take one route.
       if (!subnet || profile.direct?.subnet !== subnet) {
@@ -119,9 +122,10 @@ export class SourceSorter {
       // A bridge does not send a frame back through the port that it came in by.
       const onward = edges.flatMap(({ legs }) => legs.slice(1))
       const isOnWay = (i: number) =>
-        groups.profiles[i]!.bridged.get(edges[0]!.nextHop!.interface)!.some(({ from }) =>
-          onward.some(({ to }) => to === from),
-        )
+        profiles
+          .get(i)!
+          .bridged.get(edges[0]!.nextHop!.interface)!
+          .some(({ from }) => onward.some(({ to }) => to === from))
       return !same.some(isOnWay) && this.share(same, flow) ? [] : same
     })
   }
@@ -151,7 +155,7 @@ export class SourceSorter {
       this.add(index, graph.findFate(state), decision.isHostRoute)
       return
     }
-    flow.dependencies.add(state.node)
+    state.node.markRead()
     const packet = { source: this.sources.items[index]!.ip, destination: graph.destination.ip }
     const { isHostRoute } = decision.kind === 'rules' ? graph.decide(state, packet) : decision
     this.add(

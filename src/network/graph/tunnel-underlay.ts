@@ -4,12 +4,15 @@ import { L3Forwarder } from '../forwarding/l3-forwarding.ts'
 import { getIpVersion, type Packet } from '../forwarding/packet.ts'
 import { appendHop, getLastHop, type PartialPath, type PathStream } from '../forwarding/path.ts'
 import { markDelivered } from '../forwarding/path-outcomes.ts'
+import { IdentityCache } from '../memo/identity-cache.ts'
+import { ignoreReads } from '../memo/memo.ts'
+import type { InputRecorder } from '../memo/tracked-cache.ts'
 import type { FlowEnd } from './elements.ts'
 import type { FlowContext } from './flow.ts'
-import { type FlowOutcome, type FlowSolver, PING, toUdpKind } from './flow-solver.ts'
+import type { FlowOutcome } from './flow-outcome.ts'
+import { type FlowSolver, PING, toUdpKind } from './flow-solver.ts'
 import { describeStop } from './hop-cache.ts'
 import type { NodeFacts } from './node-index.ts'
-import type { InputRecorder } from './tracked-cache.ts'
 
 /** No underlay has this many hops, so a tunnel with such a TTL needs no hop count. */
 const AMPLE_TTL = 16
@@ -32,7 +35,7 @@ interface UsedTunnels {
 export class TunnelUnderlay {
   private readonly context: UnderlayContext
   private readonly used = new Map<string, UsedTunnels>()
-  private readonly marking = new WeakMap<NodeFacts, Map<string, boolean>>()
+  private readonly marking = new IdentityCache<NodeFacts, Map<string, boolean>>()
   /** An underlay may itself lead into a tunnel. */
   private isBusy = false
 
@@ -89,7 +92,7 @@ export class TunnelUnderlay {
       const [facts, { hostname }, key] = [nodes.getFacts(node), node, `${destination} ${udpPort}`]
       if (!facts.ruleset?.setsMarks) return false
       this.context.recorder.record(hostname)
-      const known = this.marking.get(facts) ?? this.marking.set(facts, new Map()).get(facts)!
+      const known = this.marking.get(facts, () => new Map())
       const isMarkedOn = ({ name, vrf }: TraceInterface) => {
         const place = { at: { hostname, vrf, ingress: name } }
         const outer = { source: undefined, destination, udpPort }
@@ -106,7 +109,9 @@ export class TunnelUnderlay {
     this.isBusy = true
     try {
       const kind = udpPort === undefined ? PING : toUdpKind(udpPort)
-      return this.context.recorder.isolate(() => solver.solve(destination, undefined, kind))
+      return this.context.recorder.isolate(() =>
+        ignoreReads(() => solver.solve(destination, undefined, kind)),
+      )
     } finally {
       this.isBusy = false
     }

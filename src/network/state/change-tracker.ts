@@ -27,11 +27,15 @@ export class ChangeTracker {
     this.tables = tables
   }
 
-  /** Returns undefined if anything may have changed, because the nodes are not the same. */
-  update(snapshot: NetworkState): HostChanges | undefined {
+  /**
+   * Returns undefined if anything may have changed, because the nodes are not the same.
+   * @param followsJoins true to report a new node as a change of all its tables instead
+   */
+  update(snapshot: NetworkState, followsJoins = false): HostChanges | undefined {
     const { tables, seen } = this
     const { hostnames } = snapshot
-    const isSameNetwork = seen.size === hostnames.length && hostnames.every((name) => seen.has(name))
+    const knownCount = hostnames.reduce((count, name) => count + Number(seen.has(name)), 0)
+    const isSameNetwork = knownCount === seen.size && (followsJoins || knownCount === hostnames.length)
     if (!isSameNetwork) seen.clear()
     const changes = new Map<string, Set<Table>>()
     const restated = new Set<string>()

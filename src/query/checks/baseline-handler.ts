@@ -44,6 +44,7 @@ const ADJACENCY_TESTS = [bgpLossTest, ospfLossTest, isisLossTest, ripLossTest]
 const KIND_TITLES = {
   router: 'loopback',
   host: 'host',
+  address: 'host',
   route: 'prefix',
   discard: 'discard route',
   adjacency: 'adjacency',
@@ -67,7 +68,7 @@ const SCHEMA = {
     detail: 'Detail',
   }),
   fields: {
-    kind: createEnumSchema(...Object.values(KIND_TITLES), 'never worked'),
+    kind: createEnumSchema(...new Set(Object.values(KIND_TITLES)), 'never worked'),
     destination: stringSchema,
     vrf: nullableStringSchema,
     origins: {
@@ -153,7 +154,7 @@ function listExpected({ expectations }: Baseline, selected: ReadonlySet<string>)
 
 function nameDestination(key: DestinationKey): string {
   if ('port' in key) return formatEndpoint(key.ip, key.port)
-  return 'prefix' in key ? key.prefix : key.kind === 'endpoint' ? key.ip : key.name
+  return 'prefix' in key ? key.prefix : key.kind === 'endpoint' || key.kind === 'address' ? key.ip : key.name
 }
 
 function listNeverWorked(snapshot: NetworkState, selected: ReadonlySet<string>): BaselineRecord[] {

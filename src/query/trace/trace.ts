@@ -16,7 +16,6 @@ import {
 } from '../../network/forwarding/path.ts'
 import {
   addPathWarning,
-  markDropped,
   markUntraceable,
   pathWarnings,
   untraceableReasons,
@@ -29,6 +28,7 @@ import {
   findVlanEgresses,
   resolveTraceSource,
 } from '../../network/forwarding/start-points.ts'
+import { checkTtl } from '../../network/forwarding/ttl.ts'
 import { normalizeIp, parsePrefix } from '../../text/net/ip.ts'
 
 /** Limits the work per trace: any host can report state that yields endless paths. */
@@ -113,25 +113,6 @@ export async function traceForward(network: ForwardingView, request: TraceReques
     warnOfNeighbors(network, warnOfFilters(network, path, request.packet?.transport?.size)),
   )
   return { ...resolved, paths: annotated.sort((a, b) => rank(a) - rank(b)), isTruncated }
-}
-
-/** Each router on the way takes one from the TTL that the sender gives its packets. */
-function checkTtl(network: ForwardingView, path: TracePath): TracePath {
-  const { hostname, inRouterIf, outRouterIf } = path.hops[0]!
-  const isOwn = inRouterIf === null && !path.warnings.some(({ code }) => code === 'source-without-agent')
-  if (path.end.verdict !== 'delivered' || !isOwn || outRouterIf === null) return path
-  const ttl = network.settings.get(hostname, outRouterIf)[
-    path.packet?.destination.includes(':') ? 'ipv6HopLimit' : 'ipv4Ttl'
-  ]
-  let [routers, isInTunnel] = [0, path.hops[0]!.outTunnel !== null]
-  for (const { inTunnel, outTunnel, outRouterIf: out } of path.hops.slice(1)) {
-    isInTunnel &&= inTunnel === null
-    if (out !== null && !isInTunnel) routers++
-    isInTunnel ||= outTunnel !== null
-  }
-  return typeof ttl === 'number' && ttl <= routers
-    ? markDropped(path, 'ttl-expired', { hostname, interface: outRouterIf, ttl })
-    : path
 }
 
 function warnOfFilters(network: ForwardingView, path: TracePath, size = 0): TracePath {

@@ -20,7 +20,7 @@ import { learnedFlowsTest } from '../flows/learned-flows.ts'
 import { announcedBridgesTest } from '../reachability/announced-bridges.ts'
 import { expectedRoutesTest } from '../reachability/expected-routes.ts'
 import { forwardingTest } from '../reachability/forwarding-paths.ts'
-import { harmfulSettingsTest } from '../reachability/harmful-settings.ts'
+import { hairpinPortsTest } from '../reachability/hairpin-ports.ts'
 import { listLossWarnings } from '../reachability/lost-adjacencies.ts'
 import { PROBE_TEST_TABLES, probeTest } from '../reachability/probe-results.ts'
 import { queueDropsTest } from '../reachability/queue-drops.ts'
@@ -47,7 +47,7 @@ export const reachabilityCheck: CheckDefinition = {
     unreadIntentTest,
     announcedBridgesTest,
     queueDropsTest,
-    harmfulSettingsTest,
+    hairpinPortsTest,
     learnedFlowsTest,
   ],
   async prepare({ intent }) {

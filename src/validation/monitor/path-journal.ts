@@ -10,7 +10,7 @@ import { findTable } from '../../tables/index.ts'
 import { probeTable } from '../../tables/l3/probe.ts'
 import { routeTable } from '../../tables/l3/route.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
-import { CONVERGENCE_TIME_MS } from '../reachability/router-pairs.ts'
+import { CONVERGENCE_TIME_MS } from '../reachability/required-pairs.ts'
 import type { LoggedChange } from './live-model.ts'
 
 const MAX_CHANGES = 20_000

@@ -5,8 +5,10 @@ import {
   type BaselineSource,
   type DestinationKey,
   qualifySource,
+  toAddressKey,
   toRouterKey,
 } from '../../network/expectations/baseline-keys.ts'
+import type { FlowEndpoint } from '../../network/graph/endpoints.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { isPrivate } from '../../text/net/ip.ts'
@@ -104,8 +106,8 @@ export function listEndpointCoverage(snapshot: NetworkState): EndpointCoverage[]
     const reason = (worst ?? part)?.reason ?? (isLeftOut ? LIMIT_REASONS.gaps : null)
     return { ...subject, state: isPartial ? 'partly lost' : state, ...counts, reason }
   }
-  const { routers, hosts } = paths.endpoints
-  const toSubject = ({ hostname, ip, vrf }: (typeof routers | typeof hosts)[number]) => ({
+  const { routers, hosts, furtherAddresses } = paths.endpoints
+  const toSubject = ({ hostname, ip, vrf }: FlowEndpoint) => ({
     name: hostname,
     address: ip,
     vrf,
@@ -127,6 +129,12 @@ export function listEndpointCoverage(snapshot: NetworkState): EndpointCoverage[]
         (isManagementPort(one.interface) || routerNames.has(one.hostname))
         ? []
         : coverage
+    }),
+    ...furtherAddresses.flatMap((one) => {
+      const ports = [{ hostname: one.hostname, interface: one.main.interface }]
+      const subject = { ...toSubject(one), kind: 'host', ports } as const
+      const coverage = describe(toAddressKey(one.vrf, one.ip), subject, toEndpointKey(one.main))
+      return coverage.paths === 0 && isManagementPort(one.main.interface) ? [] : coverage
     }),
     ...[...agentless.places].map(
       ([

@@ -1,7 +1,8 @@
+import { EvaluationContext } from '../../network/evaluate/context.ts'
 import { recallAgentless } from '../../network/expectations/agentless-endpoints.ts'
 import { observeAgentless } from '../../network/expectations/agentless-observer.ts'
-import { Baseline, formatLossId, type Loss } from '../../network/expectations/baseline.ts'
-import { getSourceHost } from '../../network/expectations/baseline-keys.ts'
+import { Baseline, formatLossId, type Loss, NO_SOURCES } from '../../network/expectations/baseline.ts'
+import { getSourceHost, qualifySource } from '../../network/expectations/baseline-keys.ts'
 import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
 import { listMissingHosts, type MissingHost } from '../../network/expectations/missing-hosts.ts'
 import { MAX_REENTRIES } from '../../network/forwarding/gaps.ts'
@@ -14,12 +15,16 @@ import { WHOLE_NETWORK } from '../engine/evaluate.ts'
 import { toFinding, toUnknownOutcome } from '../engine/row-tests.ts'
 import type { CheckTest, TestFinding } from '../engine/types.ts'
 import { CulpritTally } from './culprits.ts'
-import { evaluateEdgePairs, groupOthers } from './edge-pairs.ts'
 import { evaluateGateways, standsForNode } from './gateways.ts'
-import { evaluateHostPairs } from './host-pairs.ts'
-import { evaluateOutsideParts } from './outside-parts.ts'
+import { groupHosts } from './host-expectations.ts'
+import { evaluateNewDiscards } from './new-discards.ts'
 import type { PairContext } from './pair-context.ts'
-import { CONVERGENCE_TIME_MS, evaluateRouterPairs } from './router-pairs.ts'
+import { createObserver } from './pair-context.ts'
+import { evaluateGroups } from './pair-evaluation.ts'
+import { groupFurtherAddresses, groupOthers } from './pair-expectations.ts'
+import type { PairGroup } from './pair-groups.ts'
+import { CONVERGENCE_TIME_MS } from './required-pairs.ts'
+import { groupRouters } from './router-expectations.ts'
 
 /** The result is then cut short, before the whole query is canceled. The next one goes on from there. */
 const MAX_DURATION_MS = 15_000
@@ -97,11 +102,12 @@ export function evaluatePairs(
     return tally.isComplete
   }
   const baseline = Baseline.of(snapshot.baseline)
-  const [paths, { observations }] = [findPaths(snapshot), outputs]
+  const paths = findPaths(snapshot)
+  const { observations } = outputs
   const agentless = observations
     ? observeAgentless(snapshot, paths, baseline, observations)
     : recallAgentless(paths, baseline)
-  const context = {
+  const context: PairContext = {
     ...paths,
     ...outputs,
     snapshot,
@@ -109,26 +115,32 @@ export function evaluatePairs(
     tally,
     hasTime,
     agentless,
-    handedOver: new Set<string>(),
+    evaluation: new EvaluationContext(snapshot, paths, agentless.gateways, hasTime),
+    observe: createObserver(observations),
   }
   const hosts = evaluateGateways(context, context.endpoints.hosts)
   const attached = new Set(hosts.map(({ ip }) => ip))
-  const others = paths.endpoints.hosts.filter(
+  const unattached = paths.endpoints.hosts.filter(
     (host) => !attached.has(host.ip) && standsForNode(context, host),
   )
   const grouped = ([4, 6] as const).map((version) => {
-    const groups = [
-      evaluateRouterPairs(context, version),
-      evaluateHostPairs(
-        context,
-        hosts.filter(({ subnet }) => subnet.version === version),
-        version,
-      ),
-      groupOthers(context, others, version),
-    ]
-    evaluateEdgePairs(context, groups)
+    const ownHosts = hosts.filter(({ subnet }) => subnet.version === version)
+    const others = groupOthers(context, unattached, version)
+    const groups = [groupRouters(context, version), groupHosts(context, ownHosts, version), others]
+    evaluateGroups(context, groups, [...groups, groupFurtherAddresses(context, groups, version)])
+    if (observations) observeOwnSources(context, others)
     return { groups, version }
   })
-  for (const { groups, version } of grouped) evaluateOutsideParts(context, groups, version)
+  for (const { groups, version } of grouped) evaluateNewDiscards(context, groups, version)
   return tally
+}
+
+/** The baseline keeps a source only while it is a destination too, so each is its own source. */
+function observeOwnSources({ observations, observe }: PairContext, { targets }: PairGroup): void {
+  for (const target of targets) {
+    const { key } = target
+    const own = key.kind === 'host' ? qualifySource('gap', key) : key.kind === 'endpoint' && key
+    const isKnown = !own || observations!.get(key)?.working.has(own)
+    observe(target, isKnown ? NO_SOURCES : new Set([own]))
+  }
 }

@@ -1,7 +1,9 @@
 import { type DestinationKey, toHostKey } from '../../network/expectations/baseline-keys.ts'
 import { getIpVersion } from '../../network/forwarding/packet.ts'
 import { toDrop } from '../../network/forwarding/path-outcomes.ts'
-import type { FlowEndpoint, HostEndpoint } from '../../network/graph/endpoints.ts'
+import type { Endpoints, FlowEndpoint, HostEndpoint } from '../../network/graph/endpoints.ts'
+import type { NetworkPaths } from '../../network/graph/path-model.ts'
+import { IdentityCache, memoizeByIdentity } from '../../network/memo/identity-cache.ts'
 import { memoizeByHost } from '../../network/state/host-memo.ts'
 import { toListItems } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'
@@ -20,27 +22,24 @@ export interface AttachedHost extends HostEndpoint {
   readonly tenant: string | undefined
 }
 
-type GatewayContext = Omit<PairContext, 'agentless' | 'handedOver'>
+type GatewayContext = NetworkPaths & Pick<PairContext, 'snapshot' | 'baseline' | 'tally'>
 
 export const toEndpointKey = (host: HostEndpoint): DestinationKey<'host'> =>
   toHostKey(host.hostname, host.interface, host.subnetText)
 
-const loopbackOwners = new WeakMap<object, ReadonlySet<string>>()
+/** Returns `<hostname> <IP version>` for each main loopback. */
+const listLoopbackOwners = memoizeByIdentity(({ routers }: Endpoints): ReadonlySet<string> => {
+  const primaries = routers.filter(({ isPrimary }) => isPrimary)
+  return new Set(primaries.map(({ hostname, ip }) => `${hostname} ${getIpVersion(ip)}`))
+})
 
 /** False for a management port, and for the links of a router that has a loopback. */
 export function standsForNode(
   { endpoints }: GatewayContext,
   host: HostEndpoint & Partial<AttachedHost>,
 ): boolean {
-  if (!loopbackOwners.has(endpoints)) {
-    const primaries = endpoints.routers.filter(({ isPrimary }) => isPrimary)
-    loopbackOwners.set(
-      endpoints,
-      new Set(primaries.map(({ hostname, ip }) => `${hostname} ${getIpVersion(ip)}`)),
-    )
-  }
   const isManagement = isManagementPort(host.interface) && host.tenant === undefined
-  return !isManagement && !loopbackOwners.get(endpoints)!.has(`${host.hostname} ${host.subnet.version}`)
+  return !isManagement && !listLoopbackOwners(endpoints).has(`${host.hostname} ${host.subnet.version}`)
 }
 
 /**
@@ -85,12 +84,12 @@ const listBestRoutes = memoizeByHost([routeTable], (snapshot, hostname) => {
 
 const getGatewayMemory = memoizeByHost(
   [routeTable, addressTable, linkTable, wireguardTable],
-  () => new WeakMap<HostEndpoint, Nexthop[]>(),
+  () => new IdentityCache<HostEndpoint, Nexthop[]>(),
 )
 
 function recallGatewayHops(context: GatewayContext, host: HostEndpoint): Nexthop[] {
   const memory = getGatewayMemory(context.snapshot, host.hostname)
-  return memory.get(host) ?? memory.set(host, listGatewayHops(context, host)).get(host)!
+  return memory.get(host, () => listGatewayHops(context, host))
 }
 
 function listGatewayHops({ snapshot }: GatewayContext, host: HostEndpoint): Nexthop[] {

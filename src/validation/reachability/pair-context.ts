@@ -1,14 +1,20 @@
+import type { EvaluationContext } from '../../network/evaluate/context.ts'
 import type { AgentlessNetwork } from '../../network/expectations/agentless-endpoints.ts'
 import type { Baseline, Loss } from '../../network/expectations/baseline.ts'
+import type { BaselineSource } from '../../network/expectations/baseline-keys.ts'
 import type { Observations } from '../../network/expectations/baseline-learner.ts'
+import { SetAlgebra } from '../../network/expectations/set-algebra.ts'
 import { isHandedOver } from '../../network/forwarding/gaps.ts'
 import type { PathStop } from '../../network/forwarding/path.ts'
-import { getFact, isFilterDrop } from '../../network/forwarding/stop-traits.ts'
+import { getFact, getTraits, isFilterDrop } from '../../network/forwarding/stop-traits.ts'
+import type { FlowStop } from '../../network/graph/elements.ts'
 import type { NetworkPaths } from '../../network/graph/path-model.ts'
 import type { SourceSet } from '../../network/graph/source-set.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { hasOldAgent } from '../engine/old-agents.ts'
 import { type CulpritTally, type FailedFlow, listLosses, type PairMemory } from './culprits.ts'
+import type { PairTarget, PairTrip } from './pair-groups.ts'
+import { isGap } from './stop-diagnosis.ts'
 
 /** True if a node asks for the MAC address of a destination that is not on that link. */
 const isUnresolved = (stop: PathStop, ip: string): boolean =>
@@ -20,8 +26,7 @@ export interface PairContext extends NetworkPaths {
   readonly baseline: Baseline
   readonly tally: CulpritTally
   readonly agentless: AgentlessNetwork
-  /** The destinations to which some packets leave for a router without an agent. */
-  readonly handedOver: Set<string>
+  readonly evaluation: EvaluationContext
   /** If set, it receives what works. */
   readonly observations?: Observations | undefined
   /** If set, it receives the dropped pairs that are no failure. */
@@ -30,36 +35,85 @@ export interface PairContext extends NetworkPaths {
   readonly mislearned?: Loss[] | undefined
   /** Called for a pair that is left out, because its replies are the requests of one that is reported. */
   readonly onMirroredLoss?: ((reported: Loss, mirrored: Loss) => void) | undefined
+  /** Adds to `observations` that some sources reach a target. */
+  observe(target: PairTarget, working: ReadonlySet<BaselineSource>): void
   /** Returns false, which makes the result incomplete, once the check has used up its time. */
   hasTime(): boolean
 }
 
+/** Returns `PairContext.observe`. */
+export function createObserver(observations: Observations | undefined): PairContext['observe'] {
+  const sets = new SetAlgebra()
+  return ({ key, ip, owners, agentless }, working) => {
+    const known = observations?.get(key)
+    if (known)
+      return observations!.set(key, { ...known, working: sets.apply('union', known.working, working) })
+    const place = agentless
+      ? { attachment: agentless.attachment, isAbsent: agentless.isAbsent ?? false }
+      : key.kind === 'host' && { address: ip }
+    return observations?.set(key, { working, findOrigins: () => agentless?.origins ?? owners, ...place })
+  }
+}
+
+/** The sources of a round trip that stop in one way. */
+interface PairFailure {
+  readonly end: FlowStop
+  readonly members: SourceSet
+  /** The sources that fail even if they have never worked. */
+  readonly required: SourceSet
+  readonly memory: PairMemory | undefined
+  readonly isReply?: true | undefined
+}
+
 /**
- * Reports the pairs of a flow that must work: those that are required, and those in the baseline.
+ * Reports the pairs that must work: those that are required, and those in the baseline.
  * @returns the reported sources
  */
-export function judgeFlow(
-  { snapshot, baseline, tally, neverWorked, mislearned, handedOver }: PairContext,
+export function reportPairs(
+  context: PairContext,
+  { expectation, targets }: PairTrip,
+  { end, members, required, memory, isReply }: PairFailure,
+): SourceSet {
+  const { snapshot } = context
+  const { solver } = expectation.from
+  // A gap is named by its address, and a polled device's verdict depends on that.
+  const isReportedOnce = snapshot.polledHostnames.length === 0 && !isGap(end.stop, snapshot)
+  const reported = solver.createSet()
+  for (const [first, ...others] of isReportedOnce ? [targets] : targets.map((target) => [target])) {
+    const flow = {
+      end,
+      destination: first!.end,
+      peers: others.map(({ end: destination, key }) => ({ destination, key })),
+      sources: solver.sources,
+      members,
+      ...(isReply && { isReply }),
+    }
+    reported.addAll(judgeFlow(context, flow, required, memory && { ...memory, key: first!.key }))
+  }
+  return reported
+}
+
+function judgeFlow(
+  { snapshot, baseline, tally, neverWorked, mislearned }: PairContext,
   flow: FailedFlow,
   offered: SourceSet,
   memory?: PairMemory,
 ): SourceSet {
   const { hostname, stop } = flow.end
-  const isGap = isHandedOver(stop) || stop.isLinkGap === true
-  // What has worked on both sides of a gap is checked by `evaluateEdgePairs`, and stated as not verified.
+  const isAcrossGap = isHandedOver(stop)
+  // What has worked on both sides of a gap is checked as a learned pair, and stated as not verified.
   const required = stop.isLinkGap
     ? offered.subtract(offered)
-    : isGap && memory
+    : isAcrossGap && memory
       ? offered.subtract(memory.names.toSources(baseline.getQualified(memory.key, 'gap')))
       : offered
-  if (isGap) for (const { destination } of [flow, ...(flow.peers ?? [])]) handedOver.add(destination.ip)
   const isRevealed =
     isFilterDrop(stop) && baseline.oldAgents.has(hostname) && !hasOldAgent(snapshot, hostname)
   const wrong = memory && isRevealed ? flow.members.intersect(memory.remembered) : undefined
   if (memory && wrong?.size)
     mislearned?.push(...listLosses({ ...flow, memory: { ...memory, remembered: wrong } }))
   // A pair that a limit has kept from being followed may be one that must work.
-  const expected = stop.reason.code === 'not-read' ? flow.members : memory?.remembered
+  const expected = getTraits(stop).isCutShort ? flow.members : memory?.remembered
   const members = flow.members.intersect(
     expected && !isRevealed ? expected.clone().addAll(required) : required,
   )

@@ -1,78 +1,132 @@
+import type {
+  PathExpectation,
+  RoundTrip,
+  Sender,
+  SenderList,
+  Target,
+} from '../../network/evaluate/expectation.ts'
 import type { AgentlessEndpoint } from '../../network/expectations/agentless-endpoints.ts'
+import type { Baseline } from '../../network/expectations/baseline.ts'
 import {
   type BaselineSource,
   type DestinationKey,
   type PlainSource,
   qualifySource,
 } from '../../network/expectations/baseline-keys.ts'
-import type { FlowEndpoint } from '../../network/graph/endpoints.ts'
-import type { FlowOutcome, FlowSolver } from '../../network/graph/flow-solver.ts'
-import type { ForwardingGraph } from '../../network/graph/forwarding-graph.ts'
-import type { EndedSources } from '../../network/graph/gap-crossing.ts'
+import type { FlowSolver } from '../../network/graph/flow-solver.ts'
 import { SourceNames, SourceSet } from '../../network/graph/source-set.ts'
+import type { CulpritTally, PairMemory } from './culprits.ts'
 
 /** One end of a pair. */
-export interface PairEnd extends FlowEndpoint {
-  /** Its name in the baseline as a source; undefined if it only replies. */
+export interface PairEnd extends Sender {
+  /** Its name in the baseline as a source of learned pairs; undefined if it is none. */
   readonly source: PlainSource | undefined
   /** The VRF that routes its packets; undefined if no monitored node does. */
   readonly tenant: string | undefined
   readonly subnet?: string | undefined
 }
 
-export interface PairTarget {
+export interface PairTarget extends Target {
   readonly key: DestinationKey
   readonly end: PairEnd
-  /** The positions in its group from which it replies. */
-  readonly repliers: readonly number[]
-  /** The sources of its group whose pairs another part of the test checks. */
-  readonly covered?: SourceSet | undefined
+  /** False for a management port and a further loopback, which only their like must reach. */
+  readonly isLearned: boolean
+  /** What its own group owes it. */
+  readonly requirement?: Requirement
   readonly agentless?: AgentlessEndpoint
+  /** True for a VRRP address, which moves between nodes. */
+  readonly isVirtual?: boolean
 }
 
-/** The requests from one group to one target. */
-export interface Requests {
-  readonly target: PairTarget
-  readonly graph: ForwardingGraph
-  readonly outcome: FlowOutcome
-  /** The sources that were followed, with the target's own. */
-  readonly attempted: SourceSet
-  /** Those of them whose packets no router sees, or that are the target. */
-  readonly skipped: SourceSet
-  readonly arrivals: EndedSources[]
-  /** The sources with a path that does not arrive, or whose reply does not. */
-  readonly stopped: SourceSet
-  readonly gapped: SourceSet
+/**
+ * The pairs that follow from the design of a network. Some of their faults fail even if the pair has never
+ * worked.
+ */
+export interface Requirement {
+  readonly why: 'routers' | 'tunnel' | 'hosts'
+  /** The sources that are followed. The sets here may include the target's own. */
+  readonly sources: SourceSet
+  /** The sources that get replies, unlike gateways. Defaults to all. */
+  readonly answered?: SourceSet
+  /**
+   * Those that must arrive, unless a filter stops them: the subnet and its gateways, or the peers of a VTEP.
+   */
+  readonly peers: SourceSet
+  /** Those of `sources` whose host would send from another address. */
+  readonly strays?: SourceSet
+  /** Undefined if the pairs are not learned. */
+  readonly memory?: Omit<PairMemory, 'key'>
 }
+
+/** Round trips from one group, and why they are expected. */
+export interface PairExpectation extends PathExpectation {
+  readonly from: PairGroup
+  readonly targets: readonly PairTarget[]
+  readonly requirement: Requirement | undefined
+  /** The sources that count once their round trip has worked. */
+  readonly learnable: SourceSet | undefined
+  /** True if a limit keeps some related sources from being followed. */
+  readonly isLimited?: boolean
+}
+
+export type PairTrip = RoundTrip<PairExpectation>
 
 /** The endpoints that share a solver: the routers, the hosts, or all others. */
-export class PairGroup {
+export class PairGroup implements SenderList {
   readonly solver: FlowSolver
+  /** By position in the solver. */
+  readonly endpoints: readonly PairEnd[]
   readonly targets: readonly PairTarget[]
-  /** By position in the solver. Undefined for one that takes no part. */
-  readonly ends: readonly (PairEnd | undefined)[]
+  /** Where the replies of its targets start. */
+  readonly repliers: SenderList
   private readonly names = new Map<string | undefined, SourceNames<BaselineSource>>()
   private readonly selections = new Map<string, SourceSet>()
 
-  constructor(solver: FlowSolver, ends: PairGroup['ends'], targets: readonly PairTarget[]) {
+  constructor(
+    solver: FlowSolver,
+    endpoints: readonly PairEnd[],
+    targets: readonly PairTarget[],
+    repliers?: SenderList,
+  ) {
     this.solver = solver
-    this.ends = ends
+    this.endpoints = endpoints
     this.targets = targets
+    this.repliers = repliers ?? this
   }
 
   getNames(kind?: 'gap' | 'nat'): SourceNames<BaselineSource> {
-    const toName = (end: PairEnd | undefined) =>
-      end?.source && (kind ? qualifySource(kind, end.source) : end.source)
-    return this.names.get(kind) ?? this.names.set(kind, new SourceNames(this.ends.map(toName))).get(kind)!
+    const toName = ({ source }: PairEnd) => source && (kind ? qualifySource(kind, source) : source)
+    if (!this.names.has(kind)) this.names.set(kind, new SourceNames(this.endpoints.map(toName)))
+    return this.names.get(kind)!
   }
 
-  /** Returns the sources that match. The caller must not change them. */
+  /** Returns the sources that the baseline has for a destination: plain ones, or those with a qualifier. */
+  recall(baseline: Baseline, key: DestinationKey, kind?: 'gap' | 'nat'): PairMemory {
+    const stored = kind ? baseline.getQualified(key, kind) : baseline.getSources(key)
+    const remembered = this.getNames().toSources(stored)
+    return { key, names: this.getNames(remembered.isEmpty ? undefined : kind), remembered }
+  }
+
+  /** Returns the sources of learned pairs that match. The caller must not change them. */
   select(key: string, matches: (end: PairEnd) => boolean): SourceSet {
     if (!this.selections.has(key))
       this.selections.set(
         key,
-        SourceSet.of(this.ends, (end) => end?.source !== undefined && matches(end)),
+        SourceSet.of(this.endpoints, (end) => end.source !== undefined && matches(end)),
       )
     return this.selections.get(key)!
+  }
+
+  listOwnIndexes({ owners }: PairTarget): number[] {
+    return owners.flatMap((name) => this.solver.listOwnIndexes(name))
+  }
+
+  /** Counts the pairs of a target with some sources, of which its own are none. */
+  countPairs(tally: CulpritTally, targets: readonly PairTarget[], sources: SourceSet): void {
+    const { size } = sources
+    for (const target of targets) {
+      const own = this.listOwnIndexes(target).filter((i) => sources.has(i))
+      tally.countPairs(target.end.hostname, size - own.length)
+    }
   }
 }

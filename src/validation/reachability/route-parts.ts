@@ -13,6 +13,7 @@ import { getFact } from '../../network/forwarding/stop-traits.ts'
 import { findSubnetOwners } from '../../network/graph/endpoints.ts'
 import { findLastEdges } from '../../network/graph/last-edges.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
+import { memoizeByIdentity } from '../../network/memo/identity-cache.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { formatVrfSuffix } from '../../tables/core/event-builder.ts'
 import { containsSubnet, parsePrefix } from '../../text/net/ip.ts'
@@ -136,23 +137,14 @@ function listReceivers(
 /** The hostname of one without an agent is its address. */
 type Host = Pick<AttachedHost, 'hostname' | 'ip' | 'subnetText' | 'gateways' | 'tenant'>
 
-const hostsBySnapshot = new WeakMap<NetworkState, readonly Host[]>()
-
-function listHosts(snapshot: NetworkState): readonly Host[] {
-  if (hostsBySnapshot.has(snapshot)) return hostsBySnapshot.get(snapshot)!
-  const [paths, baseline] = [findPaths(snapshot), Baseline.of(snapshot.baseline)]
+const listHosts = memoizeByIdentity((snapshot: NetworkState): readonly Host[] => {
+  const paths = findPaths(snapshot)
+  const baseline = Baseline.of(snapshot.baseline)
   const agentless = recallAgentless(paths, baseline)
-  const context = {
-    ...paths,
-    snapshot,
-    baseline,
-    agentless,
-    handedOver: new Set<string>(),
-    hasTime: () => true,
-  }
+  const context = { ...paths, snapshot, baseline, tally: createTally(snapshot) }
   const routerIps = new Set(agentless.gateways.map(({ ip }) => ip))
-  const hosts = [
-    ...evaluateGateways({ ...context, tally: createTally(snapshot) }, paths.endpoints.hosts),
+  return [
+    ...evaluateGateways(context, paths.endpoints.hosts),
     ...listAgentlessEndpoints(snapshot, paths, agentless)
       .filter(({ isAttached, ip }) => isAttached && !routerIps.has(ip))
       .map(({ ip, vrf, entries, attachment }) => ({
@@ -163,5 +155,4 @@ function listHosts(snapshot: NetworkState): readonly Host[] {
         tenant: vrf,
       })),
   ]
-  return hostsBySnapshot.set(snapshot, hosts).get(snapshot)!
-}
+})

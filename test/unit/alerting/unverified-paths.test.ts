@@ -84,10 +84,11 @@ test.each([
 })
 
 test('a setting whose victims the model cannot name is an unknown period for all', async () => {
-  const network = new FakeFabric([]).toNetwork().settings('leaf01', 'swp51', { ipv4Ttl: 1, ipv6HopLimit: 1 })
+  const network = new FakeFabric([]).toNetwork().settings('leaf01', 'vni9', { hairpin: true })
+  network.link('leaf01', 'vni9', { type: 'vxlan' })
   const scenario = await start()
   scenario.tables = [...scenario.tables, 'forwarding']
   await scenario.report(network).run(20)
-  expect(scenario.pages).toEqual([expect.stringMatching(/^ERROR leaf01 swp51 sends packets with a TTL of 1/)])
+  expect(scenario.pages).toEqual([expect.stringMatching(/^ERROR leaf01 vni9 is in hairpin mode/)])
   expect(listPeriods(scenario)).toEqual([`9 to now ${NODES.toSorted()}`])
 })

@@ -5,11 +5,13 @@ import { describe, expect, it } from 'vitest'
 const root = resolve(import.meta.dirname, '../../..')
 
 const NETWORK_LAYERS = [
+  'memo',
   'state',
   'cabling',
   'filtering',
   'forwarding',
   'graph',
+  'evaluate',
   'expectations',
   'analysis',
 ].map((name) => `network/${name}`)
@@ -62,10 +64,12 @@ const allowedImports: Record<string, readonly string[]> = {
   'src/stats': ['http', 'store', 'contracts', 'config', 'platform', 'text'],
   'src/history': ['http', 'store', 'contracts', 'tables', 'config', 'platform', 'text'],
   // The model does no I/O, and each of its directories builds on those before it.
-  'src/network/state': ['contracts', 'tables', 'text'],
-  'src/network/cabling': ['network/state', 'contracts', 'tables', 'text'],
-  'src/network/filtering': ['tables', 'text'],
+  'src/network/memo': [],
+  'src/network/state': ['network/memo', 'contracts', 'tables', 'text'],
+  'src/network/cabling': ['network/memo', 'network/state', 'contracts', 'tables', 'text'],
+  'src/network/filtering': ['network/memo', 'tables', 'text'],
   'src/network/forwarding': [
+    'network/memo',
     'network/state',
     'network/cabling',
     'network/filtering',
@@ -73,7 +77,8 @@ const allowedImports: Record<string, readonly string[]> = {
     'tables',
     'text',
   ],
-  'src/network/graph': [...NETWORK_LAYERS.slice(0, -2), 'contracts', 'tables', 'text'],
+  'src/network/graph': [...NETWORK_LAYERS.slice(0, -3), 'contracts', 'tables', 'text'],
+  'src/network/evaluate': [...NETWORK_LAYERS.slice(0, -2), 'contracts', 'tables', 'text'],
   'src/network/expectations': [...NETWORK_LAYERS.slice(0, -1), 'contracts', 'tables', 'text'],
   'src/network/analysis': [...NETWORK_LAYERS, 'contracts', 'tables', 'text'],
   'src/validation/engine': [...NETWORK_LAYERS, 'history', 'contracts', 'tables', 'text'],

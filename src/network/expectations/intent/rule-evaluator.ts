@@ -1,25 +1,24 @@
 import { ALL_PORTS } from '../../../contracts/settings/intent.ts'
 import { packetFilterTable } from '../../../tables/l3/packet-filter.ts'
 import { rulesetTable } from '../../../tables/l3/ruleset.ts'
+import { EvaluationContext } from '../../evaluate/context.ts'
+import { isAtHost } from '../../evaluate/expectation.ts'
+import type { LagJudge } from '../../forwarding/lag-judge.ts'
 import { getTransport } from '../../forwarding/packet.ts'
 import { getFact } from '../../forwarding/stop-traits.ts'
-import type { Dependency, FlowEnd } from '../../graph/elements.ts'
+import type { FlowEnd } from '../../graph/elements.ts'
 import { getEndpointName } from '../../graph/endpoints.ts'
 import type { PacketKind } from '../../graph/filter-guards.ts'
 import type { GraphStore } from '../../graph/graph-store.ts'
 import type { NetworkPaths } from '../../graph/path-model.ts'
+import { IdentityCache, memoizeByIdentity } from '../../memo/identity-cache.ts'
+import type { ReadSet } from '../../memo/memo.ts'
+import { recordReads } from '../../memo/memo.ts'
 import type { NetworkState } from '../../state/network-state.ts'
 import { evaluateOutsideSources } from './outside-sources.ts'
-import { RoundTripChecker, type RoundTripContext } from './round-trips.ts'
+import { ReachJudge } from './reach-judge.ts'
 import { MAX_PORT_SAMPLES, PacketSampler, type RulePacket } from './rule-packets.ts'
-import {
-  doubtWiderSubnet,
-  isAtHost,
-  type PairResult,
-  RulePairs,
-  type RuleResult,
-  toPairResult,
-} from './rule-pairs.ts'
+import { doubtWiderSubnet, type PairResult, RulePairs, type RuleResult, toPairResult } from './rule-pairs.ts'
 import type { RuleDestination, RuleProblem, RuleSource } from './rule-parts.ts'
 import type { RulePlan } from './rule-plan.ts'
 import { SenderIndex } from './rule-senders.ts'
@@ -36,34 +35,27 @@ interface KeptPass {
   /** An address keeps its identity until those of its node change. */
   readonly ends: readonly unknown[]
   readonly pairs: number
-  readonly dependencies: readonly Dependency[]
-  readonly at: number
+  readonly reads: ReadSet
 }
 
-const passesByGraphs = new WeakMap<GraphStore, WeakMap<object, KeptPass>>()
+const getPasses = memoizeByIdentity((_: GraphStore) => new IdentityCache<object, KeptPass>())
 
-const isCurrent = ({ ends, dependencies, at }: KeptPass, current: readonly unknown[]): boolean =>
-  ends.length === current.length &&
-  ends.every((end, i) => end === current[i]) &&
-  dependencies.every(({ changedAt }) => changedAt <= at)
+const isCurrent = ({ ends, reads }: KeptPass, current: readonly unknown[]): boolean =>
+  ends.length === current.length && ends.every((end, i) => end === current[i]) && reads.isCurrent()
 
 /** Follows the packets of rules. */
 export class RuleEvaluator {
-  private readonly context: RoundTripContext
+  private readonly context: EvaluationContext
+  private readonly lag: LagJudge
   private readonly senders: SenderIndex
   private readonly packets: PacketSampler
   private readonly hasFilters: boolean
   private readonly deadlineMs = performance.now() + MAX_DURATION_MS
 
   constructor(snapshot: NetworkState, paths: NetworkPaths, plans: readonly RulePlan[]) {
-    this.context = {
-      ...paths,
-      agentless: paths.network.recall(),
-      lag: paths.network.createLagJudge(snapshot),
-      hasTranslations: paths.graphs.nodes.facts
-        .values()
-        .some(({ ruleset }) => ruleset?.hasNat || ruleset?.altersConnections),
-    }
+    const hasTime = () => performance.now() <= this.deadlineMs
+    this.context = new EvaluationContext(snapshot, paths, paths.network.recall().gateways, hasTime)
+    this.lag = paths.network.createLagJudge(snapshot)
     this.senders = new SenderIndex(paths, plans)
     this.packets = new PacketSampler(snapshot, paths)
     this.hasFilters =
@@ -74,24 +66,19 @@ export class RuleEvaluator {
 
   /** Most flows are between two nodes and work, and a change leaves nearly all of them alone. */
   evaluate(plan: RulePlan): EvaluatedRule {
-    const [{ graphs }, key] = [this.context, plan.learned ?? plan.rule]
-    const passes = passesByGraphs.get(graphs) ?? passesByGraphs.set(graphs, new WeakMap()).get(graphs)!
+    const passes = getPasses(this.context.graphs)
+    const key = plan.learned ?? plan.rule
     const ends = [...plan.sources, ...plan.destinations.map(({ owner }) => owner)]
-    const known = passes.get(key)
+    const known = passes.find(key)
     if (known && isCurrent(known, ends)) {
       // The routes back to a source are watched only while a solver has it.
       for (const { version } of plan.destinations) this.senders.get(plan, version)
       return { ...plan, pairs: known.pairs, problems: [], skipped: [], samples: [] }
     }
-    const { dependencies, ...evaluated } = this.followPackets(plan)
+    const { value: evaluated, reads } = recordReads(() => this.followPackets(plan))
     const isPass = evaluated.problems.length + evaluated.skipped.length + evaluated.gaps.length === 0
-    if (dependencies && isPass && plan.rule.kind === 'reach' && !ends.includes(undefined))
-      passes.set(key, {
-        ends,
-        pairs: evaluated.pairs,
-        dependencies: [...dependencies],
-        at: graphs.nodes.clock,
-      })
+    if (evaluated.isPlain && isPass && plan.rule.kind === 'reach' && !ends.includes(undefined))
+      passes.set(key, { ends, pairs: evaluated.pairs, reads })
     return evaluated
   }
 
@@ -105,14 +92,13 @@ export class RuleEvaluator {
         isLimit: true,
       })
     const samples = packets.map(({ request }) => Number(request.transport?.destinationPort))
-    const result: RuleResult = { pairs: 0, problems: [], skipped: [], samples, dependencies: new Set() }
+    const result: RuleResult = { pairs: 0, problems: [], skipped: [], samples, isPlain: true }
     const search = new ViolationSearch(this.context.network, this.deadlineMs)
     for (const version of new Set(plan.destinations.map((one) => one.version))) {
       const pairs = new RulePairs(plan, this.senders.get(plan, version), result, this.deadlineMs)
       result.pairs += pairs.count()
-      for (const packet of packets)
-        if (rule.kind === 'never') this.searchDirect(pairs, packet, search)
-        else new RoundTripChecker(this.context, pairs, packet).check()
+      if (rule.kind === 'never') for (const packet of packets) this.searchDirect(pairs, packet, search)
+      else new ReachJudge(this.context, this.lag, pairs).judge(packets)
       this.searchEntrances(pairs, version, search)
     }
     if (rule.kind === 'reach' && !plan.learned) result.problems.push(...listVersionMismatches(plan))

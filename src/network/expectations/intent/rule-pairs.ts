@@ -1,12 +1,11 @@
-import type { NetworkExit, PathStop } from '../../forwarding/path.ts'
+import type { EndedSources } from '../../evaluate/gap-crossing.ts'
+import type { NetworkExit } from '../../forwarding/path.ts'
 import { getFact } from '../../forwarding/stop-traits.ts'
-import type { Dependency, FlowEnd, FlowStop } from '../../graph/elements.ts'
+import type { FlowEnd, FlowStop } from '../../graph/elements.ts'
 import type { PacketKind } from '../../graph/filter-guards.ts'
-import type { FlowOutcome } from '../../graph/flow-solver.ts'
-import type { EndedSources } from '../../graph/gap-crossing.ts'
 import type { SourceSet } from '../../graph/source-set.ts'
 import type { RulePacket } from './rule-packets.ts'
-import type { RuleDestination, RuleProblem, RuleSource } from './rule-parts.ts'
+import type { RuleDestination, RuleProblem } from './rule-parts.ts'
 import type { RulePlan } from './rule-plan.ts'
 import type { RuleSenders, RuleSides } from './rule-senders.ts'
 
@@ -19,23 +18,16 @@ export interface RuleResult {
   readonly samples: readonly number[]
   /** The destinations that there was no time for. */
   readonly skipped: RuleDestination[]
-  /** All that the result depends on, while every packet is delivered unchanged. */
-  dependencies?: Set<Dependency> | undefined
+  /** True while every packet is delivered unchanged, which the graphs alone decide. */
+  isPlain?: boolean
   /** Where some of the packets leave for a destination outside. */
   exit?: NetworkExit
   /** Set if NAT changes some of them. */
   isTranslated?: true
 }
 
-/** More are followed in groups. */
-const FEW_SENDERS = 8
-
 export const getOwnName = ({ owner, host }: RuleDestination): string | undefined =>
   owner?.hostname ?? host?.name
-
-/** True if the packet has reached the port of its destination, which has no agent. */
-export const isAtHost = ({ exit }: PathStop, ip: string): boolean =>
-  exit !== undefined && (exit.isHost || exit.ip === ip)
 
 /** The pairs of a rule in one IP version. It adds what is found about them to the rule's result. */
 export class RulePairs {
@@ -45,9 +37,8 @@ export class RulePairs {
   readonly servers: RuleSenders
   readonly destinations: readonly RuleDestination[]
   /** The sources that have an address. */
-  readonly addressed: readonly RuleSource[]
+  readonly withAddress: SourceSet
   private readonly all: SourceSet
-  private readonly withAddress: SourceSet
   private readonly deadlineMs: number
 
   constructor(plan: RulePlan, { clients, servers }: RuleSides, result: RuleResult, deadlineMs: number) {
@@ -59,9 +50,9 @@ export class RulePairs {
     this.servers = servers
     this.deadlineMs = deadlineMs
     this.destinations = plan.destinations.filter((one) => one.version === version)
-    this.addressed = sources.filter((source) => source.interface !== undefined)
+    const addressed = sources.filter((source) => source.interface !== undefined)
     this.all = clients.toSet(sources)
-    this.withAddress = this.addressed.length === sources.length ? this.all : clients.toSet(this.addressed)
+    this.withAddress = addressed.length === sources.length ? this.all : clients.toSet(addressed)
   }
 
   /** If there is none, these destinations count as skipped. */
@@ -76,24 +67,9 @@ export class RulePairs {
     return this.destinations.reduce((sum, one) => sum + countTo(one), 0)
   }
 
-  solve(destination: RuleDestination, ip: string, kind: PacketKind): FlowOutcome {
-    return this.follow(this.clients, this.selectSenders(destination), ip, kind)
-  }
-
-  follow({ solver }: RuleSenders, senders: SourceSet, ip: string, kind: PacketKind): FlowOutcome {
-    const few = senders.size <= FEW_SENDERS ? solver.solveFew(ip, senders, kind) : undefined
-    if (few?.ends.keys().every(({ stop, needsTrace }) => !stop && !needsTrace))
-      for (const one of few.dependencies) this.result.dependencies?.add(one)
-    else this.result.dependencies = undefined
-    return few ?? solver.solve(ip, senders, kind)
-  }
-
   /** Lists the ends of the packets to an address, with the sources on other nodes that end there. */
   listEnds(destination: RuleDestination, ip: string, kind: PacketKind): EndedSources[] {
-    return this.selectEnds(destination, this.solve(destination, ip, kind))
-  }
-
-  selectEnds(destination: RuleDestination, { ends }: FlowOutcome): EndedSources[] {
+    const { ends } = this.clients.solver.solve(ip, this.selectSenders(destination), kind)
     return [...ends].flatMap(([end, ended]) => {
       const others = this.withoutOwn(ended, getOwnName(destination))
       const members = end.stop ? others : this.withoutOwn(others, end.hostname)
@@ -130,12 +106,12 @@ export class RulePairs {
   }
 
   /** Two nodes talk in the IP versions that both have. */
-  private selectSenders({ owner }: RuleDestination): SourceSet {
+  selectSenders({ owner }: RuleDestination): SourceSet {
     return owner ? this.withAddress : this.all
   }
 
-  private withoutOwn(sources: SourceSet, name: string | undefined): SourceSet {
-    return name === undefined ? sources : sources.subtract(this.clients.solver.listOwn(name))
+  withoutOwn(sources: SourceSet, name: string | undefined): SourceSet {
+    return name === undefined ? sources : sources.without(this.clients.solver.listOwnIndexes(name))
   }
 }
 

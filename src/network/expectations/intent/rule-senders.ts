@@ -1,4 +1,5 @@
 import { formatService } from '../../../contracts/settings/intent.ts'
+import type { SenderList } from '../../evaluate/expectation.ts'
 import type { FlowSolver } from '../../graph/flow-solver.ts'
 import type { NetworkPaths } from '../../graph/path-model.ts'
 import type { SourceSet } from '../../graph/source-set.ts'
@@ -8,16 +9,17 @@ import type { RulePlan } from './rule-plan.ts'
 const toKey = ({ hostname, vrf, ip, ingress }: RuleSource) => `${hostname} ${vrf} ${ip} ${ingress}`
 
 /** Senders of one IP version, and the solver that follows their packets. */
-export class RuleSenders {
+export class RuleSenders implements SenderList {
   readonly solver: FlowSolver
-  private readonly senders: readonly RuleSource[]
+  readonly endpoints: readonly RuleSource[]
+  readonly isSparse = true
   private readonly indexes: ReadonlyMap<string, number>
 
   constructor(paths: NetworkPaths, all: readonly RuleSource[], version: 4 | 6) {
     const byKey = new Map(all.filter((one) => one.version === version).map((one) => [toKey(one), one]))
-    this.senders = [...byKey.values()]
+    this.endpoints = [...byKey.values()]
     this.indexes = new Map(byKey.keys().map((key, i) => [key, i]))
-    this.solver = paths.graphs.getSolver(this.senders, version)
+    this.solver = paths.graphs.getSolver(this.endpoints, version)
   }
 
   findIndex(sender: RuleSource): number {
@@ -31,11 +33,11 @@ export class RuleSenders {
   }
 
   getFirst(set: SourceSet): RuleSource {
-    return this.senders[set.findFirst()!]!
+    return this.endpoints[set.findFirst()!]!
   }
 
   list(set: SourceSet): RuleSource[] {
-    return set.list().map((i) => this.senders[i]!)
+    return set.list().map((i) => this.endpoints[i]!)
   }
 }
 

@@ -81,7 +81,7 @@ it('a failover is no loss to the baseline', async () => {
   network.route('pc', '0.0.0.0/0', [`${VIRTUAL}: eth1`], { protocol: 'static' })
   await network.address('gw0', 'eth1', `${VIRTUAL}/24`).learn()
   expect(`${[...network.baseline.values()]}`).toContain('10.0.1.2')
-  expect(`${[...network.baseline.values()]}`).not.toContain(VIRTUAL)
+  expect(`${[...network.baseline.values()]}`).not.toContain(`@${VIRTUAL}`)
   network.drop('address', ({ row }) => row.address === `${VIRTUAL}/24`)
   network.drop('route', ({ row }) => row.prefix === `${VIRTUAL}/32`).address('gw1', 'eth1', `${VIRTUAL}/32`)
   expect(await listFindings(network, 'reachability')).toEqual([])

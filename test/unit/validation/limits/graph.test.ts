@@ -57,7 +57,7 @@ describe('a limit of the graph', () => {
       )
       return (await check(multiplyPaths(await network.learn(), 'spine01', '10.1.2.0/24', stages))).outcome
     }
-    const stages = countStages('MAX_TRACE_STEPS', 'round-trip')
+    const stages = countStages('MAX_TRACE_STEPS', 'trace-steps')
     expect([await checkStages(stages - 6), await checkStages(stages)]).toEqual(['passed', 'cut short'])
   })
 

@@ -14,7 +14,7 @@ it('a TTL must outlast the routers of a path', async () => {
 
 it('a TTL of 1 fails only on an interface with a gateway of that IP version', async () => {
   expect(await listReasons(leafSpine().settings('server01', 'eth1', { ipv4Ttl: 1 }))).toEqual([
-    expect.stringContaining('server01 eth1 sends packets with a TTL of 1'),
+    expect.stringContaining('the TTL of 1 that server01 eth1 gives it expires'),
   ])
   expect(await listReasons(leafSpine().settings('server01', 'eth1', { ipv6HopLimit: 1 }))).toEqual([])
 })

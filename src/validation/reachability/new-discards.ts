@@ -11,8 +11,8 @@ import { getIpVersion } from '../../network/forwarding/packet.ts'
 import { getFact, getTraits } from '../../network/forwarding/stop-traits.ts'
 import { containsSubnet, type IpPrefix, isInSubnet, isPrivate, parsePrefix } from '../../text/net/ip.ts'
 import { CulpritTally, type FailedFlow } from './culprits.ts'
-import { evaluateEdgePairs } from './edge-pairs.ts'
 import type { PairContext } from './pair-context.ts'
+import { evaluateGroups } from './pair-evaluation.ts'
 import { PairGroup, type PairTarget } from './pair-groups.ts'
 
 /** The learner leaves further new rules to its next step, since it stores nothing past its deadline. */
@@ -25,7 +25,7 @@ interface KnownDiscard extends Pick<Expectation, 'sources'> {
 }
 
 /** @param groups all of this IP version, with the endpoints without an agent in the last */
-export function evaluateOutsideParts(
+export function evaluateNewDiscards(
   context: PairContext,
   groups: readonly PairGroup[],
   version: 4 | 6,
@@ -117,11 +117,17 @@ function followPart(
   name: string,
 ): readonly FailedFlow[] {
   const ip = getExampleAddress(parsePrefix(name)!)
-  const exits = whole.repliers.map((i) => ({ ...groups.at(-1)!.ends[i]!, ip, name }))
-  const target = { ...whole, end: { ...whole.end, ip, name }, repliers: [...exits.keys()] }
+  const exits = whole.repliers.map((i) => ({ ...groups.at(-1)!.endpoints[i]!, ip, name }))
+  const target = {
+    ...whole,
+    ip,
+    owners: [name],
+    end: { ...whole.end, ip, name },
+    repliers: [...exits.keys()],
+  }
   const part = new PairGroup(context.graphs.getSolver(exits, getIpVersion(ip)), exits, [target])
   const tally = new CulpritTally(context.snapshot, [])
   const outputs = { tally, observations: undefined, neverWorked: undefined, mislearned: undefined }
-  evaluateEdgePairs({ ...context, ...outputs }, groups, [part])
+  evaluateGroups({ ...context, ...outputs }, groups, [part])
   return tally.flows
 }

@@ -8,11 +8,10 @@ import { forwardingTable } from '../../tables/l3/forwarding.ts'
 import { neighborTable } from '../../tables/l3/neighbor.ts'
 import type { CheckTest, TestFinding } from '../engine/types.ts'
 
-const isSuspect = ({ row }: StoredRow): boolean =>
-  row.hairpin === true || row.ipv4Ttl === 1 || row.ipv6HopLimit === 1
+const isSuspect = ({ row }: StoredRow): boolean => row.hairpin === true
 
-/** Fails the settings that lose traffic in ways that the graph does not model. */
-export const harmfulSettingsTest: CheckTest = {
+/** Fails the bridge ports that reflect frames, from which a switch learns MAC addresses on the wrong port. */
+export const hairpinPortsTest: CheckTest = {
   name: 'Forwarding Settings',
   needs: [],
   selectRows: async (snapshot, selector) =>
@@ -46,16 +45,12 @@ function describeHarm(snapshot: NetworkState, hostname: string, row: Row): strin
       .getRoutes(hostname)
       ?.listGatewayActions()
       .flatMap(({ nextHops }) => nextHops) ?? []
-  const hasGateway = (isIpv6: boolean) =>
-    hops.some((hop) => hop?.interface === port && hop.gateway?.includes(':') === isIpv6)
-  if ((row.ipv4Ttl === 1 && hasGateway(false)) || (row.ipv6HopLimit === 1 && hasGateway(true)))
-    return `${hostname} ${port} sends packets with a TTL of 1, which no router forwards`
   const isBehindPort = (gateway = '') =>
     network
       .findRows(neighborTable, hostname, 'ipAddress', gateway)
       .flatMap(({ macAddress }) => network.findRows(macTable, hostname, 'macAddress', String(macAddress)))
       .some(({ egressPort }) => egressPort === port)
-  const isUplink = row.hairpin === true && hops.some((hop) => isBehindPort(hop?.gateway))
+  const isUplink = hops.some((hop) => isBehindPort(hop?.gateway))
   if (isUplink || isReflecting(network, { hostname, interface: port }))
     return `${hostname} ${port} is in hairpin mode, and reflects the frames of its segment`
   return undefined

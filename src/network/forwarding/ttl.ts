@@ -1,0 +1,31 @@
+import type { Row } from '../../tables/core/table.ts'
+import type { ForwardingView } from './forwarding-view.ts'
+import { getIpVersion } from './packet.ts'
+import type { TracePath } from './path.ts'
+import { markDropped } from './path-outcomes.ts'
+
+/** Returns the TTL that an interface gives the node's own packets, from its row in the `forwarding` table. */
+export function readTtl(settings: Row, version: 4 | 6): number | undefined {
+  const ttl = version === 4 ? settings.ipv4Ttl : settings.ipv6HopLimit
+  return typeof ttl === 'number' ? ttl : undefined
+}
+
+/**
+ * Drops a delivered path that has too many routers. Each takes one from the TTL that the sender has given.
+ */
+export function checkTtl(network: ForwardingView, path: TracePath): TracePath {
+  const { hostname, inRouterIf, outRouterIf, outTunnel } = path.hops[0]!
+  const isOwn = inRouterIf === null && !path.warnings.some(({ code }) => code === 'source-without-agent')
+  if (path.end.verdict !== 'delivered' || !isOwn || outRouterIf === null) return path
+  const version = getIpVersion(path.packet?.destination ?? '')
+  const ttl = readTtl(network.settings.get(hostname, outRouterIf), version)
+  let routers = 0
+  let isInTunnel = outTunnel !== null
+  for (const hop of path.hops.slice(1)) {
+    isInTunnel &&= hop.inTunnel === null
+    if (hop.outRouterIf !== null && !isInTunnel) routers++
+    isInTunnel ||= hop.outTunnel !== null
+  }
+  if (ttl === undefined || ttl > routers) return path
+  return markDropped(path, 'ttl-expired', { hostname, interface: outRouterIf, ttl })
+}

@@ -1,0 +1,101 @@
+/**
+ * Keeps a result until something that it has read changes.
+ *
+ * Example: the outcome for 10.1.2.0/24 reads that subnet's graph, and the last hop to 10.1.2.7 reads which
+ * sources arrive at its gateway. When a distant leaf dies, the outcome is computed again. No new source
+ * arrives, so that value stays the same, and the last hop is kept.
+ */
+
+/** Advances with each change. */
+let now = 0
+/** What the running computation has read so far. */
+let currentReads: Set<Input> | undefined
+
+/** Something that a result may depend on. Its owner reports each read and each change. */
+export class Input {
+  protected changedAt = 0
+
+  markRead(): void {
+    currentReads?.add(this)
+  }
+
+  markChanged(): void {
+    this.changedAt = ++now
+  }
+
+  hasChangedSince(time: number): boolean {
+    return this.changedAt > time
+  }
+}
+
+/** The inputs of one computation. */
+export class ReadSet {
+  private readonly inputs: readonly Input[]
+  private checkedAt = now
+
+  constructor(inputs: Iterable<Input>) {
+    this.inputs = [...inputs]
+  }
+
+  /**
+   * Checks the inputs in the order of their reads, because a later one may exist only for an earlier value.
+   */
+  isCurrent(): boolean {
+    if (this.checkedAt === now) return true
+    for (const input of this.inputs) if (input.hasChangedSince(this.checkedAt)) return false
+    this.checkedAt = now
+    return true
+  }
+}
+
+function collectReads<T>(reads: Set<Input> | undefined, compute: () => T): T {
+  const outer = currentReads
+  currentReads = reads
+  try {
+    return compute()
+  } finally {
+    currentReads = outer
+  }
+}
+
+/** Runs a computation whose reads do not count for the enclosing one. */
+export const ignoreReads = <T>(compute: () => T): T => collectReads(undefined, compute)
+
+/** Like `ignoreReads`, for a caller that decides itself whether to keep the result. */
+export function recordReads<T>(compute: () => T): { readonly value: T; readonly reads: ReadSet } {
+  const inputs = new Set<Input>()
+  const value = collectReads(inputs, compute)
+  return { value, reads: new ReadSet(inputs) }
+}
+
+/** A result that is computed when it is needed. Its readers stay current if its new value is the same. */
+export class Memo<T> extends Input {
+  private readonly compute: (previous: T | undefined) => T
+  private value: T | undefined
+  private reads: ReadSet | undefined
+
+  /** @param compute returns `previous` if that is as good as a new value */
+  constructor(compute: (previous: T | undefined) => T) {
+    super()
+    this.compute = compute
+  }
+
+  get(): T {
+    this.refresh()
+    this.markRead()
+    return this.value as T
+  }
+
+  override hasChangedSince(time: number): boolean {
+    this.refresh()
+    return super.hasChangedSince(time)
+  }
+
+  private refresh(): void {
+    if (this.reads?.isCurrent()) return
+    const { value, reads } = recordReads(() => this.compute(this.value))
+    if (value !== this.value) this.changedAt = now
+    this.value = value
+    this.reads = reads
+  }
+}

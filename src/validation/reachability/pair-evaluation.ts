@@ -1,0 +1,39 @@
+import { evaluateRoundTrips } from '../../network/evaluate/round-trip.ts'
+import { LearnedPairJudge } from './learned-pairs.ts'
+import type { PairContext } from './pair-context.ts'
+import { listPairExpectations } from './pair-expectations.ts'
+import type { PairGroup, PairTrip } from './pair-groups.ts'
+import { RequiredPairJudge } from './required-pairs.ts'
+import { hasProtocolRules, listTunnelExpectations } from './router-expectations.ts'
+
+/**
+ * Evaluates the round trips from some groups to the targets of others, and adds the results to the context.
+ */
+export function evaluateGroups(
+  context: PairContext,
+  senders: readonly PairGroup[],
+  destinations: readonly PairGroup[],
+): void {
+  for (const to of destinations) {
+    const followsTunnels = to.targets[0]?.requirement?.why === 'routers' && hasProtocolRules(context)
+    const expectations = [
+      ...listPairExpectations(context, senders, to),
+      ...(followsTunnels ? listTunnelExpectations(context, to) : []),
+    ]
+    const trips = evaluateRoundTrips(context.evaluation, expectations).filter(isEvaluated)
+    const required = trips.filter(({ expectation }) => expectation.requirement)
+    const requiredJudge = new RequiredPairJudge(context, to, followsTunnels)
+    for (const trip of required) requiredJudge.judgeRequests(trip)
+    for (const trip of required) requiredJudge.conclude(trip)
+    for (const trip of trips.filter(({ expectation }) => expectation.learnable)) {
+      const judge = new LearnedPairJudge(context, trip)
+      judge.judgeRequests()
+      judge.judgeReplies()
+      judge.conclude()
+    }
+  }
+}
+
+/** The tally knows that its time has run out, and says so for the whole test. */
+const isEvaluated = ({ requests, replies }: PairTrip): boolean =>
+  [requests, replies].every((paths) => paths.every(({ verdict }) => verdict !== 'not-evaluated'))
