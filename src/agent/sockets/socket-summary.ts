@@ -16,6 +16,9 @@ const [MIN_EPHEMERAL_PORT, MAX_PRIVILEGED_PORT, NFS_PORT] = [32_768, 1023, 2049]
 /** BGP, MSDP, LDP and MLAG sessions have checks of their own, and end with their link. */
 const SESSION_PORTS: readonly number[] = [179, 639, 646, 5342]
 
+/** The bytes of `::`. */
+const ANY_IPV6_ADDRESS = '\0'.repeat(16)
+
 type Kind = 'listen' | 'connect' | 'outside'
 
 interface Sighting {
@@ -40,10 +43,9 @@ function isOutside(remote: string, local: string): boolean {
   return !isPrivate(`${first}.${second}.`) && !(first === 169 && second === 254)
 }
 
+/** For a socket on whose local port nothing listens. NFS is the one common client on a privileged port. */
 const isClient = ({ localPort, remotePort }: TcpSocket) =>
-  localPort <= MAX_PRIVILEGED_PORT
-    ? remotePort === NFS_PORT
-    : localPort >= MIN_EPHEMERAL_PORT && remotePort < MIN_EPHEMERAL_PORT
+  localPort <= MAX_PRIVILEGED_PORT ? remotePort === NFS_PORT : localPort >= MIN_EPHEMERAL_PORT
 
 const isRouted = (ip: string) => isRoutable(parsePrefix(ip)!) && !isLinkLocal(ip)
 
@@ -55,6 +57,8 @@ export class SocketSummary {
     connect: new Map(),
     outside: new Map(),
   }
+  /** The ports that have had a listener, and have had connections in each sample since. */
+  private acceptingPorts: ReadonlySet<number> = new Set()
   private sampleCount = 0
   private truncatedAt = -Infinity
 
@@ -65,19 +69,29 @@ export class SocketSummary {
   /** @param servers the telemetry servers, whose connections are left out */
   async sample(servers: readonly string[]): Promise<Row[]> {
     this.sampleCount++
-    const ports = new Set<unknown>(this.seen.listen.values().map(({ row }) => row?.port))
+    const ports = new Set<unknown>(this.seen.listen.values().map(({ row }) => row?.port)).union(
+      this.acceptingPorts,
+    )
+    const acceptingPorts = new Set<number>()
     await this.visitSockets(TCP_STATES.listening, (socket) => {
       ports.add(socket.localPort)
-      this.note('listen', socket.readAddress('local'), '', socket.localPort)
+      this.note(
+        'listen',
+        socket.readAddress('local'),
+        socket.isIpv6Only() ? ANY_IPV6_ADDRESS : '',
+        socket.localPort,
+      )
     })
     await this.visitSockets(TCP_STATES.connected, (socket) => {
       const { localPort, remotePort } = socket
       const [local, remote] = [socket.readAddress('local'), socket.readAddress('remote')]
       if (ports.has(localPort)) {
+        acceptingPorts.add(localPort)
         if (isOutside(remote, local)) this.note('outside', local, '', localPort)
       } else if (local !== remote)
         this.note('connect', local, remote, remotePort, isClient(socket) ? undefined : localPort)
     })
+    this.acceptingPorts = acceptingPorts
     const rows = (['listen', 'connect', 'outside'] as const).flatMap((kind) => this.listRows(kind))
     const kind = this.sampleCount - this.truncatedAt <= MAX_IDLE_SAMPLES ? 'truncated' : 'complete'
     return [

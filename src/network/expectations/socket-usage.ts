@@ -1,6 +1,6 @@
 /** What the agents' summaries of their sockets say. */
 
-import type { StoredRow } from '../../tables/core/table.ts'
+import type { Row, StoredRow } from '../../tables/core/table.ts'
 import { MAX_SOCKET_ROWS, socketTable } from '../../tables/host/socket.ts'
 import { formatIp, isRoutable, parsePrefix } from '../../text/net/ip.ts'
 import { getIpVersion } from '../forwarding/packet.ts'
@@ -78,9 +78,10 @@ export function isListening(
   port: number,
 ): boolean | undefined {
   const listRows = (kind: string) => snapshot.findRows(socketTable, hostname, 'kind', kind)
-  // A socket on `::` usually takes IPv4 too.
-  const addresses: unknown[] = [ip, '::', getIpVersion(ip) === 4 && '0.0.0.0']
-  if (listRows('listen').some(({ row }) => row.port === port && addresses.includes(row.address))) return true
+  const isIpv4 = getIpVersion(ip) === 4
+  const takesAddress = ({ address, peer }: Row) =>
+    address === ip || (isIpv4 && address === '0.0.0.0') || (address === '::' && !(isIpv4 && peer === '::'))
+  if (listRows('listen').some(({ row }) => row.port === port && takesAddress(row))) return true
   return listRows('complete').length > 0 ? false : undefined
 }
 

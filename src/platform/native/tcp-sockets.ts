@@ -7,7 +7,9 @@ const [AF_INET, AF_INET6, AF_NETLINK, SOCK_RAW, NETLINK_SOCK_DIAG, IPPROTO_TCP] 
 const [SOCK_DIAG_BY_FAMILY, NLMSG_ERROR, NLMSG_DONE, NLM_F_REQUEST_DUMP] = [20, 2, 3, 0x301]
 const [HEADER_BYTES, REQUEST_BYTES, MAX_READ_BYTES] = [16, 72, 32_768]
 /** Of `struct inet_diag_msg`, after the header. */
-const OFFSETS = { localPort: 20, remotePort: 22, local: 24, remote: 40 }
+const OFFSETS = { localPort: 20, remotePort: 22, local: 24, remote: 40, attributes: 88 }
+/** The attribute that has a listener's option `IPV6_V6ONLY`. */
+const INET_DIAG_SKV6ONLY = 11
 
 /** Masks of TCP states. A connection that is closing has worked, and stays in TIME-WAIT for a minute. */
 export const TCP_STATES = { listening: 1 << 10, connected: (1 << 1) | (1 << 5) | (1 << 6) }
@@ -17,6 +19,8 @@ export interface TcpSocket {
   readonly localPort: number
   readonly remotePort: number
   readAddress(side: 'local' | 'remote'): string
+  /** True for a listener on `::` that takes no IPv4. */
+  isIpv6Only(): boolean
 }
 
 /** Visits the TCP sockets of this network namespace. Rejects if the kernel lacks `tcp_diag`. */
@@ -55,7 +59,12 @@ function visitMessages(bytes: Buffer, family: number, visit: (socket: TcpSocket)
     const isMapped = bytes.readUInt32BE(start + 8) === 0xffff && bytes.readDoubleBE(start) === 0
     return bytes.toString('latin1', isMapped ? start + 12 : start, start + 16)
   }
-  const socket = { localPort: 0, remotePort: 0, readAddress }
+  const isIpv6Only = () => {
+    const isWildcard = family === AF_INET6 && !/[^\0]/.test(readAddress('local'))
+    const attributes = bytes.subarray(at + OFFSETS.attributes, at + bytes.readUInt32LE(at))
+    return isWildcard && readByteAttribute(attributes, INET_DIAG_SKV6ONLY) === 1
+  }
+  const socket = { localPort: 0, remotePort: 0, readAddress, isIpv6Only }
   for (; at < bytes.length; at += (bytes.readUInt32LE(at) + 3) & ~3) {
     const type = bytes.readUInt16LE(at + 4)
     if (type === NLMSG_DONE || type === NLMSG_ERROR) {
@@ -68,4 +77,11 @@ function visitMessages(bytes: Buffer, family: number, visit: (socket: TcpSocket)
     visit(socket)
   }
   return true
+}
+
+/** Each netlink attribute has its length, its type and its value, and is padded to four bytes. */
+function readByteAttribute(attributes: Buffer, type: number): number | undefined {
+  for (let at = 0; at + 4 < attributes.length; at += Math.max(4, (attributes.readUInt16LE(at) + 3) & ~3))
+    if (attributes.readUInt16LE(at + 2) === type) return attributes[at + 4]
+  return undefined
 }

@@ -7,7 +7,7 @@ export const MAX_SOCKET_ROWS = 256
 
 /**
  * A summary of a host's TCP sockets. By `kind`:
- * - `listen`: it listens on `address` and `port`.
+ * - `listen`: it listens on `address` and `port`. `peer` is `::` if a listener on `::` takes no IPv4.
  * - `connect`: it keeps connecting from `address` to `peer` and `port`.
  * - `outside`: clients from outside keep connecting to `address` and `port`.
  * - `complete` or `truncated`: the one row that tells a host without sockets from one that reports none.

@@ -121,7 +121,14 @@ export class ReachJudge {
     }
     const found = pairs.doubtSource(end, members) ?? this.evaluateRequest(end, destination)
     if (end.isTranslated) pairs.result.isTranslated = true
-    if (found) this.addRequests({ ...found, isAcrossGap }, end, members, destination, packet)
+    if (found)
+      this.addRequests(
+        { ...found, isAcrossGap, translatedTo: end.translatedTo },
+        end,
+        members,
+        destination,
+        packet,
+      )
     else if (isHandedOver(stop)) this.leave([end, members], destination, packet)
   }
 

@@ -9,7 +9,10 @@ import type { RuleDestination, RuleProblem } from './rule-parts.ts'
 import type { RulePlan } from './rule-plan.ts'
 import type { RuleSenders, RuleSides } from './rule-senders.ts'
 
-export type PairResult = Pick<RuleProblem, 'verdict' | 'culprit' | 'reason' | 'stop' | 'isAcrossGap'>
+export type PairResult = Pick<
+  RuleProblem,
+  'verdict' | 'culprit' | 'reason' | 'stop' | 'isAcrossGap' | 'translatedTo'
+>
 
 export interface RuleResult {
   pairs: number

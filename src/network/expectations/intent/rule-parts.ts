@@ -42,6 +42,8 @@ export interface RuleProblem {
   readonly isLimit?: true
   /** Set if the packets are sent to another address, which NAT turns into the destination. */
   readonly entrance?: string
+  /** The destination that NAT has given the requests. */
+  readonly translatedTo?: string | undefined
   /** Set if the packets arrive, as far as the agents on both sides of a device without one see. */
   readonly isAcrossGap?: boolean
   /** Set if the requests arrive, and their replies do not. */

@@ -16,6 +16,7 @@ function createSampler() {
         visit({
           localPort: +localPort,
           remotePort: +remotePort,
+          isIpv6Only: () => false,
           readAddress: (side) => toBytes({ local, remote }[side]),
         })
   })
@@ -92,10 +93,23 @@ test('reads real sockets, and takes a mapped address for IPv4', async () => {
 })
 
 test('does not take the clients of a closed listener for servers', async () => {
-  const [sample, accepted] = [
-    createSampler(),
-    ['10.0.0.1:443 198.51.100.7:2000', '10.0.0.1:50051 10.7.7.7:41234'],
-  ]
-  expect(await sample(6, ...accepted)).toEqual(['complete'])
-  expect(await sample(1, '10.0.0.1:50052 10.7.7.7:41234')).toContain('connect 10.0.0.1 10.7.7.7 41234')
+  const sample = createSampler()
+  const accepted = ['10.0.0.1:443 198.51.100.7:2000', '10.0.0.1:50051 10.7.7.7:41234']
+  await sample(1, '0.0.0.0:50051', ...accepted)
+  expect(await sample(300, ...accepted)).toEqual(['complete'])
+})
+
+test('takes one lasting connection to a high port for a client, if nothing has listened on its own', async () => {
+  expect(await createSampler()(6, '10.0.0.1:41234 10.7.7.7:50051')).toContain(
+    'connect 10.0.0.1 10.7.7.7 50051',
+  )
+})
+
+test.for([true, false])('tells whether a real listener on :: takes only IPv6: %s', async (ipv6Only) => {
+  const server = createServer().listen({ host: '::', port: 0, ipv6Only })
+  onTestFinished(() => void server.close())
+  await once(server, 'listening')
+  const { port } = server.address()
+  const rows = await new SocketSummary().sample([])
+  expect(rows).toContainEqual({ kind: 'listen', address: '::', peer: ipv6Only ? '::' : null, port })
 })
