@@ -9,7 +9,7 @@ import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import type { Packet, RoutingPoint, Transport } from '../forwarding/packet.ts'
 import { getLastHop, type TracePath } from '../forwarding/path.ts'
 import { toUnknown, untraceableReasons } from '../forwarding/path-outcomes.ts'
-import { listReplies } from '../forwarding/replies.ts'
+import { checkReplyEnd, listReplies } from '../forwarding/replies.ts'
 import { getTraits } from '../forwarding/stop-traits.ts'
 import type { FlowStop } from '../graph/elements.ts'
 import type { FlowEndpoint } from '../graph/endpoints.ts'
@@ -163,14 +163,9 @@ function findReplyStop(
     source.ip,
   )) {
     if (steps > MAX_TRACE_STEPS || !paths.some(isJudged)) continue
-    const { hostname, inVrf } = getLastHop(paths[0]!)
-    const vrf = hostname === target.hostname ? target.vrf : (inVrf ?? 'default')
-    // A target without an agent is not the last node.
-    for (const path of trace(target.name === undefined ? { hostname, vrf } : target, {
-      ...packet,
-      source: from,
-      destination: to,
-    })) {
+    const start = findReplyStart(paths[0]!, target)
+    for (const traced of trace(start, { ...packet, source: from, destination: to })) {
+      const path = checkReplyEnd(traced, paths, target.ip)
       if (path.end.verdict === 'delivered') continue
       const found = { hostname: getLastHop(path).hostname, stop: path.end }
       if (path.end.verdict === 'dropped') return found
@@ -180,4 +175,15 @@ function findReplyStop(
   if (steps <= MAX_TRACE_STEPS) return unknown
   const { hostname } = target
   return { hostname, stop: toUnknown(untraceableReasons.create('not-read', { hostname })) }
+}
+
+/** A host without an agent is not the last node, so its reply starts where its gateway receives it. */
+function findReplyStart({ hops, end }: TracePath, target: FlowEndpoint): RoutingPoint {
+  if (target.name !== undefined) return target
+  const isBehindNat = end.verdict === 'delivered' && end.interface === ''
+  const gateway = isBehindNat ? hops.findLast(({ outRouterIf }) => outRouterIf !== null) : undefined
+  if (gateway)
+    return { hostname: gateway.hostname, vrf: gateway.outVrf ?? 'default', ingress: gateway.outRouterIf! }
+  const { hostname, inVrf } = hops.at(-1)!
+  return { hostname, vrf: hostname === target.hostname ? target.vrf : (inVrf ?? 'default') }
 }

@@ -102,13 +102,16 @@ function hasExactRoute(
   return network.getRoutes(hostname)?.lookUp(vrf, ip)?.prefix.text === prefix
 }
 
-/** A port that has no carrier, or has gone with its container, has no host. One that is shut down may. */
-function isSwitchedOff(snapshot: NetworkState, { ports }: Attachment): boolean {
+/**
+ * A port that has no carrier, or has gone with its container, has no host. One that is shut down, or a
+ * deleted bond, may have one.
+ */
+function isSwitchedOff(snapshot: NetworkState, { ports, isCabled }: Attachment): boolean {
   return (
     ports.length > 0 &&
     ports.every(({ hostname, interface: name }) => {
       const link = snapshot.findLink(hostname, name)
-      if (!link) return snapshot.rows(linkTable, hostname) !== undefined
+      if (!link) return !isCabled && snapshot.rows(linkTable, hostname) !== undefined
       return link.state !== 'up' && link.adminState !== 'down'
     })
   )

@@ -1,5 +1,7 @@
 import { neighborStateTable, neighborTable } from '../../tables/l3/neighbor.ts'
 import type { Nexthop } from '../../tables/l3/route.ts'
+import { GUEST_PORT_TYPES, listHostOnlyBridges } from '../../tables/link/host-bridges.ts'
+import { linkTable } from '../../tables/link/link.ts'
 import { vrrpTable } from '../../tables/routing/vrrp.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { isInSubnet, isLinkLocal, parsePrefix } from '../../text/net/ip.ts'
@@ -157,9 +159,17 @@ function locateHost(snapshot: NetworkState, { network, endpoints }: NetworkPaths
     const isVague = !edge && ports.some((port) => BRIDGE_TYPES.includes(network.findInterface(port)!.type))
     const locks = ports.map((port) => network.settings.get(port.hostname, port.interface).locked)
     const isLocked = locks.every((lock) => typeof lock === 'boolean') ? locks.includes(true) : undefined
-    const attachment = { mac, subnet, ports, gateways, isLocked }
+    const isCabled = !ports.some((port) => isGuestPort(snapshot, port)) || undefined
+    const attachment = { mac, subnet, ports, gateways, isLocked, isCabled }
     return [[toAgentlessKey(vrf, ip), { attachment, origins, isVague, isSticky: edge?.isSticky }] as const]
   })
+}
+
+/** True for the port of a container or a VM, and for a bridge that has only such ports. */
+function isGuestPort(snapshot: NetworkState, { hostname, interface: name }: PortRef): boolean {
+  const links = (snapshot.rows(linkTable, hostname) ?? []).map(({ row }) => row)
+  const type = snapshot.findLink(hostname, name)?.type
+  return GUEST_PORT_TYPES.includes(type) || (type === 'bridge' && listHostOnlyBridges(links).has(name))
 }
 
 interface ExitRoute {

@@ -74,6 +74,7 @@ const attachmentSchema = z.object({
   ports: portsSchema,
   gateways: portsSchema,
   isLocked: z.boolean().optional(),
+  isCabled: z.boolean().optional(),
   exits: portsSchema.optional(),
   isLearned: z.boolean().optional(),
   isBounded: z.boolean().optional(),

@@ -1,7 +1,7 @@
 import type { Row } from '../../tables/core/table.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { vrrpTable } from '../../tables/routing/vrrp.ts'
-import { containsSubnet } from '../../text/net/ip.ts'
+import { containsSubnet, formatIp } from '../../text/net/ip.ts'
 import { formatPort } from '../cabling/ports.ts'
 import type { RoutePrefix } from '../forwarding/route-registry.ts'
 import { findSubnetOwners, listInterfaceSubnets } from '../graph/endpoints.ts'
@@ -23,7 +23,10 @@ import { SetAlgebra } from './set-algebra.ts'
 /** An expected prefix, and the nodes on which it no longer works. */
 export interface ExpectedRoute extends VrfPrefix, Expectation {
   readonly key: DestinationKey
-  /** Only nodes with current data. An aggregate is `replaced` on those that reach all its parts. */
+  /**
+   * Only nodes with current data. An aggregate is `replaced` on those that reach all its parts, and a policy
+   * table's route on those whose main table takes over.
+   */
   readonly missing: ReadonlyMap<Exclude<PrefixFate, 'routed'> | 'replaced', readonly string[]>
 }
 
@@ -65,10 +68,32 @@ export function compareExpectedRoutes(
     const missing = Map.groupBy(known, (hostname) => {
       const fate = findFate(prefix, hostname)
       const isDelivered = (part: RoutePrefix) => findFate(part, hostname) === 'routed'
-      return fate !== 'routed' && parts.length > 0 && parts.every(isDelivered) ? 'replaced' : fate
+      if (fate === 'routed') return fate
+      const isReplaced =
+        (parts.length > 0 && parts.every(isDelivered)) || fallsThrough(paths, route, hostname)
+      return isReplaced ? 'replaced' : fate
     })
     missing.delete('routed')
     return { ...route, missing: missing as ExpectedRoute['missing'] }
+  })
+}
+
+/**
+ * True if a policy table no longer has a route, and the main table delivers what the rules select for it.
+ * With `to 10.255.0.2 lookup 100`, the default route of table 100 was only ever used for that address.
+ */
+function fallsThrough(paths: NetworkPaths, { vrf, prefix }: VrfPrefix, hostname: string): boolean {
+  const { network } = paths
+  const covering = network.getRoutes(hostname)!.lookUp(vrf, getFirstAddress(prefix), prefix.length)
+  if (!vrf.startsWith('table-') || covering) return false
+  const rules = network.getRouter(hostname).rules[prefix.version].filter(({ table }) => table === vrf)
+  return rules.every(({ selectors, isInverted }) => {
+    const selected = isInverted ? undefined : selectors.find(({ field }) => field === 'to')?.prefix
+    const isNarrower = selected && containsSubnet(prefix, selected)
+    const used = isNarrower
+      ? network.routes.registry.register(`${formatIp(selected)}/${selected.length}`)!
+      : prefix
+    return createPrefixFateLookup(paths, used, false)({ hostname, vrf: 'default' }) === 'routed'
   })
 }
 

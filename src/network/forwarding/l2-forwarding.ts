@@ -368,8 +368,12 @@ export class L2Forwarder {
     yield* ended.filter(({ clue }) => clue === 'underlay')
     if (reached.length > 0) return yield* reached
     const likeliest = explainFlood(this.network, mac, ended, copy.flooded)
-    const [port] = this.network.recall(mac).listPorts(mac)
-    if (likeliest) yield likeliest
+    const remembered = this.network.recall(mac).listPorts(mac)
+    const [port] = remembered
+    const isBehindIngress = remembered.some((one) => one.hostname === hostname && one.interface === from)
+    // Its port is not cut off: a container on the sender's own interface may only have left.
+    if (isBehindIngress) yield markDropped(path, 'sent-back', { hostname, interface: from! })
+    else if (likeliest) yield likeliest
     else if (flooded) return
     else if (!port) yield markDropped(path, 'mac-nowhere', facts)
     else yield markDropped(path, 'port-cut-off', { ...port, mac, sender: `${hostname} ${bridge.name}` })

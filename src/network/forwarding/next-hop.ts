@@ -31,6 +31,7 @@ import {
 } from './path-outcomes.ts'
 import { findAnsweringMac } from './polled-switch.ts'
 import { getTraits } from './stop-traits.ts'
+import { findSubnetClash } from './subnet-clash.ts'
 import type { Underlay } from './vxlan-tunnel.ts'
 
 /** An IP address that is reached directly through a port. */
@@ -62,7 +63,10 @@ export class NextHopSender {
     const out = nextHop && this.network.links(hostname).get(nextHop.interface)
     const stopAt = (way: string) =>
       markUntraceable(path, untraceableReasons.create('not-followed', { hostname, way }))
-    if (nextHop?.overlay && this.network.isPolled(hostname)) yield* this.sendThroughVni(nextHop, path)
+    const isDirect = out?.type === 'bridge' && nextHop!.gateway === undefined && nextHop!.encap === undefined
+    const clash = isDirect && findSubnetClash(this.network, { hostname, interface: out.name }, ip)
+    if (clash) yield { ...path, end: clash }
+    else if (nextHop?.overlay && this.network.isPolled(hostname)) yield* this.sendThroughVni(nextHop, path)
     else if (!out && this.network.isPolled(hostname))
       yield markNotProvided(
         path,

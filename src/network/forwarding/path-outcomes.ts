@@ -114,6 +114,16 @@ export const dropReasons = defineCatalog({
     (f) =>
       `${f.hostname} ${f.interface}, the port of ${f.mac}, is no longer in the VLAN or bridge of ${f.sender}`,
   ),
+  'subnet-clash': defineMessage(
+    { ...tunnelTo, peerHostname: safeNameSchema },
+    (f) =>
+      `${f.hostname} ${f.interface} has a subnet that contains ${f.ip}, so the packets never leave for ${f.peerHostname}`,
+  ),
+  'reply-untranslated': defineMessage(
+    { ...node, ip: safeNameSchema, source: safeNameSchema },
+    (f) =>
+      `the reply bypasses the NAT on ${f.hostname}, and comes from ${f.source} instead of ${f.ip}; hairpin NAT is missing`,
+  ),
   'ttl-expired': defineMessage(
     { ...port, ttl: numberFactSchema },
     (f) => `the TTL of ${f.ttl} that ${f.hostname} ${f.interface} gives it expires on the way`,

@@ -129,3 +129,9 @@ export function getPathMtu({ hops }: Pick<PartialPath, 'hops'>): number | null {
   const mtus = hops.flatMap(({ mtu }) => mtu ?? [])
   return mtus.length > 0 ? Math.min(...mtus) : null
 }
+
+/**
+ * True if the first node of a path sends the packet, rather than receives it from a device without an agent.
+ */
+export const isOwnPacket = ({ hops, warnings }: PartialPath): boolean =>
+  hops[0]!.inRouterIf === null && !warnings.some(({ code }) => code === 'source-without-agent')

@@ -1,5 +1,7 @@
 import { getTransport, type Packet } from './packet.ts'
 import type { TracePath } from './path.ts'
+import { getLastHop, isOwnPacket } from './path.ts'
+import { markDropped } from './path-outcomes.ts'
 
 /** The packet of a trace, apart from its addresses. */
 export type PacketTemplate = Pick<Packet, 'transport' | 'request' | 'doubts'>
@@ -51,4 +53,32 @@ export function listReplies(sent: PacketTemplate, paths: readonly TracePath[], s
       },
     }
   })
+}
+
+/**
+ * Drops a reply that arrives, but that its sender cannot use.
+ * @param requests the delivered paths of the request that it answers
+ * @param ip the address to which that request was sent
+ */
+export function checkReplyEnd(reply: TracePath, requests: readonly TracePath[], ip: string): TracePath {
+  const { end, packet, hops } = reply
+  if (end.verdict !== 'delivered' || !packet || packet.doubts || requests.length === 0) return reply
+  // A node on the way, or the replier itself, also has the sender's address.
+  const { hostname } = getLastHop(reply)
+  const senders = requests.map((request) => request.hops[0]!)
+  if (
+    end.interface !== '' &&
+    requests.every(isOwnPacket) &&
+    !senders.some((hop) => hop.hostname === hostname)
+  )
+    return markDropped(reply, 'wrong-receiver', {
+      hostname,
+      ip: packet.destination,
+      owner: senders[0]!.hostname,
+    })
+  // Ping takes a reply from any address. With br_netfilter, a node also translates what it only bridges.
+  const nat = packet.request?.translations.find(({ side }) => side === 'destination')
+  const isBypassed = nat !== undefined && !hops.some((hop) => hop.hostname === nat.hostname)
+  if (!isBypassed || getTransport(packet).protocol === 'icmp' || (packet.source ?? ip) === ip) return reply
+  return markDropped(reply, 'reply-untranslated', { hostname: nat.hostname, ip, source: packet.source! })
 }

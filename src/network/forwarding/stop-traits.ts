@@ -71,6 +71,8 @@ const DROP_TRAITS: Readonly<Record<DropReason['code'], DropTraits>> = {
   'off-link': {},
   'sent-outside': { mayIsolate: true, lacksRoute: true },
   'port-cut-off': { lacksMacEntry: true },
+  'subnet-clash': { mayIsolate: true },
+  'reply-untranslated': {},
   'ttl-expired': {},
   'wrong-receiver': {},
   untranslated: {},

@@ -2,6 +2,7 @@ import type { Row } from '../../tables/core/table.ts'
 import type { ForwardingView } from './forwarding-view.ts'
 import { getIpVersion } from './packet.ts'
 import type { TracePath } from './path.ts'
+import { isOwnPacket } from './path.ts'
 import { markDropped } from './path-outcomes.ts'
 
 /** Returns the TTL that an interface gives the node's own packets, from its row in the `forwarding` table. */
@@ -14,9 +15,8 @@ export function readTtl(settings: Row, version: 4 | 6): number | undefined {
  * Drops a delivered path that has too many routers. Each takes one from the TTL that the sender has given.
  */
 export function checkTtl(network: ForwardingView, path: TracePath): TracePath {
-  const { hostname, inRouterIf, outRouterIf, outTunnel } = path.hops[0]!
-  const isOwn = inRouterIf === null && !path.warnings.some(({ code }) => code === 'source-without-agent')
-  if (path.end.verdict !== 'delivered' || !isOwn || outRouterIf === null) return path
+  const { hostname, outRouterIf, outTunnel } = path.hops[0]!
+  if (path.end.verdict !== 'delivered' || !isOwnPacket(path) || outRouterIf === null) return path
   const version = getIpVersion(path.packet?.destination ?? '')
   const ttl = readTtl(network.settings.get(hostname, outRouterIf), version)
   let routers = 0

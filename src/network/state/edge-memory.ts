@@ -13,6 +13,8 @@ export interface Attachment {
   readonly gateways: readonly PortRef[]
   /** True for a host on a locked bridge port, as with 802.1X. Undefined if that is not known. */
   readonly isLocked?: boolean | undefined
+  /** True for a host whose ports do not come and go with a container or a VM. */
+  readonly isCabled?: boolean | undefined
   /** The interfaces by which a default route leaves, unless they are too many. */
   readonly exits?: readonly PortRef[] | undefined
   /** True for a prefix that a routing protocol announces. */

@@ -21,7 +21,7 @@ import {
   untraceableReasons,
 } from '../../network/forwarding/path-outcomes.ts'
 import { UNBOUND_SOURCE } from '../../network/forwarding/policy-rules.ts'
-import { listReplies, type PacketTemplate } from '../../network/forwarding/replies.ts'
+import { checkReplyEnd, listReplies, type PacketTemplate } from '../../network/forwarding/replies.ts'
 import { listSourceAddresses } from '../../network/forwarding/source-address.ts'
 import {
   findTraceStarts,
@@ -228,12 +228,12 @@ export async function traceReturn(
         ...new Map(reply.paths.flatMap(({ exit }) => (exit ? [[formatPort(exit), exit]] : []))).values(),
       ]
       const request = { from: reply.from ?? to.ip, to: { ip: reply.to ?? ip }, packet: reply.packet }
-      results.push(
-        await traceForward(network, {
-          ...request,
-          ...(exits.length > 0 ? { exits } : repliers.length > 0 && { hostnames: repliers }),
-        }),
-      )
+      const result = await traceForward(network, {
+        ...request,
+        ...(exits.length > 0 ? { exits } : repliers.length > 0 && { hostnames: repliers }),
+      })
+      const checked = result.paths.map((path) => checkReplyEnd(path, reply.paths, normalizeIp(to.ip)))
+      results.push({ ...result, paths: checked })
     }
     return {
       ...results[0]!,

@@ -1,7 +1,7 @@
 import type { Row } from '../core/table.ts'
 
 /** The bridge ports that lead to a container or VM of the same host, or nowhere. */
-const GUEST_PORT_TYPES: readonly unknown[] = ['veth', 'tun', 'tap', 'netkit', 'dummy']
+export const GUEST_PORT_TYPES: readonly unknown[] = ['veth', 'tun', 'tap', 'netkit', 'dummy']
 
 /**
  * Lists the bridges of a host that no frame can leave, such as those of Docker, libvirt and LXC.

@@ -10,7 +10,7 @@ import type {
 import type { RulePlan } from '../../network/expectations/intent/rule-plan.ts'
 import { isOnSubnet } from '../../network/expectations/intent/violation-search.ts'
 import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
-import { isListening } from '../../network/expectations/socket-usage.ts'
+import { isListening, listTruncatedHosts } from '../../network/expectations/socket-usage.ts'
 import { isHandedOver } from '../../network/forwarding/gaps.ts'
 import type { PathStop } from '../../network/forwarding/path.ts'
 import { toDrop } from '../../network/forwarding/path-outcomes.ts'
@@ -18,11 +18,15 @@ import { isFilterDrop } from '../../network/forwarding/stop-traits.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { socketTable } from '../../tables/host/socket.ts'
-import { toUnknownOutcome } from '../engine/row-tests.ts'
+import { WHOLE_NETWORK } from '../engine/evaluate.ts'
+import { toFinding, toUnknownOutcome } from '../engine/row-tests.ts'
 import type { CheckTest } from '../engine/types.ts'
 import { createTally } from '../reachability/forwarding-paths.ts'
 import { isIdleStop } from '../reachability/idle-hosts.ts'
 import { toFailedFlows } from './failed-flows.ts'
+
+/** It lasts in a healthy network, so it makes the result unknown without a lost coverage alert. */
+const FULL_SUMMARY = 'its socket summary is full, so its newer flows are not checked'
 
 /** Checks that the network still carries the flows that the agents have seen in steady use. */
 export const learnedFlowsTest: CheckTest = {
@@ -33,7 +37,8 @@ export const learnedFlowsTest: CheckTest = {
     // Each run also lets the learner look at the sockets.
     snapshot.noteRead(socketTable, '')
     const flows = evaluateLearnedFlows(snapshot)
-    if (flows.length === 0) return () => ({ checked: 0, findings: [] })
+    const truncated = new Set(listTruncatedHosts(snapshot))
+    if (flows.length + truncated.size === 0) return () => ({ checked: 0, findings: [] })
     const tally = createTally(snapshot)
     for (const evaluated of flows) {
       if (evaluated.pairs > 0)
@@ -45,11 +50,12 @@ export const learnedFlowsTest: CheckTest = {
       }
     }
     const evaluateHost = tally.createEvaluator(new Set(hostnames))
-    if (flows.every(({ skipped }) => skipped.length === 0)) return evaluateHost
-    const { findings: late } = toUnknownOutcome('some flows were not evaluated in time', 'deadline')
+    const isLate = flows.some(({ skipped }) => skipped.length > 0)
+    const late = isLate ? toUnknownOutcome('some flows were not evaluated in time', 'deadline').findings : []
     return (hostname) => {
       const outcome = evaluateHost(hostname)
-      return { ...outcome, findings: [...outcome.findings, ...late] }
+      const limited = truncated.has(hostname) ? [toFinding({ unknown: FULL_SUMMARY }, WHOLE_NETWORK)] : []
+      return { ...outcome, findings: [...outcome.findings, ...late, ...limited] }
     }
   },
 }
@@ -58,9 +64,12 @@ const toMisdelivery = ({ culprit, example: { destination } }: RuleProblem): Path
   toDrop('wrong-receiver', { hostname: culprit!, ip: destination.ip, owner: destination.owner!.hostname })
 
 /** True where a healthy path leaves what agents see: at a device without one, or at a host that is off. */
-export const isOutOfSight = ({ verdict, stop, example }: RuleProblem): boolean =>
+export const isOutOfSight = ({ verdict, stop, example, translatedTo }: RuleProblem): boolean =>
   verdict === 'unknown' &&
-  (!stop || isHandedOver(stop) || stop.isLinkGap === true || isOnSubnet(stop, example.destination.ip))
+  (!stop ||
+    isHandedOver(stop) ||
+    stop.isLinkGap === true ||
+    isOnSubnet(stop, translatedTo ?? example.destination.ip))
 
 /** Names some sources of a flow as the baseline does. */
 export function listClients(

@@ -3,6 +3,8 @@ import { recallAgentless } from '../../network/expectations/agentless-endpoints.
 import { observeAgentless } from '../../network/expectations/agentless-observer.ts'
 import { Baseline, formatLossId, type Loss, NO_SOURCES } from '../../network/expectations/baseline.ts'
 import { getSourceHost, qualifySource } from '../../network/expectations/baseline-keys.ts'
+import { hasRuleFeed } from '../../network/expectations/discarding-rules.ts'
+import { HostCensus } from '../../network/expectations/host-census.ts'
 import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
 import { listMissingHosts, type MissingHost } from '../../network/expectations/missing-hosts.ts'
 import { MAX_REENTRIES } from '../../network/forwarding/gaps.ts'
@@ -33,6 +35,9 @@ const MAX_DURATION_MS = 15_000
 export const LIMIT_REASONS = {
   gaps: `over ${MAX_REENTRIES} gateways have no agent, so the paths across them are not checked`,
   prefixes: 'it has too many outside prefixes, so the filters and replies of the longest are not checked',
+  hosts:
+    'there are more hosts without an agent than can be watched, so the loss of the others is not checked',
+  rules: 'its rules that drop addresses count as a block list, so a new one for the outside is not checked',
 }
 
 /** Computes, both ways, whether loopbacks, VTEPs, gateways and hosts reach each other. */
@@ -42,30 +47,46 @@ export const forwardingTest: CheckTest = {
   settleMs: CONVERGENCE_TIME_MS,
   selectRows: selectReachabilityRows,
   createEvaluator(snapshot, hostnames = snapshot.hostnames) {
-    const [tally, baseline, selected] = [
-      evaluatePairs(snapshot),
-      Baseline.of(snapshot.baseline),
-      new Set(hostnames),
-    ]
+    const tally = evaluatePairs(snapshot)
+    const baseline = Baseline.of(snapshot.baseline)
+    const selected = new Set(hostnames)
     const skipped = tally.isComplete
       ? []
       : toUnknownOutcome('some pairs were not evaluated in time', 'deadline').findings
     const evaluatePaths = tally.createEvaluator(selected)
     const missing = listMissingHosts(snapshot, findPaths(snapshot).network, baseline)
     const byHost = Map.groupBy(missing, ({ hostname }) => hostname)
-    const limits = [
-      [LIMIT_REASONS.gaps, tally.leftOut.values().find((hostname) => selected.has(hostname))] as const,
-      ...[...new Set(baseline.boundedExits)].map((hostname) => [LIMIT_REASONS.prefixes, hostname] as const),
-    ]
+    const limits = Map.groupBy(listLimits(snapshot, tally, hostnames), ({ hostname }) => hostname)
     return (hostname) => {
       const { findings, ...counts } = evaluatePaths(hostname)
       const lost = (byHost.get(hostname) ?? []).map(toMissingHostFinding)
-      const limited = limits.flatMap(([unknown, node]) =>
-        node === hostname ? toFinding({ unknown }, WHOLE_NETWORK) : [],
+      const limited = (limits.get(hostname) ?? []).map(({ reason }) =>
+        toFinding({ unknown: reason }, WHOLE_NETWORK),
       )
       return { ...counts, findings: [...findings, ...lost, ...skipped, ...limited] }
     }
   },
+}
+
+/** Lists the limits that are reached, each with a checked host to report it on. */
+function listLimits(
+  snapshot: NetworkState,
+  tally: CulpritTally,
+  hostnames: readonly string[],
+): { readonly reason: string; readonly hostname: string }[] {
+  const baseline = Baseline.of(snapshot.baseline)
+  const selected = new Set(hostnames)
+  const behindGap = tally.leftOut.values().find((hostname) => selected.has(hostname))
+  const hasOutside = baseline.list('outside').length > 0
+  const nodesByLimit = {
+    gaps: behindGap === undefined ? [] : [behindGap],
+    prefixes: [...new Set(baseline.boundedExits)],
+    hosts: snapshot.keep(HostCensus).isFull(snapshot) ? hostnames.slice(0, 1) : [],
+    rules: hasOutside ? hostnames.filter((hostname) => hasRuleFeed(snapshot, hostname)) : [],
+  }
+  return Object.entries(nodesByLimit).flatMap(([limit, nodes]) =>
+    nodes.map((hostname) => ({ reason: LIMIT_REASONS[limit as keyof typeof nodesByLimit], hostname })),
+  )
 }
 
 function toMissingHostFinding(host: MissingHost): TestFinding {

@@ -94,6 +94,8 @@ function formatDropTitle(stop: PathStop): string | undefined {
     case 'resolution-filtered':
     case 'filter-rule':
       return `a packet filter on ${hostname} drops traffic (${rule})`
+    case 'subnet-clash':
+      return `the subnet on ${hostname} ${getFact(stop, 'interface')} hides hosts that are elsewhere`
     case 'gateway-unknown':
       return `${hostname} uses the gateway ${getFact(stop, 'ip')}, which no node has`
     case 'wrong-neighbor':

@@ -211,9 +211,31 @@ describe('a loss', () => {
     expect((await ask(network, 'check-reachability')).verdict).toBe('passed')
   })
 
+  it.for([
+    ['::', 'not listening'],
+    [null, 'delivered'],
+  ])('tells an IPv4 flow to a listener on :: with the peer %s: %s', async ([peer, state]) => {
+    const network = await putSocket(connect(), 'server02', 'complete').learn()
+    putSocket(network, 'server02', 'listen', '::', 5432, peer)
+    expect(await listFlows(network)).toEqual([expect.stringContaining(`${NAME} ${state}: `)])
+  })
+
+  it('counts behind a node port, whose pod has no agent', async () => {
+    const network = putSocket(connect(), 'server02', 'complete')
+    const podMac = '02:42:00:00:00:07'
+    network.link('server02', 'cni0', { type: 'bridge' })
+    network.link('server02', 'veth7', { type: 'veth', master: 'cni0' })
+    network.address('server02', 'cni0', '10.244.0.1/24').neighbor('server02', 'cni0', '10.244.0.7', podMac)
+    network.learned('server02', podMac, 'veth7', { bridge: 'cni0', vlan: null })
+    putChain(network, 'server02', 'prerouting', ['tcp dport 5432 dnat ip to 10.244.0.7:8080'], 'nat')
+    expect(countFlows(await network.learn())).toBe(1)
+    expect((await listFlows(network))[0]).toMatch(/ (delivered|unverified): /)
+    expect((await listFlows(putChain(network, 'server02', 'forward', ['drop'])))[0]).toMatch(/ dropped: /)
+  })
+
   it('is none if a server without an agent is switched off', async () => {
     const network = await connect(await createEdgeNetwork().learn(), 5432, DB.ip).learn()
-    network.drop('link', ({ row }) => row.interface === 'swp7')
+    network.change('leaf02', 'swp7', { state: 'down' })
     expect((await listFlows(network))[0]).toMatch(/ gone: /)
     expect((await ask(network, 'check-reachability')).verdict).toBe('passed')
   })

@@ -11,7 +11,7 @@ import { listBaselineWarnings } from '../../../../src/validation/checks/reachabi
 import { planLearning } from '../../../../src/validation/monitor/baseline-edits.ts'
 import { evaluatePairs } from '../../../../src/validation/reachability/forwarding-paths.ts'
 import { listNumbers, listSides, readLimit, runCheck } from '../../../support/limits.ts'
-import { AlertPipeline } from '../../../support/notifier/alert-pipeline.ts'
+import { createPipeline, listPages } from '../../../support/notifier/change-pages.ts'
 import {
   ageOut,
   attachHost,
@@ -42,19 +42,6 @@ async function traceBoth(network: FakeNetwork, to: string, from: string): Promis
   return [...paths, ...back.paths].some(({ unverified }) => unverified) && verdict === 'delivered'
     ? 'not verified'
     : verdict
-}
-
-function createPipeline(network: FakeNetwork): AlertPipeline {
-  const pipeline = new AlertPipeline(network)
-  pipeline.tables = [...pipeline.tables, 'neighbor', 'neighbor-state', 'mac', 'ruleset']
-  return pipeline
-}
-
-/** Returns the pages of a change, once the live checks have learned the healthy network. */
-async function listPages(create: () => FakeNetwork, change: Change): Promise<string[]> {
-  const pipeline = await createPipeline(await create().learn()).run(5)
-  const { pages } = await pipeline.report(change(create())).run(25)
-  return pages.filter((page) => !page.startsWith('INFO'))
 }
 
 const dropForwarded =

@@ -81,7 +81,7 @@ testAtScale('past MAX_DISCARDS_PER_NODE, the rules are a block list, and the out
   }
   const [at, past] = listSides('MAX_DISCARDS_PER_NODE')
   expect(await describeWith(at)).toEqual(['failed', false])
-  expect(await describeWith(past)).toEqual(['passed', true])
+  expect(await describeWith(past)).toEqual(['unknown', true])
 })
 
 it('a rule for what the exit has always discarded is no loss', async () => {

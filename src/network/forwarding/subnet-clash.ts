@@ -1,0 +1,53 @@
+/**
+ * A subnet on a bridge for containers or VMs hides the hosts that have those addresses elsewhere.
+ *
+ * Example: Docker gives br9 on server04 the address 172.16.10.254/24. The packets for 172.16.10.50, which is
+ * behind leaf02, then stay on that bridge.
+ */
+import type { Row } from '../../tables/core/table.ts'
+import { neighborTable } from '../../tables/l3/neighbor.ts'
+import { listHostOnlyBridges } from '../../tables/link/host-bridges.ts'
+import { linkTable } from '../../tables/link/link.ts'
+import { lldpTable } from '../../tables/link/lldp.ts'
+import type { PortRef } from '../cabling/ports.ts'
+import type { ForwardingView } from './forwarding-view.ts'
+import type { PathStop } from './path.ts'
+import { toDrop } from './path-outcomes.ts'
+
+/** Returns the drop of a packet that a node sends straight to an address on such a bridge. */
+export function findSubnetClash(network: ForwardingView, bridge: PortRef, ip: string): PathStop | undefined {
+  const { hostname } = bridge
+  if (!isGuestBridge(network, bridge)) return undefined
+  if (
+    network
+      .findRows(neighborTable, hostname, 'ipAddress', ip)
+      .some((row) => row.interface === bridge.interface)
+  )
+    return undefined
+  const owners = network.findPortsByIp(ip)
+  const places = [
+    ...owners,
+    ...network
+      .recall(ip)
+      .listHosts(ip)
+      .flatMap(({ ports }) => ports),
+  ]
+  // A bridge that has lost its last port is no clash, and each Docker host has the same containers'
+  // addresses.
+  const isCabledHere = (owner: PortRef) =>
+    network.cabling.listPeersBelow(owner).some((peer) => network.resolveHost(peer.hostname) === hostname)
+  if (places.length === 0 || owners.some(isCabledHere)) return undefined
+  if (places.some((place) => place.hostname === hostname || isGuestBridge(network, place))) return undefined
+  return toDrop('subnet-clash', { ...bridge, ip, peerHostname: places[0]!.hostname })
+}
+
+/** True for a bridge that no frame can leave, and for its ports. */
+function isGuestBridge(network: ForwardingView, port: PortRef): boolean {
+  const { hostname } = port
+  const link = network.findInterface(port)
+  const name = link?.type === 'bridge' ? link.name : link?.master
+  if (!name || network.isPolled(hostname)) return false
+  const hasNeighbor = (row: Row) =>
+    network.findRows(lldpTable, hostname, 'interface', String(row.interface)).length > 0
+  return listHostOnlyBridges(network.rowsIfKnown(linkTable, hostname), hasNeighbor).has(name)
+}

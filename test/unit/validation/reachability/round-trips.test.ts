@@ -1,0 +1,208 @@
+import { describe, expect, it } from 'vitest'
+import { countHostSlots } from '../../../../src/network/expectations/host-census.ts'
+import { listNumbers, runCheck } from '../../../support/limits.ts'
+import { listPages } from '../../../support/notifier/change-pages.ts'
+import { ageOut, attachHost, createEdgeNetwork, DB } from '../../../support/query/edge-network.ts'
+import { linkLocal } from '../../../support/query/fake-network.ts'
+import { putChain } from '../../../support/query/fake-rulesets.ts'
+import { ask, DATABASE, listFlows, parseRule, putSocket, WEB } from '../../../support/query/flows.ts'
+import { suspendDeadlines, testAtScale } from '../../../support/thorough.ts'
+import { getMac, leafSpine, traceJson } from '../../query/trace/helpers.ts'
+
+const check = (network) => runCheck(network, 'reachability')
+const withdraw = (network, prefix, node) =>
+  network.drop('route', ({ hostname, row }) => hostname === node && row.prefix === prefix)
+const listErrors = ({ paths }) => [...new Set(paths.flatMap(({ errors }) => errors.map(({ code }) => code)))]
+
+/** Adds a bridge for containers, as Docker does. */
+function addGuestBridge(network, hostname, address) {
+  network.link(hostname, 'br9', { type: 'bridge' })
+  network.link(hostname, 'v1', { type: 'veth', master: 'br9' })
+  return network.address(hostname, 'br9', address)
+}
+
+describe('a small TTL', () => {
+  it.for([
+    ['server01', 3, 'dropped'],
+    ['server01', 4, 'delivered'],
+    ['server02', 3, 'dropped'],
+  ])('on %s, of %i, is %s for the check, a rule and a flow alike', async ([hostname, ipv4Ttl, verdict]) => {
+    const network = await putSocket(leafSpine(), 'server01', 'connect', WEB, 5432, DATABASE).learn()
+    network.settings(hostname, 'eth1', { ipv4Ttl })
+    const rules = await parseRule('from: server01, reach: server02')
+    const judge = async (tests) => (await ask(network, 'check-reachability', rules, { tests })).verdict
+    const expected = verdict === 'dropped' ? 'failed' : 'passed'
+    expect((await check(network)).outcome).toBe(expected)
+    expect(await judge('3')).toBe(expected)
+    expect(await listFlows(network)).toEqual([expect.stringContaining(` ${verdict}: `)])
+  })
+})
+
+describe('a further address of a host', () => {
+  const SECOND = '10.1.2.102'
+  const create = () => {
+    const network = leafSpine().address('server02', 'eth1', `${SECOND}/24`)
+    return network.neighbor('leaf02', 'swp1', SECOND, getMac(network, 'server02', 'eth1'))
+  }
+  const createVirtual = () =>
+    create().put('vrrp', 'server02', {
+      interface: 'eth1',
+      vrid: 7,
+      family: 'ipv4',
+      daemon: 'keepalived',
+      addresses: [SECOND],
+      state: 'master',
+    })
+  const discard = (network) => network.route('spine01', `${SECOND}/32`, [], { type: 'blackhole' })
+
+  it.for([
+    ['a second address', create],
+    ['a virtual address', createVirtual],
+  ])('pages when only %s is cut off', async ([, createNetwork]) => {
+    expect(await listPages(createNetwork, discard)).toEqual([
+      expect.stringMatching(/^CRITICAL spine01 drops .*10\.1\.2\.102/),
+    ])
+  })
+
+  it('pages no one when it is removed', async () => {
+    expect(await listPages(create, leafSpine)).toEqual([])
+  })
+})
+
+it('the Internet is lost if the exit sends its replies back to the provider', async () => {
+  const network = withdraw(await createEdgeNetwork({ hasNat: true }).learn(), '10.1.1.0/24', 'leaf02')
+  const { endpoints } = await ask(network, 'endpoints')
+  expect(endpoints).toContainEqual(expect.objectContaining({ name: 'Internet', state: 'partly lost' }))
+  expect(await check(network)).toMatchObject({ outcome: 'failed', unknownNodes: [] })
+})
+
+describe('a host without an agent', () => {
+  it('pages no one when it was a container on the interface of a server, and has left', async () => {
+    const create = () => {
+      const network = ageOut(createEdgeNetwork()).node('server03')
+      const nic = network.link('server03', 'eth1')
+      network.address('server03', 'eth1', '172.16.10.3/24').cable('leaf02', 'swp8', 'server03', 'eth1')
+      network.route('server03', '0.0.0.0/0', ['172.16.10.1: eth1'])
+      network.neighbor('server03', 'eth1', '172.16.10.1', getMac(network, 'leaf02', 'br10'))
+      for (const [ip, mac] of [
+        ['172.16.10.3', nic],
+        [DB.ip, DB.mac],
+      ])
+        network
+          .neighbor('leaf02', 'br10', ip, mac)
+          .learned('leaf02', mac, 'swp8', { bridge: 'br10', vlan: null })
+      return network
+    }
+    expect(await listPages(create, ageOut)).toEqual([])
+    expect((await check(ageOut(await create().learn()))).outcome).toBe('passed')
+  })
+
+  it.for([
+    ['bond', 'failed'],
+    ['veth', 'passed'],
+  ])('behind a %s that is deleted: %s', async ([type, outcome]) => {
+    const network = createEdgeNetwork()
+    network.link('leaf02', 'swp6', { master: 'swp7' })
+    await network.change('leaf02', 'swp7', { type, members: ['swp6'], active: ['swp6'] }).learn()
+    ageOut(network).drop('link', ({ hostname, row }) => hostname === 'leaf02' && row.interface === 'swp7')
+    expect((await check(network)).outcome).toBe(outcome)
+  })
+})
+
+describe('a subnet that is used twice', () => {
+  it('is blamed on the host whose bridge hides the other one', async () => {
+    const pages = await listPages(createEdgeNetwork, (network) =>
+      addGuestBridge(network, 'server01', '172.16.10.254/24'),
+    )
+    expect(pages).toEqual([expect.stringMatching(/^CRITICAL the subnet on server01 br9 hides hosts/)])
+  })
+
+  it('pages no one if nothing has reached the other one', async () => {
+    const create = () => addGuestBridge(leafSpine(), 'server02', '172.17.0.1/24')
+    expect(
+      await listPages(create, (network) => addGuestBridge(network, 'server01', '172.17.0.2/24')),
+    ).toEqual([])
+  })
+})
+
+describe('a policy table that is emptied', () => {
+  const create = () =>
+    leafSpine()
+      .rules('leaf01', ['from all to 10.1.2.0/24', 'lookup 100'])
+      .route('leaf01', '0.0.0.0/0', [`${linkLocal('spine01', 'swp1')}: swp51`], {
+        vrf: 'table-100',
+        protocol: 'static',
+      })
+  const empty = (network) => network.drop('route', ({ row }) => row.vrf === 'table-100')
+
+  it('is no loss while the main table delivers what its rule selects', async () => {
+    expect((await check(empty(await create().learn()))).outcome).toBe('passed')
+  })
+
+  it('is a loss otherwise', async () => {
+    const network = withdraw(await create().learn(), '10.1.2.0/24', 'leaf01')
+    expect((await check(empty(network))).outcome).toBe('failed')
+  })
+})
+
+describe('a reply that arrives is dropped', () => {
+  it('at a node that also has the address of the sender', async () => {
+    const { back } = await traceJson(
+      leafSpine().address('server02', 'lo', `${WEB}/32`),
+      DATABASE,
+      'server01',
+      {
+        bidir: true,
+      },
+    )
+    expect(listErrors(back)).toEqual(['wrong-receiver'])
+  })
+
+  it.for([
+    ['without', [], ['reply-untranslated']],
+    ['with', ['ip saddr 172.16.10.0/24 masquerade'], []],
+  ])('if it bypasses the NAT: %s hairpin NAT', async ([, rules, errors]) => {
+    const network = createEdgeNetwork()
+    for (const n of [3, 4]) {
+      const server = `server0${n}`
+      const nic = network.node(server).link(server, 'eth1')
+      network.link('leaf01', `swp${n}`, { master: 'br30' })
+      network.address(server, 'eth1', `172.16.10.${n}/24`).cable('leaf01', `swp${n}`, server, 'eth1')
+      network.route(server, '0.0.0.0/0', ['172.16.10.1: eth1'])
+      network.neighbor('leaf02', 'br10', `172.16.10.${n}`, nic)
+      network.learned('leaf02', nic, 'swp8', { bridge: 'br10', vlan: null })
+    }
+    // Both servers are behind one switch, which is cabled to the router.
+    network.link('leaf01', 'br30', { type: 'bridge' })
+    network.link('leaf01', 'swp8', { master: 'br30' })
+    network.cable('leaf01', 'swp8', 'leaf02', 'swp8')
+    putChain(network, 'leaf02', 'prerouting', ['ip daddr 203.0.113.2 dnat ip to 172.16.10.4'], 'nat')
+    putChain(network, 'leaf02', 'postrouting', rules, 'nat')
+    const { back } = await traceJson(network, '203.0.113.2', 'server03', { bidir: true, 'dst-port': '443' })
+    expect(listErrors(back)).toEqual(errors)
+  })
+})
+
+describe('a limit that is reached never passes', () => {
+  testAtScale('that of the hosts without an agent', async () => {
+    suspendDeadlines()
+    const network = createEdgeNetwork()
+    for (const n of listNumbers(800)) network.node(`node${n}`)
+    network.address('leaf02', 'br10', '172.17.0.1/16')
+    for (const n of listNumbers(countHostSlots(800)))
+      attachHost(network, { ip: `172.17.1.${n}`, mac: `02:98:00:00:00:${n.toString(16).padStart(2, '0')}` })
+    // The provider holds a slot until it is known as a gateway.
+    await network.learn()
+    expect(await check(await network.learn())).toMatchObject({
+      outcome: 'unknown',
+      unknownNodes: [{ reason: expect.stringContaining('more hosts without an agent than can be watched') }],
+    })
+  })
+
+  it.for([
+    ['complete', 'passed'],
+    ['truncated', 'unknown'],
+  ])('a summary of sockets that is %s: %s', async ([kind, outcome]) => {
+    expect((await check(await putSocket(leafSpine(), 'server01', kind).learn())).outcome).toBe(outcome)
+  })
+})
