@@ -1,0 +1,102 @@
+import { describe, expect, test, vi } from 'vitest'
+import { RoutedClos } from '../../../bench/routed-clos.ts'
+import { Flow } from '../../../src/network/graph/flow.ts'
+import { loadReachability } from '../../../src/query/checks/baseline-handler.ts'
+import { forwardingTest } from '../../../src/validation/reachability/forwarding-paths.ts'
+import { FakeNetwork } from '../../support/query/fake-network.ts'
+import { agent, NOW } from '../../support/query/fake-reader.ts'
+import { SharedModel } from '../../support/query/shared-model.ts'
+import { suspendDeadlines } from '../../support/thorough.ts'
+
+const LEAF_COUNT = 6
+const HOSTS_PER_LEAF = 8
+
+const clos = new RoutedClos({
+  pods: 1,
+  leavesPerPod: LEAF_COUNT,
+  supersPerPlane: 0,
+  hostsPerLeaf: HOSTS_PER_LEAF,
+})
+const tablesByNode = new Map(clos.generateTables())
+
+const listRows = (hostname) =>
+  [...tablesByNode.get(hostname)].flatMap(([table, rows]) => rows.map((row) => [table, hostname, row]))
+
+function createNetwork(hostnames = clos.hostnames) {
+  const network = new FakeNetwork()
+  for (const hostname of hostnames) {
+    network.agents.set(hostname, agent(hostname))
+    for (const row of listRows(hostname)) network.put(...row)
+  }
+  return network
+}
+
+/** Evaluates all pairs. A walk follows one class of packets through a graph. */
+async function evaluate(model) {
+  suspendDeadlines()
+  using run = vi.spyOn(Flow.prototype, 'run')
+  const outcomes = await model.run(async (sources) => {
+    const snapshot = await loadReachability(sources, NOW)
+    const evaluateHost = forwardingTest.createEvaluator(snapshot)
+    return snapshot.hostnames.toSorted().map((hostname) => evaluateHost(hostname))
+  })
+  return {
+    walks: run.mock.calls.length,
+    pairs: outcomes.reduce((sum, { checked }) => sum + checked, 0),
+    reasons: outcomes.flatMap(({ findings }) => findings.map(({ reason }) => reason)),
+  }
+}
+
+async function start(network = createNetwork()) {
+  const model = new SharedModel(await network.learn())
+  return { network, model, first: await evaluate(model) }
+}
+
+const toChanges = (fault) =>
+  clos
+    .listChanges(fault, 2)
+    .map(({ table, hostname, healthy, broken }) => [table, hostname, broken ?? healthy, !broken])
+
+describe('the walks of an evaluation', () => {
+  test('grow with the addresses, not with the pairs', async () => {
+    const { first } = await start()
+    expect(first.walks).toBeLessThan(first.pairs / 10)
+  })
+
+  test('are none without a change', async () => {
+    const { model } = await start()
+    expect((await evaluate(model)).walks).toBe(0)
+  })
+
+  test('are none after a route that no address uses', async () => {
+    const { model } = await start()
+    const [table, hostname, route] = listRows('spine1-1').findLast(([name]) => name === 'route')
+    model.write([[table, hostname, { ...route, prefix: '198.18.0.0/24' }]])
+    expect((await evaluate(model)).walks).toBe(0)
+  })
+
+  test.for(['blackhole', 'dead switch'])('are only for the addresses that a %s touches', async (fault) => {
+    const { network, model, first } = await start()
+    model.write(toChanges(fault))
+    const { walks, reasons } = await evaluate(model)
+    expect(walks).toBeLessThan(first.walks / 2)
+    expect(reasons).not.toEqual([])
+    expect(reasons).toEqual((await evaluate(new SharedModel(network))).reasons)
+  })
+
+  test('are none after an empty node has joined', async () => {
+    const { network, model } = await start()
+    network.agents.set('new', agent('new'))
+    expect((await evaluate(model)).walks).toBe(0)
+  })
+})
+
+test('a host that joins gets the results of a full evaluation', async () => {
+  const newcomer = 'host1-3-4'
+  const { network, model } = await start(createNetwork(clos.hostnames.filter((name) => name !== newcomer)))
+  network.agents.set(newcomer, agent(newcomer))
+  model.write([...listRows(newcomer), ...toChanges('blackhole')])
+  const { pairs, reasons } = await evaluate(model)
+  expect(reasons).not.toEqual([])
+  expect(await evaluate(new SharedModel(network))).toMatchObject({ pairs, reasons })
+})

@@ -1,0 +1,62 @@
+import { expect, test, vi } from 'vitest'
+import { Input, ignoreReads, Memo } from '../../../src/network/memo/memo.ts'
+
+function createValue(value) {
+  const input = new Input()
+  return {
+    get() {
+      input.markRead()
+      return value
+    },
+    set(next) {
+      value = next
+      input.markChanged()
+    },
+  }
+}
+
+test('a result is computed again only after a change of something that it has read', () => {
+  const mtu = createValue(1500)
+  const other = createValue(0)
+  const compute = vi.fn(() => mtu.get() - 40 + ignoreReads(() => other.get()))
+  const mss = new Memo(compute)
+  expect(mss.get()).toBe(1460)
+  other.set(0)
+  expect(mss.get()).toBe(1460)
+  expect(compute).toHaveBeenCalledTimes(1)
+  mtu.set(9000)
+  expect(mss.get()).toBe(8960)
+})
+
+test('a change stops at a result that comes out the same', () => {
+  const mtu = createValue(9000)
+  const isJumbo = new Memo(() => mtu.get() > 1500)
+  const describe = vi.fn(() => (isJumbo.get() ? 'jumbo' : 'standard'))
+  const label = new Memo(describe)
+  label.get()
+  mtu.set(9216)
+  expect(label.get()).toBe('jumbo')
+  expect(describe).toHaveBeenCalledTimes(1)
+  mtu.set(1500)
+  expect(label.get()).toBe('standard')
+})
+
+test('a result that only an earlier value has needed is not computed again', () => {
+  const route = createValue({ gateway: '10.0.0.1' })
+  const gateway = new Memo(() => route.get().gateway)
+  const nextHop = new Memo(() => (route.get() ? gateway.get() : 'none'))
+  nextHop.get()
+  route.set(undefined)
+  expect(nextHop.get()).toBe('none')
+})
+
+test('a computation that has thrown is tried again', () => {
+  const compute = vi
+    .fn(() => 1)
+    .mockImplementationOnce(() => {
+      throw new Error('out of time')
+    })
+  const memo = new Memo(compute)
+  expect(() => memo.get()).toThrow('out of time')
+  expect(memo.get()).toBe(1)
+})
