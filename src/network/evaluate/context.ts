@@ -35,6 +35,10 @@ export class EvaluationContext {
     this.hasTime = hasTime
   }
 
+  get hostnames(): readonly string[] {
+    return this.snapshot.hostnames
+  }
+
   /** False if there are too many gateways to tell where a packet comes back, or none. */
   get crossesGaps(): boolean {
     return this.gateways.length > 0 && this.gateways.length <= MAX_REENTRIES

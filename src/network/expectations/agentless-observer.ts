@@ -1,6 +1,6 @@
 import { neighborStateTable, neighborTable } from '../../tables/l3/neighbor.ts'
 import type { Nexthop } from '../../tables/l3/route.ts'
-import { GUEST_PORT_TYPES, listHostOnlyBridges } from '../../tables/link/host-bridges.ts'
+import { GUEST_PORT_TYPES } from '../../tables/link/host-bridges.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { vrrpTable } from '../../tables/routing/vrrp.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
@@ -167,9 +167,12 @@ function locateHost(snapshot: NetworkState, { network, endpoints }: NetworkPaths
 
 /** True for the port of a container or a VM, and for a bridge that has only such ports. */
 function isGuestPort(snapshot: NetworkState, { hostname, interface: name }: PortRef): boolean {
-  const links = (snapshot.rows(linkTable, hostname) ?? []).map(({ row }) => row)
-  const type = snapshot.findLink(hostname, name)?.type
-  return GUEST_PORT_TYPES.includes(type) || (type === 'bridge' && listHostOnlyBridges(links).has(name))
+  const link = snapshot.findLink(hostname, name)
+  const ports =
+    link?.type === 'bridge'
+      ? snapshot.findRows(linkTable, hostname, 'master', name).map(({ row }) => row)
+      : [link]
+  return ports.every((port) => GUEST_PORT_TYPES.includes(port?.type))
 }
 
 interface ExitRoute {

@@ -107,14 +107,32 @@ const defineAddressTypeField = (side: 'source' | 'destination') =>
 
 const choose = <T>(truth: Truth, yes: T, no: T) => (truth === undefined ? undefined : truth ? yes : no)
 
-const icmpNumber = defineRangeField(({ isReply, version, resolution }) => {
+const icmpNumber = defineRangeField(({ isReply, version, resolution, message }) => {
   if (resolution) return toPoint(resolution === 'reply' ? 136 : 135)
+  if (message === 'too-big') return toPoint(version === 4 ? 3 : 2)
   return toPoint(version === 4 ? choose(isReply, 0, 8) : choose(isReply, 129, 128))
 })
-const icmpName = defineWordField(({ isReply, resolution }) => {
+const icmpName = defineWordField(({ isReply, version, resolution, message }) => {
   if (resolution) return resolution === 'reply' ? 'nd-neighbor-advert' : 'nd-neighbor-solicit'
+  if (message === 'too-big') return version === 4 ? 'destination-unreachable' : 'packet-too-big'
   return choose(isReply, 'echo-reply', 'echo-request')
 })
+
+/** nft prints a code by the name that it has in a `destination-unreachable`, whatever the type. */
+const ICMP_CODES = {
+  'net-unreachable': 0,
+  'host-unreachable': 1,
+  'prot-unreachable': 2,
+  'port-unreachable': 3,
+  'frag-needed': 4,
+  'net-prohibited': 9,
+  'host-prohibited': 10,
+  'admin-prohibited': 13,
+}
+const icmpCode = defineNamedField(
+  ({ message, version }) => (message === 'too-big' && version === 4 ? ICMP_CODES['frag-needed'] : 0),
+  ICMP_CODES,
+)
 
 const readEtherType = (packet: FilterPacket) => (isArp(packet) ? 'arp' : packet.version === 4 ? 'ip' : 'ip6')
 
@@ -126,7 +144,9 @@ const matchPacketType =
   }
 
 /** Rules that read or write the connection do nothing to a packet without one. */
-export const hasConnection: Condition = ({ state }) => state && (state === 'new' || state === 'established')
+export const hasConnection: Condition = ({ state }) => state && state !== 'invalid' && state !== 'untracked'
+
+const isAnswer = (state: FilterPacket['state']): boolean => state === 'established' || state === 'related'
 
 function matchStatus(value: string): Condition {
   if (value !== 'dnat' && value !== 'snat') return UNKNOWN_CONDITION
@@ -152,9 +172,10 @@ export const fields = {
   input: defineInterfaceField('input'),
   output: defineInterfaceField('output'),
   icmpType: { equals: (value) => (/^\d/.test(value) ? icmpNumber : icmpName).equals(value) },
+  icmpCode,
   arpOperation: defineWordField(({ resolution }) => resolution),
   state: defineWordField(({ state }) => state),
-  direction: defineWordField(({ state }) => state && (state === 'established' ? 'reply' : 'original')),
+  direction: defineWordField(({ state }) => state && (isAnswer(state) ? 'reply' : 'original')),
   status: { equals: matchStatus },
   unknown: { equals: () => UNKNOWN_CONDITION },
 } satisfies Record<string, Field>
@@ -184,7 +205,7 @@ export function defineTupleField(direction: string, side: NatAction['side'], isP
   const requestSide = direction === 'original' ? side : OTHER_SIDE[side]
   const field = isPort ? fields.sourcePort : fields.source
   const toView = (packet: FilterPacket): FilterPacket => {
-    const own = packet.state === 'established' ? OTHER_SIDE[requestSide] : requestSide
+    const own = isAnswer(packet.state) ? OTHER_SIDE[requestSide] : requestSide
     const translation = packet.translations.find((one) => one.side === requestSide)
     const { ip, port } = translation?.[direction === 'original' ? 'from' : 'to'] ?? {
       ip: packet[own],
@@ -217,7 +238,11 @@ export function matchTcpFlags(mask: readonly string[], expected: readonly string
   if (![...mask, ...expected].every((name) => TCP_FLAGS.has(name))) return UNKNOWN_CONDITION
   const toBits = (names: readonly string[]) => names.reduce((bits, name) => bits | TCP_FLAGS.get(name)!, 0)
   const [maskBits, bits] = [toBits(mask), toBits(expected)]
-  return ({ isReply }) => choose(isReply, (18 & maskBits) === bits, (2 & maskBits) === bits)
+  const matches = (...flags: string[]) => (toBits(flags) & maskBits) === bits
+  const isData = matches('ack')
+  const isSynAck = matches('syn', 'ack')
+  const isSyn = matches('syn')
+  return ({ isReply, message }) => (message === 'data' ? isData : choose(isReply, isSynAck, isSyn))
 }
 
 /**

@@ -15,6 +15,7 @@ import { type IpsetLookup, matchIpset } from './ipsets.ts'
 import { maskMark, toMark, UNKNOWN_MARK, xorMarks } from './marks.ts'
 import {
   type Condition,
+  matchAll,
   matchAny,
   negate,
   type PacketUpdate,
@@ -60,8 +61,12 @@ const matchState = matchList({
   equals: (value) => (value === 'dnat' || value === 'snat' ? fields.status : fields.state).equals(value),
 })
 const matchIcmpType: OptionParser = ([value = '']) => {
-  const [type = '', code = '0'] = value.split('/')
-  return type === 'any' ? () => true : code === '0' ? fields.icmpType.equals(type) : () => false
+  const [type = '', code] = value.split('/')
+  const conditions = [
+    ...(type === 'any' ? [] : [fields.icmpType.equals(type)]),
+    ...(code === undefined ? [] : [fields.icmpCode.equals(code)]),
+  ]
+  return (packet) => matchAll(conditions, packet)
 }
 const [matchSourcePort, matchDestinationPort] = [
   matchList(fields.sourcePort),

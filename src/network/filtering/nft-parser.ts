@@ -56,6 +56,7 @@ const SELECTORS = new Map<string, Selector>([
     ...toEntries(`th ${name}`, [field, IS_IP]),
   ]),
   ['icmp type', [fields.icmpType, isProtocol('icmp')]],
+  ['icmp code', [fields.icmpCode, isProtocol('icmp')]],
   ['icmpv6 type', [fields.icmpType, isProtocol('icmpv6')]],
   ['meta l4proto', [fields.protocol, IS_IP]],
   ['meta nfproto', [fields.version]],

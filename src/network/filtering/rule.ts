@@ -23,6 +23,9 @@ export interface Translation {
   readonly by: RuleRef
 }
 
+/** A later packet of a connection: a TCP segment with data, or the ICMP error that it is too big. */
+export type FollowUp = 'data' | 'too-big'
+
 /** A packet as one hook sees it. What is undefined is not known. */
 export interface FilterPacket {
   readonly hook: string
@@ -33,12 +36,13 @@ export interface FilterPacket {
   readonly destination: string | undefined
   /** The IP protocol number. An ICMP packet is an echo request, and a TCP segment a SYN, or their replies. */
   readonly protocol: number | undefined
+  readonly message?: FollowUp | undefined
   readonly sourcePort: Port
   readonly destinationPort: Port
   /** In bytes, with the IP header. */
   readonly size: number | undefined
   readonly isReply: Truth
-  readonly state: 'new' | 'established' | 'invalid' | 'untracked' | undefined
+  readonly state: 'new' | 'established' | 'related' | 'invalid' | 'untracked' | undefined
   /** True after `notrack`. */
   readonly isUntracked: Truth
   readonly mark: Mark

@@ -2,6 +2,7 @@ import { type Row, toListItems } from '../../tables/core/table.ts'
 import { memoizeText } from '../../text/text-cache.ts'
 import { parseAddresses } from './fields.ts'
 import { parseIptablesRule } from './iptables-parser.ts'
+import { type MssClamp, parseClamp } from './mss-clamps.ts'
 import { parseNftRule } from './nft-parser.ts'
 import type { Rule } from './rule.ts'
 
@@ -38,6 +39,7 @@ export interface Ruleset {
   /** True if a rule looks up the route back to the source. */
   readonly readsRoutes: boolean
   readonly readsSizes: boolean
+  readonly clamps: readonly MssClamp[]
   /** No rule tells apart two ports that lie between the same bounds. */
   listPortBounds(): number[]
   /** The destination ports that the rules name. Of a range, it has the ends. */
@@ -67,6 +69,7 @@ const isChain = ({ type }: Row): boolean => type !== 'set' && type !== 'large-se
 /** Compiles a node's rows of the `ruleset` table. */
 export function compileRuleset(rows: readonly Row[], digest = ''): Ruleset {
   const bases: (BaseChain & { readonly hook: string })[] = []
+  const clamps: MssClamp[] = []
   const ipsets = new Map(rows.filter(({ kind }) => kind === 'ipset').map((row) => [row.name, row]))
   for (const table of Map.groupBy(rows, (row) => `${row.kind} ${row.family} ${row.tableName}`)) {
     const [prefix, members] = table
@@ -95,6 +98,7 @@ export function compileRuleset(rows: readonly Row[], digest = ''): Ruleset {
       const rules = Array.isArray(row.entries)
         ? omitNestedRules(toListItems(row.entries)).flatMap(parse).map(applyLimit)
         : UNREPORTED_RULES
+      clamps.push(...toListItems(row.entries).flatMap((text) => parseClamp(text, parse) ?? []))
       const chain = { name: `${prefix} ${row.name}`, rules, siblings }
       siblings.set(String(row.name), chain)
       if (typeof row.hook !== 'string') continue
@@ -131,6 +135,7 @@ export function compileRuleset(rows: readonly Row[], digest = ''): Ruleset {
     altersConnections: mentions(/notrack|ct mark set|-j CONNMARK/i),
     readsRoutes: mentions(/fib saddr .*oif|-m rpfilter/),
     readsSizes: mentions(SIZE_MATCH),
+    clamps,
     listPortBounds: () => listPortBounds(texts),
     listDropped: () => listDropped(active),
     listPorts: () => [...new Set(texts.flatMap((text) => text.match(PORT_NUMBER) ?? []).map(Number))],

@@ -8,7 +8,8 @@ import { type Chooser, listBranches } from '../filtering/choices.ts'
 import { PROTOCOLS } from '../filtering/fields.ts'
 import { evaluateHook, type Hook, type HookResult, isIpHook } from '../filtering/hook-evaluator.ts'
 import { type Mark, NO_MARK, toMark, UNKNOWN_MARK } from '../filtering/marks.ts'
-import type { FilterPacket, RuleRef, Truth } from '../filtering/rule.ts'
+import type { MssClamp } from '../filtering/mss-clamps.ts'
+import { type FilterPacket, matchAll, type RuleRef, type Truth } from '../filtering/rule.ts'
 import { compileRuleset, type Ruleset } from '../filtering/ruleset.ts'
 import type { NetworkTables } from './network-tables.ts'
 import {
@@ -144,6 +145,12 @@ export class NodeFilter {
     return step
   }
 
+  /** Lists the clamps that may change a SYN. The chains that lead to their rules are not looked at. */
+  listClamps(place: FilterPlace, syn: Packet): MssClamp[] {
+    const seen = this.toFilterPacket('forward', place, syn, () => undefined)
+    return this.ruleset.clamps.filter(({ conditions }) => matchAll(conditions, seen) !== false)
+  }
+
   /** True if the node has a route back to a source: if `isStrict`, through the interface that received it. */
   hasReverseRoute(at: RoutingPoint, { source, destination }: Packet, isStrict: boolean, mark: Mark): Truth {
     const { network, hostname } = this
@@ -218,7 +225,7 @@ export class NodeFilter {
     const { at, egress, bridgePorts, isTagged = false } = place
     const { resolution, request, nodeMark } = packet
     const version = getIpVersion(packet.destination || (packet.source ?? ''))
-    const { protocol, sourcePort, destinationPort, ipProtocol, isLongLived } = getTransport(packet)
+    const { protocol, sourcePort, destinationPort, ipProtocol, isLongLived, message } = getTransport(packet)
     // Depending on the hook and on the kernel, rules see the interface or the device of its VRF.
     const toNames = (name: string) =>
       name === '' || at.vrf === 'default' || !isIpHook(hook) ? [name] : [name, at.vrf]
@@ -237,6 +244,7 @@ export class NodeFilter {
           : isArp
             ? 0
             : PROTOCOLS[protocol === 'icmp' && version === 6 ? 'icmpv6' : protocol],
+      message,
       sourcePort,
       destinationPort,
       size: isArp ? undefined : resolution ? NEIGHBOR_DISCOVERY_BYTES : getPacketSize(packet),
@@ -264,11 +272,12 @@ export class NodeFilter {
 
   /** A node that has not seen the request takes its reply for an invalid packet or, in UDP, for a new one. */
   private findState(packet: Packet): FilterPacket['state'] {
-    const { protocol, isLongLived } = getTransport(packet)
+    const { protocol, isLongLived, message } = getTransport(packet)
     if (!packet.request) return isLongLived ? undefined : 'new'
     const { alwaysTrackedBy, everTrackedBy, connections } = packet.request
     const { isUntracked } = connections?.find(this.isOwn) ?? { isUntracked: false }
-    if (isUntracked === false && alwaysTrackedBy.includes(this.hostname)) return 'established'
+    if (isUntracked === false && alwaysTrackedBy.includes(this.hostname))
+      return message === 'too-big' ? 'related' : 'established'
     if (!isUntracked && (!everTrackedBy || everTrackedBy.includes(this.hostname))) return undefined
     return protocol === 'udp' ? 'new' : 'invalid'
   }

@@ -1,5 +1,5 @@
 import type { Mark } from '../filtering/marks.ts'
-import type { Port, Translation, Truth } from '../filtering/rule.ts'
+import type { FollowUp, Port, Translation, Truth } from '../filtering/rule.ts'
 
 /** The header fields that forwarding depends on. By default it is a ping. */
 export interface Packet {
@@ -37,6 +37,7 @@ export interface Packet {
 export interface Transport {
   /** `any` stands for every packet between two addresses. */
   readonly protocol: 'icmp' | 'tcp' | 'udp' | 'any'
+  readonly message?: FollowUp | undefined
   readonly sourcePort?: Port
   readonly destinationPort?: Port
   /** In bytes, with the IP header. */

@@ -6,7 +6,7 @@
  */
 import type { Row } from '../../tables/core/table.ts'
 import { neighborTable } from '../../tables/l3/neighbor.ts'
-import { listHostOnlyBridges } from '../../tables/link/host-bridges.ts'
+import { GUEST_PORT_TYPES } from '../../tables/link/host-bridges.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import type { PortRef } from '../cabling/ports.ts'
@@ -46,8 +46,10 @@ function isGuestBridge(network: ForwardingView, port: PortRef): boolean {
   const { hostname } = port
   const link = network.findInterface(port)
   const name = link?.type === 'bridge' ? link.name : link?.master
-  if (!name || network.isPolled(hostname)) return false
+  if (!name || network.links(hostname).get(name)?.type !== 'bridge' || network.isPolled(hostname))
+    return false
   const hasNeighbor = (row: Row) =>
     network.findRows(lldpTable, hostname, 'interface', String(row.interface)).length > 0
-  return listHostOnlyBridges(network.rowsIfKnown(linkTable, hostname), hasNeighbor).has(name)
+  const ports = network.findRows(linkTable, hostname, 'master', name)
+  return ports.every((row) => GUEST_PORT_TYPES.includes(row.type) && !hasNeighbor(row))
 }

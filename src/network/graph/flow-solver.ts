@@ -26,8 +26,8 @@ export const toUdpKind = (udpPort: number): PacketKind =>
 const transportKinds = new Map<string, PacketKind>()
 
 export function toPacketKind(transport: Transport, isReply?: true): PacketKind {
-  const { protocol, sourcePort, destinationPort, size } = transport
-  const key = `${protocol} ${sourcePort} ${destinationPort} ${size} ${isReply}`
+  const { protocol, sourcePort, destinationPort, size, message } = transport
+  const key = `${protocol} ${sourcePort} ${destinationPort} ${size} ${message} ${isReply}`
   if (!transportKinds.has(key)) transportKinds.set(key, { transport, ...(isReply && { isReply }) })
   return transportKinds.get(key)!
 }

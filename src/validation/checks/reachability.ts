@@ -21,6 +21,7 @@ import { announcedBridgesTest } from '../reachability/announced-bridges.ts'
 import { expectedRoutesTest } from '../reachability/expected-routes.ts'
 import { forwardingTest } from '../reachability/forwarding-paths.ts'
 import { hairpinPortsTest } from '../reachability/hairpin-ports.ts'
+import { largePacketsTest } from '../reachability/large-packets.ts'
 import { listLossWarnings } from '../reachability/lost-adjacencies.ts'
 import { PROBE_TEST_TABLES, probeTest } from '../reachability/probe-results.ts'
 import { queueDropsTest } from '../reachability/queue-drops.ts'
@@ -49,6 +50,7 @@ export const reachabilityCheck: CheckDefinition = {
     queueDropsTest,
     hairpinPortsTest,
     learnedFlowsTest,
+    largePacketsTest,
   ],
   async prepare({ intent }) {
     const intentTest = await intent().then(createIntentTest, () => unreadIntentTest)

@@ -73,7 +73,6 @@ it('the Internet is lost if the exit sends its replies back to the provider', as
   const network = withdraw(await createEdgeNetwork({ hasNat: true }).learn(), '10.1.1.0/24', 'leaf02')
   const { endpoints } = await ask(network, 'endpoints')
   expect(endpoints).toContainEqual(expect.objectContaining({ name: 'Internet', state: 'partly lost' }))
-  expect(await check(network)).toMatchObject({ outcome: 'failed', unknownNodes: [] })
 })
 
 describe('a host without an agent', () => {

@@ -1,0 +1,133 @@
+import type { Diagnosis } from '../../contracts/alerts/diagnosis.ts'
+import { EvaluationContext } from '../../network/evaluate/context.ts'
+import { type BlackHole, listBlackHoles } from '../../network/evaluate/path-mtu.ts'
+import { listSizeDrops, type SizeDrop } from '../../network/evaluate/size-filters.ts'
+import { listAgentlessEndpoints, recallAgentless } from '../../network/expectations/agentless-endpoints.ts'
+import { Baseline } from '../../network/expectations/baseline.ts'
+import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
+import { getFact, identifyStop } from '../../network/forwarding/stop-traits.ts'
+import { type FlowEndpoint, getEndpointName } from '../../network/graph/endpoints.ts'
+import { findPaths } from '../../network/graph/path-model.ts'
+import type { NetworkState } from '../../network/state/network-state.ts'
+import { formatShortList } from '../../text/format/short-list.ts'
+import { toUnknownOutcome } from '../engine/row-tests.ts'
+import type { CheckTest, TestFinding } from '../engine/types.ts'
+import { CONVERGENCE_TIME_MS } from './required-pairs.ts'
+
+const MAX_DURATION_MS = 5000
+const IP_VERSIONS = [4, 6] as const
+
+/** Fails the paths that carry pings and TCP handshakes, but not full segments. */
+export const largePacketsTest: CheckTest = {
+  name: 'Large Packets',
+  needs: [],
+  settleMs: CONVERGENCE_TIME_MS,
+  selectRows: selectReachabilityRows,
+  createEvaluator(snapshot) {
+    const deadlineMs = performance.now() + MAX_DURATION_MS
+    let isComplete = true
+    const byNode = Map.groupBy(
+      listLosses(snapshot, () => (isComplete &&= performance.now() < deadlineMs)),
+      ({ hostname }) => hostname,
+    )
+    const late = isComplete
+      ? []
+      : toUnknownOutcome('some paths were not evaluated in time', 'deadline').findings
+    return (hostname) => {
+      const findings = (byNode.get(hostname) ?? []).map(toFinding)
+      return { checked: findings.length, findings: [...findings, ...late] }
+    }
+  },
+}
+
+/** What one rule, or one interface, costs. */
+interface SizeLoss {
+  readonly hostname: string
+  /** Identifies it on its node. */
+  readonly subject: string
+  readonly title: string
+  readonly cause: string
+  readonly sources: readonly FlowEndpoint[]
+  readonly targets: readonly FlowEndpoint[]
+  readonly otherNodes: readonly string[]
+}
+
+function listLosses(snapshot: NetworkState, hasTime: () => boolean): SizeLoss[] {
+  const paths = findPaths(snapshot)
+  const { graphs, endpoints } = paths
+  // Both faults take a packet filter. `check mtu` finds the links that lose large frames by themselves.
+  if (!graphs.hasFilters) return []
+  const agentless = recallAgentless(paths, Baseline.of(snapshot.baseline))
+  const context = new EvaluationContext(snapshot, paths, agentless.gateways, hasTime)
+  const listEnds = () => [
+    ...endpoints.routers.filter(({ isPrimary }) => isPrimary),
+    ...endpoints.hosts,
+    ...listAgentlessEndpoints(snapshot, paths, agentless).flatMap((one) =>
+      one.isAttached ? one.entries : [],
+    ),
+  ]
+  const readsSizes = graphs.nodes.facts.values().some(({ ruleset }) => ruleset?.readsSizes)
+  const drops = readsSizes
+    ? IP_VERSIONS.flatMap((version) => listSizeDrops(context, listEnds(), version))
+    : []
+  const holes = IP_VERSIONS.flatMap((version) => listBlackHoles(context, endpoints.hosts, version))
+  return [
+    ...Map.groupBy(drops, ({ end }) => identifyStop(end.stop))
+      .values()
+      .map(toFilterLoss),
+    ...Map.groupBy(holes, ({ hop }) => `${hop.hostname} ${hop.outRouterIf}`)
+      .values()
+      .map(toBlackHoleLoss),
+  ]
+}
+
+function toFilterLoss(drops: readonly SizeDrop[]): SizeLoss {
+  const { hostname, stop } = drops[0]!.end
+  const rule = getFact(stop, 'rule')
+  return {
+    hostname,
+    subject: `size ${getFact(stop, 'chain')} ${rule}`,
+    title: `a packet filter on ${hostname} drops large packets (${rule})`,
+    cause: stop.reason.sentence,
+    sources: drops.flatMap(({ sources }) => sources),
+    targets: drops.flatMap(({ targets }) => targets),
+    otherNodes: [],
+  }
+}
+
+function toBlackHoleLoss(holes: readonly BlackHole[]): SizeLoss {
+  const { hop, errorEnd } = holes[0]!
+  const port = `${hop.hostname} ${hop.outRouterIf}`
+  return {
+    hostname: hop.hostname,
+    subject: `mtu ${hop.outRouterIf}`,
+    title: `${port} is an MTU black hole`,
+    cause: `${port} carries only ${hop.mtu} bytes, nothing clamps the MSS to that, and its ICMP error is lost: ${errorEnd.stop.reason.sentence}`,
+    sources: holes.flatMap(({ alike }) => alike),
+    targets: holes.map(({ receiver }) => receiver),
+    otherNodes: [...new Set(holes.map((hole) => hole.errorEnd.hostname))],
+  }
+}
+
+function toFinding({ subject, title, cause, sources, targets, otherNodes }: SizeLoss): TestFinding {
+  const listNames = (ends: readonly FlowEndpoint[]) => [...new Set(ends.map(getEndpointName))]
+  const from = listNames(sources)
+  const diagnosis: Diagnosis = {
+    kind: 'drop',
+    object: subject,
+    title,
+    isFilter: true,
+    isSizeDependent: true,
+    remoteNodes: otherNodes,
+    // As with a lost port, the pings of these pairs still arrive.
+    hasPorts: true,
+    loss: { from, to: listNames(targets) },
+  }
+  return {
+    verdict: 'failed',
+    about: { example: `${from[0]} to ${targets[0]!.ip}` },
+    reason: `large TCP packets from ${formatShortList(from)} are lost: ${cause}`,
+    namedNodes: otherNodes,
+    listParts: () => [{ subject, diagnosis }],
+  }
+}
