@@ -12,6 +12,7 @@ import type { FlowSolver } from '../graph/flow-solver.ts'
 import type { ForwardingGraph } from '../graph/forwarding-graph.ts'
 import { findPaths, type NetworkPaths } from '../graph/path-model.ts'
 import { SourceNames, SourceSet } from '../graph/source-set.ts'
+import { IdentityCache } from '../memo/identity-cache.ts'
 import type { NetworkState } from '../state/network-state.ts'
 import { mayHideNextHops } from '../state/polled-nodes.ts'
 import { EVPN_FAMILY, findSessionPeer, listSessions } from './bgp-sessions.ts'
@@ -79,8 +80,8 @@ class RedundancyModel {
   private cabled: CabledSubnets = new Map()
   private ports: PortMap | undefined
   /** By the path model's outcome. All but the redundant ones hold for the ports of one map. */
-  private redundant = new WeakMap<object, Redundancy>()
-  private partial = new WeakMap<object, Redundancy>()
+  private readonly redundant = new IdentityCache<object, Redundancy>()
+  private readonly partial = new IdentityCache<object, Redundancy>()
   last: { readonly paths: WeakRef<NetworkPaths>; readonly found: readonly Redundancy[] } | undefined
 
   find(snapshot: NetworkState): readonly Redundancy[] {
@@ -96,10 +97,10 @@ class RedundancyModel {
       this.inputs = inputs
       this.edges = new Sources(listEdgeRouters(snapshot, paths))
       this.cabled = groupCablesBySubnet(snapshot, ports)
-      this.redundant = new WeakMap()
-      this.partial = new WeakMap()
+      this.redundant.clear()
+      this.partial.clear()
     }
-    if (this.ports !== ports) this.partial = new WeakMap()
+    if (this.ports !== ports) this.partial.clear()
     this.ports = ports
     const hiding = new Set(snapshot.polledHostnames.filter((name) => mayHideNextHops(snapshot, name)))
     const finder = new SinglePointFinder(paths, ports, hiding)
@@ -136,7 +137,7 @@ class RedundancyModel {
     }
     return (destination, vrf, solver, graph) => {
       const outcome = solver.solve(graph)
-      const known = this.redundant.get(outcome) ?? this.partial.get(outcome)
+      const known = this.redundant.find(outcome) ?? this.partial.find(outcome)
       // Prefixes that start alike have one example address.
       if (known?.key === destination.key) return known
       const byVrf = lists.get(solver) ?? lists.set(solver, new Map()).get(solver)!

@@ -2,6 +2,7 @@ import { addressTable } from '../../tables/l3/address.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { bgpRangesTable } from '../../tables/routing/bgp.ts'
+import { memoizeByIdentity } from '../memo/identity-cache.ts'
 import type { NetworkState } from '../state/network-state.ts'
 import { type Baseline, NO_SOURCES } from './baseline.ts'
 import { type DestinationKey, toAdjacencyKey } from './baseline-keys.ts'
@@ -28,18 +29,13 @@ export interface ExpectedAdjacency extends DestinationKey<'adjacency'> {
   readonly peer: string | undefined
 }
 
-const expectedByBaseline = new WeakMap<Baseline, ReadonlyMap<string, readonly ExpectedAdjacency[]>>()
+const groupExpected = memoizeByIdentity((baseline: Baseline) => {
+  const all = baseline.list('adjacency').map(([key, { origins }]) => ({ ...key, key, peer: origins[0] }))
+  return Map.groupBy(all, (adjacency) => adjacency.hostname)
+})
 
-function listExpected(baseline: Baseline, hostname: string): readonly ExpectedAdjacency[] {
-  if (!expectedByBaseline.has(baseline)) {
-    const all = baseline.list('adjacency').map(([key, { origins }]) => ({ ...key, key, peer: origins[0] }))
-    expectedByBaseline.set(
-      baseline,
-      Map.groupBy(all, (adjacency) => adjacency.hostname),
-    )
-  }
-  return expectedByBaseline.get(baseline)!.get(hostname) ?? []
-}
+const listExpected = (baseline: Baseline, hostname: string): readonly ExpectedAdjacency[] =>
+  groupExpected(baseline).get(hostname) ?? []
 
 /** `undecided` is neither a failure nor removed: the link is down, or the node's tables are unknown. */
 type AdjacencyState = 'up' | 'lost' | 'undecided' | 'removed'

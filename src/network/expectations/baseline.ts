@@ -7,6 +7,7 @@ import {
 } from '../../contracts/protocol/baseline.ts'
 import { parsePrefix } from '../../text/net/ip.ts'
 import type { PortRef } from '../cabling/ports.ts'
+import { IdentityCache, memoizeByIdentity } from '../memo/identity-cache.ts'
 import { type Attachment, EdgeMemory } from '../state/edge-memory.ts'
 import type { NetworkState } from '../state/network-state.ts'
 import {
@@ -109,8 +110,11 @@ const revisionSchema = z.object({
   includesReplies: z.boolean().optional(),
 })
 
-const qualifiedSources = new WeakMap<object, Readonly<Record<'gap' | 'nat', ReadonlySet<BaselineSource>>>>()
-const parsedBaselines = new WeakMap<BaselineRows, Baseline>()
+const qualifiedSources = new IdentityCache<
+  object,
+  Readonly<Record<'gap' | 'nat', ReadonlySet<BaselineSource>>>
+>()
+const parsedBaselines = new IdentityCache<BaselineRows, Baseline>()
 
 /** What has worked, and so is expected to. It is immutable. */
 export class Baseline {
@@ -151,8 +155,7 @@ export class Baseline {
   }
 
   static of(rows: BaselineRows): Baseline {
-    if (!parsedBaselines.has(rows)) parsedBaselines.set(rows, new Baseline(rows))
-    return parsedBaselines.get(rows)!
+    return parsedBaselines.get(rows, () => new Baseline(rows))
   }
 
   /** Returns the plain sources that are expected across a gap, or through NAT. */
@@ -165,9 +168,7 @@ export class Baseline {
           .filter((one) => typeof one !== 'string' && one.kind === wanted)
           .map(toPlainSource),
       )
-    if (!qualifiedSources.has(sources))
-      qualifiedSources.set(sources, { gap: select('gap'), nat: select('nat') })
-    return qualifiedSources.get(sources)![kind]
+    return qualifiedSources.get(sources, () => ({ gap: select('gap'), nat: select('nat') }))[kind]
   }
 
   /** True if the path between some two endpoints crosses a router without an agent. */
@@ -331,13 +332,9 @@ export const NO_SOURCES: ReadonlySet<never> = new Set()
 const digest = (text: string) => createHash('sha256').update(text).digest('hex').slice(0, 16)
 
 /** Many destinations and findings share one set of sources. */
-const sourceDigests = new WeakMap<object, string>()
-
-function digestSources(sources: Loss[1]): string {
-  if (!sourceDigests.has(sources))
-    sourceDigests.set(sources, digest([...sources].map(formatSource).sort().join('\t')))
-  return sourceDigests.get(sources)!
-}
+const digestSources = memoizeByIdentity((sources: Loss[1]) =>
+  digest([...sources].map(formatSource).sort().join('\t')),
+)
 
 /**
  * Returns the ID with which an operator accepts a finding. It must cover every lost pair, or it could accept

@@ -10,6 +10,7 @@ import { findAnsweringMac } from '../forwarding/polled-switch.ts'
 import { findEndpoints, findSubnetOwners } from '../graph/endpoints.ts'
 import { viewLoadedNetwork } from '../graph/loaded-network.ts'
 import { BridgedMacLister, NextHopLister } from '../graph/next-hop-terms.ts'
+import { IdentityCache } from '../memo/identity-cache.ts'
 import type { RowSelector } from '../state/network-model.ts'
 import type { NetworkState } from '../state/network-state.ts'
 import { createRouteFilter } from '../state/route-filter.ts'
@@ -57,8 +58,9 @@ export async function selectReachabilityRows(
   further?: FurtherDestinations,
 ): Promise<NetworkState> {
   if (further) return loadSelection(snapshot, selector, further)
-  if (!selections.has(snapshot)) selections.set(snapshot, await loadSelection(snapshot, selector, {}))
-  return selections.get(snapshot)!
+  const selection = selections.find(snapshot) ?? (await loadSelection(snapshot, selector, {}))
+  selections.set(snapshot, selection)
+  return selection
 }
 
 /** Looks for new hosts without an agent. Returns true if later selections then have other rows. */
@@ -73,7 +75,7 @@ export async function takeCensus(
 }
 
 /** Several tests need the same rows. */
-const selections = new WeakMap<NetworkState, NetworkState>()
+const selections = new IdentityCache<NetworkState, NetworkState>()
 
 async function loadSelection(
   withoutBaseline: NetworkState,

@@ -5,6 +5,7 @@ import { LOCAL_TABLE, MAIN_TABLE, type RouteFinder, type RoutingTables } from '.
 import type { RouteAction, RoutePrefix, RouteRegistry } from '../forwarding/route-registry.ts'
 import { findSubnetOwners } from '../graph/endpoints.ts'
 import { SourceNames, SourceSet } from '../graph/source-set.ts'
+import { IdentityCache } from '../memo/identity-cache.ts'
 import type { NetworkState } from '../state/network-state.ts'
 
 /** The nodes that can forward a prefix of one VRF by a route for exactly that prefix. */
@@ -59,7 +60,7 @@ export class RouteHoldings {
   private podBlocks: ReadonlySet<string> | undefined
   /** The monitored subnets, and which discard routes of a feed are static and within one. */
   private owners: ReadonlyMap<string, unknown> = new Map()
-  private isMonitored = new WeakMap<VrfPrefix, boolean>()
+  private readonly isMonitored = new IdentityCache<VrfPrefix, boolean>()
 
   /** The nodes that have had a learned route. */
   readonly learners = new Set<string>()
@@ -70,7 +71,7 @@ export class RouteHoldings {
     if (index.network !== network) index.update(snapshot.hostnames.toSorted(), network)
     index.network = network
     const owners = findSubnetOwners(snapshot)
-    if (owners !== index.owners) index.isMonitored = new WeakMap()
+    if (owners !== index.owners) index.isMonitored.clear()
     index.owners = owners
     return index
   }
@@ -161,15 +162,11 @@ export class RouteHoldings {
     const tables = this.network!.getRoutes(hostname)!
     return all.filter((discard) => {
       const { vrf, prefix } = discard
-      if (!this.isMonitored.has(discard)) {
+      return this.isMonitored.get(discard, () => {
         const isOuter = (other: RoutePrefix) => other.length <= prefix.length && this.owners.has(other.text)
         const isStatic = !tables.find(vrf, prefix)?.isLearned
-        this.isMonitored.set(
-          discard,
-          isStatic && this.registry!.listCovering(getFirstAddress(prefix)).some(isOuter),
-        )
-      }
-      return this.isMonitored.get(discard)
+        return isStatic && this.registry!.listCovering(getFirstAddress(prefix)).some(isOuter)
+      })
     })
   }
 

@@ -9,6 +9,7 @@ import type { FlowOutcome } from '../graph/flow-outcome.ts'
 import type { FlowSolver } from '../graph/flow-solver.ts'
 import type { NetworkPaths } from '../graph/path-model.ts'
 import { SourceNames, SourceSet } from '../graph/source-set.ts'
+import { IdentityCache } from '../memo/identity-cache.ts'
 import { memoizeByHost } from '../state/host-memo.ts'
 import type { NetworkState } from '../state/network-state.ts'
 import { type BaselineSource, toPathSource } from './baseline-keys.ts'
@@ -38,8 +39,8 @@ interface FollowedRoute {
 }
 
 /** Most outcomes outlast a change. */
-const followedRoutes = new WeakMap<FlowOutcome, FollowedRoute>()
-const pathNames = new WeakMap<FlowSolver, SourceNames<BaselineSource>>()
+const followedRoutes = new IdentityCache<FlowOutcome, FollowedRoute>()
+const pathNames = new IdentityCache<FlowSolver, SourceNames<BaselineSource>>()
 
 /** Follows a packet from each router along its route for a prefix, which may exist and yet lead nowhere. */
 export class RoutePathFollower {
@@ -58,8 +59,7 @@ export class RoutePathFollower {
     const solver = this.getSolver(vrf, prefix.version)
     const outcome = solver.solve(this.paths.graphs.getGraph(getExampleAddress(prefix), true))
     if (prefix.length === 0) return this.summarize(solver, outcome, route)
-    if (!followedRoutes.has(outcome)) followedRoutes.set(outcome, this.summarize(solver, outcome, route))
-    return followedRoutes.get(outcome)
+    return followedRoutes.get(outcome, () => this.summarize(solver, outcome, route))
   }
 
   private summarize(solver: FlowSolver, { ends }: FlowOutcome, route: VrfPrefix): FollowedRoute {
@@ -87,9 +87,11 @@ export class RoutePathFollower {
     for (const { hostname, members, stop } of failing) fail(members, stop.reason.sentence, hostname, stop)
     // A silent node may hide a failure that has always been there.
     for (const { members, stop } of stops) if (isMissingData(stop)) working = working.subtract(members)
-    if (!pathNames.has(solver))
-      pathNames.set(solver, new SourceNames(sources.map(({ hostname }) => toPathSource(hostname))))
-    return { working: pathNames.get(solver)!.toNames(working), failures }
+    const names = pathNames.get(
+      solver,
+      () => new SourceNames(sources.map(({ hostname }) => toPathSource(hostname))),
+    )
+    return { working: names.toNames(working), failures }
   }
 
   private leavesByManagementPort(hostname: string, { vrf, prefix }: VrfPrefix): boolean {

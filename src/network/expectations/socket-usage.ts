@@ -5,6 +5,7 @@ import { MAX_SOCKET_ROWS, socketTable } from '../../tables/host/socket.ts'
 import { formatIp, isRoutable, parsePrefix } from '../../text/net/ip.ts'
 import { getIpVersion } from '../forwarding/packet.ts'
 import type { FlowEndpoint } from '../graph/endpoints.ts'
+import { IdentityCache } from '../memo/identity-cache.ts'
 import type { NetworkState } from '../state/network-state.ts'
 import { INTERNET_ADDRESSES } from './agentless-endpoints.ts'
 import type { Baseline } from './baseline.ts'
@@ -26,22 +27,20 @@ export interface PortUse {
   readonly port: number
 }
 
-const usesByRows = new WeakMap<object, readonly PortUse[]>()
+const usesByRows = new IdentityCache<object, readonly PortUse[]>()
 
 /** Leaves out the hosts whose summary is not current. */
 export function listPortUses(snapshot: NetworkState): PortUse[] {
   snapshot.noteRead(socketTable, '')
   return [...snapshot.identifyHeldTable(socketTable).keys()].flatMap((hostname) => {
     const held = snapshot.identifyRows(socketTable, hostname)
-    if (held && !usesByRows.has(held))
-      usesByRows.set(
-        held,
-        snapshot
-          .rows(socketTable, hostname)!
-          .flatMap(toUses)
-          .slice(0, 2 * MAX_SOCKET_ROWS),
-      )
-    return held ? usesByRows.get(held)! : []
+    if (!held) return []
+    return usesByRows.get(held, () =>
+      snapshot
+        .rows(socketTable, hostname)!
+        .flatMap(toUses)
+        .slice(0, 2 * MAX_SOCKET_ROWS),
+    )
   })
 }
 

@@ -6,6 +6,7 @@
 import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import type { RouteAction } from '../forwarding/route-registry.ts'
 import { findSubnetOwners } from '../graph/endpoints.ts'
+import { IdentityCache } from '../memo/identity-cache.ts'
 import type { NetworkState } from '../state/network-state.ts'
 import { MAX_OUTSIDE_PREFIXES } from '../state/route-overflow.ts'
 import { type Baseline, NO_SOURCES, type TableSize } from './baseline.ts'
@@ -30,13 +31,13 @@ interface HeldRoutes {
 const countNothing = (): HeldRoutes => ({ inside: 0, learned: 0, outside: 0, actions: new Set() })
 
 /** By a node's routing tables. */
-const heldCounts = new WeakMap<object, { readonly owners: object; byKey: Map<TableKey, HeldRoutes> }>()
+const heldCounts = new IdentityCache<object, { readonly owners: object; byKey: Map<TableKey, HeldRoutes> }>()
 
 /** Measures the tables of a node; undefined if they are unknown. */
 function measureTables(snapshot: NetworkState, network: ForwardingView, hostname: string) {
   if (!snapshot.hasAgent(hostname) || network.findRoutingBlocker('', hostname)) return undefined
   const [tables, owners] = [network.getRoutes(hostname)!, findSubnetOwners(snapshot)]
-  if (heldCounts.get(tables)?.owners !== owners) {
+  if (heldCounts.find(tables)?.owners !== owners) {
     const [holdings, byKey] = [RouteHoldings.of(snapshot, network), new Map<TableKey, HeldRoutes>()]
     const byVrf = new Map<string, Record<4 | 6, HeldRoutes>>()
     tables.forEachDifference(undefined, (vrf, prefix, action) => {
@@ -54,7 +55,7 @@ function measureTables(snapshot: NetworkState, network: ForwardingView, hostname
       for (const version of [4, 6] as const) byKey.set(toTableKey(hostname, vrf, version), counts[version])
     heldCounts.set(tables, { owners, byKey })
   }
-  const { byKey } = heldCounts.get(tables)!
+  const { byKey } = heldCounts.find(tables)!
   const unheld = new Map(
     snapshot
       .listUnheldRoutes(hostname)

@@ -1,4 +1,5 @@
 import { formatIp, isRoutable } from '../../text/net/ip.ts'
+import { IdentityCache } from '../memo/identity-cache.ts'
 import { evaluateChain } from './chain-evaluator.ts'
 import { UNKNOWN_MARK } from './marks.ts'
 import type { FilterPacket } from './rule.ts'
@@ -21,7 +22,7 @@ const ANY_PACKET = {
   ...{ choose: () => undefined, hasReverseRoute: () => undefined },
 } as const
 
-const known = new WeakMap<Ruleset, Map<string, readonly NatEntrance[]>>()
+const known = new IdentityCache<Ruleset, Map<string, readonly NatEntrance[]>>()
 
 /** @param own the node's addresses of this IP version */
 export function listNatEntrances(
@@ -29,7 +30,7 @@ export function listNatEntrances(
   version: 4 | 6,
   own: readonly string[],
 ): readonly NatEntrance[] {
-  const byAddresses = known.get(ruleset) ?? known.set(ruleset, new Map()).get(ruleset)!
+  const byAddresses = known.get(ruleset, () => new Map())
   const key = `${version} ${own}`
   if (!byAddresses.has(key)) byAddresses.set(key, findEntrances(ruleset, version, own))
   return byAddresses.get(key)!

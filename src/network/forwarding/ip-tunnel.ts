@@ -5,6 +5,7 @@ import { tunnelTable } from '../../tables/l3/tunnel.ts'
 import { listAllowedPrefixes, wireguardTable } from '../../tables/l3/wireguard.ts'
 import { containsSubnet, parsePrefix } from '../../text/net/ip.ts'
 import type { TraceInterface } from '../cabling/ports.ts'
+import { IdentityCache } from '../memo/identity-cache.ts'
 import type { ForwardingView } from './forwarding-view.ts'
 import type { L2DeliveredPath, L2Stream } from './l2-forwarding.ts'
 import type { Packet } from './packet.ts'
@@ -52,7 +53,7 @@ const VISIT_PREFIX = 'tunnel '
 export class IpTunnels {
   private readonly network: ForwardingView
   private readonly underlay: Underlay
-  private readonly sourceChecks = new WeakMap<Row, SourceCheck>()
+  private readonly sourceChecks = new IdentityCache<Row, SourceCheck>()
 
   constructor(network: ForwardingView, underlay: Underlay) {
     this.network = network
@@ -230,8 +231,7 @@ export class IpTunnels {
       const allowsAll = peers.length === 1 && listAllowedPrefixes(far.row).some(({ length }) => length === 0)
       return allowsAll ? undefined : toUnknown(untraceableReasons.create('source-ambiguous', facts))
     }
-    if (!this.sourceChecks.has(far.row)) this.sourceChecks.set(far.row, check)
-    return this.sourceChecks.get(far.row)!
+    return this.sourceChecks.get(far.row, () => check)
   }
 }
 

@@ -21,6 +21,7 @@ import { isStandbyVrrpLink } from '../../tables/routing/vrrp.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { type IpPrefix, isLinkLocal, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
 import type { PortRef, TraceInterface } from '../cabling/ports.ts'
+import { memoizeByIdentity } from '../memo/identity-cache.ts'
 import { ANY_GATEWAY, type EdgeMemory } from '../state/edge-memory.ts'
 import { mayDifferByHeaders } from '../state/frame-mtu.ts'
 import { memoizeByTable } from '../state/host-memo.ts'
@@ -433,17 +434,12 @@ const indexIpOwners = createIndexer(
 const indexSubnets = createIndexer(addressTable, (row) => toSubnetKey(parsePrefix(String(row.address))))
 const indexMacOwners = createIndexer(linkTable, (row) => row.macAddress)
 
-const linksByRows = new WeakMap<object, ReadonlyMap<string, TraceInterface>>()
-
-function readLinks(rows: readonly StoredRow[]): ReadonlyMap<string, TraceInterface> {
-  const cached = linksByRows.get(rows)
-  if (cached) return cached
+const readLinks = memoizeByIdentity((rows: readonly StoredRow[]): ReadonlyMap<string, TraceInterface> => {
   const links = new Map(rows.map(({ row }) => [String(row.interface), toInterface(row)]))
   for (const link of [...links.values()].filter((one) => isStackedTooDeep(links, one)))
     links.set(link.name, { ...link, parent: null, master: null })
-  linksByRows.set(rows, links)
   return links
-}
+})
 
 /** An agent can report a cycle of parents or bonds, which a frame would follow without end. */
 function isStackedTooDeep(links: ReadonlyMap<string, TraceInterface>, link: TraceInterface): boolean {

@@ -11,6 +11,7 @@ import { type Mark, NO_MARK, toMark, UNKNOWN_MARK } from '../filtering/marks.ts'
 import type { MssClamp } from '../filtering/mss-clamps.ts'
 import { type FilterPacket, matchAll, type RuleRef, type Truth } from '../filtering/rule.ts'
 import { compileRuleset, type Ruleset } from '../filtering/ruleset.ts'
+import { memoizeByIdentity } from '../memo/identity-cache.ts'
 import type { NetworkTables } from './network-tables.ts'
 import {
   getIpVersion,
@@ -65,7 +66,6 @@ const MAX_RULE_CHARS = 200
 /** A solicitation or an advertisement, with its option for an Ethernet address. */
 const NEIGHBOR_DISCOVERY_BYTES = 72
 const SOCKET_FIELDS = ['source', 'destination', 'sourcePort', 'destinationPort'] as const
-const rulesets = new WeakMap<object, Ruleset>()
 
 const rulesetsByDigest = new Map<string, WeakRef<Ruleset>>()
 const collected = new FinalizationRegistry<string>((digest) => {
@@ -73,9 +73,7 @@ const collected = new FinalizationRegistry<string>((digest) => {
 })
 
 /** Compiles each version of a node's rows once. Hosts with the same rules share the result. */
-export function readRuleset(rows: readonly StoredRow[]): Ruleset {
-  const known = rulesets.get(rows)
-  if (known) return known
+export const readRuleset = memoizeByIdentity((rows: readonly StoredRow[]): Ruleset => {
   const plain = rows.map(({ row }) => row)
   const digest = hash('sha256', JSON.stringify(plain), 'base64')
   let ruleset = rulesetsByDigest.get(digest)?.deref()
@@ -84,9 +82,8 @@ export function readRuleset(rows: readonly StoredRow[]): Ruleset {
     rulesetsByDigest.set(digest, new WeakRef(ruleset))
     collected.register(ruleset, digest)
   }
-  rulesets.set(rows, ruleset)
   return ruleset
-}
+})
 
 /**
  * Takes a packet through the netfilter hooks of one node. An empty address stands for any. Each outcome of a

@@ -2,6 +2,7 @@ import type { Row } from '../../tables/core/table.ts'
 import { toListItems } from '../../tables/core/table.ts'
 import { type Nexthop, parseNexthop } from '../../tables/l3/route.ts'
 import { formatIp, type IpPrefix, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
+import { IdentityCache } from '../memo/identity-cache.ts'
 
 /** What a route does with a packet. Routes that do the same share one object. */
 export interface RouteAction {
@@ -31,7 +32,7 @@ export class RouteRegistry {
   readonly prefixes: RoutePrefix[] = []
   private readonly actionsByText = new Map<string, number>()
   /** Packed rows share their lists, which saves building the text for most. */
-  private readonly actionsByList = new WeakMap<object, { readonly row: Row; readonly action: number }>()
+  private readonly actionsByList = new IdentityCache<object, { readonly row: Row; readonly action: number }>()
   private readonly byText = new Map<string, RoutePrefix | undefined>()
   /** One prefix of each IP version and length, with all such prefixes by network address. */
   private readonly byLength = new Map<string, { sample: IpPrefix; networks: Map<bigint, RoutePrefix> }>()
@@ -47,7 +48,7 @@ export class RouteRegistry {
   /** Returns the number of a route's action, or 0 if the kernel skips the route. */
   registerAction(row: Row): number {
     const { type, nexthops, protocol, origin } = row
-    const known = Array.isArray(nexthops) ? this.actionsByList.get(nexthops) : undefined
+    const known = Array.isArray(nexthops) ? this.actionsByList.find(nexthops) : undefined
     if (known && known.row.type === type && known.row.protocol === protocol && known.row.origin === origin)
       return known.action
     const texts = toListItems(nexthops)

@@ -1,6 +1,7 @@
 import { addressTable } from '../../tables/l3/address.ts'
 import { parseRouteKeyPrefix, routeTable } from '../../tables/l3/route.ts'
 import { linkTable } from '../../tables/link/link.ts'
+import { IdentityCache } from '../memo/identity-cache.ts'
 import { memoizeByHost } from '../state/host-memo.ts'
 import { toStoredRows } from '../state/host-tables.ts'
 import type { NetworkState } from '../state/network-state.ts'
@@ -33,9 +34,12 @@ const describeLinks = memoizeByHost([linkTable, addressTable], (snapshot, hostna
 /** Keeps parsed routes for as long as their rows are held. After a change, it parses only that prefix. */
 export class RoutingTableCache {
   registry = new RouteRegistry()
-  private byRows = new WeakMap<object, RoutingTables>()
+  private readonly byRows = new IdentityCache<object, RoutingTables>()
   /** The routes of a polled device also follow from its addresses and links. */
-  private polled = new WeakMap<object, WeakMap<object, { links: string; tables: RoutingTables }>>()
+  private readonly polled = new IdentityCache<
+    object,
+    IdentityCache<object, { links: string; tables: RoutingTables }>
+  >()
   /** The entries that the first parse of each host added to the registry, and their sum. */
   private readonly parsedHosts = new Map<string, number>()
   private initialEntries = 0
@@ -48,8 +52,8 @@ export class RoutingTableCache {
       if (!snapshot.hasAgent(hostname) && cache.parsedHosts.delete(hostname)) cache.initialEntries -= entries
     if (cache.registry.size > 2 * cache.initialEntries + MAX_CHURN_ENTRIES) {
       cache.registry = new RouteRegistry()
-      cache.byRows = new WeakMap()
-      cache.polled = new WeakMap()
+      cache.byRows.clear()
+      cache.polled.clear()
       cache.parsedHosts.clear()
       cache.initialEntries = 0
     }
@@ -72,17 +76,17 @@ export class RoutingTableCache {
   private parsePolled(snapshot: NetworkState, hostname: string, pages: readonly HeldRows[]) {
     const addresses = snapshot.identifyRows(addressTable, hostname)
     if (!addresses) return undefined
-    const byAddresses = this.polled.get(pages) ?? this.polled.set(pages, new WeakMap()).get(pages)!
+    const byAddresses = this.polled.get(pages, () => new IdentityCache())
     const { facts, text } = describeLinks(snapshot, hostname)
-    if (byAddresses.get(addresses)?.links !== text) {
+    if (byAddresses.find(addresses)?.links !== text) {
       const rows = completePolledRoutes(toStoredRows(pages), toStoredRows(addresses), facts)
       byAddresses.set(addresses, { links: text, tables: RoutingTables.parse(this.registry, rows) })
     }
-    return byAddresses.get(addresses)!.tables
+    return byAddresses.find(addresses)!.tables
   }
 
   private parse(pages: readonly HeldRows[]): RoutingTables {
-    let tables = this.byRows.get(pages)
+    let tables = this.byRows.find(pages)
     if (tables) return tables
     const patched = PatchedRows.find(pages)
     if (patched) {

@@ -15,6 +15,7 @@ import { lldpTable } from '../../tables/link/lldp.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import { normalizeHostname } from '../../text/net/hostname.ts'
 import { HostResolver } from '../../text/net/neighbor-identity.ts'
+import { IdentityCache } from '../memo/identity-cache.ts'
 import { type AgentLiveness, evaluateLiveness, getLastContact, isPolled } from './agent-liveness.ts'
 import { EdgeMemory } from './edge-memory.ts'
 import {
@@ -96,8 +97,8 @@ interface CachedTable {
 }
 
 /** Keyed by the held rows, so that the snapshots of one model share the indexes of unchanged tables. */
-const cachedTables = new WeakMap<object, CachedTable>()
-const agentTexts = new WeakMap<AgentRecord, string>()
+const cachedTables = new IdentityCache<object, CachedTable>()
+const agentTexts = new IdentityCache<AgentRecord, string>()
 const UNKNOWN_TABLE: CachedTable = { rows: undefined, indexes: undefined }
 const NO_HISTORY: AgentLiveness = { status: 'Waiting', reason: 'no history for that time' }
 const CHANGES_LOST: AgentLiveness = { status: 'Waiting', reason: 'its changes of that time were lost' }
@@ -389,12 +390,10 @@ export class NetworkState {
   identifyAgent(hostname: string): string {
     const agent = this.data.agents.get(hostname)!
     const { info, labels } = agent
-    if (!agentTexts.has(agent))
-      agentTexts.set(
-        agent,
-        JSON.stringify([info.protocol, info.unreadable, info.leftOut, labels, ...describeDevice(info)]),
-      )
-    return this.findLiveness(hostname)!.status + agentTexts.get(agent)
+    const text = agentTexts.get(agent, () =>
+      JSON.stringify([info.protocol, info.unreadable, info.leftOut, labels, ...describeDevice(info)]),
+    )
+    return this.findLiveness(hostname)!.status + text
   }
 
   /** Returns a host's rows even if they are stale. No verdict may depend on them. */
@@ -410,7 +409,7 @@ export class NetworkState {
     if (known) return known
     const pages = this.findCurrentPages(table, hostname)
     const cached = pages
-      ? (cachedTables.get(pages) ?? this.unpackTable(table, hostname, pages))
+      ? (cachedTables.find(pages) ?? this.unpackTable(table, hostname, pages))
       : UNKNOWN_TABLE
     if (table.isLarge) return cached
     if (pages) cachedTables.set(pages, cached)

@@ -1,5 +1,6 @@
 import type { Table } from '../../tables/core/table.ts'
 import { tables } from '../../tables/index.ts'
+import { IdentityCache } from '../memo/identity-cache.ts'
 import { ChangeTracker } from './change-tracker.ts'
 import type { NetworkState } from './network-state.ts'
 
@@ -40,7 +41,7 @@ export function trackByHost<T>(
 /** Keeps a result per computation and host until something that it read changes. */
 export class ResultCache {
   private readonly tracker = new ChangeTracker(tables.filter(({ isLarge }) => !isLarge))
-  private computations = new WeakMap<Computation, CachedComputation>()
+  private readonly computations = new IdentityCache<Computation, CachedComputation>()
   private state: object | undefined
   private revision = 0
   private toNumber = createNumbering()
@@ -55,11 +56,12 @@ export class ResultCache {
   ): (hostname: string) => T {
     this.followChanges(snapshot)
     const { needs, isLocal } = computation
-    const cached = this.computations.get(computation) ?? {
-      ...{ tables: new Set(needs), revision: this.revision },
-      ...{ results: [], peers: [] },
-    }
-    this.computations.set(computation, cached)
+    const cached = this.computations.get(computation, () => ({
+      tables: new Set(needs),
+      revision: this.revision,
+      results: [],
+      peers: [],
+    }))
     this.dropOutdated(cached, isLocal === true)
     const [{ results, peers }, { toNumber }] = [cached, this]
     for (const table of cached.tables) snapshot.noteRead(table, '')
@@ -98,7 +100,7 @@ export class ResultCache {
     this.revision++
     const changes = this.tracker.update(snapshot)
     if (!changes) {
-      this.computations = new WeakMap()
+      this.computations.clear()
       this.changes.clear()
       this.toNumber = createNumbering()
     }

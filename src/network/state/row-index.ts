@@ -1,4 +1,5 @@
 import type { Row, StoredRow } from '../../tables/core/table.ts'
+import { memoizeByIdentity } from '../memo/identity-cache.ts'
 
 /** Most groups have one row, which is stored without a list. */
 export type RowIndex<K> = ReadonlyMap<K, StoredRow | readonly StoredRow[]>
@@ -12,11 +13,10 @@ const NO_ROWS: readonly StoredRow[] = []
  * 100,000 rows per table, so a search per row would be too slow.
  */
 export function createRowIndex<K>(toKey: (row: Row) => K) {
-  const indexes = new WeakMap<readonly StoredRow[], RowIndex<K>>()
+  const getIndex = memoizeByIdentity((rows: readonly StoredRow[]) => indexRows(rows, toKey))
   return (rows: readonly StoredRow[] = NO_ROWS, key: K): readonly StoredRow[] => {
     if (rows.length <= MAX_UNINDEXED_ROWS) return rows.filter(({ row }) => toKey(row) === key)
-    if (!indexes.has(rows)) indexes.set(rows, indexRows(rows, toKey))
-    return findIndexedRows(indexes.get(rows)!, key)
+    return findIndexedRows(getIndex(rows), key)
   }
 }
 

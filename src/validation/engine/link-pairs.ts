@@ -1,3 +1,4 @@
+import { memoizeByIdentity } from '../../network/memo/identity-cache.ts'
 import { mayDifferByHeaders } from '../../network/state/frame-mtu.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { findUntaggedUnit, isFromOtherProtocol, mayBeHiddenMember } from '../../network/state/polled-nodes.ts'
@@ -175,21 +176,19 @@ function createSharedPortTest(snapshot: NetworkState): SharedPortTest {
   }
 }
 
-const subinterfacesByChildren = new WeakMap<readonly StoredRow[], ReadonlyMap<string, Row>>()
+/** Only valid IDs count, which bounds the work for each of a port's neighbors. */
+const indexSubinterfaces = memoizeByIdentity((children: readonly StoredRow[]): ReadonlyMap<string, Row> => {
+  const tagged = children.filter(
+    ({ row }) => row.type === 'vlan' && /^[0-4]?\d{0,3}$/.test(String(row.vlans)),
+  )
+  return new Map(tagged.map(({ row }) => [String(row.vlans), row]))
+})
 
 /** Pairs the VLAN subinterfaces of two connected ports by their VLAN ID. */
 export function pairSubinterfaces(local: Row, remote: Row, snapshot: NetworkState, hosts: [string, string]) {
   const indexByVlan = ({ interface: name }: Row, hostname: string): ReadonlyMap<string, Row> => {
     const children = name === undefined ? [] : snapshot.findRows(linkTable, hostname, 'parent', name)
-    if (children.length === 0) return new Map()
-    if (!subinterfacesByChildren.has(children)) {
-      // Only valid IDs count, which bounds the work for each of the port's neighbors.
-      const tagged = children.filter(
-        ({ row }) => row.type === 'vlan' && /^[0-4]?\d{0,3}$/.test(String(row.vlans)),
-      )
-      subinterfacesByChildren.set(children, new Map(tagged.map(({ row }) => [String(row.vlans), row])))
-    }
-    return subinterfacesByChildren.get(children)!
+    return children.length === 0 ? new Map() : indexSubinterfaces(children)
   }
   const remoteByVlan = indexByVlan(remote, hosts[1])
   return [...indexByVlan(local, hosts[0])].flatMap(([vlan, row]) =>

@@ -1,4 +1,5 @@
 import { isHostPrefix, SortedPrefixes } from '../../network/expectations/intent/prefix-samples.ts'
+import { IdentityCache, memoizeByIdentity } from '../../network/memo/identity-cache.ts'
 import { memoizeByHost } from '../../network/state/host-memo.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { findUntaggedUnit } from '../../network/state/polled-nodes.ts'
@@ -73,7 +74,7 @@ class SubnetIndex {
   private readonly keys: ReadonlySet<string>
   private readonly lengths: readonly number[]
   private readonly sorted: SortedPrefixes
-  private readonly results = new WeakMap<readonly string[], SubnetRelation>()
+  private readonly results = new IdentityCache<readonly string[], SubnetRelation>()
 
   constructor(subnets: readonly string[]) {
     const networks = toNetworks(subnets)
@@ -83,22 +84,21 @@ class SubnetIndex {
   }
 
   compare(subnets: readonly string[]): SubnetRelation {
-    if (!this.results.has(subnets)) {
+    return this.results.get(subnets, () => {
       const networks = toNetworks(subnets)
       const overlaps = (one: IpPrefix) =>
         !this.sorted.listWithin(one).next().done ||
         this.lengths.some((length) => length < one.length && this.keys.has(toNetworkKey({ ...one, length })))
       const isEqual = networks.some((one) => this.keys.has(toNetworkKey(one)))
-      this.results.set(subnets, isEqual ? 'equal' : networks.some(overlaps) ? 'overlapping' : 'disjoint')
-    }
-    return this.results.get(subnets)!
+      return isEqual ? 'equal' : networks.some(overlaps) ? 'overlapping' : 'disjoint'
+    })
   }
 }
 
 const toNetworks = (subnets: readonly string[]): IpPrefix[] =>
   subnets.map((text) => parsePrefix(text)!).map((prefix) => ({ ...prefix, bits: toNetworkAddress(prefix) }))
 
-const indexes = new WeakMap<readonly string[], SubnetIndex>()
+const getIndex = memoizeByIdentity((subnets: readonly string[]) => new SubnetIndex(subnets))
 
 /** Returns undefined if either list is empty. */
 export function compareSubnets(a: readonly string[], b: readonly string[]): SubnetRelation | undefined {
@@ -110,6 +110,5 @@ export function compareSubnets(a: readonly string[], b: readonly string[]): Subn
     if (!containsSubnet(one, other) && !containsSubnet(other, one)) return 'disjoint'
     return one.length === other.length ? 'equal' : 'overlapping'
   }
-  if (!indexes.has(longer)) indexes.set(longer, new SubnetIndex(longer))
-  return indexes.get(longer)!.compare(shorter)
+  return getIndex(longer).compare(shorter)
 }

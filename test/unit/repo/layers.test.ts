@@ -211,6 +211,19 @@ describe('single responsibility', () => {
     expect(others.filter(({ from }) => !from.startsWith('lab/')).map(({ where }) => where)).toEqual([])
   })
 
+  const listMatching = (directories: RegExp, code: RegExp) =>
+    files.filter((file) => directories.test(file) && code.test(readFileSync(join(root, file), 'utf8')))
+
+  it('the checks leave the solver to the evaluator', () => {
+    expect(listMatching(/^src\/(validation|query)\//, /\.solve\w*\(/)).toEqual([])
+  })
+
+  it('the model and the checks keep results by identity in one way', () => {
+    expect(listMatching(/^src\/(network|validation)\//, /WeakMap/)).toEqual([
+      'src/network/memo/identity-cache.ts',
+    ])
+  })
+
   it('the cts-auth API polls its peers in one module', () => {
     const commands = files.filter((file) => file.startsWith('src/server/api/'))
     const asking = commands.filter((file) =>
