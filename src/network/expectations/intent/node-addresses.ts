@@ -5,6 +5,7 @@ import { type IpPrefix, isLinkLocal, parsePrefix, toNetworkAddress } from '../..
 import { createNodeMatcher } from '../../../text/net/node-selector.ts'
 import type { ForwardingView } from '../../forwarding/forwarding-view.ts'
 import { type FlowEndpoint, findEndpoints } from '../../graph/endpoints.ts'
+import { IdentityCache } from '../../memo/identity-cache.ts'
 import type { NetworkState } from '../../state/network-state.ts'
 import { isNodeLoopback } from '../../state/polled-nodes.ts'
 import { SortedPrefixes } from './prefix-samples.ts'
@@ -15,23 +16,21 @@ export interface NodeAddress extends FlowEndpoint, IpPrefix {
   readonly subnet: IpPrefix
 }
 
-const addressesByRows = new WeakMap<object, readonly NodeAddress[]>()
+const addressesByRows = new IdentityCache<object, readonly NodeAddress[]>()
 
 function readAddresses(snapshot: NetworkState, hostname: string): readonly NodeAddress[] {
   const held = snapshot.identifyHeldRows(addressTable, hostname)
   snapshot.noteRead(addressTable, hostname)
   if (held === 'oversized') return []
-  const addresses =
-    addressesByRows.get(held) ??
+  return addressesByRows.get(held, () =>
     snapshot.getLastKnownRows(addressTable, hostname).flatMap(({ row }) => {
       const [ip = ''] = String(row.address).split('/')
       const [own, prefix] = [parsePrefix(ip), parsePrefix(String(row.address))]
       if (!own || !prefix || isLinkLocal(ip)) return []
       const subnet = { ...prefix, bits: toNetworkAddress(prefix) }
       return { ...own, hostname, ip, vrf: String(row.vrf), interface: String(row.interface), subnet }
-    })
-  addressesByRows.set(held, addresses)
-  return addresses
+    }),
+  )
 }
 
 /**
