@@ -1,6 +1,6 @@
 import { TCP_STATES, type TcpSocket, visitTcpSockets } from '../../platform/native/tcp-sockets.ts'
 import type { Row } from '../../tables/core/table.ts'
-import { MAX_SOCKET_ROWS } from '../../tables/host/socket.ts'
+import { MAX_SOCKET_ROWS, MIN_EPHEMERAL_PORT } from '../../tables/host/socket.ts'
 import { formatIp, isLinkLocal, isPrivate, isRoutable, parsePrefix } from '../../text/net/ip.ts'
 
 export const SOCKET_SAMPLE_INTERVAL_MS = 15_000
@@ -12,7 +12,8 @@ const MAX_IDLE_SAMPLES = 240
 const MAX_CLOSED_SAMPLES = 1
 /** For each kind, including what is not yet in steady use. */
 const MAX_TRACKED = 8 * MAX_SOCKET_ROWS
-const [MIN_EPHEMERAL_PORT, MAX_PRIVILEGED_PORT, NFS_PORT] = [32_768, 1023, 2049]
+const MAX_PRIVILEGED_PORT = 1023
+const NFS_PORT = 2049
 /** BGP, MSDP, LDP and MLAG sessions have checks of their own, and end with their link. */
 const SESSION_PORTS: readonly number[] = [179, 639, 646, 5342]
 

@@ -9,24 +9,22 @@ import type { Nexthop } from '../../tables/l3/route.ts'
 import { isManagementPort } from '../../text/net/management-port.ts'
 import type { TraceInterface } from '../cabling/ports.ts'
 import type { ForwardingView } from '../forwarding/forwarding-view.ts'
-import { getIpVersion, type Packet } from '../forwarding/packet.ts'
+import { getIpVersion, type RoutingPoint } from '../forwarding/packet.ts'
 import { getLastHop, type TraceHop, type TracePath } from '../forwarding/path.ts'
 import { listSourceAddresses } from '../forwarding/source-address.ts'
-import { findUnverifiedWarning, isFilterDrop } from '../forwarding/stop-traits.ts'
+import { isFilterDrop } from '../forwarding/stop-traits.ts'
 import type { FlowStop } from '../graph/elements.ts'
 import type { FlowEndpoint, HostEndpoint } from '../graph/endpoints.ts'
 import { toPacketKind } from '../graph/flow-solver.ts'
 import { SourceSet } from '../graph/source-set.ts'
 import type { EvaluationContext } from './context.ts'
 import { classifyAddresses, judgePaths } from './one-way.ts'
-import { traceSteps } from './trace-steps.ts'
+import { findSegmentSize, listPaths, mayConnect, toTracked, traceData } from './tcp-segments.ts'
 
-/** The IP and TCP headers, which the MSS does not count. */
-const HEADER_BYTES = { 4: 40, 6: 60 }
 /** The error quotes as much of the packet as fits into these. */
 const ERROR_BYTES = { 4: 576, 6: 1280 }
-/** Of the paths that ECMP gives a pair. */
-const MAX_COMPARED_PATHS = 16
+/** For one router: the senders of each subnet, and the receivers. */
+const MAX_TRACED_HOSTS = 8
 
 export interface BlackHole {
   readonly sender: HostEndpoint
@@ -41,33 +39,57 @@ export interface BlackHole {
 
 /** A router with an interface that is too small for some host. */
 interface NarrowRouter extends FlowEndpoint {
-  /** One host of each subnet and MTU that the router sends to through such an interface. */
-  readonly receivers: readonly HostEndpoint[]
+  /** The smallest MTU with which it sends to a host that has a larger one. */
+  readonly mtu: number
+  /** Those hosts, by subnet, smallest MTU first. */
+  readonly receivers: readonly (readonly HostEndpoint[])[]
 }
 
-export function listBlackHoles(
+export interface PathMtuResult {
+  readonly blackHoles: BlackHole[]
+  /** The routers whose errors are dropped, and that have too many hosts to trace them all. */
+  readonly unfinished: Set<string>
+}
+
+export function evaluatePathMtus(
   context: EvaluationContext,
   allHosts: readonly HostEndpoint[],
   version: 4 | 6,
-): BlackHole[] {
+): PathMtuResult {
   const { network } = context
   const hosts = allHosts.filter(({ subnet }) => subnet.version === version)
-  const samples = groupHosts(network, hosts).map(([first]) => first!)
-  const largestMtu = samples.reduce((largest, host) => Math.max(largest, getMtu(network, host)), 0)
+  const groups = groupHosts(network, hosts)
+  const largestMtu = groups.reduce((largest, [host]) => Math.max(largest, getMtu(network, host!)), 0)
   const narrow = context.hostnames
     .filter((hostname) => mayBeNarrow(network, hostname, largestMtu) && context.hasTime())
-    .flatMap((hostname) => listNarrowRouters(network, hostname, samples, version))
-  return listUnwarnedHosts(context, narrow, hosts, version).flatMap(([router, unwarned]) =>
-    groupHosts(network, unwarned).flatMap((alike) => {
-      const found = router.receivers
-        .values()
-        .map((receiver) =>
-          context.hasTime() ? findBlackHole(context, router, alike[0]!, receiver) : undefined,
-        )
-        .find(Boolean)
-      return found ? { ...found, alike } : []
-    }),
-  )
+    .flatMap((hostname) => listNarrowRouters(network, hostname, groups, version))
+  const result: PathMtuResult = { blackHoles: [], unfinished: new Set() }
+  for (const [router, unwarned] of listUnwarnedHosts(context, narrow, hosts, version))
+    for (const alike of groupHosts(network, unwarned)) {
+      // Large packets only get to the router over a link that is larger itself.
+      if (!listRouteMtus(network, router, alike[0]!).some((mtu) => mtu > router.mtu)) continue
+      const senders = sampleHosts(network, alike)
+      const receivers = router.receivers.flatMap((group) => sampleHosts(network, group))
+      const found = searchPairs(context, router, senders, receivers)
+      if (found) result.blackHoles.push({ ...found, alike })
+      else if (Math.max(senders.length, receivers.length) > MAX_TRACED_HOSTS)
+        result.unfinished.add(router.hostname)
+    }
+  return result
+}
+
+function searchPairs(
+  context: EvaluationContext,
+  router: NarrowRouter,
+  senders: readonly HostEndpoint[],
+  receivers: readonly HostEndpoint[],
+): Omit<BlackHole, 'alike'> | undefined {
+  for (const sender of senders.slice(0, MAX_TRACED_HOSTS))
+    for (const receiver of receivers.slice(0, MAX_TRACED_HOSTS)) {
+      const found = context.hasTime() && findBlackHole(context, router, sender, receiver)
+      if (found) return found
+    }
+  return undefined
 }
 
 const getMtu = (network: ForwardingView, host: HostEndpoint): number => network.findInterface(host)?.mtu ?? 0
@@ -77,7 +99,13 @@ function groupHosts(network: ForwardingView, hosts: readonly HostEndpoint[]): Ho
   return [...Map.groupBy(hosts, (host) => `${host.vrf} ${host.subnetText} ${getMtu(network, host)}`).values()]
 }
 
-/** True if a node sends to a gateway or into a tunnel with less than the MTU of some host. */
+/** Returns one host for each firewall, since one that admits no connection cannot stand for the others. */
+function sampleHosts(network: ForwardingView, alike: readonly HostEndpoint[]): HostEndpoint[] {
+  const byRules = Map.groupBy(alike, ({ hostname }) => network.getFilter(hostname)?.ruleset.digest)
+  return [...byRules.values()].map(([first]) => first!)
+}
+
+/** True if a node sends to a gateway or into a tunnel with less than it takes, and than a host sends. */
 function mayBeNarrow(network: ForwardingView, hostname: string, hostMtu: number): boolean {
   const links = network.links(hostname)
   const tunnels = links.values().filter(({ macAddress }) => !macAddress)
@@ -85,7 +113,11 @@ function mayBeNarrow(network: ForwardingView, hostname: string, hostMtu: number)
     ({ nextHops }) => nextHops,
   )
   const mtus = [...tunnels.map(({ mtu }) => mtu), ...gateways.map((hop) => getNextHopMtu(links, hop))]
-  return mtus.some((mtu) => mtu !== null && mtu < hostMtu)
+  const largestMtu = links
+    .values()
+    .filter(({ type, name }) => type !== 'loopback' && !isManagementPort(name))
+    .reduce((largest, { mtu }) => Math.max(largest, mtu ?? 0), 0)
+  return mtus.some((mtu) => mtu !== null && mtu < Math.min(largestMtu, hostMtu))
 }
 
 function getNextHopMtu(links: ReadonlyMap<string, TraceInterface>, hop: Nexthop | undefined): number {
@@ -93,25 +125,38 @@ function getNextHopMtu(links: ReadonlyMap<string, TraceInterface>, hop: Nexthop 
   return hop.mtu ?? links.get(hop.interface)?.mtu ?? Infinity
 }
 
+/** Lists the MTU of each next hop of a node's route to a host. */
+function listRouteMtus(
+  network: ForwardingView,
+  { hostname, vrf }: RoutingPoint,
+  { ip }: HostEndpoint,
+): number[] {
+  const nextHops = network.getRoutes(hostname)?.lookUp(vrf, ip)?.action.nextHops ?? []
+  return nextHops.map((hop) => getNextHopMtu(network.links(hostname), hop))
+}
+
 /** Returns one for each VRF of a node that has such an interface. */
 function listNarrowRouters(
   network: ForwardingView,
   hostname: string,
-  hosts: readonly HostEndpoint[],
+  groups: readonly (readonly HostEndpoint[])[],
   version: 4 | 6,
 ): NarrowRouter[] {
-  const links = network.links(hostname)
-  const routes = network.getRoutes(hostname)
-  const vrfs = new Set(links.values().flatMap(({ vrf }) => (vrf ? [vrf] : [])))
+  const vrfs = new Set(
+    network
+      .links(hostname)
+      .values()
+      .map(({ vrf }) => vrf),
+  )
   return [...vrfs].flatMap((vrf) => {
-    const receivers = hosts.filter((host) =>
-      routes
-        ?.lookUp(vrf, host.ip)
-        ?.action.nextHops.some((hop) => getNextHopMtu(links, hop) < getMtu(network, host)),
-    )
-    const [ip] =
-      receivers.length > 0 ? listSourceAddresses(network, { hostname, vrf }, version, undefined) : []
-    return ip === undefined ? [] : { hostname, vrf, ip, receivers }
+    const at = { hostname, vrf }
+    const findMtu = ([host]: readonly HostEndpoint[]) => Math.min(...listRouteMtus(network, at, host!))
+    const behind = groups
+      .filter((group) => findMtu(group) < getMtu(network, group[0]!))
+      .sort((a, b) => findMtu(a) - findMtu(b))
+    const [ip] = behind.length > 0 ? listSourceAddresses(network, at, version, undefined) : []
+    if (ip === undefined) return []
+    return { ...at, ip, mtu: findMtu(behind[0]!), receivers: behind }
   })
 }
 
@@ -154,70 +199,11 @@ function findBlackHole(
   )
   if (!path || !(mayConnect(network, sender, receiver) || mayConnect(network, receiver, sender)))
     return undefined
-  const returnPaths = traceData(context, receiver, sender)
-  // A clamp that only some handshakes meet leaves the other connections without one.
-  const announced = Math.max(...returnPaths.map((one) => getAnnouncedSize(network, one, receiver, sender)))
-  const size = Math.min(path.hops[0]!.mtu ?? 0, announced)
+  const size = findSegmentSize(context, path, sender, receiver) ?? 0
   const hop = path.hops.find(({ outRouterIf, mtu }) => outRouterIf !== null && mtu !== null && mtu < size)
   if (hop?.hostname !== router.hostname) return undefined
   const errorEnd = findErrorDrop(network, hop, sender, path)
   return errorEnd && { sender, receiver, hop, errorEnd }
-}
-
-/** Returns the packet of a connection that these nodes have seen from its start. */
-const toTracked = (packet: Packet, hostnames: readonly string[]): Packet => ({
-  ...packet,
-  request: { translations: [], alwaysTrackedBy: hostnames, everTrackedBy: hostnames },
-})
-
-function listPaths(network: ForwardingView, from: FlowEndpoint, packet: Packet): TracePath[] {
-  return traceSteps(network, from, packet)
-    .filter((path) => path !== undefined)
-    .take(MAX_COMPARED_PATHS)
-    .toArray()
-}
-
-/** Lists the paths that are certain to deliver a small segment. A device without an agent may clamp. */
-function traceData(
-  { network, hostnames }: EvaluationContext,
-  from: FlowEndpoint,
-  to: FlowEndpoint,
-): TracePath[] {
-  const transport = { protocol: 'tcp', message: 'data' } as const
-  const packet = toTracked({ source: from.ip, destination: to.ip, transport }, hostnames)
-  return listPaths(network, from, packet).filter(
-    (path) => path.end.verdict === 'delivered' && !findUnverifiedWarning(path),
-  )
-}
-
-/** False if no port is open from one host to another, or if NAT hides one from the other. */
-function mayConnect(network: ForwardingView, from: FlowEndpoint, to: FlowEndpoint): boolean {
-  const transport = { protocol: 'tcp', sourcePort: 'ephemeral' } as const
-  return listPaths(network, from, { source: from.ip, destination: to.ip, transport }).some(
-    ({ end, packet }) => end.verdict === 'delivered' && !packet?.translations?.length,
-  )
-}
-
-/** Returns the largest packet that a host's SYN asks for, once it has crossed a path. */
-function getAnnouncedSize(
-  network: ForwardingView,
-  { hops }: TracePath,
-  from: FlowEndpoint,
-  to: FlowEndpoint,
-): number {
-  const syn: Packet = { source: from.ip, destination: to.ip, transport: { protocol: 'tcp' } }
-  const limits = hops.flatMap(({ hostname, inRouterIf, inVrf, outRouterIf, mtu }) => {
-    if (inRouterIf === null && outRouterIf === null) return []
-    const at = { hostname, vrf: inVrf ?? 'default', ingress: inRouterIf ?? undefined }
-    const clamps = network
-      .getFilter(hostname)
-      ?.listClamps({ at, egress: { interface: outRouterIf ?? '' } }, syn)
-    // The kernel takes the smaller MTU of the routes to both ends.
-    return (clamps ?? []).map(({ mss }) =>
-      mss === undefined ? (mtu ?? 0) : mss + HEADER_BYTES[getIpVersion(to.ip)],
-    )
-  })
-  return Math.min(hops[0]!.mtu ?? 0, ...limits)
 }
 
 function findErrorDrop(

@@ -4,19 +4,21 @@
  * Example: leaf02 has `ip daddr 10.1.2.101 meta length > 1000 drop`. Pings and handshakes get to 10.1.2.101,
  * and each transfer stalls.
  */
+import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import { getIpVersion } from '../forwarding/packet.ts'
 import { isFilterDrop } from '../forwarding/stop-traits.ts'
 import type { FlowStop } from '../graph/elements.ts'
-import { type FlowEndpoint, getEndpointName } from '../graph/endpoints.ts'
+import { type FlowEndpoint, getEndpointName, type HostEndpoint } from '../graph/endpoints.ts'
 import { toPacketKind } from '../graph/flow-solver.ts'
 import { SourceSet } from '../graph/source-set.ts'
 import type { EvaluationContext } from './context.ts'
 import { classifyAddresses, judgePaths, uniteSources } from './one-way.ts'
+import { carriesFullSegments } from './tcp-segments.ts'
 
+/** Assumed for a router's loopback, and for a host without an agent. */
 const ETHERNET_MTU_BYTES = 1500
 
 const SMALL_SEGMENT = toPacketKind({ protocol: 'tcp', message: 'data' }, true)
-const FULL_SEGMENT = toPacketKind({ protocol: 'tcp', message: 'data', size: ETHERNET_MTU_BYTES }, true)
 
 export interface SizeDrop {
   readonly end: FlowStop
@@ -31,16 +33,49 @@ export function listSizeDrops(
   version: 4 | 6,
 ): SizeDrop[] {
   const own = endpoints.filter(({ ip }) => getIpVersion(ip) === version)
+  const mtus = own.map((endpoint) => findMtu(context.network, endpoint))
+  return (
+    [...new Set(mtus)]
+      .flatMap((size) =>
+        compareSizes(
+          context,
+          own,
+          version,
+          size,
+          SourceSet.of(mtus, (mtu) => mtu >= size),
+        ),
+      )
+      // A clamp, or a smaller link on the way, may keep TCP below the size that a rule drops.
+      .filter(
+        ({ sources, targets }) =>
+          context.hasTime() && !carriesFullSegments(context, sources[0]!, targets[0]!),
+      )
+  )
+}
+
+function findMtu(network: ForwardingView, endpoint: FlowEndpoint | HostEndpoint): number {
+  return ('interface' in endpoint && network.findInterface(endpoint)?.mtu) || ETHERNET_MTU_BYTES
+}
+
+/** @param sources the endpoints that send and receive packets of this size */
+function compareSizes(
+  context: EvaluationContext,
+  own: readonly FlowEndpoint[],
+  version: 4 | 6,
+  size: number,
+  sources: SourceSet,
+): SizeDrop[] {
   const solver = context.graphs.getSolver(own, version)
   const senders = { solver, endpoints: own }
-  const sources = SourceSet.of(own, () => true)
   const small = { senders, sources, kind: SMALL_SEGMENT }
-  const full = { senders, sources, kind: FULL_SEGMENT }
-  const addresses = own.map((endpoint) => ({
-    endpoint,
-    ip: endpoint.ip,
-    owners: [getEndpointName(endpoint)],
-  }))
+  const full = { senders, sources, kind: toPacketKind({ protocol: 'tcp', message: 'data', size }, true) }
+  const addresses = own
+    .filter((_, i) => sources.has(i))
+    .map((endpoint) => ({
+      endpoint,
+      ip: endpoint.ip,
+      owners: [getEndpointName(endpoint)],
+    }))
   return classifyAddresses(context, full, addresses).flatMap((alike) => {
     const drops = judgePaths(context, full, alike).filter(
       ({ end }) => end.stop && isFilterDrop(end.stop) && !end.needsRequest,

@@ -86,9 +86,14 @@ function fallsThrough(paths: NetworkPaths, { vrf, prefix }: VrfPrefix, hostname:
   const { network } = paths
   const covering = network.getRoutes(hostname)!.lookUp(vrf, getFirstAddress(prefix), prefix.length)
   if (!vrf.startsWith('table-') || covering) return false
-  const rules = network.getRouter(hostname).rules[prefix.version].filter(({ table }) => table === vrf)
+  const all = network.getRouter(hostname).rules[prefix.version]
+  const rules = all.filter(({ table }) => table === vrf)
+  // A rule that discards may be a kill switch, which is there to keep these packets from the main table.
+  if (rules.length === 0 || all.some(({ action }) => action !== 'lookup')) return false
   return rules.every(({ selectors, isInverted }) => {
-    const selected = isInverted ? undefined : selectors.find(({ field }) => field === 'to')?.prefix
+    // The main table may send the packets of a source to a provider that refuses them.
+    if (isInverted || selectors.some(({ field }) => field !== 'to')) return false
+    const selected = selectors[0]?.prefix
     const isNarrower = selected && containsSubnet(prefix, selected)
     const used = isNarrower
       ? network.routes.registry.register(`${formatIp(selected)}/${selected.length}`)!

@@ -98,7 +98,7 @@ export function compileRuleset(rows: readonly Row[], digest = ''): Ruleset {
       const rules = Array.isArray(row.entries)
         ? omitNestedRules(toListItems(row.entries)).flatMap(parse).map(applyLimit)
         : UNREPORTED_RULES
-      clamps.push(...toListItems(row.entries).flatMap((text) => parseClamp(text, parse) ?? []))
+      clamps.push(...toListItems(row.entries).flatMap((text) => parseClamp(text, row, parse) ?? []))
       const chain = { name: `${prefix} ${row.name}`, rules, siblings }
       siblings.set(String(row.name), chain)
       if (typeof row.hook !== 'string') continue

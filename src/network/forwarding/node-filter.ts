@@ -8,8 +8,8 @@ import { type Chooser, listBranches } from '../filtering/choices.ts'
 import { PROTOCOLS } from '../filtering/fields.ts'
 import { evaluateHook, type Hook, type HookResult, isIpHook } from '../filtering/hook-evaluator.ts'
 import { type Mark, NO_MARK, toMark, UNKNOWN_MARK } from '../filtering/marks.ts'
-import type { MssClamp } from '../filtering/mss-clamps.ts'
-import { type FilterPacket, matchAll, type RuleRef, type Truth } from '../filtering/rule.ts'
+import { type MssClamp, selectClamps } from '../filtering/mss-clamps.ts'
+import type { FilterPacket, RuleRef, Truth } from '../filtering/rule.ts'
 import { compileRuleset, type Ruleset } from '../filtering/ruleset.ts'
 import { memoizeByIdentity } from '../memo/identity-cache.ts'
 import type { NetworkTables } from './network-tables.ts'
@@ -142,10 +142,12 @@ export class NodeFilter {
     return step
   }
 
-  /** Lists the clamps that may change a SYN. The chains that lead to their rules are not looked at. */
+  /** Lists the clamps that may change a SYN. */
   listClamps(place: FilterPlace, syn: Packet): MssClamp[] {
-    const seen = this.toFilterPacket('forward', place, syn, () => undefined)
-    return this.ruleset.clamps.filter(({ conditions }) => matchAll(conditions, seen) !== false)
+    return selectClamps(
+      this.ruleset.clamps,
+      this.toFilterPacket('forward', place, syn, () => undefined),
+    )
   }
 
   /** True if the node has a route back to a source: if `isStrict`, through the interface that received it. */

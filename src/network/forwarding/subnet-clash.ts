@@ -32,11 +32,13 @@ export function findSubnetClash(network: ForwardingView, bridge: PortRef, ip: st
       .listHosts(ip)
       .flatMap(({ ports }) => ports),
   ]
-  // A bridge that has lost its last port is no clash, and each Docker host has the same containers'
-  // addresses.
-  const isCabledHere = (owner: PortRef) =>
-    network.cabling.listPeersBelow(owner).some((peer) => network.resolveHost(peer.hostname) === hostname)
-  if (places.length === 0 || owners.some(isCabledHere)) return undefined
+  // An owner without LLDP may be a VM on this bridge. One that is cabled here shows that a port was lost.
+  const isCabledElsewhere = (owner: PortRef) => {
+    const peers = network.cabling.listPeersBelow(owner)
+    return peers.length > 0 && peers.every((peer) => network.resolveHost(peer.hostname) !== hostname)
+  }
+  if (places.length === 0 || !owners.every(isCabledElsewhere)) return undefined
+  // Each Docker host has the same containers' addresses.
   if (places.some((place) => place.hostname === hostname || isGuestBridge(network, place))) return undefined
   return toDrop('subnet-clash', { ...bridge, ip, peerHostname: places[0]!.hostname })
 }

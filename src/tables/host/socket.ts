@@ -5,6 +5,9 @@ import type { Table } from '../core/table.ts'
 /** For each kind of row, per host. */
 export const MAX_SOCKET_ROWS = 256
 
+/** Linux gives a client a port from here on. */
+export const MIN_EPHEMERAL_PORT = 32_768
+
 /**
  * A summary of a host's TCP sockets. By `kind`:
  * - `listen`: it listens on `address` and `port`. `peer` is `::` if a listener on `::` takes no IPv4.

@@ -11,11 +11,11 @@ import { FlowPlanner, listLearnedFlows } from '../../network/expectations/intent
 import type { NodeAddress, NodeAddresses } from '../../network/expectations/intent/node-addresses.ts'
 import { isHostPrefix } from '../../network/expectations/intent/prefix-samples.ts'
 import type { EvaluatedRule } from '../../network/expectations/intent/rule-evaluator.ts'
-import { listPortUses, type PortUse } from '../../network/expectations/socket-usage.ts'
+import { isListening, listPortUses, type PortUse } from '../../network/expectations/socket-usage.ts'
 import { findEndpoints } from '../../network/graph/endpoints.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
-import { socketTable } from '../../tables/host/socket.ts'
+import { MIN_EPHEMERAL_PORT, socketTable } from '../../tables/host/socket.ts'
 import { listHostOnlyBridges } from '../../tables/link/host-bridges.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { parsePrefix } from '../../text/net/ip.ts'
@@ -53,7 +53,10 @@ export function observeFlows(snapshot: NetworkState, baseline: Baseline, observa
       const { owner, host } = evaluated.destinations[0] ?? {}
       const server = (owner ?? host)?.hostname
       if (earlier) observations.set(key, { ...earlier, working: earlier.working.union(inUse) })
-      else if (flows === known || (inUse.size > 0 && hasLastingServer(snapshot, evaluated)))
+      else if (
+        flows === known ||
+        (inUse.size > 0 && hasLastingServer(snapshot, evaluated) && !isClientPort(snapshot, key, owner))
+      )
         observations.set(key, {
           working: inUse,
           idle: [...carried.difference(inUse)].filter(isReporting),
@@ -73,6 +76,14 @@ function hasLastingServer(snapshot: NetworkState, { destinations, exit }: Evalua
   return attached.length === 0
     ? exit !== undefined
     : attached.some((one) => one.ip === ip) || !attached.every(isGuestBridge)
+}
+
+/**
+ * A server whose listener has closed before a sample, as in passive FTP, reports the connections that it has
+ * accepted as its own. Their port is then an ephemeral one on which nothing listens.
+ */
+function isClientPort(snapshot: NetworkState, { port }: FlowKey, owner: NodeAddress | undefined): boolean {
+  return port >= MIN_EPHEMERAL_PORT && owner !== undefined && isListening(snapshot, owner, port) === false
 }
 
 function groupUses(

@@ -1,6 +1,6 @@
 import type { Diagnosis } from '../../contracts/alerts/diagnosis.ts'
 import { EvaluationContext } from '../../network/evaluate/context.ts'
-import { type BlackHole, listBlackHoles } from '../../network/evaluate/path-mtu.ts'
+import { type BlackHole, evaluatePathMtus } from '../../network/evaluate/path-mtu.ts'
 import { listSizeDrops, type SizeDrop } from '../../network/evaluate/size-filters.ts'
 import { listAgentlessEndpoints, recallAgentless } from '../../network/expectations/agentless-endpoints.ts'
 import { Baseline } from '../../network/expectations/baseline.ts'
@@ -10,12 +10,16 @@ import { type FlowEndpoint, getEndpointName } from '../../network/graph/endpoint
 import { findPaths } from '../../network/graph/path-model.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
-import { toUnknownOutcome } from '../engine/row-tests.ts'
+import { WHOLE_NETWORK } from '../engine/evaluate.ts'
+import { toFinding, toUnknownOutcome } from '../engine/row-tests.ts'
 import type { CheckTest, TestFinding } from '../engine/types.ts'
 import { CONVERGENCE_TIME_MS } from './required-pairs.ts'
 
 const MAX_DURATION_MS = 5000
 const IP_VERSIONS = [4, 6] as const
+/** It lasts in a healthy network, so it makes the result unknown without a lost coverage alert. */
+const TOO_MANY_HOSTS =
+  'a filter drops its ICMP errors, and too many hosts depend on an MSS clamp to check them all'
 
 /** Fails the paths that carry pings and TCP handshakes, but not full segments. */
 export const largePacketsTest: CheckTest = {
@@ -26,16 +30,20 @@ export const largePacketsTest: CheckTest = {
   createEvaluator(snapshot) {
     const deadlineMs = performance.now() + MAX_DURATION_MS
     let isComplete = true
-    const byNode = Map.groupBy(
-      listLosses(snapshot, () => (isComplete &&= performance.now() < deadlineMs)),
-      ({ hostname }) => hostname,
+    const { losses, unfinished } = evaluateSizes(
+      snapshot,
+      () => (isComplete &&= performance.now() < deadlineMs),
     )
+    const byNode = Map.groupBy(losses, ({ hostname }) => hostname)
     const late = isComplete
       ? []
       : toUnknownOutcome('some paths were not evaluated in time', 'deadline').findings
     return (hostname) => {
-      const findings = (byNode.get(hostname) ?? []).map(toFinding)
-      return { checked: findings.length, findings: [...findings, ...late] }
+      const findings = (byNode.get(hostname) ?? []).map(describeLoss)
+      const limited = unfinished.includes(hostname)
+        ? [toFinding({ unknown: TOO_MANY_HOSTS }, WHOLE_NETWORK)]
+        : []
+      return { checked: findings.length, findings: [...findings, ...late, ...limited] }
     }
   },
 }
@@ -52,11 +60,14 @@ interface SizeLoss {
   readonly otherNodes: readonly string[]
 }
 
-function listLosses(snapshot: NetworkState, hasTime: () => boolean): SizeLoss[] {
+function evaluateSizes(
+  snapshot: NetworkState,
+  hasTime: () => boolean,
+): { readonly losses: SizeLoss[]; readonly unfinished: string[] } {
   const paths = findPaths(snapshot)
   const { graphs, endpoints } = paths
   // Both faults take a packet filter. `check mtu` finds the links that lose large frames by themselves.
-  if (!graphs.hasFilters) return []
+  if (!graphs.hasFilters) return { losses: [], unfinished: [] }
   const agentless = recallAgentless(paths, Baseline.of(snapshot.baseline))
   const context = new EvaluationContext(snapshot, paths, agentless.gateways, hasTime)
   const listEnds = () => [
@@ -70,8 +81,9 @@ function listLosses(snapshot: NetworkState, hasTime: () => boolean): SizeLoss[] 
   const drops = readsSizes
     ? IP_VERSIONS.flatMap((version) => listSizeDrops(context, listEnds(), version))
     : []
-  const holes = IP_VERSIONS.flatMap((version) => listBlackHoles(context, endpoints.hosts, version))
-  return [
+  const results = IP_VERSIONS.map((version) => evaluatePathMtus(context, endpoints.hosts, version))
+  const holes = results.flatMap(({ blackHoles }) => blackHoles)
+  const losses = [
     ...Map.groupBy(drops, ({ end }) => identifyStop(end.stop))
       .values()
       .map(toFilterLoss),
@@ -79,6 +91,7 @@ function listLosses(snapshot: NetworkState, hasTime: () => boolean): SizeLoss[] 
       .values()
       .map(toBlackHoleLoss),
   ]
+  return { losses, unfinished: results.flatMap(({ unfinished }) => [...unfinished]) }
 }
 
 function toFilterLoss(drops: readonly SizeDrop[]): SizeLoss {
@@ -109,7 +122,7 @@ function toBlackHoleLoss(holes: readonly BlackHole[]): SizeLoss {
   }
 }
 
-function toFinding({ subject, title, cause, sources, targets, otherNodes }: SizeLoss): TestFinding {
+function describeLoss({ subject, title, cause, sources, targets, otherNodes }: SizeLoss): TestFinding {
   const listNames = (ends: readonly FlowEndpoint[]) => [...new Set(ends.map(getEndpointName))]
   const from = listNames(sources)
   const diagnosis: Diagnosis = {

@@ -55,6 +55,12 @@ describe('learning', () => {
     expect(await learnAt(block(await createUnused()), 0, 600, 86_400)).toEqual([1, 1, 1])
   })
 
+  it('takes a high port only if something listens on it', async () => {
+    const create = () => putSocket(connect(leafSpine(), 51_234), 'server02', 'complete')
+    expect(countFlows(await create().learn())).toBe(0)
+    expect(countFlows(await putSocket(create(), 'server02', 'listen', '0.0.0.0', 51_234).learn())).toBe(1)
+  })
+
   it('leaves out containers, pods and Kubernetes services', async () => {
     const [network, mac] = [leafSpine(), '02:42:00:00:00:02']
     network.link('server01', 'docker0', { type: 'bridge' })

@@ -1,10 +1,14 @@
-import { describe, expect, it } from 'vitest'
-import { runCheck } from '../../../support/limits.ts'
+import { describe, expect, it, vi } from 'vitest'
+import * as segments from '../../../../src/network/evaluate/tcp-segments.ts'
+import { loadReachability } from '../../../../src/query/checks/baseline-handler.ts'
+import { largePacketsTest } from '../../../../src/validation/reachability/large-packets.ts'
+import { listNumbers, listSides, readLimit, runCheck } from '../../../support/limits.ts'
 import { listPages } from '../../../support/notifier/change-pages.ts'
 import { createEdgeNetwork, DB } from '../../../support/query/edge-network.ts'
-import { putChain } from '../../../support/query/fake-rulesets.ts'
+import { NOW } from '../../../support/query/fake-reader.ts'
+import { putChain, toChainRow } from '../../../support/query/fake-rulesets.ts'
 import { twoSites } from '../../../support/query/tunnel-network.ts'
-import { leafSpine } from '../../query/trace/helpers.ts'
+import { getMac, leafSpine } from '../../query/trace/helpers.ts'
 
 const CLAMP = 'tcp flags syn tcp option maxseg size set rt mtu'
 const NO_ERRORS = 'icmp type destination-unreachable drop'
@@ -18,6 +22,17 @@ function createSites({ input = [NO_ERRORS], forward = [], hostMtu = 1500, type =
     network.change(`h${n}`, 'eth1', { mtu: hostMtu }).change(`site${n}`, 'eth2', { mtu: hostMtu })
   putChain(network, 'h1', 'input', input)
   return putChain(network, 'site2', 'forward', forward)
+}
+
+/** Adds a host beside h2, behind an unmanaged switch. */
+function addFarHost(network, number) {
+  const hostname = `h${number}`
+  const ip = `10.2.0.${10 + number}`
+  const nic = network.node(hostname).link(hostname, 'eth1', { mtu: 1500 })
+  network.address(hostname, 'eth1', `${ip}/24`).route(hostname, '0.0.0.0/0', ['10.2.0.1: eth1'])
+  network.neighbor(hostname, 'eth1', '10.2.0.1', getMac(network, 'site2', 'eth2'))
+  network.neighbor('site2', 'eth2', ip, nic)
+  return network.drop('lldp', (stored) => stored.hostname === 'h2' || stored.row.peerHostname === 'h2')
 }
 
 describe('a path that is smaller than its hosts', () => {
@@ -45,12 +60,60 @@ describe('a path that is smaller than its hosts', () => {
     [CLAMP, 0],
     [`oifname "tun0" ${CLAMP}`, 0],
     [`oifname "eth1" ${CLAMP}`, 1],
+    [`meta mark 0x00000001 ${CLAMP}`, 0],
+    ['tcp flags syn xt target "TCPMSS"', 0],
     ['tcp flags syn tcp option maxseg size set 1380', 0],
     ['tcp flags syn tcp option maxseg size set 1381', 1],
     ['-o tun0 -p tcp -m tcp --tcp-flags SYN,RST SYN -j TCPMSS --clamp-mss-to-pmtu', 0],
     ['-p tcp -m tcp --tcp-flags SYN,RST SYN -j TCPMSS --set-mss 1400', 1],
   ])('with the clamp %s has %i black holes', async ([rule, count]) => {
     expect(await listReasons(createSites({ forward: [rule] }))).toHaveLength(count)
+  })
+
+  it.for([
+    ['of the other IP version', { ...toChainRow('forward', [CLAMP]), family: 'ip6' }],
+    ['for the packets of the router itself', toChainRow('output', [CLAMP])],
+  ])('is not saved by a clamp %s', async ([, chain]) => {
+    expect(await listReasons(createSites().put('ruleset', 'site1', chain))).toHaveLength(1)
+  })
+
+  it('is found although the first host of the far subnet admits no connection', async () => {
+    const network = addFarHost(createSites(), 3)
+    putChain(network, 'h2', 'input', ['ip saddr 10.1.0.0/24 ip protocol tcp drop'])
+    expect(await listReasons(network)).toEqual([expect.stringContaining('site1 tun0 carries only')])
+  })
+
+  it('is unknown behind a clamp for more than MAX_TRACED_HOSTS firewalls', async () => {
+    const getOutcome = async (count) => {
+      const network = createSites({ forward: [CLAMP] })
+      // h2 and its gateway count too.
+      for (const n of listNumbers(count - 2))
+        putChain(addFarHost(network, 3 + n), `h${3 + n}`, 'input', [`udp dport ${n + 1} drop`])
+      return (await runCheck(network, 'reachability')).outcome
+    }
+    expect(await Promise.all(listSides('MAX_TRACED_HOSTS').map(getOutcome))).toEqual(['passed', 'unknown'])
+  })
+
+  it('is cut short at MAX_DURATION_MS', async () => {
+    const snapshot = await loadReachability({ store: createSites().reader() }, NOW)
+    using fakeClock = vi.spyOn(performance, 'now')
+    const listFindings = (elapsedMs) => {
+      fakeClock.mockReturnValueOnce(0).mockReturnValue(elapsedMs)
+      return largePacketsTest.createEvaluator(snapshot)('site1').findings
+    }
+    const limitMs = readLimit('MAX_DURATION_MS', 'large-packets')
+    expect(listFindings(limitMs - 1)).toMatchObject([{ verdict: 'failed' }])
+    expect(listFindings(limitMs)).toMatchObject([{ verdict: 'unknown', cutShortBy: 'deadline' }])
+  })
+
+  it('costs no trace among hosts that only differ in their own MTU', async () => {
+    const network = putChain(leafSpine(), 'server02', 'input', [NO_ERRORS])
+    network.change('server01', 'eth1', { mtu: 1500 })
+    using route = vi.spyOn(segments, 'traceData')
+    await listReasons(network)
+    expect(route).not.toHaveBeenCalled()
+    await listReasons(createSites())
+    expect(route).toHaveBeenCalled()
   })
 
   it('is none if the hosts send no more than it carries', async () => {
@@ -79,6 +142,16 @@ describe('a filter that reads the size', () => {
       filter(network, 'ip daddr 10.1.2.101 meta length > 1000 drop'),
     )
     expect(pages).toEqual([expect.stringMatching(/^CRITICAL a packet filter on leaf02 drops large packets/)])
+  })
+
+  it.for([
+    [9216, ['meta length > 1500 drop'], 1],
+    [1400, ['meta length > 1450 drop'], 0],
+    [1500, ['tcp flags syn tcp option maxseg size set 1300', 'meta length > 1400 drop'], 0],
+  ])('between hosts with the MTU %i and the rules %j has %i faults', async ([mtu, rules, count]) => {
+    const network = filter(leafSpine(), ...rules)
+    for (const host of ['server01', 'server02']) network.change(host, 'eth1', { mtu })
+    expect(await listReasons(network)).toHaveLength(count)
   })
 
   it('is found in front of a host without an agent', async () => {

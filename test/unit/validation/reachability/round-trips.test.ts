@@ -116,6 +116,14 @@ describe('a subnet that is used twice', () => {
     expect(pages).toEqual([expect.stringMatching(/^CRITICAL the subnet on server01 br9 hides hosts/)])
   })
 
+  it('is none for a VM with an agent on that bridge, whose ARP entry has aged out', async () => {
+    const network = addGuestBridge(leafSpine(), 'server02', '10.7.0.1/24').node('vm1')
+    network.link('vm1', 'eth1')
+    network.address('vm1', 'eth1', '10.7.0.10/24').route('vm1', '0.0.0.0/0', ['10.7.0.1: eth1'])
+    network.neighbor('vm1', 'eth1', '10.7.0.1', getMac(network, 'server02', 'br9'))
+    expect((await check(await network.learn())).reasons).toEqual([])
+  })
+
   it('pages no one if nothing has reached the other one', async () => {
     const create = () => addGuestBridge(leafSpine(), 'server02', '172.17.0.1/24')
     expect(
@@ -125,9 +133,10 @@ describe('a subnet that is used twice', () => {
 })
 
 describe('a policy table that is emptied', () => {
-  const create = () =>
+  const TO_SERVERS = ['from all to 10.1.2.0/24', 'lookup 100']
+  const create = (rules = [TO_SERVERS]) =>
     leafSpine()
-      .rules('leaf01', ['from all to 10.1.2.0/24', 'lookup 100'])
+      .rules('leaf01', ...rules)
       .route('leaf01', '0.0.0.0/0', [`${linkLocal('spine01', 'swp1')}: swp51`], {
         vrf: 'table-100',
         protocol: 'static',
@@ -138,7 +147,19 @@ describe('a policy table that is emptied', () => {
     expect((await check(empty(await create().learn()))).outcome).toBe('passed')
   })
 
-  it('is a loss otherwise', async () => {
+  it.for([
+    ['a kill switch follows', [TO_SERVERS, ['from 10.9.0.0/24', 'unreachable']]],
+    ['its rule selects a source', [['from 10.9.0.0/24 to 10.1.2.0/24', 'lookup 100']]],
+  ])('is a loss if %s', async ([, rules]) => {
+    expect((await check(empty(await create(rules).learn()))).outcome).toBe('failed')
+  })
+
+  it('is a loss if its rule goes with it', async () => {
+    const network = (await create().learn()).drop('rule', ({ row }) => row.priority === 100)
+    expect((await check(empty(network))).outcome).toBe('failed')
+  })
+
+  it('is a loss if the main table has no route either', async () => {
     const network = withdraw(await create().learn(), '10.1.2.0/24', 'leaf01')
     expect((await check(empty(network))).outcome).toBe('failed')
   })
