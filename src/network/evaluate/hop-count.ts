@@ -5,12 +5,13 @@
  * take one, so leaf02 drops them. They do get to 10.0.0.21 on the spine.
  */
 import { toDrop } from '../forwarding/path-outcomes.ts'
-import { type Edge, type FlowStop, State } from '../graph/elements.ts'
+import { type Edge, type FlowEnd, type FlowStop, State } from '../graph/elements.ts'
 import { isLeak } from '../graph/filter-guards.ts'
 import type { FlowSolver } from '../graph/flow-solver.ts'
 import type { ForwardingGraph } from '../graph/forwarding-graph.ts'
 import type { NodeIndex } from '../graph/node-index.ts'
 import type { SourceSet } from '../graph/source-set.ts'
+import { isAtHost } from './expectation.ts'
 
 /** The numbers of routers on the shortest and the longest path that may arrive. */
 interface RouterCount {
@@ -81,7 +82,7 @@ class RouterCounter {
 
   /** Returns undefined if every path past an edge is dropped. A tunnel counts as one link. */
   countBeyond({ to }: Edge, source: string): RouterCount | undefined {
-    if (!(to instanceof State)) return to.stop?.verdict === 'dropped' ? undefined : { fewest: 0, most: 0 }
+    if (!(to instanceof State)) return this.countAtEnd(to)
     if (this.counts.has(to)) return this.counts.get(to)
     // A packet that comes back here is in a loop.
     this.counts.set(to, undefined)
@@ -95,5 +96,12 @@ class RouterCounter {
     const most = Math.max(...counts.map((count) => count.most))
     this.counts.set(to, { fewest, most })
     return { fewest, most }
+  }
+
+  /** A gateway without an agent is one more router. Those behind it are not known. */
+  private countAtEnd({ stop }: FlowEnd): RouterCount | undefined {
+    if (stop?.verdict === 'dropped') return undefined
+    const routers = stop?.exit && !isAtHost(stop, this.graph.destination.ip) ? 1 : 0
+    return { fewest: routers, most: routers }
   }
 }

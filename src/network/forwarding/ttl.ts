@@ -19,7 +19,8 @@ export function checkTtl(network: ForwardingView, path: TracePath): TracePath {
   if (path.end.verdict !== 'delivered' || !isOwnPacket(path) || outRouterIf === null) return path
   const version = getIpVersion(path.packet?.destination ?? '')
   const ttl = readTtl(network.settings.get(hostname, outRouterIf), version)
-  let routers = 0
+  // A router without an agent is no routed hop of the path.
+  let routers = path.warnings.filter(({ code }) => code === 'gap-crossed' || code === 'target-outside').length
   let isInTunnel = outTunnel !== null
   for (const hop of path.hops.slice(1)) {
     isInTunnel &&= hop.inTunnel === null

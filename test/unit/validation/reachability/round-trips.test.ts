@@ -38,6 +38,15 @@ describe('a small TTL', () => {
   })
 })
 
+it.for([
+  [1, 'failed', 'dropped'],
+  [2, 'passed', 'delivered'],
+])('a gateway without an agent takes one from a TTL of %i', async ([ipv4Ttl, outcome, verdict]) => {
+  const network = (await createEdgeNetwork().learn()).settings('leaf02', 'swp9', { ipv4Ttl })
+  expect((await check(network)).outcome).toBe(outcome)
+  expect((await traceJson(network, '198.51.100.7', 'leaf02')).verdict).toBe(verdict)
+})
+
 describe('a further address of a host', () => {
   const SECOND = '10.1.2.102'
   const create = () => {
