@@ -8,7 +8,7 @@ import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import { getIpVersion, type Packet } from '../forwarding/packet.ts'
 import { getPathMtu, type TracePath } from '../forwarding/path.ts'
 import { findUnverifiedWarning } from '../forwarding/stop-traits.ts'
-import type { FlowEndpoint } from '../graph/endpoints.ts'
+import type { FlowEndpoint, HostEndpoint } from '../graph/endpoints.ts'
 import type { EvaluationContext } from './context.ts'
 import { traceSteps } from './trace-steps.ts'
 
@@ -44,11 +44,15 @@ export function traceData(
   )
 }
 
-/** False if no port is open from one host to another, or if NAT hides one from the other. */
-export function mayConnect(network: ForwardingView, from: FlowEndpoint, to: FlowEndpoint): boolean {
+/**
+ * False if no port is open from one host to another, if NAT hides one from the other, or if the client would
+ * send from the address of another interface.
+ */
+export function mayConnect(network: ForwardingView, from: HostEndpoint, to: FlowEndpoint): boolean {
   const transport = { protocol: 'tcp', sourcePort: 'ephemeral' } as const
   return listPaths(network, from, { source: from.ip, destination: to.ip, transport }).some(
-    ({ end, packet }) => end.verdict === 'delivered' && !packet?.translations?.length,
+    ({ end, packet, hops }) =>
+      end.verdict === 'delivered' && hops[0]!.outRouterIf === from.interface && !packet?.translations?.length,
   )
 }
 

@@ -50,8 +50,11 @@ function isGuestBridge(network: ForwardingView, port: PortRef): boolean {
   const name = link?.type === 'bridge' ? link.name : link?.master
   if (!name || network.links(hostname).get(name)?.type !== 'bridge' || network.isPolled(hostname))
     return false
+  // lldpd hears itself on a veth pair whose ends are both on the node.
   const hasNeighbor = (row: Row) =>
-    network.findRows(lldpTable, hostname, 'interface', String(row.interface)).length > 0
+    network
+      .findRows(lldpTable, hostname, 'interface', String(row.interface))
+      .some(({ peerHostname }) => network.resolveHost(String(peerHostname)) !== hostname)
   const ports = network.findRows(linkTable, hostname, 'master', name)
   return ports.every((row) => GUEST_PORT_TYPES.includes(row.type) && !hasNeighbor(row))
 }

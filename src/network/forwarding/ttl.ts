@@ -19,8 +19,9 @@ export function checkTtl(network: ForwardingView, path: TracePath): TracePath {
   if (path.end.verdict !== 'delivered' || !isOwnPacket(path) || outRouterIf === null) return path
   const version = getIpVersion(path.packet?.destination ?? '')
   const ttl = readTtl(network.settings.get(hostname, outRouterIf), version)
-  // A router without an agent is no routed hop of the path.
-  let routers = path.warnings.filter(({ code }) => code === 'gap-crossed' || code === 'target-outside').length
+  // A router without an agent is no routed hop. If the path ends at one of our own, it may be the target.
+  const countWarnings = (wanted: string) => path.warnings.filter(({ code }) => code === wanted).length
+  let routers = countWarnings(path.exit ? 'target-outside' : 'gap-crossed')
   let isInTunnel = outTunnel !== null
   for (const hop of path.hops.slice(1)) {
     isInTunnel &&= hop.inTunnel === null

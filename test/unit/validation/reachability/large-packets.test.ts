@@ -70,6 +70,14 @@ describe('a path that is smaller than its hosts', () => {
     expect(await listReasons(createSites({ forward: [rule] }))).toHaveLength(count)
   })
 
+  it('is saved by a clamp on the router whose link is small', async () => {
+    const network = putChain(leafSpine(), 'server01', 'input', [NO_ERRORS])
+    for (const n of [1, 2])
+      network.change('leaf01', `swp5${n}`, { mtu: 1400 }).change(`spine0${n}`, 'swp1', { mtu: 1400 })
+    expect(await listReasons(network)).toEqual([expect.stringContaining('leaf01 swp5')])
+    expect(await listReasons(putChain(network, 'leaf01', 'forward', [CLAMP]))).toEqual([])
+  })
+
   it.for([
     ['of the other IP version', { ...toChainRow('forward', [CLAMP]), family: 'ip6' }],
     ['for the packets of the router itself', toChainRow('output', [CLAMP])],
@@ -119,6 +127,16 @@ describe('a path that is smaller than its hosts', () => {
   it('is none if the hosts send no more than it carries', async () => {
     expect(await listReasons(createSites({ hostMtu: 1420 }))).toEqual([])
     expect(await listReasons(createSites().change('h2', 'eth1', { mtu: 1400 }))).toEqual([])
+  })
+
+  it('is none for the management address of a host, whose replies would bypass the clamp', async () => {
+    const network = createSites({ forward: [CLAMP] }).cable('h1', 'eth0', 'h2', 'eth0')
+    const macs = [1, 2].map((n) => network.link(`h${n}`, 'eth0', { mtu: 1500 }))
+    for (const n of [1, 2])
+      network
+        .address(`h${n}`, 'eth0', `198.18.0.${n}/24`)
+        .neighbor(`h${n}`, 'eth0', `198.18.0.${3 - n}`, macs[2 - n])
+    expect(await listReasons(network)).toEqual([])
   })
 
   it('is none between hosts that cannot connect', async () => {

@@ -18,7 +18,8 @@ const listErrors = ({ paths }) => [...new Set(paths.flatMap(({ errors }) => erro
 function addGuestBridge(network, hostname, address) {
   network.link(hostname, 'br9', { type: 'bridge' })
   network.link(hostname, 'v1', { type: 'veth', master: 'br9' })
-  return network.address(hostname, 'br9', address)
+  network.link(hostname, 'v2', { type: 'veth' })
+  return network.cable(hostname, 'v1', hostname, 'v2').address(hostname, 'br9', address)
 }
 
 describe('a small TTL', () => {
@@ -127,6 +128,7 @@ describe('a subnet that is used twice', () => {
 
   it('is none for a VM with an agent on that bridge, whose ARP entry has aged out', async () => {
     const network = addGuestBridge(leafSpine(), 'server02', '10.7.0.1/24').node('vm1')
+    network.link('server02', 'vnet0', { type: 'tun', master: 'br9' })
     network.link('vm1', 'eth1')
     network.address('vm1', 'eth1', '10.7.0.10/24').route('vm1', '0.0.0.0/0', ['10.7.0.1: eth1'])
     network.neighbor('vm1', 'eth1', '10.7.0.1', getMac(network, 'server02', 'br9'))
