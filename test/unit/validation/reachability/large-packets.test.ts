@@ -130,12 +130,18 @@ describe('a path that is smaller than its hosts', () => {
   })
 
   it('is none for the management address of a host, whose replies would bypass the clamp', async () => {
-    const network = createSites({ forward: [CLAMP] }).cable('h1', 'eth0', 'h2', 'eth0')
-    const macs = [1, 2].map((n) => network.link(`h${n}`, 'eth0', { mtu: 1500 }))
-    for (const n of [1, 2])
-      network
-        .address(`h${n}`, 'eth0', `198.18.0.${n}/24`)
-        .neighbor(`h${n}`, 'eth0', `198.18.0.${3 - n}`, macs[2 - n])
+    const network = createSites({ forward: [CLAMP] }).node('switch')
+    network.link('switch', 'br0', { type: 'bridge' })
+    const ends = ['h1', 'h2', 'site1'].map((hostname, i) => ({
+      hostname,
+      ip: `198.18.0.${i + 1}`,
+      mac: network.link(hostname, 'eth0', { mtu: 1500 }),
+    }))
+    for (const [i, { hostname, ip }] of ends.entries()) {
+      network.link('switch', `swp${i}`, { master: 'br0' })
+      network.address(hostname, 'eth0', `${ip}/24`).cable(hostname, 'eth0', 'switch', `swp${i}`)
+      for (const other of ends.toSpliced(i, 1)) network.neighbor(hostname, 'eth0', other.ip, other.mac)
+    }
     expect(await listReasons(network)).toEqual([])
   })
 
