@@ -63,7 +63,7 @@ export interface PathExpectation {
   readonly traced?: SourceSet | undefined
 }
 
-export type Verdict = 'delivered' | 'dropped' | 'unknown' | 'not-evaluated'
+type Verdict = 'delivered' | 'dropped' | 'unknown' | 'not-evaluated'
 
 /** How one path of some sources ends. With ECMP, a source has several. */
 export interface PathVerdict {

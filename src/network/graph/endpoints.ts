@@ -52,7 +52,7 @@ export interface HostEndpoint extends FlowEndpoint {
 }
 
 /** An address that a host has besides the oldest of a subnet, or holds through VRRP. */
-export interface FurtherAddress extends FlowEndpoint {
+interface FurtherAddress extends FlowEndpoint {
   /** The host's own address on that interface, whose gateways it shares. */
   readonly main: HostEndpoint
   readonly isVirtual: boolean
