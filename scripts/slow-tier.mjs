@@ -78,6 +78,7 @@ export const SLOW_TIER = [
   'unit/lab/random/cases',
   'unit/lab/random/network',
   'unit/lab/random/unreadable-tables',
+  'unit/network/evaluation-work',
   'unit/network/failures',
   'unit/network/incremental',
   'unit/network/oracle',

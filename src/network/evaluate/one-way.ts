@@ -92,11 +92,10 @@ export function judgePaths(
   const destination = members[0]!
   if (!outcome) return [{ verdict: 'not-evaluated', end: { hostname: '' }, sources: transmission.sources }]
   const owners = members.length === 1 ? destination.owners : []
-  const own = owners.flatMap((name) => solver.listOwnIndexes(name))
   const paths: PathVerdict[] = []
   for (const [end, all] of outcome.ends) {
     if (wanted && all.findFirst(wanted) === undefined) continue
-    const sources = (wanted ? all.restrictTo(wanted) : all).without(own)
+    const sources = solver.withoutOwn(wanted ? all.restrictTo(wanted) : all, owners)
     if (sources.isEmpty) continue
     const verdict = judgeEnd(end, destination)
     if (verdict === 'delivered' || !isHandedOver(end.stop)) paths.push({ verdict, end, sources })

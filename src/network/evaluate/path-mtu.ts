@@ -61,6 +61,8 @@ export function evaluatePathMtus(
   const groups = groupHosts(network, hosts)
   const largestMtu = groups.reduce((largest, [host]) => Math.max(largest, getMtu(network, host!)), 0)
   const narrow = context.hostnames
+    // `Forwarding Paths` is unknown for the paths through a node without current data.
+    .filter((hostname) => !network.findRoutingBlocker('', hostname))
     .filter((hostname) => mayBeNarrow(network, hostname, largestMtu) && context.hasTime())
     .flatMap((hostname) => listNarrowRouters(network, hostname, groups, version))
   const result: PathMtuResult = { blackHoles: [], unfinished: new Set() }

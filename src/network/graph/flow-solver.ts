@@ -50,6 +50,8 @@ type KeptResults<T> = IdentityCache<ForwardingGraph, KeptResult<T>[]>
 
 /** A restriction of the sources that was not asked for in so many rounds of changes is probably outdated. */
 const RECENT_ROUNDS = 10
+/** For a node with more, an operation on whole sets costs less than one for each address. */
+const FEW_ADDRESSES = 32
 
 /** Follows a fixed list of sources to any destination, and keeps the outcomes that no change has touched. */
 export class FlowSolver {
@@ -88,6 +90,21 @@ export class FlowSolver {
   listOwnIndexes(hostname: string): readonly number[] {
     this.byHost ??= Map.groupBy(this.sources.keys(), (i) => getEndpointName(this.sources[i]!))
     return this.byHost.get(hostname) ?? []
+  }
+
+  /** Leaves out the sources on some nodes. It may return `sources` itself. */
+  withoutOwn(sources: SourceSet, hostnames: readonly string[]): SourceSet {
+    return hostnames.reduce((rest, hostname) => {
+      const own = this.listOwnIndexes(hostname)
+      return own.length > FEW_ADDRESSES ? rest.subtract(this.listOwn(hostname)) : rest.without(own)
+    }, sources)
+  }
+
+  /** Counts those of some sources that are on a node. */
+  countOwn(sources: SourceSet, hostname: string): number {
+    const own = this.listOwnIndexes(hostname)
+    if (own.length > FEW_ADDRESSES) return sources.intersect(this.listOwn(hostname)).size
+    return own.filter((i) => sources.has(i)).length
   }
 
   /** Returns the sources on a node. The caller must not change them. */

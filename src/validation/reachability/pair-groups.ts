@@ -125,8 +125,8 @@ export class PairGroup implements SenderList {
   countPairs(tally: CulpritTally, targets: readonly PairTarget[], sources: SourceSet): void {
     const { size } = sources
     for (const target of targets) {
-      const own = this.listOwnIndexes(target).filter((i) => sources.has(i))
-      tally.countPairs(target.end.hostname, size - own.length)
+      const own = target.owners.reduce((sum, name) => sum + this.solver.countOwn(sources, name), 0)
+      tally.countPairs(target.end.hostname, size - own)
     }
   }
 }

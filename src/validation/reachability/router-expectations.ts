@@ -57,7 +57,7 @@ export const hasProtocolRules = ({ graphs, snapshot }: PairContext): boolean =>
 /** Expects the outer packets of VXLAN to arrive at each VTEP. */
 export function listTunnelExpectations(context: PairContext, routers: PairGroup): PairExpectation[] {
   return routers.targets.flatMap((target) => {
-    const peers = target.requirement!.peers.without(routers.listOwnIndexes(target))
+    const peers = routers.solver.withoutOwn(target.requirement!.peers, target.owners)
     if (peers.isEmpty) return []
     return [...listVtepPorts(context, target.end)].map((port) => ({
       from: routers,

@@ -145,6 +145,10 @@ describe('a path that is smaller than its hosts', () => {
     expect(await listReasons(network)).toEqual([])
   })
 
+  it('is still found while another agent is silent', async () => {
+    expect(await listReasons(createSites().node('h9').silent('h9'))).toHaveLength(1)
+  })
+
   it('is none between hosts that cannot connect', async () => {
     expect(await listReasons(createSites({ forward: ['ct state new drop'] }))).toEqual([])
   })
