@@ -17,7 +17,7 @@ import { isAtHost, type PathVerdict, type TargetAddress } from './expectation.ts
 import { crossGap } from './gap-crossing.ts'
 import { listExpiredSources } from './hop-count.ts'
 
-/** Of a sparse list, so many senders are followed one by one. */
+/** Up to this number of the senders of a sparse list are followed one by one. */
 const FEW_SENDERS = 8
 
 /** Addresses to which each source's packets fare alike. */
@@ -80,9 +80,9 @@ function separate<D extends TargetAddress>(
 
 /**
  * Returns the verdicts for a class, with what happens past gaps and to the TTL.
- * @param wanted the sources to judge
+ * @param wanted the sources to evaluate
  */
-export function judgePaths(
+export function evaluatePaths(
   context: EvaluationContext,
   transmission: Transmission,
   { members, graph, outcome }: AddressClass<TargetAddress>,
@@ -97,16 +97,16 @@ export function judgePaths(
     if (wanted && all.findFirst(wanted) === undefined) continue
     const sources = solver.withoutOwn(wanted ? all.restrictTo(wanted) : all, owners)
     if (sources.isEmpty) continue
-    const verdict = judgeEnd(end, destination)
+    const verdict = evaluateEnd(end, destination)
     if (verdict === 'delivered' || !isHandedOver(end.stop)) paths.push({ verdict, end, sources })
     else
       for (const [far, some] of crossGap(context, transmission, graph, [end, sources]))
-        paths.push({ verdict: judgeEnd(far, destination), end: far, sources: some, gap: end as FlowStop })
+        paths.push({ verdict: evaluateEnd(far, destination), end: far, sources: some, gap: end as FlowStop })
   }
   return context.graphs.nodes.lowTtlNodes.size > 0 ? expireTtls(context, solver, graph, paths) : paths
 }
 
-function judgeEnd({ stop }: FlowEnd, { ip, isOutside }: TargetAddress): PathVerdict['verdict'] {
+function evaluateEnd({ stop }: FlowEnd, { ip, isOutside }: TargetAddress): PathVerdict['verdict'] {
   if (!stop || isAtHost(stop, ip) || (isOutside && stop.exit)) return 'delivered'
   return stop.verdict
 }

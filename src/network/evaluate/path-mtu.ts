@@ -18,7 +18,7 @@ import type { FlowEndpoint, HostEndpoint } from '../graph/endpoints.ts'
 import { toPacketKind } from '../graph/flow-solver.ts'
 import { SourceSet } from '../graph/source-set.ts'
 import type { EvaluationContext } from './context.ts'
-import { classifyAddresses, judgePaths } from './one-way.ts'
+import { classifyAddresses, evaluatePaths } from './one-way.ts'
 import { findSegmentSize, listPaths, mayConnect, toTracked, traceData } from './tcp-segments.ts'
 
 /** The error quotes as much of the packet as fits into these. */
@@ -27,13 +27,12 @@ const ERROR_BYTES = { 4: 576, 6: 1280 }
 const MAX_TRACED_HOSTS = 8
 
 export interface BlackHole {
-  readonly sender: HostEndpoint
   readonly receiver: HostEndpoint
   /** The hop that cannot carry the sender's full segments. */
   readonly hop: TraceHop
   /** Where the ICMP error of that hop is dropped. */
   readonly errorEnd: FlowStop
-  /** The senders that this one stands for, and itself. */
+  /** The senders that the traced one stands for, and itself. */
   readonly alike: readonly HostEndpoint[]
 }
 
@@ -66,17 +65,18 @@ export function evaluatePathMtus(
     .filter((hostname) => mayBeNarrow(network, hostname, largestMtu) && context.hasTime())
     .flatMap((hostname) => listNarrowRouters(network, hostname, groups, version))
   const result: PathMtuResult = { blackHoles: [], unfinished: new Set() }
-  for (const [router, unwarned] of listUnwarnedHosts(context, narrow, hosts, version))
+  for (const [router, unwarned] of listUnwarnedHosts(context, narrow, hosts, version)) {
+    const receivers = router.receivers.flatMap((group) => sampleHosts(network, group))
     for (const alike of groupHosts(network, unwarned)) {
       // Large packets only get to the router over a link that is larger itself.
       if (!listRouteMtus(network, router, alike[0]!).some((mtu) => mtu > router.mtu)) continue
       const senders = sampleHosts(network, alike)
-      const receivers = router.receivers.flatMap((group) => sampleHosts(network, group))
       const found = searchPairs(context, router, senders, receivers)
       if (found) result.blackHoles.push({ ...found, alike })
       else if (Math.max(senders.length, receivers.length) > MAX_TRACED_HOSTS)
         result.unfinished.add(router.hostname)
     }
+  }
   return result
 }
 
@@ -152,13 +152,13 @@ function listNarrowRouters(
   )
   return [...vrfs].flatMap((vrf) => {
     const at = { hostname, vrf }
-    const findMtu = ([host]: readonly HostEndpoint[]) => Math.min(...listRouteMtus(network, at, host!))
     const behind = groups
-      .filter((group) => findMtu(group) < getMtu(network, group[0]!))
-      .sort((a, b) => findMtu(a) - findMtu(b))
+      .map((group) => ({ group, mtu: Math.min(...listRouteMtus(network, at, group[0]!)) }))
+      .filter(({ group, mtu }) => mtu < getMtu(network, group[0]!))
+      .sort((a, b) => a.mtu - b.mtu)
     const [ip] = behind.length > 0 ? listSourceAddresses(network, at, version, undefined) : []
     if (ip === undefined) return []
-    return { ...at, ip, mtu: findMtu(behind[0]!), receivers: behind }
+    return { ...at, ip, mtu: behind[0]!.mtu, receivers: behind.map(({ group }) => group) }
   })
 }
 
@@ -180,7 +180,7 @@ function listUnwarnedHosts(
   }
   const addresses = hosts.map((host) => ({ host, ip: host.ip, owners: [host.hostname] }))
   return classifyAddresses(context, errors, addresses).flatMap((alike) =>
-    judgePaths(context, errors, alike)
+    evaluatePaths(context, errors, alike)
       .filter(({ end }) => end.stop && isFilterDrop(end.stop) && !end.needsRequest)
       .flatMap(({ sources }) => sources.list())
       .map((index) => [routers[index]!, alike.members.map(({ host }) => host)] as const),
@@ -205,7 +205,7 @@ function findBlackHole(
   const hop = path.hops.find(({ outRouterIf, mtu }) => outRouterIf !== null && mtu !== null && mtu < size)
   if (hop?.hostname !== router.hostname) return undefined
   const errorEnd = findErrorDrop(network, hop, sender, path)
-  return errorEnd && { sender, receiver, hop, errorEnd }
+  return errorEnd && { receiver, hop, errorEnd }
 }
 
 function findErrorDrop(

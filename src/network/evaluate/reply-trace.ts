@@ -1,5 +1,5 @@
 /**
- * Traces the replies that the graph cannot judge, because it has no memory of a request.
+ * Traces the replies that the graph cannot evaluate, because it has no memory of a request.
  *
  * Example: leaf01 translates 10.1.1.101 to 10.0.0.11. The graph follows the reply to 10.1.1.101, but the real
  * one goes to 10.0.0.11, and only then to the host. One source of each class is traced there and back.

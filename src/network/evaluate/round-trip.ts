@@ -21,7 +21,7 @@ import type {
   Target,
   TargetAddress,
 } from './expectation.ts'
-import { type AddressClass, classifyAddresses, judgePaths, uniteSources } from './one-way.ts'
+import { type AddressClass, classifyAddresses, evaluatePaths, uniteSources } from './one-way.ts'
 import { ReplyTracer } from './reply-trace.ts'
 
 /** The requests to one class of targets. */
@@ -68,7 +68,7 @@ function sendRequests(context: EvaluationContext, expectation: PathExpectation):
   return classifyAddresses(context, transmission, targets).map((addresses) => ({
     expectation,
     addresses,
-    paths: judgePaths(context, transmission, addresses),
+    paths: evaluatePaths(context, transmission, addresses),
     replies: new Map(),
   }))
 }
@@ -126,7 +126,7 @@ class ReplyFollower {
           this.giveUp()
           return classes
         }
-        for (const path of judgePaths(this.context, transmission, alike, this.reached))
+        for (const path of evaluatePaths(this.context, transmission, alike, this.reached))
           if (path.verdict !== 'delivered' || path.gap) this.addReply(path, sources)
       }
     }

@@ -12,7 +12,7 @@ import { type FlowEndpoint, getEndpointName, type HostEndpoint } from '../graph/
 import { toPacketKind } from '../graph/flow-solver.ts'
 import { SourceSet } from '../graph/source-set.ts'
 import type { EvaluationContext } from './context.ts'
-import { classifyAddresses, judgePaths, uniteSources } from './one-way.ts'
+import { classifyAddresses, evaluatePaths, uniteSources } from './one-way.ts'
 import { carriesFullSegments } from './tcp-segments.ts'
 
 /** Assumed for a router's loopback, and for a host without an agent. */
@@ -77,12 +77,12 @@ function compareSizes(
       owners: [getEndpointName(endpoint)],
     }))
   return classifyAddresses(context, full, addresses).flatMap((alike) => {
-    const drops = judgePaths(context, full, alike).filter(
+    const drops = evaluatePaths(context, full, alike).filter(
       ({ end }) => end.stop && isFilterDrop(end.stop) && !end.needsRequest,
     )
     if (drops.length === 0) return []
     return classifyAddresses(context, small, alike.members).flatMap((part) => {
-      const paths = judgePaths(context, small, part).filter(({ end }) => !end.needsRequest)
+      const paths = evaluatePaths(context, small, part).filter(({ end }) => !end.needsRequest)
       const working = uniteSources(solver, paths, 'delivered').subtract(
         uniteSources(solver, paths, 'dropped'),
       )

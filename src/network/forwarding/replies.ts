@@ -1,6 +1,5 @@
 import { getTransport, type Packet } from './packet.ts'
-import type { TracePath } from './path.ts'
-import { getLastHop, isOwnPacket } from './path.ts'
+import { getLastHop, isOwnPacket, type TracePath } from './path.ts'
 import { markDropped } from './path-outcomes.ts'
 
 /** The packet of a trace, apart from its addresses. */

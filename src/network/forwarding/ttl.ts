@@ -1,8 +1,7 @@
 import type { Row } from '../../tables/core/table.ts'
 import type { ForwardingView } from './forwarding-view.ts'
 import { getIpVersion } from './packet.ts'
-import type { TracePath } from './path.ts'
-import { isOwnPacket } from './path.ts'
+import { isOwnPacket, type TracePath } from './path.ts'
 import { markDropped } from './path-outcomes.ts'
 
 /** Returns the TTL that an interface gives the node's own packets, from its row in the `forwarding` table. */

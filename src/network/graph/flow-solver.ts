@@ -48,7 +48,7 @@ interface KeptResult<T> {
 
 type KeptResults<T> = IdentityCache<ForwardingGraph, KeptResult<T>[]>
 
-/** A restriction of the sources that was not asked for in so many rounds of changes is probably outdated. */
+/** A restriction of the sources that is unused for this number of rounds of changes is probably outdated. */
 const RECENT_ROUNDS = 10
 /** For a node with more, an operation on whole sets costs less than one for each address. */
 const FEW_ADDRESSES = 32

@@ -1,7 +1,7 @@
 /** Lets the probes of a rule overrule the model. */
 
 import { formatPort } from '../../network/cabling/ports.ts'
-import { isSizeDrop } from '../../network/expectations/intent/reach-judge.ts'
+import { isSizeDrop } from '../../network/expectations/intent/reach-evaluator.ts'
 import type { EvaluatedRule } from '../../network/expectations/intent/rule-evaluator.ts'
 import { getOwnName } from '../../network/expectations/intent/rule-pairs.ts'
 import type {

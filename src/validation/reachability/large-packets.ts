@@ -78,9 +78,8 @@ function evaluateSizes(
     ),
   ]
   const readsSizes = graphs.nodes.facts.values().some(({ ruleset }) => ruleset?.readsSizes)
-  const drops = readsSizes
-    ? IP_VERSIONS.flatMap((version) => listSizeDrops(context, listEnds(), version))
-    : []
+  const ends = readsSizes ? listEnds() : undefined
+  const drops = ends ? IP_VERSIONS.flatMap((version) => listSizeDrops(context, ends, version)) : []
   const results = IP_VERSIONS.map((version) => evaluatePathMtus(context, endpoints.hosts, version))
   const holes = results.flatMap(({ blackHoles }) => blackHoles)
   const losses = [

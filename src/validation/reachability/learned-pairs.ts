@@ -22,15 +22,15 @@ import { reportPairs } from './pair-context.ts'
 import type { PairEnd, PairGroup, PairTarget, PairTrip } from './pair-groups.ts'
 
 /** Judges one round trip. Its requests come first, then its replies, and then `conclude`. */
-export class LearnedPairJudge {
+export class LearnedPairEvaluator {
   private readonly context: PairContext
   private readonly trip: PairTrip
   private readonly from: PairGroup
   /** It stands for all targets of the round trip. */
   private readonly target: PairTarget
-  /** The sources that `RequiredPairJudge` reports, as far as no gap hides their paths. */
+  /** The sources that `RequiredPairEvaluator` reports, as far as no gap hides their paths. */
   private readonly covered: SourceSet
-  /** The sources that are judged here, with the target's own. */
+  /** The sources that are evaluated here, with the target's own. */
   private readonly attempted: SourceSet
   /** Those of them whose packets no router sees. */
   private readonly skipped: SourceSet
@@ -55,16 +55,16 @@ export class LearnedPairJudge {
     this.gapped = from.solver.createSet()
   }
 
-  judgeRequests(): void {
+  evaluateRequests(): void {
     const { context, target, covered } = this
     const { expectation, requests } = this.trip
-    const judged = this.attempted.subtract(this.skipped)
+    const evaluated = this.attempted.subtract(this.skipped)
     /** By the end at which they leave: the sources that cross a gap, and those that then stop. */
     const crossings = new Map<FlowEnd, { readonly sources: SourceSet; readonly lost: SourceSet }>()
     if (expectation.isLimited) this.noteLeftOut()
     for (const { verdict, end, gap, sources: all } of requests) {
-      if (all.findFirst(judged) === undefined) continue
-      const sources = all.intersect(judged)
+      if (all.findFirst(evaluated) === undefined) continue
+      const sources = all.intersect(evaluated)
       const isDetour = target.isOutside && isHandedOver(end.stop) && !this.isIntendedExit(target, end)
       const left = gap ?? (isDetour || end.stop?.isLinkGap ? end : undefined)
       if (left && !crossings.has(left))
@@ -89,7 +89,7 @@ export class LearnedPairJudge {
     if (target.key.kind === 'outside') this.checkTranslations()
   }
 
-  judgeReplies(): void {
+  evaluateReplies(): void {
     const { context, from, target, trip } = this
     if (trip.replies.length === 0) return
     const asked = this.collectArrivals(() => true)
@@ -192,7 +192,8 @@ export class LearnedPairJudge {
 
   /** A default route is no way to a private prefix that has a route of its own. */
   private isIntendedExit(target: PairTarget, { stop }: FlowEnd): boolean {
-    const [{ ip }, exit] = [target.end, stop!.exit!]
+    const { ip } = target.end
+    const exit = stop!.exit!
     if (!isPrivate(ip)) return !this.isDetour(target, exit)
     return findExitRoute(this.context.network, exit, ip)?.prefix.length !== 0
   }

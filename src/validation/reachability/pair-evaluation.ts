@@ -1,9 +1,9 @@
 import { evaluateRoundTrips } from '../../network/evaluate/round-trip.ts'
-import { LearnedPairJudge } from './learned-pairs.ts'
+import { LearnedPairEvaluator } from './learned-pairs.ts'
 import type { PairContext } from './pair-context.ts'
 import { listPairExpectations } from './pair-expectations.ts'
 import type { PairGroup, PairTrip } from './pair-groups.ts'
-import { RequiredPairJudge } from './required-pairs.ts'
+import { RequiredPairEvaluator } from './required-pairs.ts'
 import { hasProtocolRules, listTunnelExpectations } from './router-expectations.ts'
 
 /**
@@ -22,14 +22,14 @@ export function evaluateGroups(
     ]
     const trips = evaluateRoundTrips(context.evaluation, expectations).filter(isEvaluated)
     const required = trips.filter(({ expectation }) => expectation.requirement)
-    const requiredJudge = new RequiredPairJudge(context, to, followsTunnels)
-    for (const trip of required) requiredJudge.judgeRequests(trip)
-    for (const trip of required) requiredJudge.conclude(trip)
+    const requiredEvaluator = new RequiredPairEvaluator(context, to, followsTunnels)
+    for (const trip of required) requiredEvaluator.evaluateRequests(trip)
+    for (const trip of required) requiredEvaluator.conclude(trip)
     for (const trip of trips.filter(({ expectation }) => expectation.learnable)) {
-      const judge = new LearnedPairJudge(context, trip)
-      judge.judgeRequests()
-      judge.judgeReplies()
-      judge.conclude()
+      const evaluator = new LearnedPairEvaluator(context, trip)
+      evaluator.evaluateRequests()
+      evaluator.evaluateReplies()
+      evaluator.conclude()
     }
   }
 }

@@ -31,7 +31,7 @@ interface RequestSummary {
 }
 
 /** Judges the round trips within one group: all requests first, and then the replies. */
-export class RequiredPairJudge {
+export class RequiredPairEvaluator {
   private readonly context: PairContext
   private readonly group: PairGroup
   private readonly isConverging: (hostname: string, ip: string) => boolean
@@ -54,7 +54,7 @@ export class RequiredPairJudge {
     this.followsTunnels = followsTunnels
   }
 
-  judgeRequests(trip: PairTrip): void {
+  evaluateRequests(trip: PairTrip): void {
     const { solver } = this.group
     const { why, sources: followed } = trip.expectation.requirement!
     const { ip } = trip.targets[0]!
@@ -90,7 +90,7 @@ export class RequiredPairJudge {
     const { why, peers, strays, memory } = trip.expectation.requirement!
     if (!memory) return
     const { delivered, stopped } = this.summaries.get(trip)!
-    const unanswered = this.judgeReplies(trip, delivered)
+    const unanswered = this.evaluateReplies(trip, delivered)
     const arriving = delivered.subtract(stopped)
     if (strays) arriving.removeAll(strays)
     const checked = (why === 'routers' ? delivered : arriving).clone().addAll(peers).addAll(memory.remembered)
@@ -139,7 +139,7 @@ export class RequiredPairJudge {
   }
 
   /** A pair works only if its reply passes too. Returns the sources whose replies do not. */
-  private judgeReplies(trip: PairTrip, delivered: SourceSet): SourceSet {
+  private evaluateReplies(trip: PairTrip, delivered: SourceSet): SourceSet {
     const { context, group } = this
     const memory = recall(trip)!
     const unanswered = group.solver.createSet()

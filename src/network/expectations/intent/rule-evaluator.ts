@@ -16,7 +16,7 @@ import type { ReadSet } from '../../memo/memo.ts'
 import { recordReads } from '../../memo/memo.ts'
 import type { NetworkState } from '../../state/network-state.ts'
 import { evaluateOutsideSources } from './outside-sources.ts'
-import { ReachJudge } from './reach-judge.ts'
+import { ReachEvaluator } from './reach-evaluator.ts'
 import { MAX_PORT_SAMPLES, PacketSampler, type RulePacket } from './rule-packets.ts'
 import { doubtWiderSubnet, type PairResult, RulePairs, type RuleResult, toPairResult } from './rule-pairs.ts'
 import type { RuleDestination, RuleProblem, RuleSource } from './rule-parts.ts'
@@ -98,7 +98,7 @@ export class RuleEvaluator {
       const pairs = new RulePairs(plan, this.senders.get(plan, version), result, this.deadlineMs)
       result.pairs += pairs.count()
       if (rule.kind === 'never') for (const packet of packets) this.searchDirect(pairs, packet, search)
-      else new ReachJudge(this.context, this.lag, pairs).judge(packets)
+      else new ReachEvaluator(this.context, this.lag, pairs).evaluate(packets)
       this.searchEntrances(pairs, version, search)
     }
     if (rule.kind === 'reach' && !plan.learned) result.problems.push(...listVersionMismatches(plan))

@@ -46,7 +46,7 @@ export const isSizeDrop = (stop: PathStop | undefined): stop is PathStop =>
 const isBypassed = ({ hostSubnet, hostname }: RuleSource, ip: string, end: FlowEnd) =>
   hostSubnet !== undefined && end.hostname === hostname && isInSubnet(hostSubnet, ip)
 
-export class ReachJudge {
+export class ReachEvaluator {
   private readonly context: EvaluationContext
   private readonly lag: LagJudge
   private readonly pairs: RulePairs
@@ -57,7 +57,7 @@ export class ReachJudge {
     this.pairs = pairs
   }
 
-  judge(packets: readonly RulePacket[]): void {
+  evaluate(packets: readonly RulePacket[]): void {
     const expectations = packets.flatMap((packet) => this.listExpectations(packet))
     const trips = evaluateRoundTrips(this.context, expectations)
     const { result } = this.pairs
