@@ -1,4 +1,4 @@
-import { forEachHost, forEachTransition } from '../../history/read/change-scan.ts'
+import { forEachHost, forEachTransition, type RowTransition } from '../../history/read/change-scan.ts'
 import type { AvailableHistoryRange } from '../../history/read/history-access.ts'
 import { parseTransition } from '../../history/read/parsed-change.ts'
 import { readStateAt } from '../../history/read/point-in-time-reader.ts'
@@ -87,9 +87,18 @@ async function loadLinkFlaps(snapshot: NetworkState, { history }: CheckSources, 
   return flapsByHost
 }
 
+const STATE_UP = '"state":"up"'
+const LACP_UP = '"lacp":"up"'
+
+/** Spares the parsing of a change that leaves a link up, such as a new MTU. */
+function staysUp({ before = '', after = '' }: RowTransition): boolean {
+  return after.includes(STATE_UP) && (after.includes(LACP_UP) || !before.includes(LACP_UP))
+}
+
 function readHostFlaps(hostname: string, from: number, range: AvailableHistoryRange): LinkFlaps {
   const downTimes = new Map<string, number[]>()
   forEachTransition(range.file, hostname, [linkTable.name], range, (transition) => {
+    if (staysUp(transition)) return
     const { before, after, changed } = parseTransition(transition) ?? {}
     if (!before || !after || !isCabledPort(after.row)) return
     // Use the notifier's classification, in which admin down is not a failure.

@@ -465,8 +465,10 @@ export class CheckMonitor {
 const findsLosses = ({ name, test }: MonitoredTest): boolean =>
   name === 'reachability' && test.selectRows !== undefined
 
-function toTestKind({ isLocal, isDeferred, selectRows, query }: CheckTest, agentCount: number): TestKind {
-  if (isDeferred && agentCount > MAX_UNDEFERRED_AGENTS) return 'deferred'
+function toTestKind(test: CheckTest, agentCount: number): TestKind {
+  const { isLocal, isDeferred, usesHistory, selectRows, query } = test
+  // The history has a change only some seconds later, so an earlier run would read it for nothing.
+  if (usesHistory || (isDeferred && agentCount > MAX_UNDEFERRED_AGENTS)) return 'deferred'
   if (selectRows) return 'paths'
   return isLocal ? 'local' : query === undefined ? 'global' : 'sql'
 }

@@ -42,6 +42,22 @@ it('fails for a link that is up but has been flapping, and shows the time of the
   expect(body).toMatch(/^leaf01 +swp1 +link flapped 5 times in the last hour +10m:0s$/m)
 })
 
+it.each([
+  ['LACP goes down on a link that stays up', { lacp: 'defaulted' }, 1],
+  ['only the MTU changes', { mtu: 1500 }, 0],
+])('evaluates the history in which %s', async (_, change, status) => {
+  const history = new HistoryFixture(NOW - 120 * MINUTE)
+  const link = { ...swp1('up'), master: 'bond0', lacp: 'up' }
+  history.add(NOW - 120 * MINUTE, 'leaf01', { link })
+  for (const minute of [50, 40, 30, 20, 10]) {
+    history.add(NOW - minute * MINUTE, 'leaf01', { link: { ...link, ...change } })
+    history.add(NOW - minute * MINUTE + SECOND, 'leaf01', { link })
+  }
+  const { exit } = await checkFlaps(history)
+  history.close()
+  expect(exit).toBe(status)
+})
+
 it('is cut short if the search of the history misses its deadline', async () => {
   const history = createHistory(NOW - 120 * MINUTE, times([50]))
   history.add(NOW - MINUTE, 'leaf02', { link: swp1('up') })

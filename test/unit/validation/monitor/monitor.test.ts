@@ -308,6 +308,18 @@ test.for(listSides('MAX_UNDEFERRED_AGENTS'))(
   },
 )
 
+test('while links keep changing, the history is searched for flaps only every few seconds', async () => {
+  const rig = new Rig()
+  await rig.run()
+  const ran: string[] = []
+  for (let second = 0; second < 30; second++) {
+    rig.log('leaf01', 'link')
+    ran.push(...(await rig.run(SECOND)).ran)
+  }
+  const countRuns = (id: string) => ran.filter((one) => one === id).length
+  expect([countRuns('interfaces\tAutoneg'), countRuns('interfaces\tFlaps')]).toEqual([30, 6])
+})
+
 test('in a large network, lost redundancy waits after a fault, but not after its repair', async () => {
   const network = leafSpine().put('vxlan', 'leaf01', { vni: 10, interface: 'vni10', vtepIp: '10.0.0.11' })
   const families = { sentFamilies: ['l2VpnEvpn'], receivedFamilies: ['l2VpnEvpn'] }
