@@ -64,6 +64,8 @@ function formatRestoreItem({ key, rule, field, scalar }: RestoreItem): string {
   return `{ ${fields.join(', ')}${scalar && isChoiceAlwaysMarked(scalar) ? ', is_marked = true' : ''} }`
 }
 
+const LUA_TEMPLATE = LUA_MODULES.join('\n')
+
 /** Builds the source of the Redis function library for a cluster's key prefix. */
 export function buildLuaLibrary(prefix: string): string {
   const eventTables = tables.filter(({ toEvent }) => toEvent).map(({ name }) => `['${name}'] = true`)
@@ -73,18 +75,20 @@ export function buildLuaLibrary(prefix: string): string {
     ({ wire, initial = '' }) =>
       `{ name = '${wire.redisFunction}', hash = '${wire.hash}', field = '${wire.field}', initial = '${initial}' }`,
   )
-  return LUA_MODULES.join('\n')
-    .replaceAll('@PREFIX@', prefix)
-    .replace('@PROTOCOL@', String(PROTOCOL_VERSION))
-    .replace('@CLOCK_SETTLE_MS@', String(CLOCK_SETTLE_MS))
-    .replace('@HISTORY_DAYS@', String(LIMIT_DEFINITIONS['past-days'].amount))
-    .replace('@TOKEN_AUTHOR@', TOKEN_AUTHOR_PREFIX)
-    .replace('@FORMAT@', STORE_FORMAT_VERSION)
-    .replace('@EVENTS@', eventTables.join(', '))
-    .replace('@DOCUMENT_BYTES@', documentLimits.join(', '))
-    .replace('@SCALAR_SETTINGS@', scalarSettings.join(', '))
-    .replace('@RESTORE_ITEMS@', listRestoreItems().map(formatRestoreItem).join(', '))
-    .replace('@TABLES@', tableNames.join(', '))
+  const values: Readonly<Record<string, string>> = {
+    PREFIX: prefix,
+    PROTOCOL: String(PROTOCOL_VERSION),
+    CLOCK_SETTLE_MS: String(CLOCK_SETTLE_MS),
+    HISTORY_DAYS: String(LIMIT_DEFINITIONS['past-days'].amount),
+    TOKEN_AUTHOR: TOKEN_AUTHOR_PREFIX,
+    FORMAT: STORE_FORMAT_VERSION,
+    EVENTS: eventTables.join(', '),
+    DOCUMENT_BYTES: documentLimits.join(', '),
+    SCALAR_SETTINGS: scalarSettings.join(', '),
+    RESTORE_ITEMS: listRestoreItems().map(formatRestoreItem).join(', '),
+    TABLES: tableNames.join(', '),
+  }
+  return LUA_TEMPLATE.replace(/@([A-Z_]+)@/g, (_, name: string) => values[name]!)
 }
 
 /**
