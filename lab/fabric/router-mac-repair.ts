@@ -10,12 +10,19 @@ const REPAIR_INTERVAL_MS = 2000
 const QUICK_REPAIR_INTERVAL_MS = 700
 
 /** Prints the node's VTEP address and router MAC. */
-const DESCRIBE_SCRIPT = `echo $(sed -n 's/^link add vni4001 .* local \\([^ ]*\\) .*/\\1/p' /etc/lab/ip) $(cat /sys/class/net/br4001/address)`
+const DESCRIBE_SCRIPT = `read -r mac </sys/class/net/br4001/address
+exec sed -n "s/^link add vni4001 .* local \\([^ ]*\\) .*/\\1 $mac/p" /etc/lab/ip`
+
+/** Reads each table once, because a repair runs twice a second on every VTEP. */
+const READ_SCRIPT = `routes=$(ip route show dev br4001)
+neighbors=$(ip neigh show dev br4001)
+entries=$(bridge fdb show dev vni4001)
+has() { case " $1" in *[[:space:]]"$2"*) ;; *) return 1 ;; esac; }`
 
 const buildRepairScript = (vtep: string, mac: string) => `
-if ip route show dev br4001 | grep -q 'via ${vtep} '; then
-  ip neigh show ${vtep} dev br4001 | grep -q lladdr || ip neigh replace ${vtep} dev br4001 lladdr ${mac} nud noarp extern_learn
-  bridge fdb show dev vni4001 | grep -q '^${mac} dst' || bridge fdb replace ${mac} dev vni4001 dst ${vtep} self extern_learn dynamic
+if has "$routes" 'via ${vtep} '; then
+  has "$neighbors" '${vtep} lladdr' || ip neigh replace ${vtep} dev br4001 lladdr ${mac} nud noarp extern_learn
+  has "$entries" '${mac} dst' || bridge fdb replace ${mac} dev vni4001 dst ${vtep} self extern_learn dynamic
 fi`
 
 /**
@@ -28,7 +35,7 @@ export async function repairRouterMacs(fabric: FabricNetwork): Promise<void> {
   const script = described
     .map((text) => buildRepairScript(...(text.trim().split(' ') as [string, string])))
     .join('')
-  await Promise.all(vteps.map((node) => node.script(script)))
+  await Promise.all(vteps.map((node) => node.script(READ_SCRIPT + script)))
 }
 
 /**
