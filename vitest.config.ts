@@ -35,9 +35,17 @@ const WORKERS = { unit: 4, integration: 4, cluster: 3, system: 3, machines: 1 }
 /** Tiers of one group run side by side, and the groups one after the other. */
 const GROUP = { unit: 1, integration: 1, cluster: 2, system: 2, machines: 3 }
 
+/** A poll of a cluster makes each server ask its peers, and one of a booted machine starts a program. */
+const POLL_INTERVAL_MS = { unit: 50, integration: 50, cluster: 200, system: 200, machines: 1000 }
+
+/** With V8's small first limits, a worker that computes spends a tenth of its time marking its heap. */
+const WORKER_OPTIONS = ['--initial-old-space-size=256', '--min-semi-space-size=16']
+
 export default defineConfig({
   plugins: [luaAsText],
   test: {
+    // CI starts Vitest ten times, and each start would transform the same modules.
+    fsModuleCache: true,
     globalSetup: ['test/setup/leaks.ts'],
     sequence: { sequencer: LongestFirst },
     reporters: json ? [...shown, ['json', { outputFile: json }]] : [...shown],
@@ -50,6 +58,7 @@ export default defineConfig({
         setupFiles: [
           ...(GROUP[tier] === GROUP.cluster ? ['test/setup/admission.ts'] : []),
           'test/setup/cpu-share.ts',
+          'test/setup/poll-pace.ts',
           'test/setup/restore-mocks.ts',
           'test/setup/seed.ts',
           'test/setup/transcript.ts',
@@ -58,10 +67,10 @@ export default defineConfig({
         // Timeouts only end hung tests.
         testTimeout: toTestTimeout(240_000),
         hookTimeout: toTestTimeout(240_000),
-        // On a booted machine, each poll starts a program.
-        expect: { poll: { timeout: 60_000, ...(tier === 'machines' && { interval: 500 }) } },
+        expect: { poll: { timeout: 60_000, interval: POLL_INTERVAL_MS[tier] } },
         // By default a message shows 40 characters of each value, and CI's summary has only the message.
         chaiConfig: { truncateThreshold: 2000 },
+        execArgv: WORKER_OPTIONS,
         maxWorkers: WORKERS[tier],
         // A process per file would spend 0.35 s of CPU on loading the same modules again.
         isolate: tier === 'machines',

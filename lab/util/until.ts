@@ -1,11 +1,25 @@
 /** Time that one poll may run past the deadline. */
 const POLL_GRACE_MS = 10_000
 
+/** Returns the pause before the next poll. */
+type PollPace = (waitedMs: number, lastPollMs: number) => number
+
 /**
- * The interval grows with the wait. Most polls make each server query its peers, which at 40 ms would
- * dominate the cost of a test cluster.
+ * For a wait whose end is timed. Most polls make each server query its peers, which at 40 ms would dominate
+ * the cost of a cluster.
  */
-const POLL_INTERVAL_MS = { first: 30, last: 200 }
+const PROMPT_PACE: PollPace = (waitedMs) => Math.min(200, 30 + waitedMs / 10)
+
+/** For a wait that only has to end. A poll that starts a program would otherwise take most of a core. */
+const PATIENT_PACE: PollPace = (waitedMs, lastPollMs) =>
+  Math.min(30 + waitedMs / 4, 800 + Math.min(2 * lastPollMs, 2000))
+
+let pace = PROMPT_PACE
+
+/** For a process that times nothing by its polls, such as a test. */
+export function pollPatiently(): void {
+  pace = PATIENT_PACE
+}
 
 /**
  * Polls until `ready` is true. Rejects with the description and the last error after `ms`, even if a poll
@@ -20,6 +34,7 @@ export async function until(
   const end = startedAt + ms
   let lastError: unknown
   for (;;) {
+    const polledAt = performance.now()
     try {
       if (await pollWithTimeout(end - performance.now() + POLL_GRACE_MS, ready)) return
       lastError = undefined
@@ -32,10 +47,8 @@ export async function until(
     }
     if (performance.now() > end)
       throw new Error(`${description}: not within ${ms} ms${lastError ? ` (${String(lastError)})` : ''}`)
-    const waited = performance.now() - startedAt
-    await new Promise((resolve) =>
-      setTimeout(resolve, Math.min(POLL_INTERVAL_MS.last, POLL_INTERVAL_MS.first + waited / 10)),
-    )
+    const pauseMs = pace(performance.now() - startedAt, performance.now() - polledAt)
+    await new Promise((resolve) => setTimeout(resolve, pauseMs))
   }
 }
 
