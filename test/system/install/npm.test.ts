@@ -76,6 +76,11 @@ beforeAll(async () => {
   const [clone, prefix, project] = ['clone', 'prefix', 'my project'].map((name) => join(directory, name))
   await createRepository(clone)
   const installTarball = async () => {
+    // The manual takes longest to build, and the installation from git does that.
+    for (const path of ['dist/docs', 'dist/.site-built-from'].filter((one) =>
+      existsSync(join(checkout, one)),
+    ))
+      cpSync(join(checkout, path), join(clone, path), { recursive: true })
     await exec(clone, 'npm', 'pack', '--pack-destination', directory)
     const tarball = join(directory, `netq-${VERSION}.tgz`)
     packedFiles = (await exec(directory, 'tar', '-tzf', tarball)).replaceAll(/^package\//gm, '').split('\n')
