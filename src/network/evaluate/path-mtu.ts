@@ -19,12 +19,10 @@ import { toPacketKind } from '../graph/flow-solver.ts'
 import { SourceSet } from '../graph/source-set.ts'
 import type { EvaluationContext } from './context.ts'
 import { classifyAddresses, evaluatePaths } from './one-way.ts'
-import { findSegmentSize, listPaths, mayConnect, toTracked, traceData } from './tcp-segments.ts'
+import { isCertain, MAX_TRACED_HOSTS, SegmentTracer, type SizeGap } from './tcp-segments.ts'
 
 /** The error quotes as much of the packet as fits into these. */
 const ERROR_BYTES = { 4: 576, 6: 1280 }
-/** For one router: the senders of each subnet, and the receivers. */
-const MAX_TRACED_HOSTS = 8
 
 export interface BlackHole {
   readonly receiver: HostEndpoint
@@ -46,8 +44,8 @@ interface NarrowRouter extends FlowEndpoint {
 
 export interface PathMtuResult {
   readonly blackHoles: BlackHole[]
-  /** The routers whose errors are dropped, and that have too many hosts to trace them all. */
-  readonly unfinished: Set<string>
+  /** Those of the routers whose errors are dropped. */
+  readonly gaps: SizeGap[]
 }
 
 export function evaluatePathMtus(
@@ -64,34 +62,19 @@ export function evaluatePathMtus(
     .filter((hostname) => !network.findRoutingBlocker('', hostname))
     .filter((hostname) => mayBeNarrow(network, hostname, largestMtu) && context.hasTime())
     .flatMap((hostname) => listNarrowRouters(network, hostname, groups, version))
-  const result: PathMtuResult = { blackHoles: [], unfinished: new Set() }
+  const result: PathMtuResult = { blackHoles: [], gaps: [] }
   for (const [router, unwarned] of listUnwarnedHosts(context, narrow, hosts, version)) {
     const receivers = router.receivers.flatMap((group) => sampleHosts(network, group))
     for (const alike of groupHosts(network, unwarned)) {
       // Large packets only get to the router over a link that is larger itself.
       if (!listRouteMtus(network, router, alike[0]!).some((mtu) => mtu > router.mtu)) continue
-      const senders = sampleHosts(network, alike)
-      const found = searchPairs(context, router, senders, receivers)
+      const search = new BlackHoleSearch(context, router)
+      const found = search.find(sampleHosts(network, alike), receivers)
       if (found) result.blackHoles.push({ ...found, alike })
-      else if (Math.max(senders.length, receivers.length) > MAX_TRACED_HOSTS)
-        result.unfinished.add(router.hostname)
+      else if (search.gap) result.gaps.push({ hostname: router.hostname, why: search.gap })
     }
   }
   return result
-}
-
-function searchPairs(
-  context: EvaluationContext,
-  router: NarrowRouter,
-  senders: readonly HostEndpoint[],
-  receivers: readonly HostEndpoint[],
-): Omit<BlackHole, 'alike'> | undefined {
-  for (const sender of senders.slice(0, MAX_TRACED_HOSTS))
-    for (const receiver of receivers.slice(0, MAX_TRACED_HOSTS)) {
-      const found = context.hasTime() && findBlackHole(context, router, sender, receiver)
-      if (found) return found
-    }
-  return undefined
 }
 
 const getMtu = (network: ForwardingView, host: HostEndpoint): number => network.findInterface(host)?.mtu ?? 0
@@ -187,43 +170,67 @@ function listUnwarnedHosts(
   )
 }
 
-function findBlackHole(
-  context: EvaluationContext,
-  router: NarrowRouter,
-  sender: HostEndpoint,
-  receiver: HostEndpoint,
-): Omit<BlackHole, 'alike'> | undefined {
-  const { network } = context
-  const path = traceData(context, sender, receiver).find(({ hops }) =>
-    hops.some(
-      ({ hostname, outRouterIf }, i) => i > 0 && hostname === router.hostname && outRouterIf !== null,
-    ),
-  )
-  if (!path || !(mayConnect(network, sender, receiver) || mayConnect(network, receiver, sender)))
-    return undefined
-  const size = findSegmentSize(context, path, sender, receiver) ?? 0
-  const hop = path.hops.find(({ outRouterIf, mtu }) => outRouterIf !== null && mtu !== null && mtu < size)
-  if (hop?.hostname !== router.hostname) return undefined
-  const errorEnd = findErrorDrop(network, hop, sender, path)
-  return errorEnd && { receiver, hop, errorEnd }
-}
+/** Traces pairs of hosts across a router whose errors do not get to the senders. */
+class BlackHoleSearch {
+  /** Set if a black hole may have been missed. */
+  gap: SizeGap['why'] | undefined
+  private readonly context: EvaluationContext
+  private readonly router: NarrowRouter
+  private readonly tracer: SegmentTracer
 
-function findErrorDrop(
-  network: ForwardingView,
-  { hostname, inVrf, inRouterIf }: TraceHop,
-  sender: FlowEndpoint,
-  { hops }: TracePath,
-): FlowStop | undefined {
-  const version = getIpVersion(sender.ip)
-  const at = { hostname, vrf: inVrf ?? 'default' }
-  const [source] = listSourceAddresses(network, at, version, inRouterIf)
-  if (source === undefined) return undefined
-  const error = toTracked(
-    { source, destination: sender.ip, transport: toErrorTransport(version) },
-    hops.map((hop) => hop.hostname),
-  )
-  const paths = listPaths(network, { ...at, ip: source }, error)
-  const [first] = paths
-  if (first?.end.verdict !== 'dropped' || paths.some(({ end }) => end.verdict !== 'dropped')) return undefined
-  return { hostname: getLastHop(first).hostname, stop: first.end }
+  constructor(context: EvaluationContext, router: NarrowRouter) {
+    this.context = context
+    this.router = router
+    this.tracer = new SegmentTracer(context)
+  }
+
+  find(
+    senders: readonly HostEndpoint[],
+    receivers: readonly HostEndpoint[],
+  ): Omit<BlackHole, 'alike'> | undefined {
+    for (const sender of senders.slice(0, MAX_TRACED_HOSTS))
+      for (const receiver of receivers.slice(0, MAX_TRACED_HOSTS)) {
+        const found = this.context.hasTime() && !this.tracer.isCutShort && this.tracePair(sender, receiver)
+        if (found) return found
+      }
+    if (this.tracer.isCutShort) this.gap = 'too-many-paths'
+    else if (Math.max(senders.length, receivers.length) > MAX_TRACED_HOSTS) this.gap = 'too-many-hosts'
+    return undefined
+  }
+
+  private tracePair(sender: HostEndpoint, receiver: HostEndpoint): Omit<BlackHole, 'alike'> | undefined {
+    const { router, tracer } = this
+    const isRouting = ({ hostname, outRouterIf }: TraceHop) =>
+      hostname === router.hostname && outRouterIf !== null
+    const paths = tracer.traceData(sender, receiver).filter(({ hops }) => hops.slice(1).some(isRouting))
+    if (paths.length === 0) return undefined
+    const path = paths.find(isCertain)
+    if (path && !tracer.mayConnect(sender, receiver) && !tracer.mayConnect(receiver, sender)) return undefined
+    const size = path && tracer.findSegmentSize(path, sender, receiver)
+    if (!path || size === undefined) {
+      if (tracer.traceData(receiver, sender).length > 0) this.gap = 'unverified'
+      return undefined
+    }
+    const hop = path.hops.find(({ outRouterIf, mtu }) => outRouterIf !== null && mtu !== null && mtu < size)
+    if (hop?.hostname !== router.hostname) return undefined
+    const errorEnd = this.findErrorDrop(hop, sender, path)
+    return errorEnd && { receiver, hop, errorEnd }
+  }
+
+  private findErrorDrop(
+    { hostname, inVrf, inRouterIf }: TraceHop,
+    sender: FlowEndpoint,
+    { hops }: TracePath,
+  ): FlowStop | undefined {
+    const version = getIpVersion(sender.ip)
+    const at = { hostname, vrf: inVrf ?? 'default' }
+    const [ip] = listSourceAddresses(this.context.network, at, version, inRouterIf)
+    if (ip === undefined) return undefined
+    const seenBy = hops.map((hop) => hop.hostname)
+    const paths = this.tracer.traceTracked({ ...at, ip }, sender.ip, toErrorTransport(version), seenBy)
+    const [first] = paths
+    if (first?.end.verdict !== 'dropped' || paths.some(({ end }) => end.verdict !== 'dropped'))
+      return undefined
+    return { hostname: getLastHop(first).hostname, stop: first.end }
+  }
 }

@@ -108,7 +108,7 @@ export class ReplyTracer {
     { expectation, targets }: Trip,
     source: number,
     position: number,
-    isJudged: (request: TracePath) => boolean = () => true,
+    isFollowed: (request: TracePath) => boolean = () => true,
   ): FlowStop | undefined {
     const { ip, repliers } = targets[0]!
     const replier = expectation.repliers.endpoints[repliers[position]!]!
@@ -120,7 +120,7 @@ export class ReplyTracer {
       this.context.network,
       expectation.senders.endpoints[source]!,
       { ...replier, ip },
-      (request) => comesToReplier(request) && isJudged(request),
+      (request) => comesToReplier(request) && isFollowed(request),
       expectation.request.transport,
     )
   }
@@ -140,13 +140,13 @@ const narrow = (reply: ReplyVerdict, sources: SourceSet): ReplyVerdict[] =>
 /**
  * Traces a request, and returns where its reply stops: a drop if there is one, and `not-read` at the limit.
  * One that is not delivered has no reply.
- * @param isJudged selects the paths of the request whose replies are followed
+ * @param isFollowed selects the paths of the request whose replies are followed
  */
 function findReplyStop(
   network: ForwardingView,
   source: FlowEndpoint,
   target: FlowEndpoint,
-  isJudged: (request: TracePath) => boolean,
+  isFollowed: (request: TracePath) => boolean,
   transport: Transport | undefined,
 ): FlowStop | undefined {
   let steps = 0
@@ -162,7 +162,7 @@ function findReplyStop(
     requests,
     source.ip,
   )) {
-    if (steps > MAX_TRACE_STEPS || !paths.some(isJudged)) continue
+    if (steps > MAX_TRACE_STEPS || !paths.some(isFollowed)) continue
     const start = findReplyStart(paths[0]!, target)
     for (const traced of trace(start, { ...packet, source: from, destination: to })) {
       const path = checkReplyEnd(traced, paths, target.ip)

@@ -1,5 +1,5 @@
 /**
- * The one function that judges round trips.
+ * The one function that evaluates round trips.
  *
  * Example: 10.1.1.0/24 is expected to reach the hosts of 10.1.2.0/24, and spine01 has a blackhole for
  * 10.1.1.0/24. The requests are followed in the graph of 10.1.2.0/24, and arrive. The replies are followed in

@@ -13,7 +13,7 @@ import { toPacketKind } from '../graph/flow-solver.ts'
 import { SourceSet } from '../graph/source-set.ts'
 import type { EvaluationContext } from './context.ts'
 import { classifyAddresses, evaluatePaths, uniteSources } from './one-way.ts'
-import { carriesFullSegments } from './tcp-segments.ts'
+import { MAX_TRACED_HOSTS, SegmentTracer, type SizeGap } from './tcp-segments.ts'
 
 /** Assumed for a router's loopback, and for a host without an agent. */
 const ETHERNET_MTU_BYTES = 1500
@@ -26,31 +26,68 @@ export interface SizeDrop {
   readonly targets: readonly FlowEndpoint[]
 }
 
+export interface SizeFilterResult {
+  readonly drops: SizeDrop[]
+  readonly gaps: SizeGap[]
+}
+
 /** @param endpoints are the sources and the targets */
-export function listSizeDrops(
+export function evaluateSizeFilters(
   context: EvaluationContext,
   endpoints: readonly FlowEndpoint[],
   version: 4 | 6,
-): SizeDrop[] {
+): SizeFilterResult {
   const own = endpoints.filter(({ ip }) => getIpVersion(ip) === version)
   const mtus = own.map((endpoint) => findMtu(context.network, endpoint))
-  return (
-    [...new Set(mtus)]
-      .flatMap((size) =>
-        compareSizes(
-          context,
-          own,
-          version,
-          size,
-          SourceSet.of(mtus, (mtu) => mtu >= size),
-        ),
-      )
-      // A clamp, or a smaller link on the way, may keep TCP below the size that a rule drops.
-      .filter(
-        ({ sources, targets }) =>
-          context.hasTime() && !carriesFullSegments(context, sources[0]!, targets[0]!),
-      )
-  )
+  const result: SizeFilterResult = { drops: [], gaps: [] }
+  for (const size of new Set(mtus)) {
+    const sources = SourceSet.of(mtus, (mtu) => mtu >= size)
+    for (const drop of compareSizes(context, own, version, size, sources)) confirmDrop(context, drop, result)
+  }
+  return result
+}
+
+/** A clamp, or a smaller link on the way, may keep the TCP of some subnets below the size that is dropped. */
+function confirmDrop(context: EvaluationContext, drop: SizeDrop, { drops, gaps }: SizeFilterResult): void {
+  const tracer = new SegmentTracer(context)
+  const sourceGroups = groupBySubnet(drop.sources)
+  const targetGroups = groupBySubnet(drop.targets)
+  const lost: SizeDrop[] = []
+  let isAnyCarried = false
+  for (const sources of sourceGroups.slice(0, MAX_TRACED_HOSTS))
+    for (const targets of targetGroups.slice(0, MAX_TRACED_HOSTS)) {
+      const pair = findPair(sources, targets)
+      if (!pair || tracer.isCutShort || !context.hasTime()) continue
+      const [source, target] = pair
+      // Without a way back there is no connection.
+      if (tracer.traceData(target, source).length === 0) continue
+      if (tracer.carriesFullSegments(source, target)) isAnyCarried = true
+      else if (!tracer.isCutShort) lost.push({ ...drop, sources, targets })
+    }
+  const { hostname } = drop.end
+  if (lost.length > 0) drops.push(...(isAnyCarried ? lost : [drop]))
+  else if (tracer.isCutShort) gaps.push({ hostname, why: 'too-many-paths' })
+  else if (Math.max(sourceGroups.length, targetGroups.length) > MAX_TRACED_HOSTS)
+    gaps.push({ hostname, why: 'too-many-hosts' })
+}
+
+/** The hosts without an agent start at their gateway, which stands for their subnet. */
+function groupBySubnet(endpoints: readonly (FlowEndpoint | HostEndpoint)[]): FlowEndpoint[][] {
+  const toKey = (one: FlowEndpoint | HostEndpoint) =>
+    `${one.vrf} ${'subnetText' in one ? one.subnetText : `${one.hostname} ${one.ingress}`}`
+  return [...Map.groupBy(endpoints, toKey).values()]
+}
+
+/** Returns a source and a target that are not on the same node. */
+function findPair(
+  sources: readonly FlowEndpoint[],
+  targets: readonly FlowEndpoint[],
+): readonly [FlowEndpoint, FlowEndpoint] | undefined {
+  for (const source of sources) {
+    const target = targets.find((one) => getEndpointName(one) !== getEndpointName(source))
+    if (target) return [source, target]
+  }
+  return undefined
 }
 
 function findMtu(network: ForwardingView, endpoint: FlowEndpoint | HostEndpoint): number {

@@ -5,85 +5,91 @@
  * 1360. The packets of 10.1.0.10 then have at most 1400 bytes.
  */
 import type { ForwardingView } from '../forwarding/forwarding-view.ts'
-import { getIpVersion, type Packet } from '../forwarding/packet.ts'
+import { getIpVersion, type Packet, type Transport } from '../forwarding/packet.ts'
 import { getPathMtu, type TracePath } from '../forwarding/path.ts'
 import { findUnverifiedWarning } from '../forwarding/stop-traits.ts'
 import type { FlowEndpoint, HostEndpoint } from '../graph/endpoints.ts'
 import type { EvaluationContext } from './context.ts'
-import { traceSteps } from './trace-steps.ts'
+import { MAX_TRACE_STEPS, traceSteps } from './trace-steps.ts'
 
 /** The IP and TCP headers, which the MSS does not count. */
 const HEADER_BYTES = { 4: 40, 6: 60 }
+/** For one router or rule: the senders, and the receivers. */
+export const MAX_TRACED_HOSTS = 8
 
-/** Returns the packet of a connection that these nodes have seen from its start. */
-export const toTracked = (packet: Packet, hostnames: readonly string[]): Packet => ({
-  ...packet,
-  request: { translations: [], alwaysTrackedBy: hostnames, everTrackedBy: hostnames },
-})
-
-export function listPaths(network: ForwardingView, from: FlowEndpoint, packet: Packet): TracePath[] {
-  return traceSteps(network, from, packet)
-    .filter((path) => path !== undefined)
-    .toArray()
+/** Why the large packets through a node could not be evaluated. */
+export interface SizeGap {
+  readonly hostname: string
+  readonly why: 'too-many-hosts' | 'too-many-paths' | 'unverified'
 }
 
-/**
- * Lists the paths that are certain to deliver a segment, by default a small one. A device without an agent
- * may clamp.
- */
-export function traceData(
-  { network, hostnames }: EvaluationContext,
-  from: FlowEndpoint,
-  to: FlowEndpoint,
-  size?: number,
-): TracePath[] {
-  const transport = { protocol: 'tcp', message: 'data', size } as const
-  const packet = toTracked({ source: from.ip, destination: to.ip, transport }, hostnames)
-  return listPaths(network, from, packet).filter(
-    (path) => path.end.verdict === 'delivered' && !findUnverifiedWarning(path),
-  )
-}
+/** A device without an agent may clamp, so a path across one is not certain. */
+export const isCertain = (path: TracePath): boolean =>
+  path.end.verdict === 'delivered' && !findUnverifiedWarning(path)
 
-/**
- * False if no port is open from one host to another, if NAT hides one from the other, or if the client would
- * send from the address of another interface.
- */
-export function mayConnect(network: ForwardingView, from: HostEndpoint, to: FlowEndpoint): boolean {
-  const transport = { protocol: 'tcp', sourcePort: 'ephemeral' } as const
-  return listPaths(network, from, { source: from.ip, destination: to.ip, transport }).some(
-    ({ end, packet, hops }) =>
-      end.verdict === 'delivered' && hops[0]!.outRouterIf === from.interface && !packet?.translations?.length,
-  )
-}
+export class SegmentTracer {
+  /** True once a packet has had too many paths to list. It then seems to have none. */
+  isCutShort = false
+  private readonly context: EvaluationContext
 
-/**
- * Returns the largest packet that TCP sends on a path before any ICMP error: what the sender's route takes,
- * and what the receiver's SYN asks for. It is undefined if the way of that SYN is not known.
- */
-export function findSegmentSize(
-  context: EvaluationContext,
-  { hops }: TracePath,
-  sender: FlowEndpoint,
-  receiver: FlowEndpoint,
-): number | undefined {
-  const announced = traceData(context, receiver, sender).map((path) =>
-    getAnnouncedSize(context.network, path, receiver, sender),
-  )
-  // A clamp that only some handshakes meet leaves the other connections without one.
-  return announced.length > 0 ? Math.min(hops[0]!.mtu ?? 0, Math.max(...announced)) : undefined
-}
+  constructor(context: EvaluationContext) {
+    this.context = context
+  }
 
-/** True if the largest segments that TCP comes to send between two ends are certain to arrive. */
-export function carriesFullSegments(
-  context: EvaluationContext,
-  sender: FlowEndpoint,
-  receiver: FlowEndpoint,
-): boolean {
-  const paths = traceData(context, sender, receiver)
-  const size = paths[0] && findSegmentSize(context, paths[0], sender, receiver)
-  if (!size) return false
-  const fitting = Math.min(size, Math.max(...paths.map((path) => getPathMtu(path) ?? size)))
-  return traceData(context, sender, receiver, fitting).length === paths.length
+  /** Lists the paths of a packet of a connection that some nodes have seen from its start. */
+  traceTracked(from: FlowEndpoint, to: string, transport: Transport, seenBy: readonly string[]): TracePath[] {
+    const request = { translations: [], alwaysTrackedBy: seenBy, everTrackedBy: seenBy }
+    return this.trace(from, { source: from.ip, destination: to, transport, request })
+  }
+
+  /** Lists the paths that do not drop a segment, by default a small one. */
+  traceData(from: FlowEndpoint, to: FlowEndpoint, size?: number): TracePath[] {
+    const transport = { protocol: 'tcp', message: 'data', size } as const
+    const paths = this.traceTracked(from, to.ip, transport, this.context.hostnames)
+    return paths.filter(({ end }) => end.verdict !== 'dropped')
+  }
+
+  /**
+   * False if no port is open from one host to another, if NAT hides one from the other, or if the client
+   * would send from the address of another interface.
+   */
+  mayConnect(from: HostEndpoint, to: FlowEndpoint): boolean {
+    const transport = { protocol: 'tcp', sourcePort: 'ephemeral' } as const
+    return this.trace(from, { source: from.ip, destination: to.ip, transport }).some(
+      ({ end, packet, hops }) =>
+        end.verdict === 'delivered' &&
+        hops[0]!.outRouterIf === from.interface &&
+        !packet?.translations?.length,
+    )
+  }
+
+  /**
+   * Returns the largest packet that TCP sends on a path before any ICMP error: what the sender's route takes,
+   * and what the receiver's SYN asks for. It is undefined if the way of that SYN is not certain.
+   */
+  findSegmentSize({ hops }: TracePath, sender: FlowEndpoint, receiver: FlowEndpoint): number | undefined {
+    const announced = this.traceData(receiver, sender)
+      .filter(isCertain)
+      .map((path) => getAnnouncedSize(this.context.network, path, receiver, sender))
+    // A clamp that only some handshakes meet leaves the other connections without one.
+    return announced.length > 0 ? Math.min(hops[0]!.mtu ?? 0, Math.max(...announced)) : undefined
+  }
+
+  /** True if the largest segments that TCP comes to send between two ends are certain to arrive. */
+  carriesFullSegments(sender: FlowEndpoint, receiver: FlowEndpoint): boolean {
+    const paths = this.traceData(sender, receiver).filter(isCertain)
+    const size = paths[0] && this.findSegmentSize(paths[0], sender, receiver)
+    if (!size) return false
+    const fitting = Math.min(size, Math.max(...paths.map((path) => getPathMtu(path) ?? size)))
+    return this.traceData(sender, receiver, fitting).filter(isCertain).length === paths.length
+  }
+
+  private trace(from: FlowEndpoint, packet: Packet): TracePath[] {
+    const steps = traceSteps(this.context.network, from, packet).toArray()
+    if (steps.length <= MAX_TRACE_STEPS) return steps.filter((path) => path !== undefined)
+    this.isCutShort = true
+    return []
+  }
 }
 
 /** Returns the largest packet that a host's SYN asks for, once it has crossed a path. */

@@ -40,7 +40,7 @@ const listExpected = (baseline: Baseline, hostname: string): readonly ExpectedAd
 /** `undecided` is neither a failure nor removed: the link is down, or the node's tables are unknown. */
 type AdjacencyState = 'up' | 'lost' | 'undecided' | 'removed'
 
-function judgeAdjacency(
+function evaluateAdjacency(
   snapshot: NetworkState,
   { protocol, hostname, interface: name, id, peer }: ExpectedAdjacency,
   ports: readonly RoutingPort[],
@@ -59,7 +59,7 @@ function judgeAdjacency(
   return isRenumbered ? 'removed' : 'lost'
 }
 
-function judgeHost(snapshot: NetworkState, baseline: Baseline, source: AdjacencySource, hostname: string) {
+function evaluateHost(snapshot: NetworkState, baseline: Baseline, source: AdjacencySource, hostname: string) {
   const expected = listExpected(baseline, hostname).filter(({ protocol }) =>
     source.protocols.includes(protocol),
   )
@@ -75,7 +75,7 @@ function judgeHost(snapshot: NetworkState, baseline: Baseline, source: Adjacency
     : undefined
   return expected.map((adjacency) => ({
     adjacency,
-    state: ports ? judgeAdjacency(snapshot, adjacency, ports) : 'undecided',
+    state: ports ? evaluateAdjacency(snapshot, adjacency, ports) : 'undecided',
   }))
 }
 
@@ -86,7 +86,7 @@ export function listLostAdjacencies(
   source: AdjacencySource,
   hostname: string,
 ): ExpectedAdjacency[] {
-  return judgeHost(snapshot, baseline, source, hostname).flatMap(({ adjacency, state }) =>
+  return evaluateHost(snapshot, baseline, source, hostname).flatMap(({ adjacency, state }) =>
     state === 'lost' ? adjacency : [],
   )
 }
@@ -106,7 +106,7 @@ export function observeAdjacencies(
   }
   for (const hostname of snapshot.hostnames)
     for (const source of ADJACENCY_SOURCES) {
-      for (const { adjacency, state } of judgeHost(snapshot, baseline, source, hostname))
+      for (const { adjacency, state } of evaluateHost(snapshot, baseline, source, hostname))
         if (state !== 'removed')
           observations.set(adjacency.key, { working: NO_SOURCES, findOrigins: () => [] })
       const ports = source.listPorts(snapshot, hostname)

@@ -1,6 +1,6 @@
 import { neighborStateTable, neighborTable } from '../../tables/l3/neighbor.ts'
 import type { Nexthop } from '../../tables/l3/route.ts'
-import { GUEST_PORT_TYPES } from '../../tables/link/host-bridges.ts'
+import { GUEST_PORT_TYPES, listHostOnlyBridges } from '../../tables/link/host-bridges.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { vrrpTable } from '../../tables/routing/vrrp.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
@@ -168,11 +168,9 @@ function locateHost(snapshot: NetworkState, { network, endpoints }: NetworkPaths
 /** True for the port of a container or a VM, and for a bridge that has only such ports. */
 function isGuestPort(snapshot: NetworkState, { hostname, interface: name }: PortRef): boolean {
   const link = snapshot.findLink(hostname, name)
-  const ports =
-    link?.type === 'bridge'
-      ? snapshot.findRows(linkTable, hostname, 'master', name).map(({ row }) => row)
-      : [link]
-  return ports.every((port) => GUEST_PORT_TYPES.includes(port?.type))
+  if (link?.type !== 'bridge') return GUEST_PORT_TYPES.includes(link?.type)
+  const ports = snapshot.findRows(linkTable, hostname, 'master', name).map(({ row }) => row)
+  return listHostOnlyBridges([link, ...ports]).has(name)
 }
 
 interface ExitRoute {

@@ -3,7 +3,7 @@ import { Cabling } from '../cabling/cabling.ts'
 import type { PortRef } from '../cabling/ports.ts'
 import type { SnapshotLoadState } from '../state/load-state.ts'
 import type { NetworkState } from '../state/network-state.ts'
-import { LagJudge } from './lag-judge.ts'
+import { LagDetector } from './lag-detector.ts'
 import { NetworkTables } from './network-tables.ts'
 import { NodeFilter, readRuleset } from './node-filter.ts'
 import type { ResolvedRoute, RoutingTables } from './route-lookup.ts'
@@ -23,8 +23,8 @@ export class ForwardingView extends NetworkTables {
   }
 
   /** An instance is valid for one evaluation, because its results depend on the time of the snapshot. */
-  createLagJudge(snapshot = this.snapshot): LagJudge {
-    return new LagJudge(snapshot, this)
+  createLagDetector(snapshot = this.snapshot): LagDetector {
+    return new LagDetector(snapshot, this)
   }
 
   /** Returns undefined if they are not known. */

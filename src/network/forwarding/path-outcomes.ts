@@ -503,6 +503,16 @@ export function toUnknown(reason: UntraceableReason): PathStop {
   return { verdict: 'unknown', reason: untraceableReasons.toMessage(reason) }
 }
 
+/** Returns the sentence that the reason of a stop would have with other facts. */
+export function formatReasonWith({ reason }: PathStop, facts: Readonly<Record<string, string>>): string {
+  const value = { code: reason.code, facts: { ...reason.facts, ...facts } }
+  const isDrop = dropReasons.codes.some((code) => code === reason.code)
+  const message = isDrop
+    ? dropReasons.toMessage(value as DropReason)
+    : untraceableReasons.toMessage(value as UntraceableReason)
+  return message.sentence
+}
+
 export function markDropped<C extends DropReason['code']>(
   path: PartialPath,
   code: C,

@@ -6,7 +6,7 @@
  */
 import type { Row } from '../../tables/core/table.ts'
 import { neighborTable } from '../../tables/l3/neighbor.ts'
-import { GUEST_PORT_TYPES } from '../../tables/link/host-bridges.ts'
+import { listHostOnlyBridges } from '../../tables/link/host-bridges.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import type { PortRef } from '../cabling/ports.ts'
@@ -48,13 +48,13 @@ function isGuestBridge(network: ForwardingView, port: PortRef): boolean {
   const { hostname } = port
   const link = network.findInterface(port)
   const name = link?.type === 'bridge' ? link.name : link?.master
-  if (!name || network.links(hostname).get(name)?.type !== 'bridge' || network.isPolled(hostname))
-    return false
+  if (!name || network.isPolled(hostname)) return false
   // lldpd hears itself on a veth pair whose ends are both on the node.
   const hasNeighbor = (row: Row) =>
     network
       .findRows(lldpTable, hostname, 'interface', String(row.interface))
       .some(({ peerHostname }) => network.resolveHost(String(peerHostname)) !== hostname)
+  const bridge = network.findRows(linkTable, hostname, 'interface', name)
   const ports = network.findRows(linkTable, hostname, 'master', name)
-  return ports.every((row) => GUEST_PORT_TYPES.includes(row.type) && !hasNeighbor(row))
+  return listHostOnlyBridges([...bridge, ...ports], hasNeighbor).has(name)
 }

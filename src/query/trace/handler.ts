@@ -136,7 +136,7 @@ export const traceHandler: QueryHandler = {
 }
 
 function doubtLaggingDrops(network: ForwardingView, result: TraceResult): TraceResult {
-  const [judge, ip] = [network.createLagJudge(), 'ip' in result.to ? result.to.ip : undefined]
+  const [judge, ip] = [network.createLagDetector(), 'ip' in result.to ? result.to.ip : undefined]
   const paths = result.paths.map((path) => {
     const isPolled = path.hops.some(({ hostname }) => network.isPolled(hostname))
     return isPolled && path.end.verdict === 'dropped'

@@ -1,8 +1,8 @@
 import { checkSpecs } from '../../contracts/queries/check-specs.ts'
+import { createTracedTunnels } from '../../network/evaluate/trace-steps.ts'
 import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
-import { IpTunnels } from '../../network/forwarding/ip-tunnel.ts'
+import type { IpTunnels } from '../../network/forwarding/ip-tunnel.ts'
 import type { L2Stream } from '../../network/forwarding/l2-forwarding.ts'
-import { L3Forwarder } from '../../network/forwarding/l3-forwarding.ts'
 import { startPath } from '../../network/forwarding/path.ts'
 import { getTraits } from '../../network/forwarding/stop-traits.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
@@ -73,8 +73,7 @@ const endpointTest: CheckTest = {
     let tunnels: IpTunnels | undefined
     const findProblem = (hostname: string, row: Row): RowProblem => {
       const { network } = findPaths(snapshot)
-      const forwarder = new L3Forwarder(network)
-      tunnels ??= new IpTunnels(network, (vrf, packet, path) => forwarder.route(vrf, packet, path))
+      tunnels ??= createTracedTunnels(network)
       if ('peer' in row) return findDrop(tunnels.sendToPeer(row, startPath(hostname)))
       // The standby of a failover pair has the tunnel, but not its address.
       const owners = network.findPortsByIp(String(row.local))

@@ -48,7 +48,7 @@ function listAddressKeys(snapshot: NetworkState, { hostname, row }: StoredRow): 
 const listHosts = (routers: readonly StoredRow[]) => [...new Set(routers.map(({ hostname }) => hostname))]
 
 /** Evaluates one virtual address by all its routers, including the last known ones of silent nodes. */
-function judgeElection(
+function evaluateElection(
   snapshot: NetworkState,
   routers: readonly StoredRow[],
   otherAddresses: ReadonlySet<string>,
@@ -101,7 +101,7 @@ const masterTest = createIndexedRowTest('Master', ROUTERS, (snapshot) => {
   )
   const problems = new Map<Row, RowProblem>()
   for (const routers of routersByAddress.values()) {
-    const problem = judgeElection(snapshot, routers, otherAddresses)
+    const problem = evaluateElection(snapshot, routers, otherAddresses)
     for (const { row } of routers)
       if (typeof problems.get(row) !== 'string') problems.set(row, problem ?? problems.get(row))
   }

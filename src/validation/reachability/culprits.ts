@@ -9,7 +9,7 @@ import { selectVictims, toInternetLoss } from '../../contracts/alerts/victims.ts
 import { formatPort } from '../../network/cabling/ports.ts'
 import { Baseline, formatLossId, type Loss } from '../../network/expectations/baseline.ts'
 import type { BaselineSource, DestinationKey } from '../../network/expectations/baseline-keys.ts'
-import type { LagJudge } from '../../network/forwarding/lag-judge.ts'
+import type { LagDetector } from '../../network/forwarding/lag-detector.ts'
 import type { PathStop } from '../../network/forwarding/path.ts'
 import { toUnknown, untraceableReasons } from '../../network/forwarding/path-outcomes.ts'
 import { getFact, getTraits, identifyStop, isMissingData } from '../../network/forwarding/stop-traits.ts'
@@ -87,7 +87,7 @@ export class CulpritTally {
   private readonly checked = new Map<string, number>()
   /** The pairs that cross a device which does not provide the path. They are not counted. */
   private readonly untraced: FailedFlow[] = []
-  private lag: LagJudge | undefined
+  private lag: LagDetector | undefined
   /** False if some destinations were skipped for lack of time. */
   isComplete = true
   /** The node of each address to which `MAX_REENTRIES` has kept some paths from being followed. */
@@ -112,7 +112,7 @@ export class CulpritTally {
     if (stop.reason.code === 'not-provided') this.untraced.push(flow)
     else if (snapshot.polledHostnames.length === 0) this.flows.push(flow)
     else {
-      this.lag ??= findPaths(snapshot).network.createLagJudge(snapshot)
+      this.lag ??= findPaths(snapshot).network.createLagDetector(snapshot)
       this.flows.push({
         ...flow,
         end: { hostname, stop: this.lag.doubt(hostname, stop, flow.destination.ip) },

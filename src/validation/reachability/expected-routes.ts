@@ -10,7 +10,7 @@ import {
   type NewDiscard,
 } from '../../network/expectations/route-losses.ts'
 import { getExampleAddress, RoutePathFollower } from '../../network/expectations/route-paths.ts'
-import type { LagJudge } from '../../network/forwarding/lag-judge.ts'
+import type { LagDetector } from '../../network/forwarding/lag-detector.ts'
 import { ROUTING_TABLES } from '../../network/forwarding/network-tables.ts'
 import { getTraits } from '../../network/forwarding/stop-traits.ts'
 import { findPaths, type NetworkPaths } from '../../network/graph/path-model.ts'
@@ -50,7 +50,7 @@ export const expectedRoutesTest: CheckTest = {
       ...routes.flatMap((route) => listPathProblems(route, follower)),
       ...listNewDiscards(snapshot, paths, baseline).map((discard) => toDiscardProblem(discard, paths)),
     ]
-    const lag = paths.network.createLagJudge(snapshot)
+    const lag = paths.network.createLagDetector(snapshot)
     const findings = groupProblems(
       problems.map((problem) => doubtLagging(problem, lag)),
       new Set(hostnames),
@@ -78,12 +78,12 @@ export const expectedRoutesTest: CheckTest = {
   },
 }
 
-function doubtLagging(problem: RouteProblem, lag: LagJudge): RouteProblem {
+function doubtLagging(problem: RouteProblem, lag: LagDetector): RouteProblem {
   const { stop, culprit, prefix } = problem
-  const judged = stop && lag.doubt(culprit, stop, getExampleAddress(prefix))
-  return judged === stop
+  const doubted = stop && lag.doubt(culprit, stop, getExampleAddress(prefix))
+  return doubted === stop
     ? problem
-    : { ...problem, code: 'unknown', reason: judged!.reason.sentence, stop: judged }
+    : { ...problem, code: 'unknown', reason: doubted!.reason.sentence, stop: doubted }
 }
 
 const describePrefix = ({ vrf, prefix }: VrfPrefix) =>

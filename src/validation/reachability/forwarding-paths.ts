@@ -1,4 +1,5 @@
 import { EvaluationContext } from '../../network/evaluate/context.ts'
+import { Deadline } from '../../network/evaluate/deadline.ts'
 import { recallAgentless } from '../../network/expectations/agentless-endpoints.ts'
 import { observeAgentless } from '../../network/expectations/agentless-observer.ts'
 import { Baseline, formatLossId, type Loss, NO_SOURCES } from '../../network/expectations/baseline.ts'
@@ -116,12 +117,9 @@ export function evaluatePairs(
   snapshot: NetworkState,
   outputs: Pick<PairContext, 'observations' | 'neverWorked' | 'mislearned' | 'onMirroredLoss'> = {},
 ): CulpritTally {
-  const deadlineMs = performance.now() + MAX_DURATION_MS
+  const deadline = new Deadline(MAX_DURATION_MS)
+  const { hasTime } = deadline
   const tally = createTally(snapshot)
-  const hasTime = () => {
-    tally.isComplete &&= performance.now() < deadlineMs
-    return tally.isComplete
-  }
   const baseline = Baseline.of(snapshot.baseline)
   const paths = findPaths(snapshot)
   const { observations } = outputs
@@ -153,6 +151,7 @@ export function evaluatePairs(
     return { groups, version }
   })
   for (const { groups, version } of grouped) evaluateNewDiscards(context, groups, version)
+  tally.isComplete = !deadline.isMissed
   return tally
 }
 

@@ -1,7 +1,9 @@
 import type { Diagnosis } from '../../contracts/alerts/diagnosis.ts'
 import { EvaluationContext } from '../../network/evaluate/context.ts'
+import { Deadline } from '../../network/evaluate/deadline.ts'
 import { type BlackHole, evaluatePathMtus } from '../../network/evaluate/path-mtu.ts'
-import { listSizeDrops, type SizeDrop } from '../../network/evaluate/size-filters.ts'
+import { evaluateSizeFilters, type SizeDrop } from '../../network/evaluate/size-filters.ts'
+import type { SizeGap } from '../../network/evaluate/tcp-segments.ts'
 import { listAgentlessEndpoints, recallAgentless } from '../../network/expectations/agentless-endpoints.ts'
 import { Baseline } from '../../network/expectations/baseline.ts'
 import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
@@ -17,9 +19,12 @@ import { CONVERGENCE_TIME_MS } from './required-pairs.ts'
 
 const MAX_DURATION_MS = 5000
 const IP_VERSIONS = [4, 6] as const
-/** It lasts in a healthy network, so it makes the result unknown without a lost coverage alert. */
-const TOO_MANY_HOSTS =
-  'a filter drops its ICMP errors, and too many hosts depend on an MSS clamp to check them all'
+/** These last in a healthy network, so they raise no lost coverage alert. */
+const GAP_REASONS = {
+  'too-many-hosts': 'too many hosts depend on an MSS clamp to check their large packets',
+  'too-many-paths': 'there are too many paths to check the large packets that it may drop',
+  unverified: 'a filter drops its ICMP errors, and no MSS clamp can be verified on the paths across it',
+} as const
 
 /** Fails the paths that carry pings and TCP handshakes, but not full segments. */
 export const largePacketsTest: CheckTest = {
@@ -28,24 +33,25 @@ export const largePacketsTest: CheckTest = {
   settleMs: CONVERGENCE_TIME_MS,
   selectRows: selectReachabilityRows,
   createEvaluator(snapshot) {
-    const deadlineMs = performance.now() + MAX_DURATION_MS
-    let isComplete = true
-    const { losses, unfinished } = evaluateSizes(
-      snapshot,
-      () => (isComplete &&= performance.now() < deadlineMs),
-    )
-    const byNode = Map.groupBy(losses, ({ hostname }) => hostname)
-    const late = isComplete
-      ? []
-      : toUnknownOutcome('some paths were not evaluated in time', 'deadline').findings
+    const deadline = new Deadline(MAX_DURATION_MS)
+    const { losses, gaps } = evaluateSizes(snapshot, deadline)
+    const lossesByNode = Map.groupBy(losses, ({ hostname }) => hostname)
+    const gapsByNode = Map.groupBy(gaps, ({ hostname }) => hostname)
+    const late = deadline.isMissed
+      ? toUnknownOutcome('some paths were not evaluated in time', 'deadline').findings
+      : []
     return (hostname) => {
-      const findings = (byNode.get(hostname) ?? []).map(describeLoss)
-      const limited = unfinished.includes(hostname)
-        ? [toFinding({ unknown: TOO_MANY_HOSTS }, WHOLE_NETWORK)]
-        : []
-      return { checked: findings.length, findings: [...findings, ...late, ...limited] }
+      const findings = (lossesByNode.get(hostname) ?? []).map(describeLoss)
+      const reasons = new Set(gapsByNode.get(hostname)?.map(({ why }) => why))
+      return { checked: findings.length, findings: [...findings, ...late, ...[...reasons].map(describeGap)] }
     }
   },
+}
+
+/** A limit never passes. A device without an agent is only stated, as in the other tests of paths. */
+function describeGap(why: SizeGap['why']): TestFinding {
+  const finding = toFinding({ unknown: GAP_REASONS[why] }, WHOLE_NETWORK)
+  return why === 'unverified' ? { ...finding, isAdvisory: true } : finding
 }
 
 /** What one rule, or one interface, costs. */
@@ -62,12 +68,12 @@ interface SizeLoss {
 
 function evaluateSizes(
   snapshot: NetworkState,
-  hasTime: () => boolean,
-): { readonly losses: SizeLoss[]; readonly unfinished: string[] } {
+  { hasTime }: Deadline,
+): { readonly losses: SizeLoss[]; readonly gaps: SizeGap[] } {
   const paths = findPaths(snapshot)
   const { graphs, endpoints } = paths
   // Both faults take a packet filter. `check mtu` finds the links that lose large frames by themselves.
-  if (!graphs.hasFilters) return { losses: [], unfinished: [] }
+  if (!graphs.hasFilters) return { losses: [], gaps: [] }
   const agentless = recallAgentless(paths, Baseline.of(snapshot.baseline))
   const context = new EvaluationContext(snapshot, paths, agentless.gateways, hasTime)
   const listEnds = () => [
@@ -79,9 +85,10 @@ function evaluateSizes(
   ]
   const readsSizes = graphs.nodes.facts.values().some(({ ruleset }) => ruleset?.readsSizes)
   const ends = readsSizes ? listEnds() : undefined
-  const drops = ends ? IP_VERSIONS.flatMap((version) => listSizeDrops(context, ends, version)) : []
-  const results = IP_VERSIONS.map((version) => evaluatePathMtus(context, endpoints.hosts, version))
-  const holes = results.flatMap(({ blackHoles }) => blackHoles)
+  const filters = ends ? IP_VERSIONS.map((version) => evaluateSizeFilters(context, ends, version)) : []
+  const drops = filters.flatMap((result) => result.drops)
+  const pathMtus = IP_VERSIONS.map((version) => evaluatePathMtus(context, endpoints.hosts, version))
+  const holes = pathMtus.flatMap(({ blackHoles }) => blackHoles)
   const losses = [
     ...Map.groupBy(drops, ({ end }) => identifyStop(end.stop))
       .values()
@@ -90,7 +97,7 @@ function evaluateSizes(
       .values()
       .map(toBlackHoleLoss),
   ]
-  return { losses, unfinished: results.flatMap(({ unfinished }) => [...unfinished]) }
+  return { losses, gaps: [...filters, ...pathMtus].flatMap(({ gaps }) => gaps) }
 }
 
 function toFilterLoss(drops: readonly SizeDrop[]): SizeLoss {

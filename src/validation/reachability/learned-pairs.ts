@@ -1,6 +1,6 @@
 /**
- * Judges the pairs that nothing requires: those with a host without an agent, the outside or a gap, and those
- * of a host and a loopback. Each counts once its round trip has worked.
+ * Evaluates the pairs that nothing requires: those with a host without an agent, the outside or a gap, and
+ * those of a host and a loopback. Each counts once its round trip has worked.
  */
 
 import { formatPort } from '../../network/cabling/ports.ts'
@@ -21,7 +21,7 @@ import type { PairContext } from './pair-context.ts'
 import { reportPairs } from './pair-context.ts'
 import type { PairEnd, PairGroup, PairTarget, PairTrip } from './pair-groups.ts'
 
-/** Judges one round trip. Its requests come first, then its replies, and then `conclude`. */
+/** Evaluates one round trip. Its requests come first, then its replies, and then `conclude`. */
 export class LearnedPairEvaluator {
   private readonly context: PairContext
   private readonly trip: PairTrip

@@ -88,12 +88,12 @@ export function reportPairs(
       members,
       ...(isReply && { isReply }),
     }
-    reported.addAll(judgeFlow(context, flow, required, memory && { ...memory, key: first!.key }))
+    reported.addAll(evaluateFlow(context, flow, required, memory && { ...memory, key: first!.key }))
   }
   return reported
 }
 
-function judgeFlow(
+function evaluateFlow(
   { snapshot, baseline, tally, neverWorked, mislearned }: PairContext,
   flow: FailedFlow,
   offered: SourceSet,

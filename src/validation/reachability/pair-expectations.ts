@@ -64,7 +64,7 @@ export function listPairExpectations(
 
 function classifyTargets({ baseline }: PairContext, all: readonly PairTarget[]): (readonly PairTarget[])[] {
   const criteria: readonly ((target: PairTarget) => unknown)[] = [
-    // The pairs of a host without an agent are judged by its own ports and entries.
+    // The pairs of a host without an agent are evaluated by its own ports and entries.
     (target) => target.requirement ?? (target.agentless && target),
     ({ key }) => baseline.getSources(key),
     ({ end, isLearned }) => `${isLearned} ${end.tenant} ${end.subnet}`,

@@ -1,5 +1,5 @@
 /**
- * Judges the pairs that the design of a network implies. Besides those in the baseline, these fail:
+ * Evaluates the pairs that the design of a network implies. Besides those in the baseline, these fail:
  * - the peers of a target, unless a filter keeps hosts apart;
  * - a host of the same VRF whose routes offer a path that a port, a VLAN or a neighbor entry then breaks;
  * - a router that has a host route for a loopback, and whose packet is dropped regardless.
@@ -30,7 +30,7 @@ interface RequestSummary {
   readonly stopped: SourceSet
 }
 
-/** Judges the round trips within one group: all requests first, and then the replies. */
+/** Evaluates the round trips within one group: all requests first, and then the replies. */
 export class RequiredPairEvaluator {
   private readonly context: PairContext
   private readonly group: PairGroup

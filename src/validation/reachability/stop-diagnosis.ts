@@ -4,6 +4,7 @@ import { Baseline } from '../../network/expectations/baseline.ts'
 import { toDiscardKey, toRouteKey } from '../../network/expectations/baseline-keys.ts'
 import type { RoutingPoint } from '../../network/forwarding/packet.ts'
 import type { PathStop } from '../../network/forwarding/path.ts'
+import { formatReasonWith } from '../../network/forwarding/path-outcomes.ts'
 import { getFact, getTraits, isFilterDrop } from '../../network/forwarding/stop-traits.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
@@ -77,8 +78,8 @@ export function diagnoseDrop(stop: PathStop): Pick<FindingPart, 'subject' | 'int
 
 /** No packet is sent to the address that stands for the Internet. */
 export function formatSentence(stop: PathStop): string {
-  const [ip, { sentence }] = [getFact(stop, 'ip'), stop.reason]
-  return Object.values(INTERNET_ADDRESSES).includes(ip) ? sentence.replace(ip, 'the Internet') : sentence
+  const isInternet = Object.values(INTERNET_ADDRESSES).includes(getFact(stop, 'ip'))
+  return isInternet ? formatReasonWith(stop, { ip: 'the Internet' }) : stop.reason.sentence
 }
 
 /** A trace speaks of one packet, and a title of the object. */

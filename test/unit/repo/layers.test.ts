@@ -218,6 +218,13 @@ describe('single responsibility', () => {
     expect(listMatching(/^src\/(validation|query)\//, /\.solve\w*\(/)).toEqual([])
   })
 
+  it('only the evaluator and the trace follow a packet path by path', () => {
+    expect(listMatching(/^src\/(?!network\/(forwarding|graph)\/)/, /new L3Forwarder/).sort()).toEqual([
+      'src/network/evaluate/trace-steps.ts',
+      'src/query/trace/trace.ts',
+    ])
+  })
+
   it('the model and the checks keep results by identity in one way', () => {
     expect(listMatching(/^src\/(network|validation)\//, /WeakMap/)).toEqual([
       'src/network/memo/identity-cache.ts',

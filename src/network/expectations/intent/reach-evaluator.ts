@@ -9,7 +9,7 @@ import { listDropsBeforeExit } from '../../evaluate/gap-crossing.ts'
 import { evaluateRoundTrips } from '../../evaluate/round-trip.ts'
 import { SIZE_MATCH } from '../../filtering/ruleset.ts'
 import { isHandedOver } from '../../forwarding/gaps.ts'
-import type { LagJudge } from '../../forwarding/lag-judge.ts'
+import type { LagDetector } from '../../forwarding/lag-detector.ts'
 import type { PathStop } from '../../forwarding/path.ts'
 import { getFact, getTraits, isFilterDrop } from '../../forwarding/stop-traits.ts'
 import type { FlowEnd, FlowStop } from '../../graph/elements.ts'
@@ -48,10 +48,10 @@ const isBypassed = ({ hostSubnet, hostname }: RuleSource, ip: string, end: FlowE
 
 export class ReachEvaluator {
   private readonly context: EvaluationContext
-  private readonly lag: LagJudge
+  private readonly lag: LagDetector
   private readonly pairs: RulePairs
 
-  constructor(context: EvaluationContext, lag: LagJudge, pairs: RulePairs) {
+  constructor(context: EvaluationContext, lag: LagDetector, pairs: RulePairs) {
     this.context = context
     this.lag = lag
     this.pairs = pairs
@@ -70,10 +70,10 @@ export class ReachEvaluator {
         for (const destination of destinations) result.skipped.push(destination)
       const ends = listRuleEnds(requests)
       for (const destination of destinations)
-        for (const ended of ends) this.judgeRequest(expectation, ended, destination)
+        for (const ended of ends) this.reportRequest(expectation, ended, destination)
     }
     for (const { expectation, targets, replies } of trips)
-      for (const ended of listRuleEnds(replies)) this.judgeReply(expectation, ended, targets)
+      for (const ended of listRuleEnds(replies)) this.reportReply(expectation, ended, targets)
   }
 
   private listExpectations(packet: RulePacket): RuleExpectation[] {
@@ -105,7 +105,7 @@ export class ReachEvaluator {
     }
   }
 
-  private judgeRequest(
+  private reportRequest(
     { packet, isSegment }: RuleExpectation,
     { end, sources, isAcrossGap }: RuleEnd,
     destination: RuleDestination,
@@ -189,7 +189,7 @@ export class ReachEvaluator {
     return tables!.hasRouteWithin(getFact(stop, 'vrf'), discarded)
   }
 
-  private judgeReply(
+  private reportReply(
     { packet, isSegment }: RuleExpectation,
     { end, sources, isAcrossGap }: RuleEnd,
     targets: readonly RuleTarget[],

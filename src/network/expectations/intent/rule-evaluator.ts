@@ -2,8 +2,9 @@ import { ALL_PORTS } from '../../../contracts/settings/intent.ts'
 import { packetFilterTable } from '../../../tables/l3/packet-filter.ts'
 import { rulesetTable } from '../../../tables/l3/ruleset.ts'
 import { EvaluationContext } from '../../evaluate/context.ts'
+import { Deadline } from '../../evaluate/deadline.ts'
 import { isAtHost } from '../../evaluate/expectation.ts'
-import type { LagJudge } from '../../forwarding/lag-judge.ts'
+import type { LagDetector } from '../../forwarding/lag-detector.ts'
 import { getTransport } from '../../forwarding/packet.ts'
 import { getFact } from '../../forwarding/stop-traits.ts'
 import type { FlowEnd } from '../../graph/elements.ts'
@@ -46,16 +47,16 @@ const isCurrent = ({ ends, reads }: KeptPass, current: readonly unknown[]): bool
 /** Follows the packets of rules. */
 export class RuleEvaluator {
   private readonly context: EvaluationContext
-  private readonly lag: LagJudge
+  private readonly lag: LagDetector
   private readonly senders: SenderIndex
   private readonly packets: PacketSampler
   private readonly hasFilters: boolean
-  private readonly deadlineMs = performance.now() + MAX_DURATION_MS
+  private readonly deadline = new Deadline(MAX_DURATION_MS)
 
   constructor(snapshot: NetworkState, paths: NetworkPaths, plans: readonly RulePlan[]) {
-    const hasTime = () => performance.now() <= this.deadlineMs
+    const { hasTime } = this.deadline
     this.context = new EvaluationContext(snapshot, paths, paths.network.recall().gateways, hasTime)
-    this.lag = paths.network.createLagJudge(snapshot)
+    this.lag = paths.network.createLagDetector(snapshot)
     this.senders = new SenderIndex(paths, plans)
     this.packets = new PacketSampler(snapshot, paths)
     this.hasFilters =
@@ -93,9 +94,9 @@ export class RuleEvaluator {
       })
     const samples = packets.map(({ request }) => Number(request.transport?.destinationPort))
     const result: RuleResult = { pairs: 0, problems: [], skipped: [], samples, isPlain: true }
-    const search = new ViolationSearch(this.context.network, this.deadlineMs)
+    const search = new ViolationSearch(this.context.network, this.deadline)
     for (const version of new Set(plan.destinations.map((one) => one.version))) {
-      const pairs = new RulePairs(plan, this.senders.get(plan, version), result, this.deadlineMs)
+      const pairs = new RulePairs(plan, this.senders.get(plan, version), result, this.deadline)
       result.pairs += pairs.count()
       if (rule.kind === 'never') for (const packet of packets) this.searchDirect(pairs, packet, search)
       else new ReachEvaluator(this.context, this.lag, pairs).evaluate(packets)

@@ -1,3 +1,4 @@
+import type { Deadline } from '../../evaluate/deadline.ts'
 import type { EndedSources } from '../../evaluate/gap-crossing.ts'
 import type { NetworkExit } from '../../forwarding/path.ts'
 import { getFact } from '../../forwarding/stop-traits.ts'
@@ -42,16 +43,16 @@ export class RulePairs {
   /** The sources that have an address. */
   readonly withAddress: SourceSet
   private readonly all: SourceSet
-  private readonly deadlineMs: number
+  private readonly deadline: Deadline
 
-  constructor(plan: RulePlan, { clients, servers }: RuleSides, result: RuleResult, deadlineMs: number) {
+  constructor(plan: RulePlan, { clients, servers }: RuleSides, result: RuleResult, deadline: Deadline) {
     const { version } = clients.solver.list
     const sources = plan.sources.filter((one) => one.version === version)
     this.plan = plan
     this.result = result
     this.clients = clients
     this.servers = servers
-    this.deadlineMs = deadlineMs
+    this.deadline = deadline
     this.destinations = plan.destinations.filter((one) => one.version === version)
     const addressed = sources.filter((source) => source.interface !== undefined)
     this.all = clients.toSet(sources)
@@ -60,7 +61,7 @@ export class RulePairs {
 
   /** If there is none, these destinations count as skipped. */
   hasTime(destinations: readonly RuleDestination[]): boolean {
-    if (performance.now() <= this.deadlineMs) return true
+    if (this.deadline.hasTime()) return true
     for (const destination of destinations) this.result.skipped.push(destination)
     return false
   }

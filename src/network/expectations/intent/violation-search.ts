@@ -1,8 +1,9 @@
 import { includesPort } from '../../../contracts/settings/intent.ts'
+import type { Deadline } from '../../evaluate/deadline.ts'
+import { followPaths } from '../../evaluate/trace-steps.ts'
 import type { ForwardingView } from '../../forwarding/forwarding-view.ts'
-import { L3Forwarder } from '../../forwarding/l3-forwarding.ts'
 import type { Transport } from '../../forwarding/packet.ts'
-import { getLastHop, type PathStop, startPath, type TracePath } from '../../forwarding/path.ts'
+import { getLastHop, type PathStop, type TracePath } from '../../forwarding/path.ts'
 import { findUnverifiedWarning, getFact, getTraits, isMissingData } from '../../forwarding/stop-traits.ts'
 import type { RuleEntrance } from './entrances.ts'
 import type { RuleProblem, RuleSource } from './rule-parts.ts'
@@ -41,12 +42,12 @@ export function mayEnter(
  */
 export class ViolationSearch {
   private readonly network: ForwardingView
-  private readonly deadlineMs: number
+  private readonly deadline: Deadline
   private remainingSteps = MAX_TRACE_STEPS
 
-  constructor(network: ForwardingView, deadlineMs: number) {
+  constructor(network: ForwardingView, deadline: Deadline) {
     this.network = network
-    this.deadlineMs = deadlineMs
+    this.deadline = deadline
   }
 
   /** @param problem has packets that the solver delivers */
@@ -120,7 +121,7 @@ export class ViolationSearch {
   }
 
   private get isExhausted(): boolean {
-    return this.remainingSteps < 0 || performance.now() > this.deadlineMs
+    return this.remainingSteps < 0 || !this.deadline.hasTime()
   }
 
   /** Port 1 stands for those that no rule names. */
@@ -135,12 +136,8 @@ export class ViolationSearch {
   /** Yields the paths that are not dropped, until the search is exhausted. */
   private *trace(source: RuleSource, destination: string, transport: Transport): Generator<TracePath> {
     const packet = { source: source.interface === undefined ? undefined : source.ip, destination, transport }
-    for (const path of new L3Forwarder(this.network).route(
-      source.vrf,
-      packet,
-      startPath(source.hostname),
-      source.ingress,
-    )) {
+    // A small TTL protects nothing, because a sender may choose another.
+    for (const path of followPaths(this.network, source, packet)) {
       this.remainingSteps--
       if (this.isExhausted) return
       if (path && path.end.verdict !== 'dropped') yield path

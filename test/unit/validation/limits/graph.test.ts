@@ -61,6 +61,20 @@ describe('a limit of the graph', () => {
     expect([await checkStages(stages - 6), await checkStages(stages)]).toEqual(['passed', 'cut short'])
   })
 
+  testAtScale('is unknown if a segment behind a clamp takes more than MAX_TRACE_STEPS', async () => {
+    suspendDeadlines()
+    const rules = [
+      'tcp flags syn tcp option maxseg size set 1300',
+      'ip saddr 10.1.1.101 ip daddr 10.1.2.101 meta length > 1400 drop',
+    ]
+    const checkStages = async (stages: number) => {
+      const network = putChain(createRouters(), 'leaf01', 'forward', rules)
+      return (await check(multiplyPaths(network, 'spine01', '10.1.2.0/24', stages))).outcome
+    }
+    const stages = countStages('MAX_TRACE_STEPS', 'trace-steps')
+    expect([await checkStages(1), await checkStages(stages)]).toEqual(['passed', 'unknown'])
+  })
+
   testAtScale('cuts the check short if one hop takes more than MAX_STEPS_PER_HOP', async () => {
     suspendDeadlines()
     const checkStages = async (stages: number) => {

@@ -234,8 +234,8 @@ describe('intent', () => {
       onTestFinished(() => fakeClock.mockRestore())
       return (await checkRule(withoutRoute('leaf01'), 'reach', 'server01', ['10.1.2.101'])).outcome
     }
-    const [at, past] = listSides('MAX_DURATION_MS', 'rule-evaluator')
-    expect([await check(at), await check(past)]).toEqual(['failed', 'cut short'])
+    const limitMs = readLimit('MAX_DURATION_MS', 'rule-evaluator')
+    expect([await check(limitMs - 1), await check(limitMs)]).toEqual(['failed', 'cut short'])
   })
 
   it.each(listSides('MAX_FINDINGS_PER_RULE'))('counts the pairs of all %i failing nodes', async (count) => {

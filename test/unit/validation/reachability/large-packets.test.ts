@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest'
-import * as segments from '../../../../src/network/evaluate/tcp-segments.ts'
+import { SegmentTracer } from '../../../../src/network/evaluate/tcp-segments.ts'
 import { loadReachability } from '../../../../src/query/checks/baseline-handler.ts'
 import { largePacketsTest } from '../../../../src/validation/reachability/large-packets.ts'
 import { listNumbers, listSides, readLimit, runCheck } from '../../../support/limits.ts'
@@ -102,6 +102,18 @@ describe('a path that is smaller than its hosts', () => {
     expect(await Promise.all(listSides('MAX_TRACED_HOSTS').map(getOutcome))).toEqual(['passed', 'unknown'])
   })
 
+  it('is stated as not verified on a path that is not certain', async () => {
+    const network = createSites({ forward: ['meta hour "02:00"-"03:00" drop'] })
+    const snapshot = await loadReachability({ store: network.reader() }, NOW)
+    expect(largePacketsTest.createEvaluator(snapshot)('site1').findings).toMatchObject([
+      {
+        verdict: 'unknown',
+        isAdvisory: true,
+        reason: expect.stringContaining('no MSS clamp can be verified'),
+      },
+    ])
+  })
+
   it('is cut short at MAX_DURATION_MS', async () => {
     const snapshot = await loadReachability({ store: createSites().reader() }, NOW)
     using fakeClock = vi.spyOn(performance, 'now')
@@ -117,7 +129,7 @@ describe('a path that is smaller than its hosts', () => {
   it('costs no trace among hosts that only differ in their own MTU', async () => {
     const network = putChain(leafSpine(), 'server02', 'input', [NO_ERRORS])
     network.change('server01', 'eth1', { mtu: 1500 })
-    using route = vi.spyOn(segments, 'traceData')
+    using route = vi.spyOn(SegmentTracer.prototype, 'traceData')
     await listReasons(network)
     expect(route).not.toHaveBeenCalled()
     await listReasons(createSites())
@@ -180,6 +192,14 @@ describe('a filter that reads the size', () => {
     const network = filter(leafSpine(), ...rules)
     for (const host of ['server01', 'server02']) network.change(host, 'eth1', { mtu })
     expect(await listReasons(network)).toHaveLength(count)
+  })
+
+  it('is found although the first of its sources is clamped', async () => {
+    const clamp = 'ip daddr 10.0.0.11 tcp flags syn tcp option maxseg size set 1300'
+    const rule = 'ip saddr { 10.0.0.11, 10.1.1.101 } ip daddr 10.1.2.101 meta length > 1400 drop'
+    expect(await listReasons(filter(leafSpine(), clamp, rule))).toEqual([
+      expect.stringContaining('packets from server01 are lost'),
+    ])
   })
 
   it('is found in front of a host without an agent', async () => {

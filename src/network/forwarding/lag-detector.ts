@@ -38,7 +38,7 @@ const listNewestRoutes = memoizeByHost([routeTable], (snapshot, hostname) => {
  * polled device has not been read since. The sign is a neighbor of the device whose route to the destination
  * has just changed, or a port that has just gone down.
  */
-export class LagJudge {
+export class LagDetector {
   private readonly snapshot: NetworkState
   private readonly network: CabledNetwork
   private cables: ReadonlyMap<string, ReadonlySet<string>> | undefined
