@@ -17,7 +17,17 @@ import { syslogServerSchema } from '../channels/syslog.ts'
 import { SEVERITIES } from '../channels/types.ts'
 
 /** The schema of the notifier's sections of netq.yml. Checks that span entries are in parse.ts. */
-export function notifierFileSchema(zod: typeof z) {
+export function notifierFileSchema(zod: typeof z): FileSchema {
+  fileSchema ??= buildFileSchema(zod)
+  return fileSchema
+}
+
+type FileSchema = ReturnType<typeof buildFileSchema>
+
+/** Building it takes far longer than parsing a file with it. */
+let fileSchema: FileSchema | undefined
+
+function buildFileSchema(zod: typeof z) {
   const { array, boolean, string, literal } = zod
   const levels = ['debug', 'info', 'warning', 'error'] as const
   const notifier = strictMappingSchema(
