@@ -15,7 +15,7 @@ const ALWAYS_ADMITTED_FILES = 2
  * rest takes a sixth of a slow core, and one that forms takes a whole one for some seconds.
  */
 const MIN_SPARE_CORES = 0.5
-const WINDOW_MS = 6000
+const WINDOW_MS = 3000
 const POLL_INTERVAL_MS = 200
 
 const directory = join(tmpdir(), TICKET_DIRECTORY)
