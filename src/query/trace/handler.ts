@@ -136,11 +136,12 @@ export const traceHandler: QueryHandler = {
 }
 
 function doubtLaggingDrops(network: ForwardingView, result: TraceResult): TraceResult {
-  const [judge, ip] = [network.createLagDetector(), 'ip' in result.to ? result.to.ip : undefined]
+  const lag = network.createLagDetector()
+  const ip = 'ip' in result.to ? result.to.ip : undefined
   const paths = result.paths.map((path) => {
     const isPolled = path.hops.some(({ hostname }) => network.isPolled(hostname))
     return isPolled && path.end.verdict === 'dropped'
-      ? { ...path, end: judge.doubt(getLastHop(path).hostname, path.end, ip) }
+      ? { ...path, end: lag.doubt(getLastHop(path).hostname, path.end, ip) }
       : path
   })
   return { ...result, paths }
