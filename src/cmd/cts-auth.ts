@@ -2,11 +2,13 @@ import { setFlagsFromString } from 'node:v8'
 import { ClusterDaemon } from '../app/cts-auth.ts'
 import { runDaemon } from '../platform/daemon/daemon.ts'
 import { releaseMemoryWhenIdle } from '../platform/daemon/idle-memory.ts'
+import { optimizeOnlyHotCode } from '../platform/daemon/optimization.ts'
 import { createLog } from '../platform/log.ts'
 
 // The polls leave garbage in the old generation, which V8 would let grow to three times the live size.
 setFlagsFromString('--heap-growing-percent=40')
 releaseMemoryWhenIdle()
+optimizeOnlyHotCode()
 
 const log = createLog('cts-auth')
 runDaemon(log, ({ address: configuredAddress, ...deps }) => {
