@@ -13,7 +13,7 @@ import type { Bench, BenchReport } from './report.ts'
 import { reportServerCost, startAllServices } from './server-cost.ts'
 
 /** Long enough for the first results of the checks, and for the unused daemons to release their memory. */
-const SETTLE_MS = 60_000
+const SETTLE_MS = 75_000
 const DEFAULT_MINUTES = 1
 const TARGETS = { cpuPercent: 3.5, pssMib: 200, firstQueryMs: 1000 }
 

@@ -10,6 +10,8 @@ const MIN_GROWTH_BYTES = 12 * MIB
 const MAX_IDLE_CPU_SHARE = 0.1
 /** A larger heap would pause the process for too long. */
 const MAX_HEAP_BYTES = 96 * MIB
+/** A release discards compiled code, which a daemon needs again while its cluster forms or recovers. */
+const MIN_UPTIME_S = 50
 
 let collect: ((options: object) => void) | undefined
 
@@ -33,7 +35,8 @@ export function releaseMemoryWhenIdle(): void {
     const { user, system } = process.cpuUsage(lastUsage)
     lastUsage = process.cpuUsage()
     const isIdle = (user + system) / 1000 < MAX_IDLE_CPU_SHARE * SWEEP_INTERVAL_MS
-    if (!isIdle || process.memoryUsage.rss() < keptBytes + MIN_GROWTH_BYTES) return
+    if (!isIdle || process.uptime() < MIN_UPTIME_S) return
+    if (process.memoryUsage.rss() < keptBytes + MIN_GROWTH_BYTES) return
     if (getHeapStatistics().used_heap_size > MAX_HEAP_BYTES) return
     const malloc = await loadMallocControl().catch(() => undefined)
     collectGarbage(true)

@@ -22,7 +22,29 @@ const CONTROL_DELAY_MS = 500
 const COMPACTION_INTERVAL_MS = 30_000
 /** A compaction costs 50 ms, so it waits until the heap has grown by this much. */
 const MIN_COMPACTED_BYTES = 2 * MIB
+/** A busy thread would spend a fifth of its time on these collections, and V8 has its own. */
+const MAX_COLLECTION_SHARE = 0.01
+/** What a thread allocates at its start is mostly code and schemas, which stay. */
+const FIRST_COLLECTION_DELAY_MS = 15_000
 
+/** Spaces the forced collections of a light thread. Times are in milliseconds on a monotonic clock. */
+export class CollectionPacer {
+  private nextAt: number
+
+  constructor(startedAt: number) {
+    this.nextAt = startedAt + FIRST_COLLECTION_DELAY_MS
+  }
+
+  allows(now: number): boolean {
+    return now >= this.nextAt
+  }
+
+  recordCollection(startedAt: number, endedAt: number): void {
+    this.nextAt = startedAt + (endedAt - startedAt) / MAX_COLLECTION_SHARE
+  }
+}
+
+const pacer = new CollectionPacer(performance.now())
 let nodeCount = 0
 let keptBytes = 0
 let compactedAt = performance.now()
@@ -65,8 +87,12 @@ export function releaseGarbage(isRecurring: boolean): void {
       performance.now() - compactedAt > COMPACTION_INTERVAL_MS &&
       heap.total_physical_size > compactedBytes + MIN_COMPACTED_BYTES)
   keptBytes = Math.min(keptBytes, measureHeap())
-  if (!isBloated && measureHeap() < keptBytes + MAX_GROWTH_BYTES[isLight ? 'light' : 'heavy']) return
+  const startedAt = performance.now()
+  const hasGrown = measureHeap() >= keptBytes + MAX_GROWTH_BYTES[isLight ? 'light' : 'heavy']
+  const mustWait = isLight && isRecurring && !pacer.allows(startedAt)
+  if (!isBloated && (!hasGrown || mustWait)) return
   collectGarbage(isBloated)
+  pacer.recordCollection(startedAt, performance.now())
   keptBytes = measureHeap()
   if (!isBloated) return
   compactedAt = performance.now()

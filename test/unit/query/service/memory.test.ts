@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { isProcessSmall, noteNodeCount } from '../../../../src/query/service/memory.ts'
+import { CollectionPacer, isProcessSmall, noteNodeCount } from '../../../../src/query/service/memory.ts'
 
 it.each([
   ['a small network that the large settings have inflated', 14, 440, true],
@@ -10,4 +10,11 @@ it.each([
   onTestFinished(() => rss.mockRestore())
   noteNodeCount(nodes)
   expect(isProcessSmall()).toBe(isSmall)
+})
+
+it('forced collections wait for the start to end, and then take at most MAX_COLLECTION_SHARE of the time', () => {
+  const pacer = new CollectionPacer(1000)
+  expect([15_999, 16_000].map((now) => pacer.allows(now))).toEqual([false, true])
+  pacer.recordCollection(20_000, 20_050)
+  expect([24_999, 25_000].map((now) => pacer.allows(now))).toEqual([false, true])
 })
