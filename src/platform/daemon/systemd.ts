@@ -1,5 +1,6 @@
 import { execFile } from 'node:child_process'
 import { existsSync } from 'node:fs'
+import { readFileIfExists } from '../files.ts'
 import { isProcessAlive, type ProcessIdentity, readLiveProcess } from '../process-identity.ts'
 import { getServiceDeclaration, type ServiceName, type ServiceSupervisor } from '../service-catalog.ts'
 
@@ -100,6 +101,16 @@ function systemctl(...argv: string[]): Promise<string> {
 
 /** A unit without processes has no cgroup. Returns true if cgroups cannot be inspected. */
 function mayHaveProcesses(unit: string): boolean {
-  const sliceDir = '/sys/fs/cgroup/system.slice'
+  const sliceDir = findSystemSlice(readFileIfExists('/proc/self/cgroup') ?? '')
   return !existsSync(sliceDir) || existsSync(`${sliceDir}/${unit}`)
+}
+
+/**
+ * Returns the directory of the services' cgroups. With cgroup v1, a container may see the hierarchy of its
+ * host, so the path is that of the calling service.
+ * @param ownCgroups the text of /proc/self/cgroup
+ */
+export function findSystemSlice(ownCgroups: string): string {
+  const v1Path = /:name=systemd:(.*\/system\.slice)\/[^/\n]+$/m.exec(ownCgroups)?.[1]
+  return v1Path === undefined ? '/sys/fs/cgroup/system.slice' : `/sys/fs/cgroup/systemd${v1Path}`
 }

@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { createSystemdSupervisor } from '../../../src/platform/daemon/systemd.ts'
+import { createSystemdSupervisor, findSystemSlice } from '../../../src/platform/daemon/systemd.ts'
 
 /** A fake systemctl, whose unit is activating for the first two calls. */
 const FAKE_SYSTEMCTL = `#!/bin/sh
@@ -18,4 +18,25 @@ test('a stop lets a start that is in progress finish', async () => {
   vi.useFakeTimers({ toFake: ['performance'] })
   await createSystemdSupervisor().stop('sentinel')
   expect(readFileSync(join(directory, 'systemctl.calls'), 'utf8')).toMatch(/^(show\n){3}stop\n/)
+})
+
+test.each([
+  ['cgroup v2', '0::/system.slice/cts-auth.service\n', '/sys/fs/cgroup/system.slice'],
+  [
+    'cgroup v1',
+    '1:name=systemd:/system.slice/cts-auth.service\n0::/\n',
+    '/sys/fs/cgroup/systemd/system.slice',
+  ],
+  [
+    'a container that sees the cgroup v1 of its host',
+    '1:name=systemd:/system.slice/ts01.scope/system.slice/cts-auth.service\n',
+    '/sys/fs/cgroup/systemd/system.slice/ts01.scope/system.slice',
+  ],
+  [
+    'a login shell with cgroup v1',
+    '1:name=systemd:/user.slice/session-1.scope\n',
+    '/sys/fs/cgroup/system.slice',
+  ],
+])('finds the cgroups of the services with %s', (_, ownCgroups, directory) => {
+  expect(findSystemSlice(ownCgroups)).toBe(directory)
 })
