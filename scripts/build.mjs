@@ -27,6 +27,8 @@ export async function build(root) {
   const digest = hashSources(root)
   const entries = listEntries(root)
   await step('Bundling the programs', async () => {
+    // With Go's default, esbuild spends a third of its time on collecting garbage.
+    process.env.GOGC ??= '400'
     const esbuild = await import('esbuild')
     try {
       const outputs = await Promise.all([
