@@ -45,7 +45,7 @@ export class MemoryAlertStore implements AlertEngineStore {
 
   readonly log: AlertEngineStore['log'] = {
     readAfter: async (after, count) => {
-      const first = this.store.log.findIndex(({ id }) => id === after) + 1
+      const first = this.store.log.findLastIndex(({ id }) => id === after) + 1
       return this.store.log.slice(first, first + count)
     },
   }

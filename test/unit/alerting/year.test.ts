@@ -58,14 +58,17 @@ function measureCollections(roots) {
     if (isCollection || ArrayBuffer.isView(value)) sizes.set(name, Math.max(size, sizes.get(name) ?? 0))
     if (ArrayBuffer.isView(value)) continue
     const owner = value.constructor === Object ? '' : value.constructor?.name
-    const children = isCollection
-      ? [...value.keys(), ...value.values()].map((child) => [child, `${name}[]`])
-      : Object.entries(Object.getOwnPropertyDescriptors(value)).map(([key, field]) => [
-          field.value,
-          `${owner}.${key}`,
-        ])
-    for (const [child, childName] of children)
-      if (typeof child === 'object' && child !== null && !names.has(child)) names.set(child, childName)
+    const isNew = (child) => typeof child === 'object' && child !== null && !names.has(child)
+    if (isCollection) {
+      for (const children of value instanceof Map ? [value.keys(), value.values()] : [value])
+        for (const child of children) if (isNew(child)) names.set(child, `${name}[]`)
+      continue
+    }
+    for (const key of Object.getOwnPropertyNames(value)) {
+      // A getter must not run.
+      const child = Object.getOwnPropertyDescriptor(value, key).value
+      if (isNew(child)) names.set(child, `${owner}.${key}`)
+    }
   }
   return sizes
 }
@@ -94,6 +97,7 @@ test('every collection stays bounded during a year of alerts, outages, silences,
     for (const id of server.alertStore.saved.record.outages.keys()) outages.add(id)
     await change(createNetwork(day), 1)
     await skip(DAY_MS / 2)
+    store.compactHistory()
     if (day % 15 !== 0) continue
     const baseline = [...(await store.baseline()).values()].map((text) => JSON.parse(text))
     const half = halves[day <= 182 ? 0 : 1]
