@@ -85,13 +85,17 @@ function defineTests() {
     await getStatus().getByText('The network is healthy').waitFor()
   }
 
-  /** Checks a page on a desktop and on a phone, one in the light scheme and one in the dark. */
+  /**
+   * Checks a page on a desktop and on a phone, one in the light scheme and one in the dark. It is loaded at
+   * one size and resized to the other, in one order for a healthy network and in the other for a broken one.
+   */
   async function inspect(name: string, path: string, text: string, isBroken: boolean) {
-    for (const viewport of [PHONE, DESKTOP]) {
+    const viewports = isBroken ? [PHONE, DESKTOP] : [DESKTOP, PHONE]
+    for (const viewport of viewports) {
       const isPhone = viewport === PHONE
       await page.setViewportSize(viewport)
       await page.emulateMedia({ colorScheme: isPhone === isBroken ? 'dark' : 'light' })
-      await page.goto(path)
+      if (viewport === viewports[0]) await page.goto(path)
       await page.getByRole('main').getByText(text).locator('visible=true').first().waitFor()
       expect(await findA11yViolations(page), `${name} at ${viewport.width} px`).toEqual([])
       const overflow = 'document.documentElement.scrollWidth - document.documentElement.clientWidth'
@@ -102,6 +106,7 @@ function defineTests() {
           fullPage: !isPhone,
         })
     }
+    await page.setViewportSize(DESKTOP)
   }
 
   it('shows every page of a healthy network', async () => {
