@@ -70,6 +70,8 @@ function defineTests(): void {
   })
 
   it('start one cts-auth if netq-service comes before the entry point, also after a restart', async () => {
+    // This test and the next two leave the cluster alone.
+    await lab.load.quiet()
     const { engine } = lab.hosts[2]!
     single = new Container(engine, 'single')
     const script = 'until rm /go 2>/dev/null; do sleep 0.1; done; exec netq-entrypoint'
@@ -98,6 +100,8 @@ function defineTests(): void {
   })
 
   it("restart the master's Redis with netq-service, after a switchover", async () => {
+    await lab.load.resume()
+    await lab.waitForWrites()
     const master = await lab.waitForCluster()
     const pid = await findRedisPid(master)
     const refused = await master.tryRun('netq-service stop netq-redis')

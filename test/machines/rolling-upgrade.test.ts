@@ -98,12 +98,16 @@ function defineTests(previous: (typeof RELEASES)[number]): void {
       if (name === master) expect(output).toMatch(/hands over to|Switching over from/)
       upgraded.push(name)
       await cluster.waitUntilHealthy()
+      // No server stops during the queries, and under load the checks of an old release take a whole core.
+      await cluster.load.quiet()
       for (const peer of SERVERS) {
         const { report } = await query(name, `config ts show server ${cluster.set.getMachine(peer).address}`)
         const { version, protocol } = upgraded.includes(peer) ? CURRENT : previous
         expect(report, `${peer} as seen by ${name}`).toMatchObject({ version, protocol })
       }
       if (previous.protocol >= PROTOCOL_VERSIONS.alerts) await expectSettingsToReplicate()
+      await cluster.load.resume()
+      await cluster.waitForWrites()
     }
     for (const name of SERVERS) await waitForRedisUser(cluster, name)
   }, 600_000)

@@ -98,6 +98,10 @@ export class MachineCluster {
   async waitUntilHealthy(): Promise<void> {
     for (const name of SERVERS) await expectTable(this.set.getMachine(name))
     await expectHealthy(this.set.machines)
+    await this.waitForWrites()
+  }
+
+  async waitForWrites(): Promise<void> {
     const now = Date.now()
     await until('changes are acknowledged', () => this.load.acknowledgedSince(now))
   }
