@@ -19,7 +19,7 @@ import { toPacketKind } from '../graph/flow-solver.ts'
 import { SourceSet } from '../graph/source-set.ts'
 import type { EvaluationContext } from './context.ts'
 import { classifyAddresses, evaluatePaths } from './one-way.ts'
-import { isCertain, MAX_TRACED_HOSTS, SegmentTracer, type SizeGap } from './tcp-segments.ts'
+import { isCertain, SegmentTracer, type SizeGap } from './tcp-segments.ts'
 
 /** The error quotes as much of the packet as fits into these. */
 const ERROR_BYTES = { 4: 576, 6: 1280 }
@@ -188,13 +188,11 @@ class BlackHoleSearch {
     senders: readonly HostEndpoint[],
     receivers: readonly HostEndpoint[],
   ): Omit<BlackHole, 'alike'> | undefined {
-    for (const sender of senders.slice(0, MAX_TRACED_HOSTS))
-      for (const receiver of receivers.slice(0, MAX_TRACED_HOSTS)) {
-        const found = this.context.hasTime() && !this.tracer.isCutShort && this.tracePair(sender, receiver)
-        if (found) return found
-      }
-    if (this.tracer.isCutShort) this.gap = 'too-many-paths'
-    else if (Math.max(senders.length, receivers.length) > MAX_TRACED_HOSTS) this.gap = 'too-many-hosts'
+    for (const [sender, receiver] of this.tracer.listPairs(senders, receivers)) {
+      const found = this.tracePair(sender, receiver)
+      if (found) return found
+    }
+    this.gap = this.tracer.limit ?? this.gap
     return undefined
   }
 

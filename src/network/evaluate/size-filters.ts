@@ -13,7 +13,7 @@ import { toPacketKind } from '../graph/flow-solver.ts'
 import { SourceSet } from '../graph/source-set.ts'
 import type { EvaluationContext } from './context.ts'
 import { classifyAddresses, evaluatePaths, uniteSources } from './one-way.ts'
-import { MAX_TRACED_HOSTS, SegmentTracer, type SizeGap } from './tcp-segments.ts'
+import { SegmentTracer, type SizeGap } from './tcp-segments.ts'
 
 /** Assumed for a router's loopback, and for a host without an agent. */
 const ETHERNET_MTU_BYTES = 1500
@@ -50,25 +50,27 @@ export function evaluateSizeFilters(
 /** A clamp, or a smaller link on the way, may keep the TCP of some subnets below the size that is dropped. */
 function confirmDrop(context: EvaluationContext, drop: SizeDrop, { drops, gaps }: SizeFilterResult): void {
   const tracer = new SegmentTracer(context)
-  const sourceGroups = groupBySubnet(drop.sources)
-  const targetGroups = groupBySubnet(drop.targets)
   const lost: SizeDrop[] = []
   let isAnyCarried = false
-  for (const sources of sourceGroups.slice(0, MAX_TRACED_HOSTS))
-    for (const targets of targetGroups.slice(0, MAX_TRACED_HOSTS)) {
-      const pair = findPair(sources, targets)
-      if (!pair || tracer.isCutShort || !context.hasTime()) continue
-      const [source, target] = pair
-      // Without a way back there is no connection.
-      if (tracer.traceData(target, source).length === 0) continue
-      if (tracer.carriesFullSegments(source, target)) isAnyCarried = true
-      else if (!tracer.isCutShort) lost.push({ ...drop, sources, targets })
-    }
-  const { hostname } = drop.end
-  if (lost.length > 0) drops.push(...(isAnyCarried ? lost : [drop]))
-  else if (tracer.isCutShort) gaps.push({ hostname, why: 'too-many-paths' })
-  else if (Math.max(sourceGroups.length, targetGroups.length) > MAX_TRACED_HOSTS)
-    gaps.push({ hostname, why: 'too-many-hosts' })
+  for (const [sources, targets] of tracer.listPairs(
+    groupBySubnet(drop.sources),
+    groupBySubnet(drop.targets),
+  )) {
+    const pair = findPair(sources, targets)
+    if (!pair) continue
+    const [source, target] = pair
+    // Without a way back there is no connection.
+    if (tracer.traceData(target, source).length === 0) continue
+    if (tracer.carriesFullSegments(source, target)) isAnyCarried = true
+    else if (tracer.limit !== 'too-many-paths') lost.push({ ...drop, sources, targets })
+  }
+  // If nothing saves any of the traced pairs, they stand for the others.
+  if (lost.length > 0 && !isAnyCarried) {
+    drops.push(drop)
+    return
+  }
+  drops.push(...lost)
+  if (tracer.limit) gaps.push({ hostname: drop.end.hostname, why: tracer.limit })
 }
 
 /** The hosts without an agent start at their gateway, which stands for their subnet. */

@@ -15,7 +15,7 @@ import { MAX_TRACE_STEPS, traceSteps } from './trace-steps.ts'
 /** The IP and TCP headers, which the MSS does not count. */
 const HEADER_BYTES = { 4: 40, 6: 60 }
 /** For one router or rule: the senders, and the receivers. */
-export const MAX_TRACED_HOSTS = 8
+const MAX_TRACED_HOSTS = 8
 
 /** Why the large packets through a node could not be evaluated. */
 export interface SizeGap {
@@ -28,12 +28,23 @@ export const isCertain = (path: TracePath): boolean =>
   path.end.verdict === 'delivered' && !findUnverifiedWarning(path)
 
 export class SegmentTracer {
-  /** True once a packet has had too many paths to list. It then seems to have none. */
-  isCutShort = false
+  /** The limit that has kept some pair from being traced. A packet with too many paths seems to have none. */
+  limit: 'too-many-hosts' | 'too-many-paths' | undefined
   private readonly context: EvaluationContext
+  private readonly dataPaths = new Map<string, TracePath[]>()
 
   constructor(context: EvaluationContext) {
     this.context = context
+  }
+
+  /** Lists the pairs that the limits and the time allow to be traced. */
+  *listPairs<T>(senders: readonly T[], receivers: readonly T[]): Generator<readonly [T, T]> {
+    if (Math.max(senders.length, receivers.length) > MAX_TRACED_HOSTS) this.limit ??= 'too-many-hosts'
+    for (const sender of senders.slice(0, MAX_TRACED_HOSTS))
+      for (const receiver of receivers.slice(0, MAX_TRACED_HOSTS)) {
+        if (this.limit === 'too-many-paths' || !this.context.hasTime()) return
+        yield [sender, receiver]
+      }
   }
 
   /** Lists the paths of a packet of a connection that some nodes have seen from its start. */
@@ -44,9 +55,14 @@ export class SegmentTracer {
 
   /** Lists the paths that do not drop a segment, by default a small one. */
   traceData(from: FlowEndpoint, to: FlowEndpoint, size?: number): TracePath[] {
+    const key = `${from.hostname} ${from.vrf} ${from.ingress} ${from.ip} ${to.ip} ${size}`
+    const known = this.dataPaths.get(key)
+    if (known) return known
     const transport = { protocol: 'tcp', message: 'data', size } as const
     const paths = this.traceTracked(from, to.ip, transport, this.context.hostnames)
-    return paths.filter(({ end }) => end.verdict !== 'dropped')
+    const passing = paths.filter(({ end }) => end.verdict !== 'dropped')
+    this.dataPaths.set(key, passing)
+    return passing
   }
 
   /**
@@ -87,7 +103,7 @@ export class SegmentTracer {
   private trace(from: FlowEndpoint, packet: Packet): TracePath[] {
     const steps = traceSteps(this.context.network, from, packet).toArray()
     if (steps.length <= MAX_TRACE_STEPS) return steps.filter((path) => path !== undefined)
-    this.isCutShort = true
+    this.limit = 'too-many-paths'
     return []
   }
 }

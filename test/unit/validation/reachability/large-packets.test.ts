@@ -202,6 +202,48 @@ describe('a filter that reads the size', () => {
     ])
   })
 
+  describe('past MAX_TRACED_HOSTS subnets', () => {
+    const SET_MSS = 'tcp flags syn tcp option maxseg size set 1300'
+
+    /** Each sender has a subnet of its own on leaf02, which drops their large packets to server02. */
+    function createSenders(count, clamp) {
+      const network = leafSpine()
+      for (const n of listNumbers(count)) {
+        const host = `sender${n}`
+        const port = `swp${10 + n}`
+        const gatewayMac = network.link('leaf02', port)
+        const hostMac = network.node(host).link(host, 'eth1', { type: 'eth' })
+        network.address('leaf02', port, `10.9.${n}.1/24`).address(host, 'eth1', `10.9.${n}.2/24`)
+        network
+          .neighbor('leaf02', port, `10.9.${n}.2`, hostMac)
+          .neighbor(host, 'eth1', `10.9.${n}.1`, gatewayMac)
+        network.cable('leaf02', port, host, 'eth1').route(host, '0.0.0.0/0', [`10.9.${n}.1: eth1`])
+      }
+      return filter(network, clamp, 'ip saddr 10.9.0.0/16 ip daddr 10.1.2.101 meta length > 1400 drop')
+    }
+
+    const listVerdicts = async (network) => {
+      const snapshot = await loadReachability({ store: network.reader() }, NOW)
+      return largePacketsTest
+        .createEvaluator(snapshot)('leaf02')
+        .findings.map(({ verdict }) => verdict)
+    }
+
+    it.for([
+      ['is unknown if all are clamped', SET_MSS, [], ['unknown']],
+      [
+        'says that it may have more victims if some are clamped',
+        `ip daddr != 10.9.0.2 ${SET_MSS}`,
+        ['failed'],
+        ['failed', 'unknown'],
+      ],
+      ['fails if none is clamped', `ip daddr 10.0.0.11 ${SET_MSS}`, ['failed'], ['failed']],
+    ])('%s', async ([, clamp, atLimit, pastLimit]) => {
+      const networks = listSides('MAX_TRACED_HOSTS').map((count) => createSenders(count, clamp))
+      expect(await Promise.all(networks.map(listVerdicts))).toEqual([atLimit, pastLimit])
+    })
+  })
+
   it('is found in front of a host without an agent', async () => {
     const network = filter(await createEdgeNetwork().learn(), `ip saddr ${DB.ip} meta length > 1000 drop`)
     expect(await listReasons(network)).toEqual([expect.stringContaining(`packets from ${DB.ip} are lost`)])
