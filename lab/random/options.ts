@@ -1,6 +1,7 @@
 import { randomInt } from 'node:crypto'
 import { parseArgs } from 'node:util'
 import { errorMessage } from '../../src/platform/log.ts'
+import { FIRST_EXTENDED_SEED } from './network/mix.ts'
 
 export interface RandomLabOptions {
   /** The first of consecutive seeds. */
@@ -61,7 +62,7 @@ export function parseOptions(args: string[]): RandomLabOptions | string {
       throw new Error('--kernel has one slow core, so it takes neither --real nor --jobs')
     return {
       ...values,
-      seed: readNumber('seed', randomInt(10 ** 6, 10 ** 9)),
+      seed: readNumber('seed', randomInt(FIRST_EXTENDED_SEED, 2 * FIRST_EXTENDED_SEED)),
       networks: readNumber('networks', 6),
       changes: readNumber('changes', 10),
       jobs: readNumber('jobs', values.kernel ? 1 : 6),

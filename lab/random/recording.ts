@@ -4,7 +4,8 @@ import type { CollectionFailure } from '../../src/contracts/queries/store-reader
 import type { NetworkPlan } from './network/choices.ts'
 
 export const PROBE_PORT = 8080
-export const PROBE_KINDS = ['ping', 'large', 'tcp'] as const
+/** `tcp` is a handshake, and `bulk` a connection that sends full segments. */
+export const PROBE_KINDS = ['ping', 'large', 'tcp', 'bulk'] as const
 
 export interface NodeFacts {
   readonly name: string
@@ -13,10 +14,14 @@ export interface NodeFacts {
   readonly isOutside: boolean
   /** The VRF of its addresses, unless that is the default one. A trace finds it by the source address. */
   readonly vrf?: string
-  /** One address per IP version: a host's on its LAN, and a router's loopback. */
+  /** A host's addresses on its LAN, or a router's loopbacks. */
   readonly endpoints: readonly string[]
-  /** The addresses on links and of gateways. They are only pinged. */
+  /** The addresses on links, of gateways and of containers. They are only pinged. */
   readonly otherAddresses: readonly string[]
+  /**
+   * Set for the hosts of a network with an MSS clamp. Those with an agent send `bulk` probes to the others.
+   */
+  readonly takesBulkProbes?: true
 }
 
 export interface NetworkFacts {

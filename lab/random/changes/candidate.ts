@@ -21,6 +21,8 @@ export interface NodeInspector {
 export interface ChangeFamily {
   readonly name: string
   readonly weight: number
+  /** Set if only the seeds of the extended mix have it. */
+  readonly isExtended?: true
   list(inspector: NodeInspector): Promise<Candidate[]>
 }
 

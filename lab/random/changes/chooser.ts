@@ -1,25 +1,30 @@
 import { compareStrings } from '../../../src/text/format/natural-sort.ts'
 import type { Random } from '../../faults/random.ts'
+import { hasExtendedMix } from '../network/mix.ts'
 import { createNamedRandom } from '../network/named-random.ts'
 import type { Change, NetworkFacts } from '../recording.ts'
 import { addressChanges } from './addresses.ts'
 import { bondChanges } from './bonds.ts'
 import { bridgeChanges } from './bridges.ts'
 import type { ChangeFamily } from './candidate.ts'
+import { clampChanges } from './clamps.ts'
+import { containerChanges } from './containers.ts'
 import { daemonChanges } from './daemons.ts'
 import { frrChanges } from './frr.ts'
 import { linkChanges } from './links.ts'
 import { neighborChanges } from './neighbors.ts'
+import { overlapChanges } from './overlaps.ts'
 import { policyRuleChanges } from './policy-rules.ts'
 import { routeChanges } from './routes.ts'
 import { rulesetChanges } from './ruleset.ts'
 import { sysctlChanges } from './sysctls.ts'
+import { ttlChanges } from './ttl.ts'
 import { vlanChanges } from './vlans.ts'
 
 const FAMILIES: readonly ChangeFamily[] = [
   ...[routeChanges, addressChanges, linkChanges, bridgeChanges, neighborChanges],
   ...[policyRuleChanges, rulesetChanges, sysctlChanges, frrChanges, daemonChanges],
-  ...[vlanChanges, bondChanges],
+  ...[vlanChanges, bondChanges, ttlChanges, overlapChanges, containerChanges, clampChanges],
 ]
 /** Changes in a node without an agent are counted apart, so few are spent there. */
 const AGENTLESS_WEIGHT = 0.15
@@ -48,8 +53,9 @@ export class ChangeChooser {
     read: (node: string, script: string) => Promise<string>,
   ): Promise<ChangeChooser> {
     const changes: WeightedChange[] = []
+    const families = FAMILIES.filter(({ isExtended }) => !isExtended || hasExtendedMix({ seed }))
     for (const node of nodes)
-      for (const family of FAMILIES) {
+      for (const family of families) {
         const candidates = await family.list({
           node,
           remoteEndpoints: nodes.flatMap((other) => (other === node ? [] : other.endpoints)),

@@ -10,6 +10,8 @@ const TIMEOUT_MS = 60 * SLOWDOWN
 const ATTEMPTS = 3
 /** It fits every link of a healthy network, and none whose MTU a change has lowered. */
 const LARGE_PAYLOAD_BYTES = 1400
+/** Two full segments. The listener answers once it has them. */
+const BULK_BYTES = 3000
 
 interface ProbeRequest {
   readonly probes: readonly Probe[]
@@ -17,7 +19,12 @@ interface ProbeRequest {
 }
 
 export function listenForProbes(): void {
-  const server = createServer((socket) => socket.on('error', () => {}).resume())
+  const server = createServer((socket) => {
+    socket.on('error', () => {})
+    socket.on('data', () => {
+      if (socket.bytesRead === BULK_BYTES) socket.write('.')
+    })
+  })
   server.listen(PROBE_PORT, '::')
 }
 
@@ -27,8 +34,8 @@ export async function listUnanswered({ probes, vrf }: ProbeRequest): Promise<Pro
   const results = groups.values().map(async (group) => {
     const { kind, from } = parseProbe(group[0]!)
     const targets = group.map((probe) => parseProbe(probe).to)
-    const answered = await (kind === 'tcp'
-      ? connectToAll(from, targets, vrf)
+    const answered = await (kind === 'tcp' || kind === 'bulk'
+      ? connectToAll(from, targets, kind === 'bulk', vrf)
       : ping(from, targets, kind === 'large', vrf))
     return group.filter((_, i) => !answered.includes(targets[i]!))
   })
@@ -52,22 +59,33 @@ async function ping(
   return result.text.split(/\s+/)
 }
 
-async function connectToAll(from: string, targets: readonly string[], vrf?: string): Promise<string[]> {
+async function connectToAll(
+  from: string,
+  targets: readonly string[],
+  isBulk: boolean,
+  vrf?: string,
+): Promise<string[]> {
   const results = targets.map(async (to) => {
-    for (let i = 0; i < ATTEMPTS; i++) if (await canConnect(from, to, vrf)) return [to]
+    for (let i = 0; i < ATTEMPTS; i++) if (await canConnect(from, to, isBulk, vrf)) return [to]
     return []
   })
   return (await Promise.all(results)).flat()
 }
 
-async function canConnect(localAddress: string, host: string, vrf?: string): Promise<boolean> {
+async function canConnect(
+  localAddress: string,
+  host: string,
+  isBulk: boolean,
+  vrf?: string,
+): Promise<boolean> {
   const target = { localAddress, host, port: PROBE_PORT }
   const socket = vrf ? await connectInVrf(vrf, target) : connect(target)
   return new Promise((resolve) => {
     // On a busy machine, the timer can fire while the connection is waiting to be noticed.
     const timer = setTimeout(() => setImmediate(() => setImmediate(() => socket.destroy())), TIMEOUT_MS)
     socket.on('error', () => {})
-    socket.once('connect', () => {
+    if (isBulk) socket.write(Buffer.alloc(BULK_BYTES))
+    socket.once(isBulk ? 'data' : 'connect', () => {
       resolve(true)
       socket.resetAndDestroy()
     })

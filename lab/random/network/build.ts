@@ -53,8 +53,12 @@ export function buildNetwork(plan: NetworkPlan): RandomNetwork {
       hasAgent: node.role !== 'provider' && !plan.withoutAgent.includes(node.name),
       isOutside: node.role === 'provider',
       ...(node.vrf && { vrf: node.vrf }),
+      ...(node.role === 'host' && draft.has('clamped-tunnel') && { takesBulkProbes: true as const }),
       endpoints,
-      otherAddresses: listInterfaceAddresses(node).filter((ip) => !endpoints.includes(ip)),
+      otherAddresses: [
+        ...listInterfaceAddresses(node).filter((ip) => !endpoints.includes(ip)),
+        ...node.containerAddresses,
+      ],
     }
   })
   const toEntry = (node: DraftNode, i: number) => [node.name, toDesignNode(draft, node, nodes[i]!.hasAgent)]

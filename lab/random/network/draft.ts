@@ -18,6 +18,8 @@ export interface DraftNode {
   readonly routes: string[]
   /** Tables of nftables. */
   readonly ruleset: string[]
+  /** Without a length. They are only pinged. */
+  readonly containerAddresses: string[]
   readonly frr: string[]
   readonly daemons: Set<string>
 }
@@ -60,6 +62,17 @@ export const appendVrf = (command: string, { vrf }: { readonly vrf?: string }): 
 export function offsetIp(address: string, offset: number): string {
   const parsed = parsePrefix(stripLength(address))!
   return formatIp({ ...parsed, bits: parsed.bits + BigInt(offset) })
+}
+
+/**
+ * Returns the addresses that are `offset` after a member's, with their lengths, where its subnets have room.
+ */
+export function listSpareAddresses({ addresses }: Member, offset: number): string[] {
+  return addresses.flatMap((address) => {
+    const length = Number(address.split('/')[1])
+    const size = 2 ** ((getVersion(address) === 4 ? 32 : 128) - length)
+    return size >= 2 * offset ? `${offsetIp(address, offset)}/${length}` : []
+  })
 }
 
 export function findAddress({ addresses }: Member, version: IpVersion): string | undefined {
@@ -132,7 +145,14 @@ export class NetworkDraft {
   }
 
   addNode(name: string, id: number, role: DraftNode['role'], loopbacks: readonly string[] = []): DraftNode {
-    const lists = { setup: [], routes: [], ruleset: [], frr: [], daemons: new Set<string>() }
+    const lists = {
+      setup: [],
+      routes: [],
+      ruleset: [],
+      containerAddresses: [],
+      frr: [],
+      daemons: new Set<string>(),
+    }
     this.nodes.push({ name, id, role, loopbacks: this.selectVersions(loopbacks), ...lists })
     return this.nodes.at(-1)!
   }

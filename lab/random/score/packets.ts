@@ -15,12 +15,17 @@ import {
 /** Lists the probes that a node sends: all kinds to the other endpoints, and pings to the other addresses. */
 export function listProbes({ nodes }: NetworkFacts, source: NodeFacts): Probe[] {
   const others = source.isOutside ? [] : nodes.filter((node) => node !== source)
+  const sendsBulk = source.takesBulkProbes && source.hasAgent
+  const bulkTargets = others.flatMap((node) => (sendsBulk && node.takesBulkProbes ? node.endpoints : []))
   return source.endpoints.flatMap((from) => {
     const toProbes = (kind: string, targets: readonly string[]) =>
       targets.filter((to) => getVersion(to) === getVersion(from)).map((to) => `${kind} ${from} ${to}`)
     const endpoints = others.flatMap((node) => node.endpoints)
     const addresses = others.flatMap((node) => node.otherAddresses)
-    return [...toProbes('ping', addresses), ...PROBE_KINDS.flatMap((kind) => toProbes(kind, endpoints))]
+    return [
+      ...toProbes('ping', addresses),
+      ...PROBE_KINDS.flatMap((kind) => toProbes(kind, kind === 'bulk' ? bulkTargets : endpoints)),
+    ]
   })
 }
 

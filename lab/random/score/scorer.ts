@@ -224,7 +224,7 @@ export class TrialScorer {
     const salt = `${purpose} ${this.changes.at(-1)?.summary}`
     const rank = (probe: Probe) => createNamedRandom(this.trial.plan.seed, `${salt} ${probe}`).next()
     return probes
-      .filter((probe) => parseProbe(probe).kind !== 'large')
+      .filter((probe) => ['ping', 'tcp'].includes(parseProbe(probe).kind))
       .map((probe) => ({ probe, rank: rank(probe) }))
       .sort((a, b) => a.rank - b.rank)
       .slice(0, TRACE_SAMPLES[purpose])

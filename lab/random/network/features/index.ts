@@ -3,6 +3,8 @@ import { bgp } from './bgp.ts'
 import { bond } from './bond.ts'
 import { bridgedHosts } from './bridged-hosts.ts'
 import { bridgedLan } from './bridged-lan.ts'
+import { clampedTunnel } from './clamped-tunnel.ts'
+import { containers } from './containers.ts'
 import { edgeFirewall } from './edge-firewall.ts'
 import { evpn } from './evpn.ts'
 import type { Feature } from './feature.ts'
@@ -16,6 +18,7 @@ import { nat } from './nat.ts'
 import { ospf } from './ospf.ts'
 import { policyRules } from './policy-rules.ts'
 import { provider } from './provider.ts'
+import { secondAddresses } from './second-addresses.ts'
 import { staticRouting } from './static.ts'
 import { unnumbered } from './unnumbered.ts'
 import { vlan } from './vlan.ts'
@@ -28,6 +31,8 @@ export const ROUTING_FEATURES: readonly Feature[] = [staticRouting, ospf, isis, 
 /** In the order in which they apply: devices and addresses, routing, and then what builds on it. */
 export const FEATURES: readonly Feature[] = [
   ...[provider, unnumbered, evpn, vxlan, bridgedLan, bond, vlan, bridgedHosts, guestBridges, vrf, aggregates],
+  clampedTunnel,
   ...ROUTING_FEATURES,
   ...[floatingRoutes, policyRules, marks, edgeFirewall, nat, lanFirewall, hostFirewall],
+  ...[containers, secondAddresses],
 ]

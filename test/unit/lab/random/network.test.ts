@@ -2,10 +2,13 @@ import { createHash } from 'node:crypto'
 import { expect, test } from 'vitest'
 import { buildNetwork } from '../../../../lab/random/network/build.ts'
 import { FEATURES } from '../../../../lab/random/network/features/index.ts'
+import { FIRST_EXTENDED_SEED } from '../../../../lab/random/network/mix.ts'
 import { createPlan } from '../../../../lab/random/network/plan.ts'
 import { listReductions } from '../../../../lab/random/shrink.ts'
 
 const plans = Array.from({ length: 600 }, (_, seed) => createPlan(seed))
+const extendedPlans = Array.from({ length: 600 }, (_, i) => createPlan(FIRST_EXTENDED_SEED + i))
+const EXTENDED_FEATURES = ['clamped-tunnel', 'containers', 'second-addresses']
 const getShare = (items, matches) => items.filter(matches).length / items.length
 
 test('the mix has its stated shares', () => {
@@ -14,8 +17,27 @@ test('the mix has its stated shares', () => {
   expect(getShare(plans, ({ withoutAgent }) => withoutAgent.some((name) => name[0] === 'r'))).toBe(1 / 3)
   for (const name of ['provider', 'edge-firewall'])
     expect(getShare(plans, ({ features }) => features.includes(name))).toBe(1 / 2)
-  for (const { name, needsOwnKernel } of FEATURES)
-    expect(getShare(plans, ({ features }) => features.includes(name)) > 0.05, name).toBe(!needsOwnKernel)
+  for (const { name, needsOwnKernel } of FEATURES) {
+    const hasIt = ({ features }) => features.includes(name)
+    expect(getShare(extendedPlans, hasIt) > 0.05, name).toBe(!needsOwnKernel)
+    if (EXTENDED_FEATURES.includes(name)) expect(getShare(plans, hasIt), name).toBe(0)
+    else expect(getShare(plans, hasIt) > 0.05, name).toBe(!needsOwnKernel)
+  }
+})
+
+test('second addresses and containers have addresses of their own', () => {
+  const networks = extendedPlans.slice(0, 100).map((plan) => ({ plan, ...buildNetwork(plan).facts }))
+  for (const { nodes } of networks) {
+    const addresses = nodes.flatMap(({ endpoints, otherAddresses }) => [...endpoints, ...otherAddresses])
+    expect(new Set(addresses).size).toBe(addresses.length)
+  }
+  const countNetworks = (matches) =>
+    networks.filter(({ plan, nodes }) => nodes.some((node) => node.name[0] === 'h' && matches(node, plan)))
+      .length
+  expect(countNetworks(({ endpoints }, { versions }) => endpoints.length > versions.length)).toBeGreaterThan(
+    20,
+  )
+  expect(countNetworks(({ otherAddresses }) => otherAddresses.length > 0)).toBeGreaterThan(20)
 })
 
 test('a seed keeps its network when the mix gains features', () => {
