@@ -57,7 +57,7 @@ export function buildNetwork(plan: NetworkPlan): RandomNetwork {
       endpoints,
       otherAddresses: [
         ...listInterfaceAddresses(node).filter((ip) => !endpoints.includes(ip)),
-        ...node.containerAddresses,
+        ...node.extraAddresses,
       ],
     }
   })

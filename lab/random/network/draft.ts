@@ -18,8 +18,8 @@ export interface DraftNode {
   readonly routes: string[]
   /** Tables of nftables. */
   readonly ruleset: string[]
-  /** Without a length. They are only pinged. */
-  readonly containerAddresses: string[]
+  /** Those of a container, or under a tunnel, without a length. They are only pinged. */
+  readonly extraAddresses: string[]
   readonly frr: string[]
   readonly daemons: Set<string>
 }
@@ -149,7 +149,7 @@ export class NetworkDraft {
       setup: [],
       routes: [],
       ruleset: [],
-      containerAddresses: [],
+      extraAddresses: [],
       frr: [],
       daemons: new Set<string>(),
     }

@@ -21,11 +21,13 @@ export const clampedTunnel: Feature = {
     const [link] = draft.shuffle('tunneled link', draft.links)
     if (!link) return
     for (const [i, member] of link.members.entries()) {
-      const { name, setup, routes } = member.node
-      const tunnel = `id 200 dstport 4789 local 172.31.0.${i} remote 172.31.0.${1 - i}`
+      const { name, setup, routes, extraAddresses } = member.node
+      const local = `172.31.0.${i}`
+      const tunnel = `id 200 dstport 4789 local ${local} remote 172.31.0.${1 - i}`
       const device = `tun0 address ${deriveMac(`${name} tun0`)} mtu ${TUNNEL_MTU_BYTES} up`
       setup.push(`ip link add ${device} type vxlan ${tunnel}`)
-      routes.push(`ip address replace 172.31.0.${i}/31 dev ${member.port}`)
+      routes.push(`ip address replace ${local}/31 dev ${member.port}`)
+      extraAddresses.push(local)
       member.device = 'tun0'
     }
     link.members[1]!.node.ruleset.push(

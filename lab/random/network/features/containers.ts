@@ -35,7 +35,7 @@ export const containers: Feature = {
           `${inContainer} address replace ${address} dev ${CONTAINER_NAME}`,
           `${inContainer} route replace default via ${gateway}`,
         )
-        host.containerAddresses.push(stripLength(address))
+        host.extraAddresses.push(stripLength(address))
       }
     }
   },
