@@ -24,11 +24,7 @@ import type {
   StoreReader,
 } from '../../../src/contracts/queries/store-reader.ts'
 import { recordAgentStatuses } from '../../../src/history/ingest/agent-status-recorder.ts'
-import {
-  COMPACTION_DELAY_MS,
-  compactHostLog,
-  RECORDED_TABLE_LIST,
-} from '../../../src/history/ingest/compactor.ts'
+import { RECORDED_TABLE_LIST } from '../../../src/history/ingest/compactor.ts'
 import { encodeChunk } from '../../../src/history/storage/chunk.ts'
 import { getNextPosition } from '../../../src/history/storage/entry-position.ts'
 import { HistoryDb } from '../../../src/history/storage/history-db.ts'
@@ -114,12 +110,6 @@ export class MemoryStore implements StoreReader {
   checkpoint(): void {
     const position = { cursor: this.log.at(-1)?.id ?? '0-0', replid: '', restored: '' }
     this.history.metadata.setCheckpoint({ ...position, tables: RECORDED_TABLE_LIST, until: this.now })
-  }
-
-  /** Compacts the history as netq-history does, so that a long simulation does not read its whole log. */
-  compactHistory(): void {
-    for (const host of [...this.hostnames, BASELINE_SERIES.host])
-      compactHostLog(this.history, host, this.now - COMPACTION_DELAY_MS)
   }
 
   close(): void {

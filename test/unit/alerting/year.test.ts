@@ -97,7 +97,6 @@ test('every collection stays bounded during a year of alerts, outages, silences,
     for (const id of server.alertStore.saved.record.outages.keys()) outages.add(id)
     await change(createNetwork(day), 1)
     await skip(DAY_MS / 2)
-    store.compactHistory()
     if (day % 15 !== 0) continue
     const baseline = [...(await store.baseline()).values()].map((text) => JSON.parse(text))
     const half = halves[day <= 182 ? 0 : 1]
