@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { toSilence } from '../../../src/contracts/events/silence.ts'
 import { appendSilence } from '../../../src/notifier/config/edits.ts'
+import { toTestTimeout } from '../../setup/background.ts'
 import { readLimit } from '../../support/limits.ts'
 import { simulateCluster } from '../../support/notifier/simulated-cluster.ts'
 import { putChain } from '../../support/query/fake-rulesets.ts'
@@ -73,39 +74,50 @@ function measureCollections(roots) {
   return sizes
 }
 
-test('every collection stays bounded during a year of alerts, outages, silences, changes and hosts that come and go', async () => {
-  const { server, pages, change, accept } = await simulateCluster(createNetwork(0))
-  const { store, engine, monitor } = server
-  const [sections, settings, halves] = [{}, engine.deps.getSettings(), [new Map(), new Map()]]
-  engine.deps.getSettings = () => ({
-    ...settings,
-    silences: (sections['notifier-silences'] ?? []).map(toSilence),
-  })
-  const skip = async (ms) => {
-    store.now += ms
-    await server.wait(1)
-  }
-  const outages = new Set()
-  for (let day = 1; day <= 365; day++) {
-    appendSilence(sections, { rule: { hostname: 'leaf01' }, until: store.now + 60_000 }, store.now, store.now)
-    store.decommission(`guest${day - 1}`)
-    await change(createNetwork(day), 4)
-    for (const { id, state } of store.alertOverview.alerts) if (state === 'firing') await accept(id)
-    await skip(DAY_MS / 4)
-    await skip(DAY_MS / 4)
-    await change(FAULTS[day % FAULTS.length](createNetwork(day), day), 6)
-    for (const id of server.alertStore.saved.record.outages.keys()) outages.add(id)
-    await change(createNetwork(day), 1)
-    await skip(DAY_MS / 2)
-    if (day % 15 !== 0) continue
-    const baseline = [...(await store.baseline()).values()].map((text) => JSON.parse(text))
-    const half = halves[day <= 182 ? 0 : 1]
-    for (const [name, size] of measureCollections({ engine, monitor, sections, baseline }))
-      half.set(name, Math.max(size, half.get(name) ?? 0))
-  }
-  expect(Math.min(pages.length, outages.size)).toBeGreaterThan(300)
-  expect([...halves[1].keys()]).toEqual(expect.arrayContaining(['AlertTracker.pastFaults', 'PathModel.seen']))
-  expect(
-    [...halves[1]].filter(([name, size]) => size > (halves[0].get(name) ?? 0) + findAllowance(name)),
-  ).toEqual([])
-}, 1_800_000)
+test(
+  'every collection stays bounded during a year of alerts, outages, silences, changes and hosts that come and go',
+  async () => {
+    const { server, pages, change, accept } = await simulateCluster(createNetwork(0))
+    const { store, engine, monitor } = server
+    const [sections, settings, halves] = [{}, engine.deps.getSettings(), [new Map(), new Map()]]
+    engine.deps.getSettings = () => ({
+      ...settings,
+      silences: (sections['notifier-silences'] ?? []).map(toSilence),
+    })
+    const skip = async (ms) => {
+      store.now += ms
+      await server.wait(1)
+    }
+    const outages = new Set()
+    for (let day = 1; day <= 365; day++) {
+      appendSilence(
+        sections,
+        { rule: { hostname: 'leaf01' }, until: store.now + 60_000 },
+        store.now,
+        store.now,
+      )
+      store.decommission(`guest${day - 1}`)
+      await change(createNetwork(day), 4)
+      for (const { id, state } of store.alertOverview.alerts) if (state === 'firing') await accept(id)
+      await skip(DAY_MS / 4)
+      await skip(DAY_MS / 4)
+      await change(FAULTS[day % FAULTS.length](createNetwork(day), day), 6)
+      for (const id of server.alertStore.saved.record.outages.keys()) outages.add(id)
+      await change(createNetwork(day), 1)
+      await skip(DAY_MS / 2)
+      if (day % 15 !== 0) continue
+      const baseline = [...(await store.baseline()).values()].map((text) => JSON.parse(text))
+      const half = halves[day <= 182 ? 0 : 1]
+      for (const [name, size] of measureCollections({ engine, monitor, sections, baseline }))
+        half.set(name, Math.max(size, half.get(name) ?? 0))
+    }
+    expect(Math.min(pages.length, outages.size)).toBeGreaterThan(300)
+    expect([...halves[1].keys()]).toEqual(
+      expect.arrayContaining(['AlertTracker.pastFaults', 'PathModel.seen']),
+    )
+    expect(
+      [...halves[1]].filter(([name, size]) => size > (halves[0].get(name) ?? 0) + findAllowance(name)),
+    ).toEqual([])
+  },
+  toTestTimeout(1_800_000),
+)
