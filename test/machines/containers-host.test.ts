@@ -166,7 +166,7 @@ function defineTests(): void {
     const rename = `sed -i 's/VERSION = "${VERSION}"/VERSION = "${NEXT_VERSION}"/' /usr/lib/netq/*.js`
     writeFileSync(join(context, 'Dockerfile'), `FROM netq-server\nRUN ${rename}\n`)
     lab.load.start()
-    await lab.waitForWrites()
+    await lab.load.waitForWrites()
     for (const [i, host] of lab.hosts.entries()) {
       const machine = machines[i]!
       await expectSuccess(
@@ -178,7 +178,7 @@ function defineTests(): void {
       )
       await run(machine, 'sudo systemctl restart netq-appliance.service')
       await expectTable(machine)
-      await lab.waitForWrites()
+      await lab.load.waitForWrites()
       expect(await host.query(`config ts show server ${host.address}`)).toMatchObject({
         report: { version: NEXT_VERSION },
       })
@@ -195,7 +195,7 @@ function defineTests(): void {
     expect((await lab.waitForCluster()).address).toBe('10.0.0.5')
     expect(await run(machine, 'netq config ts show server 10.0.0.5')).toContain('NET_ADMIN is missing')
     await lab.load.resume()
-    await lab.waitForWrites()
+    await lab.load.waitForWrites()
     await lab.expectNothingLost()
   })
 

@@ -38,11 +38,6 @@ async function expectNothingLost(...names: string[]): Promise<void> {
   }
 }
 
-async function expectAcknowledged(): Promise<void> {
-  const now = Date.now()
-  await until('changes are acknowledged again', () => load.acknowledgedSince(now))
-}
-
 async function waitForIdleNetqd(): Promise<void> {
   await until('netqd on the switch is idle', async () => {
     const { out } = await on('switch').system('systemctl', 'show', '--property=StatusText', 'netqd')
@@ -54,7 +49,7 @@ async function waitForIdleNetqd(): Promise<void> {
 async function expectClusterHealthy(...names: string[]): Promise<void> {
   for (const name of names) await expectTable(on(name))
   await expectHealthy(set.machines)
-  await expectAcknowledged()
+  await load.waitForWrites()
 }
 
 if (blocker !== undefined) it('NetQ HA guide on booted machines', () => skip(blocker))
@@ -95,7 +90,7 @@ function defineTests() {
     const servers = ['10.0.0.5', '10.0.0.6', '10.0.0.7']
     load = new Load({ kind: 'agent', count: 3, servers, folder: join(folder, 'load') }, set.outside)
     load.start()
-    await expectAcknowledged()
+    await load.waitForWrites()
   })
 
   it('an idle netqd on the switch behaves as a running service', async () => {
@@ -148,7 +143,7 @@ function defineTests() {
   it("survives a kill of the master's Redis", async () => {
     await makeMaster('ts01')
     await on('ts01').system('systemctl', 'kill', '--signal=SIGKILL', 'netq-redis')
-    await expectAcknowledged()
+    await load.waitForWrites()
     await expectClusterHealthy('ts01', 'ts02', 'ts03')
   })
 

@@ -107,7 +107,7 @@ function defineTests(previous: (typeof RELEASES)[number]): void {
       }
       if (previous.protocol >= PROTOCOL_VERSIONS.alerts) await expectSettingsToReplicate()
       await cluster.load.resume()
-      await cluster.waitForWrites()
+      await cluster.load.waitForWrites()
     }
     for (const name of SERVERS) await waitForRedisUser(cluster, name)
   }, 600_000)

@@ -204,8 +204,7 @@ async function processesOf(name: string): Promise<Map<string, string>> {
  * @param from time of the request, in milliseconds since the epoch
  */
 async function expectHandedOver(from: number): Promise<void> {
-  const now = Date.now()
-  await until('changes are acknowledged', () => cluster.load.acknowledgedSince(now))
+  await cluster.load.waitForWrites()
   const gap = await cluster.load.longestGap(from, Date.now())
   const machine = cluster.set.machines.find(({ on, name }) => on && name !== 'switch')!
   await until('the history has it', async () => {

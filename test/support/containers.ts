@@ -158,11 +158,6 @@ export class ContainerLab {
     return this.hosts.find(({ address }) => address === master)!
   }
 
-  async waitForWrites(): Promise<void> {
-    const now = Date.now()
-    await until('changes are acknowledged', () => this.load.acknowledgedSince(now))
-  }
-
   /** Stops the changes, and expects every server to hold each of them exactly once. */
   async expectNothingLost(): Promise<void> {
     await this.load.quiet()

@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import type { LabServer } from '../../lab/cluster/server.ts'
 import { endChild } from '../../lab/util/child.ts'
 import type { VerificationResult } from '../../lab/verify/recorder.ts'
+import { until } from './until.ts'
 
 /** `agent` runs real agents over synthetic nodes; `plain` runs naive writers. */
 export interface LoadOptions {
@@ -71,6 +72,12 @@ export class Load {
 
   acknowledgedSince(time: number): Promise<boolean> {
     return this.call('acknowledgedSince', time)
+  }
+
+  /** Waits until a further change is acknowledged. */
+  async waitForWrites(): Promise<void> {
+    const now = Date.now()
+    await until('changes are acknowledged', () => this.acknowledgedSince(now))
   }
 
   complete(): Promise<boolean> {

@@ -98,12 +98,7 @@ export class MachineCluster {
   async waitUntilHealthy(): Promise<void> {
     for (const name of SERVERS) await expectTable(this.set.getMachine(name))
     await expectHealthy(this.set.machines)
-    await this.waitForWrites()
-  }
-
-  async waitForWrites(): Promise<void> {
-    const now = Date.now()
-    await until('changes are acknowledged', () => this.load.acknowledgedSince(now))
+    await this.load.waitForWrites()
   }
 
   /** Returns the name of the master's machine. */
