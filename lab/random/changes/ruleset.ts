@@ -58,7 +58,11 @@ function listNewRules({ remoteEndpoints, random }: NodeInspector): Candidate[] {
     const match = `${getVersion(remote) === 4 ? 'ip' : 'ip6'} ${random.pick(['saddr', 'daddr'])} ${remote}`
     const detail = random.pick(['', '', ` tcp dport ${PROBE_PORT}`, ' udp dport 53', ' meta length > 1000'])
     const rule = `${match}${detail} ${hook === 'prerouting' ? 'drop' : random.pick(['drop', 'reject'])}`
-    const table = `table inet added { chain ${hook} { type filter hook ${hook} priority 10; ${rule}; }; }`
-    return { summary: `add at ${hook}: ${rule}`, apply: `nft ${quoteForShell(table)}`, undo, weight: 1.5 }
+    return { ...toAddedRule(hook, rule), weight: 1.5 }
   })
+}
+
+export function toAddedRule(hook: string, rule: string): Candidate {
+  const table = `table inet added { chain ${hook} { type filter hook ${hook} priority 10; ${rule}; }; }`
+  return { summary: `add at ${hook}: ${rule}`, apply: `nft ${quoteForShell(table)}`, undo }
 }

@@ -1,7 +1,7 @@
-import { quoteForShell } from '../../../src/platform/install-location.ts'
 import { IS_IN_GUEST } from '../guest/environment.ts'
 import { getVersion } from '../network/draft.ts'
 import type { Candidate, ChangeFamily, NodeInspector } from './candidate.ts'
+import { toAddedRule } from './ruleset.ts'
 
 /** Each reaches some of the endpoints of a network, and the last usually all. */
 const LOW_TTLS = [2, 3, 4, 8]
@@ -42,6 +42,5 @@ async function listRouteChanges({ read }: NodeInspector, version: 4 | 6): Promis
 
 function createFilter(version: 4 | 6): Candidate {
   const rule = `${version === 4 ? 'ip ttl' : 'ip6 hoplimit'} < ${DEFAULT_TTL - 1} drop`
-  const table = `table inet far { chain forward { type filter hook forward priority 10; ${rule}; }; }`
-  return { summary: `add at forward: ${rule}`, apply: `nft ${quoteForShell(table)}`, undo: 'restore-ruleset' }
+  return toAddedRule('forward', rule)
 }
