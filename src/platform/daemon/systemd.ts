@@ -20,13 +20,14 @@ const ACTIVATION_GRACE_MS = 3000
 /** Runs services as systemd units. `stop` ignores `graceMs`: the unit's TimeoutStopSec applies. */
 export function createSystemdSupervisor(): ServiceSupervisor {
   const processCache = new Map<ServiceName, ProcessIdentity>()
+  const sliceDir = findSystemSlice(readFileIfExists('/proc/self/cgroup') ?? '')
 
   async function findRunning(name: ServiceName): Promise<ProcessIdentity | undefined> {
     // The control loop polls twice a second, so systemctl (8 ms) runs only when the process has changed.
     const cached = processCache.get(name)
     if (cached && isProcessAlive(cached)) return cached
     processCache.delete(name)
-    if (!mayHaveProcesses(toUnitName(name))) return undefined
+    if (!mayHaveProcesses(sliceDir, toUnitName(name))) return undefined
     const { pid } = await readUnitStatus(toUnitName(name))
     const mainProcess = pid === 0 ? undefined : readLiveProcess(pid)
     if (mainProcess) processCache.set(name, mainProcess)
@@ -100,8 +101,7 @@ function systemctl(...argv: string[]): Promise<string> {
 }
 
 /** A unit without processes has no cgroup. Returns true if cgroups cannot be inspected. */
-function mayHaveProcesses(unit: string): boolean {
-  const sliceDir = findSystemSlice(readFileIfExists('/proc/self/cgroup') ?? '')
+function mayHaveProcesses(sliceDir: string, unit: string): boolean {
   return !existsSync(sliceDir) || existsSync(`${sliceDir}/${unit}`)
 }
 
