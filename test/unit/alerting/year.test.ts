@@ -79,7 +79,9 @@ test(
   async () => {
     const { server, pages, change, accept } = await simulateCluster(createNetwork(0))
     const { store, engine, monitor } = server
-    const [sections, settings, halves] = [{}, engine.deps.getSettings(), [new Map(), new Map()]]
+    const sections = {}
+    const settings = engine.deps.getSettings()
+    const halves = [new Map(), new Map()]
     engine.deps.getSettings = () => ({
       ...settings,
       silences: (sections['notifier-silences'] ?? []).map(toSilence),
