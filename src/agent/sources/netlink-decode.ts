@@ -88,7 +88,8 @@ const RTA = {
   VIA: 18,
   NH_ID: 30,
 }
-const RTAX_MTU = 2
+/** The metrics of a route that affect forwarding, by their names in iproute2. */
+const RTAX = { mtu: 2, hoplimit: 10 }
 /** Route attributes that do not affect forwarding. */
 const IGNORED_RTA = { CACHEINFO: 12, PREF: 20, EXPIRES: 23, PAD: 29 }
 /** A route or next hop with any other attribute needs a dump. */
@@ -115,8 +116,7 @@ function decodeRoute(
     return { needsDump: kind }
   const src = attributes.get(RTA.SRC)
   const prefsrc = attributes.get(RTA.PREFSRC)
-  const metrics = attributes.get(RTA.METRICS)
-  const mtu = metrics && decodeAttributes(metrics, 0).get(RTAX_MTU)?.readUInt32LE()
+  const metrics = decodeMetrics(attributes.get(RTA.METRICS))
   const item: JsonObject = {
     type: ROUTE_TYPES[type] ?? String(type),
     dst: formatPrefix(attributes.get(RTA.DST), dstLength, family),
@@ -128,10 +128,20 @@ function decodeRoute(
     scope: ROUTE_SCOPES[scope] ?? String(scope),
     ...(prefsrc === undefined ? {} : { prefsrc: formatIpAddress(prefsrc) }),
     ...(attributes.has(RTA.PRIORITY) ? { metric: attributes.get(RTA.PRIORITY)!.readUInt32LE() } : {}),
-    ...(mtu ? { metrics: [{ mtu }] } : {}),
+    ...(metrics ? { metrics: [metrics] } : {}),
     ...(nexthops.length === 0 ? {} : { nexthops }),
   }
   return { kind, op, item }
+}
+
+function decodeMetrics(payload: Buffer | undefined): JsonObject | undefined {
+  if (!payload) return undefined
+  const attributes = decodeAttributes(payload, 0)
+  const metrics = Object.entries(RTAX).flatMap(([name, type]) => {
+    const value = attributes.get(type)?.readUInt32LE()
+    return value ? [[name, value] as const] : []
+  })
+  return metrics.length > 0 ? Object.fromEntries(metrics) : undefined
 }
 
 function formatPrefix(address: Buffer | undefined, length: number, family: number): string {

@@ -82,6 +82,8 @@ export interface Nexthop {
   readonly encap?: string
   /** The route's own MTU, which overrides that of the interface. */
   readonly mtu?: number
+  /** The TTL of the packets that the node itself sends by this route. It overrides the node's setting. */
+  readonly hopLimit?: number
   /**
    * Set for a vendor's route through a VNI. `gateway` is then the VTEP, and `interface` describes the VNI.
    */
@@ -96,7 +98,10 @@ export function parseNexthop(text: string): Nexthop | undefined {
   if (name === undefined) return undefined
   const attributes = notes?.split(', ') ?? []
   const encap = attributes.find((note) => note.startsWith('encap '))
-  const mtu = Number(attributes.find((note) => note.startsWith('mtu '))?.slice('mtu '.length))
+  const readNumber = (label: string) =>
+    Number(attributes.find((note) => note.startsWith(`${label} `))?.slice(label.length))
+  const mtu = readNumber('mtu')
+  const hopLimit = readNumber('hoplimit')
   return {
     ...(gateway ? { gateway } : {}),
     interface: name,
@@ -104,6 +109,7 @@ export function parseNexthop(text: string): Nexthop | undefined {
     isForTos: attributes.some((note) => note.startsWith('tos ')),
     ...(encap === undefined ? {} : { encap }),
     ...(mtu > 0 ? { mtu } : {}),
+    ...(hopLimit > 0 ? { hopLimit } : {}),
   }
 }
 

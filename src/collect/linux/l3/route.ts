@@ -34,6 +34,9 @@ const sources: readonly TableSource[] = [
 /** Route types that the kernel creates automatically for every address. */
 const IGNORED_TYPES = new Set(['broadcast', 'multicast', 'anycast'])
 
+/** Router advertisements put this on most default routes of IPv6 hosts, where it changes nothing. */
+const DEFAULT_HOP_LIMIT = 64
+
 const incremental: IncrementalTableSpec = {
   dependsOn: 'link',
   groupKey: (item, kind) => {
@@ -141,8 +144,14 @@ function getHops(item: JsonObject, objects: NexthopObjects): JsonObject[] {
 /** Formats the attributes of a route that apply to each of its hops. */
 function formatRouteNotes(item: JsonObject): string[] {
   const tos = getString(item, 'tos')
-  const mtu = getNumber(getObjectList(item, 'metrics')[0] ?? {}, 'mtu')
-  return [...(tos ? [`tos ${tos}`] : []), ...(mtu ? [`mtu ${mtu}`] : [])]
+  const [metrics = {}] = getObjectList(item, 'metrics')
+  const mtu = getNumber(metrics, 'mtu')
+  const hopLimit = getNumber(metrics, 'hoplimit')
+  const notes: string[] = []
+  if (tos) notes.push(`tos ${tos}`)
+  if (mtu) notes.push(`mtu ${mtu}`)
+  if (hopLimit && hopLimit !== DEFAULT_HOP_LIMIT) notes.push(`hoplimit ${hopLimit}`)
+  return notes
 }
 
 /** Formats a hop as `10.9.2.2: swp2` or `swp2`, followed by any attributes, e.g. `(linkdown)`. */
