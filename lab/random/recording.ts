@@ -10,6 +10,7 @@ export const PROBE_KINDS = ['ping', 'large', 'tcp', 'bulk'] as const
 export interface NodeFacts {
   readonly name: string
   readonly hasAgent: boolean
+  readonly isHost?: true
   /** The provider answers probes, and sends none. */
   readonly isOutside: boolean
   /** The VRF of its addresses, unless that is the default one. A trace finds it by the source address. */

@@ -10,6 +10,7 @@ import type { ChangeFamily } from './candidate.ts'
 import { clampChanges } from './clamps.ts'
 import { containerChanges } from './containers.ts'
 import { daemonChanges } from './daemons.ts'
+import { departureChanges } from './departures.ts'
 import { frrChanges } from './frr.ts'
 import { linkChanges } from './links.ts'
 import { neighborChanges } from './neighbors.ts'
@@ -25,6 +26,7 @@ const FAMILIES: readonly ChangeFamily[] = [
   ...[routeChanges, addressChanges, linkChanges, bridgeChanges, neighborChanges],
   ...[policyRuleChanges, rulesetChanges, sysctlChanges, frrChanges, daemonChanges],
   ...[vlanChanges, bondChanges, ttlChanges, overlapChanges, containerChanges, clampChanges],
+  departureChanges,
 ]
 /** Changes in a node without an agent are counted apart, so few are spent there. */
 const AGENTLESS_WEIGHT = 0.15

@@ -90,7 +90,7 @@ export class LiveNetwork {
 
   /** Returns false if the routes or the probes keep changing. */
   async waitForEffect({ node, family }: Change): Promise<boolean> {
-    const isLinkChange = family === 'link' || family === 'bond'
+    const isLinkChange = ['link', 'bond', 'departure'].includes(family)
     const quietMs = isLinkChange ? LLDP_QUIET_MS : this.frrNodes.includes(node) ? PROTOCOL_QUIET_MS : 0
     await this.flushCaches()
     const intervalMs = this.frrNodes.length > 0 ? CARRIER_QUIET_MS : 0

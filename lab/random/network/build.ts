@@ -51,6 +51,7 @@ export function buildNetwork(plan: NetworkPlan): RandomNetwork {
     return {
       name: node.name,
       hasAgent: node.role !== 'provider' && !plan.withoutAgent.includes(node.name),
+      ...(node.role === 'host' && { isHost: true as const }),
       isOutside: node.role === 'provider',
       ...(node.vrf && { vrf: node.vrf }),
       ...(node.role === 'host' && draft.has('clamped-tunnel') && { takesBulkProbes: true as const }),

@@ -71,8 +71,12 @@ export function classifyChange(
   change: Change,
   { unanswered, withdrawn }: ChangeEffect,
 ): PacketVerdict {
-  const [earlier, now] = [new Set(before.unanswered), new Set(unanswered)]
-  const all = [...now.difference(earlier)]
+  const earlier = new Set(before.unanswered)
+  const now = new Set(unanswered)
+  const hasLeft = change.family === 'departure'
+  const all = [...now.difference(earlier)].filter(
+    (probe) => !(hasLeft && listEnds(facts, probe).includes(change.node)),
+  )
   const rank = (probe: Probe) => PROBE_KINDS.indexOf(parseProbe(probe).kind)
   const lost = all.filter((probe) => findOwner(facts, parseProbe(probe).to)).sort((a, b) => rank(a) - rank(b))
   const answered = facts.nodes.flatMap((node) => listProbes(facts, node)).filter((probe) => !now.has(probe))
@@ -80,6 +84,7 @@ export function classifyChange(
   const hasSideLoss = all.some((probe) => !lost.includes(probe) && alive.has(parseProbe(probe).to))
   const isWithdrawn = (probe: Probe) => probe.split(' ').some((word) => withdrawn.includes(word))
   const findClass = (): ChangeClass => {
+    if (hasLeft && lost.length === 0) return 'harmless'
     if (!facts.nodes.find(({ name }) => name === change.node)!.hasAgent) return 'agentless'
     if (lost.length === 0) return 'harmless'
     if (lost.every(isWithdrawn)) return 'withdrawal'

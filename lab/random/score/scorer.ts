@@ -126,7 +126,7 @@ export class TrialScorer {
       if (flow) this.add('only a flow', pages.length > 0 ? undefined : missed)
       this.add('gate on a loss', scoreGateOnLoss(gate, `${detail} only`))
     }
-    if (packets.class !== 'agentless' && packets.class !== 'withdrawal') {
+    if (isMonitored && packets.class !== 'withdrawal') {
       const others = this.sample(listEndpointProbes(facts), 'afterChange')
       await this.scoreTraces(effect, [...new Set([...this.sample(packets.lost, 'lost'), ...others])])
     }
