@@ -11,6 +11,7 @@ export const FAILURE_KINDS = {
   victims: ['wrong-victim', 'missed-victim'],
   'gate on a loss': ['gate-passes-loss', 'gate-unknown'],
   'large or TCP only': ['missed-partial-loss'],
+  'large packets only': ['missed-large-packets'],
   'only a flow': ['missed-flow'],
   'harmless checks': ['false-check'],
   'harmless alerts': ['false-page'],

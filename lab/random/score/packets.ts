@@ -41,6 +41,15 @@ export function isEndpointPing(facts: NetworkFacts, probe: Probe): boolean {
   return kind === 'ping' && findOwner(facts, to) !== undefined
 }
 
+/** True if a size is lost, and not just a port: a large ping, or the transfer on a connection that opens. */
+export function isLargePacketLoss(lost: readonly Probe[]): boolean {
+  return lost
+    .map(parseProbe)
+    .some(
+      ({ kind, from, to }) => kind === 'large' || (kind === 'bulk' && !lost.includes(`tcp ${from} ${to}`)),
+    )
+}
+
 /** Returns the names of the two nodes of a probe. */
 export function listEnds({ nodes }: NetworkFacts, probe: Probe): string[] {
   const { from, to } = parseProbe(probe)

@@ -20,6 +20,7 @@ import type { Aspect, Failure, Outcome, TrialScore } from './outcome.ts'
 import {
   classifyChange,
   isEndpointPing,
+  isLargePacketLoss,
   listEndpointProbes,
   listEnds,
   type PacketVerdict,
@@ -121,6 +122,11 @@ export class TrialScorer {
         text: `no alert for ${packets.lost[0]}`,
       } as const
       this.add('large or TCP only', pages.length > 0 ? undefined : failure)
+      if (isLargePacketLoss(packets.lost))
+        this.add(
+          'large packets only',
+          pages.length > 0 ? undefined : { ...failure, kind: 'missed-large-packets' },
+        )
       const flow = packets.lost.find((probe) => this.trial.flows?.includes(probe))
       const missed = { kind: 'missed-flow', detail: change.family, text: `no alert for ${flow}` } as const
       if (flow) this.add('only a flow', pages.length > 0 ? undefined : missed)
