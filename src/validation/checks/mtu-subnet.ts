@@ -7,6 +7,7 @@ import type { NetworkState } from '../../network/state/network-state.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { forwardingTable } from '../../tables/l3/forwarding.ts'
 import { linkTable } from '../../tables/link/link.ts'
+import { lldpTable } from '../../tables/link/lldp.ts'
 import { bgpDetailsTable, bgpTable } from '../../tables/routing/bgp.ts'
 import { ospfTable } from '../../tables/routing/ospf.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
@@ -32,6 +33,8 @@ interface SubnetMember {
   readonly mtu: number
   /** It is known not to forward. */
   readonly isHost: boolean
+  /** It is known to forward. */
+  readonly isRouter: boolean
   readonly since: number
 }
 
@@ -104,12 +107,24 @@ function listOutliers(snapshot: NetworkState): Outlier[] {
   return [...Map.groupBy(members, ({ subnet }) => subnet).values()].flatMap((group) => {
     if (group.every(({ mtu }) => mtu === group[0]!.mtu)) return []
     const usual = findUsualHosts(group)
-    const mtu = usual[0]?.mtu ?? 0
+    if (usual.length === 0) return listRouterOutliers(snapshot, group)
+    const { mtu } = usual[0]!
     const hosts = usual.sort((a, b) => naturalCompare(a.hostname, b.hostname))
     return group
       .filter((member) => (member.isHost ? member.mtu !== mtu : member.mtu < mtu))
       .map((member) => ({ member, hosts }))
   })
+}
+
+/** The two routers of a link must agree too. If LLDP shows their cable, the test of cables compares them. */
+function listRouterOutliers(snapshot: NetworkState, routers: readonly SubnetMember[]): Outlier[] {
+  if (routers.length !== 2 || !routers.every(({ isRouter }) => isRouter)) return []
+  const [smaller, larger] = routers.toSorted((a, b) => a.mtu - b.mtu) as [SubnetMember, SubnetMember]
+  const hears = (from: SubnetMember, to: SubnetMember) =>
+    snapshot
+      .rows(lldpTable, from.hostname)
+      ?.some(({ row }) => snapshot.peers.resolveHost(row) === to.hostname)
+  return hears(smaller, larger) || hears(larger, smaller) ? [] : [{ member: smaller, hosts: [larger] }]
 }
 
 /** Returns the hosts with the most common MTU. A tie goes to the one nearest to that of Ethernet. */
@@ -135,6 +150,7 @@ const listMembers = memoizeByHost([addressTable, linkTable, forwardingTable], (s
       subnet: `${formatIp({ ...prefix, bits: toNetworkAddress(prefix) })}/${prefix.length}`,
       mtu: link.row.mtu,
       isHost: settings?.row[`ipv${prefix.version}Forwarding`] === false,
+      isRouter: settings?.row[`ipv${prefix.version}Forwarding`] === true,
       since: link.agentTime,
     }
   }),

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import { listFindings } from '../../../support/query/check-findings.ts'
 import type { FakeNetwork } from '../../../support/query/fake-network.ts'
+import { twoSites } from '../../../support/query/tunnel-network.ts'
 import { centralGateway, leafSpine, overlay } from '../../query/trace/helpers.ts'
 
 describe('Subnet MTU', () => {
@@ -34,6 +35,15 @@ describe('Subnet MTU', () => {
   it('passes separate segments that use the same subnet', async () => {
     const network = setHostMtus(overlay(), 1500, 9000).change('leaf02', 'swp1', { vlans: ['30'], pvid: 30 })
     expect(await check(network)).toEqual([])
+  })
+
+  it('fails the smaller end of a link between routers, unless LLDP shows the cable', async () => {
+    const network = twoSites('gre', true).change('site1', 'eth1', { mtu: 1300 })
+    for (const node of ['site1', 'isp']) network.settings(node, 'eth1', { ipv4Forwarding: true })
+    expect(await check(network)).toEqual([])
+    expect(await check(network.drop('lldp', () => true))).toEqual([
+      'site1: MTU 1300 is smaller than that of isp eth1 (9216) in 192.0.1.0/24',
+    ])
   })
 
   it('does not take a node of an earlier release for a host', async () => {
