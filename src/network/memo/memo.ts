@@ -28,6 +28,15 @@ export class Input {
   }
 }
 
+/** A moment, for a reader that has too many results to keep a `ReadSet` for each. */
+export class Checkpoint {
+  private readonly time = now
+
+  isOutdatedBy(input: Input): boolean {
+    return input.hasChangedSince(this.time)
+  }
+}
+
 /** The inputs of one computation. */
 export class ReadSet {
   private readonly inputs: readonly Input[]

@@ -1,6 +1,7 @@
 import type { Table } from '../../tables/core/table.ts'
 import { tables } from '../../tables/index.ts'
 import { IdentityCache } from '../memo/identity-cache.ts'
+import { Checkpoint, Input } from '../memo/memo.ts'
 import { ChangeTracker } from './change-tracker.ts'
 import type { NetworkState } from './network-state.ts'
 
@@ -8,8 +9,8 @@ import type { NetworkState } from './network-state.ts'
 interface CachedComputation {
   /** All tables that any of its results has read. */
   readonly tables: Set<Table>
-  /** The results are valid as of this revision. */
-  revision: number
+  /** The results are valid as of this moment. */
+  checkpoint: Checkpoint
   readonly results: unknown[]
   /** Of a local computation: the other hosts whose tables a result has read, if any. */
   readonly peers: (readonly number[] | undefined)[]
@@ -43,10 +44,9 @@ export class ResultCache {
   private readonly tracker = new ChangeTracker(tables.filter(({ isLarge }) => !isLarge))
   private readonly computations = new IdentityCache<Computation, CachedComputation>()
   private state: object | undefined
-  private revision = 0
   private toNumber = createNumbering()
-  /** The revision of each table's last change, by host number and on any host. */
-  private readonly changes = new Map<Table, { last: number; readonly byHost: Map<number, number> }>()
+  /** For each table that has changed: its rows on any host, and by host number. */
+  private readonly inputs = new Map<Table, { readonly any: Input; readonly byHost: Map<number, Input> }>()
 
   /** Returns `compute` with a cache. A result that reads a large table or the time is not kept. */
   createReader<T>(
@@ -58,12 +58,13 @@ export class ResultCache {
     const { needs, isLocal } = computation
     const cached = this.computations.get(computation, () => ({
       tables: new Set(needs),
-      revision: this.revision,
+      checkpoint: new Checkpoint(),
       results: [],
       peers: [],
     }))
     this.dropOutdated(cached, isLocal === true)
-    const [{ results, peers }, { toNumber }] = [cached, this]
+    const { results, peers } = cached
+    const { toNumber } = this
     for (const table of cached.tables) snapshot.noteRead(table, '')
     let isVolatile = false
     const evaluate = (hostname: string, number: number) => {
@@ -97,29 +98,34 @@ export class ResultCache {
   private followChanges(snapshot: NetworkState): void {
     if (snapshot.identifyState('small') === this.state) return
     this.state = snapshot.identifyState('small')
-    this.revision++
     const changes = this.tracker.update(snapshot)
     if (!changes) {
       this.computations.clear()
-      this.changes.clear()
+      this.inputs.clear()
       this.toNumber = createNumbering()
     }
     for (const [hostname, changed] of changes ?? [])
-      for (const table of changed) {
-        const byHost = this.changes.get(table)?.byHost ?? new Map<number, number>()
-        byHost.set(this.toNumber(hostname), this.revision)
-        this.changes.set(table, { last: this.revision, byHost })
-      }
+      for (const table of changed) this.markChanged(table, this.toNumber(hostname))
+  }
+
+  private markChanged(table: Table, number: number): void {
+    if (!this.inputs.has(table)) this.inputs.set(table, { any: new Input(), byHost: new Map() })
+    const { any, byHost } = this.inputs.get(table)!
+    if (!byHost.has(number)) byHost.set(number, new Input())
+    byHost.get(number)!.markChanged()
+    any.markChanged()
   }
 
   private dropOutdated(cached: CachedComputation, isLocal: boolean): void {
-    const { tables, revision, results, peers } = cached
-    cached.revision = this.revision
-    const changes = [...tables].flatMap((table) => this.changes.get(table) ?? [])
-    if (changes.every(({ last }) => last <= revision)) return
+    const { tables, checkpoint, results, peers } = cached
+    cached.checkpoint = new Checkpoint()
+    const outdated = [...tables]
+      .flatMap((table) => this.inputs.get(table) ?? [])
+      .filter(({ any }) => checkpoint.isOutdatedBy(any))
+    if (outdated.length === 0) return
     const changed = new Set<number>()
-    for (const { byHost } of changes)
-      for (const [number, changedAt] of byHost) if (changedAt > revision) changed.add(number)
+    for (const { byHost } of outdated)
+      for (const [number, input] of byHost) if (checkpoint.isOutdatedBy(input)) changed.add(number)
     const isChanged = (number: number) => changed.has(number)
     for (let number = 0; number < results.length; number++)
       if (!isLocal || isChanged(number) || peers[number]?.some(isChanged)) results[number] = OUTDATED

@@ -20,5 +20,5 @@ export const getSamplingIntervalMs = (table: Table): number =>
   STATE_TABLES.includes(table) ? POLL_INTERVALS_MS.state : POLL_INTERVALS_MS.tables
 
 /** True if a node is polled, and may not have been read since a change at this time. */
-export const mayLagBehind = (snapshot: NetworkState, hostname: string, changedAt: number): boolean =>
-  snapshot.isPolled(hostname) && isRecent(changedAt, snapshot.at, SAMPLING_LAG_MS)
+export const mayLagBehind = (snapshot: NetworkState, hostname: string, eventTime: number): boolean =>
+  snapshot.isPolled(hostname) && isRecent(eventTime, snapshot.at, SAMPLING_LAG_MS)
