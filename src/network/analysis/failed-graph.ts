@@ -3,6 +3,9 @@ import { type Nexthop, parseNexthop, routeTable } from '../../tables/l3/route.ts
 import { ROUTING_PROTOCOL_TABLES } from '../../tables/routing/protocols.ts'
 import { vrrpTable } from '../../tables/routing/vrrp.ts'
 import { containsSubnet, parsePrefix } from '../../text/net/ip.ts'
+import { EvaluationContext } from '../evaluate/context.ts'
+import type { PathVerdict } from '../evaluate/expectation.ts'
+import { evaluateOneWay, sendFromAll } from '../evaluate/one-way.ts'
 import { getIpVersion, VXLAN_UDP_PORT } from '../forwarding/packet.ts'
 import {
   type Decision,
@@ -14,9 +17,10 @@ import {
   toEndDecision,
   withEdges,
 } from '../graph/elements.ts'
-import { toUdpKind } from '../graph/flow-solver.ts'
 import type { Alteration, ForwardingGraph } from '../graph/forwarding-graph.ts'
+import { toUdpKind } from '../graph/packet-kinds.ts'
 import type { NetworkPaths } from '../graph/path-model.ts'
+import type { NetworkState } from '../state/network-state.ts'
 import type { Failure } from './failure.ts'
 import type { Port, PortMap } from './port-map.ts'
 
@@ -49,7 +53,9 @@ export function isDoubtful(before: number, after: number): boolean {
 }
 
 const toMarker = (mark: number): FlowEnd => ({ hostname: '', mark })
-const [LOST, MOVED, DOUBTFUL] = [toMarker(FATE.lost), toMarker(FATE.moved), toMarker(FATE.doubtful)]
+const LOST = toMarker(FATE.lost)
+const MOVED: FlowEnd = { ...toMarker(FATE.moved), isDetour: true }
+const DOUBTFUL = toMarker(FATE.doubtful)
 
 const NO_DECISION = toEndDecision({ hostname: '' })
 
@@ -73,6 +79,8 @@ export class FailedGraphs implements Alteration {
   /** The nodes that would lose a port. */
   readonly nodes: readonly GraphNode[]
   readonly untouched: (Decision | undefined)[] = []
+  /** Evaluates the network as it would be. */
+  readonly evaluation: EvaluationContext
   private readonly paths: NetworkPaths
   private readonly ports: PortMap
   private readonly failure: Failure
@@ -82,8 +90,11 @@ export class FailedGraphs implements Alteration {
   /** The altered decisions that divert packets, with the states that make them. */
   private readonly diverting = new Map<Decision, State>()
   private readonly tunnels = new Map<string, number>()
+  /** The paths of all VTEPs to each address of one. */
+  private readonly underlays = new Map<string, readonly PathVerdict[]>()
 
-  constructor(paths: NetworkPaths, ports: PortMap, failure: Failure) {
+  constructor(snapshot: NetworkState, paths: NetworkPaths, ports: PortMap, failure: Failure) {
+    this.evaluation = EvaluationContext.withinAgents(snapshot, paths, this)
     this.paths = paths
     this.ports = ports
     this.failure = failure
@@ -297,16 +308,19 @@ export class FailedGraphs implements Alteration {
   }
 
   private findTunnelFate(from: string, { source = '', destination }: NonNullable<HopLeg['tunnel']>): number {
-    const { graphs } = this.paths
-    const [solver, graph] = [
-      graphs.getVtepSolver(getIpVersion(destination)),
-      this.apply(graphs.getGraph(destination)),
-    ]
-    const index = solver.findSource(from, source)
-    if (graph.isBusy) return FATE.doubtful
+    const vteps = this.paths.graphs.getVtepList(getIpVersion(destination))
+    const index = vteps.findSource(from, source)
+    if (this.evaluation.getGraph(destination).isBusy) return FATE.doubtful
     if (index === undefined) return this.findFate(from, 'default', destination)
-    const { ends } = solver.solve(graph, undefined, toUdpKind(VXLAN_UDP_PORT))
-    return uniteEnds(ends.keys().filter((end) => ends.get(end)!.has(index)))
+    const transmission = sendFromAll(vteps, toUdpKind(VXLAN_UDP_PORT))
+    if (!this.underlays.has(destination))
+      this.underlays.set(
+        destination,
+        evaluateOneWay(this.evaluation, transmission, { ip: destination, owners: [] }),
+      )
+    return uniteEnds(
+      this.underlays.get(destination)!.flatMap(({ end, sources }) => (sources.has(index) ? end : [])),
+    )
   }
 
   private crossCable({ from, outPort, to = '', inPort }: HopLeg): EdgeEffect {

@@ -1,3 +1,4 @@
+import type { EvaluationContext } from '../evaluate/context.ts'
 import type { NetworkPaths } from '../graph/path-model.ts'
 import type { NetworkState } from '../state/network-state.ts'
 import type { HostGroup } from './agentless-impact.ts'
@@ -11,10 +12,14 @@ export interface ImpactContext extends NetworkPaths {
   readonly snapshot: NetworkState
   readonly ports: PortMap
   readonly failure: Failure
+  /** Evaluates the network as it is. */
+  readonly evaluation: EvaluationContext
   readonly failed: FailedGraphs
   readonly findIsland: IslandFinder
   readonly mayReroute: RerouteTest
   readonly hostGroups: readonly HostGroup[]
+  /** By the address of each host. */
+  readonly groupsByHost: ReadonlyMap<string, HostGroup>
   /** The addresses that stand only for a failed node. Their loss is the failure itself. */
   readonly ownIps: ReadonlySet<string>
 }

@@ -7,6 +7,7 @@ import { vrrpTable } from '../../tables/routing/vrrp.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { describeNode } from '../cabling/data-ports.ts'
 import { describeWiring } from '../cabling/wiring.ts'
+import { EvaluationContext } from '../evaluate/context.ts'
 import type { RulePlan } from '../expectations/intent/rule-plan.ts'
 import { toBareAddress } from '../expectations/routing-ports.ts'
 import { PER_NODE_TABLES, ROUTING_TABLES } from '../forwarding/network-tables.ts'
@@ -17,8 +18,8 @@ import { assessAttachments } from './attachment-impact.ts'
 import { CablingIslands } from './cabling-islands.ts'
 import { FailedGraphs, type TrafficShift } from './failed-graph.ts'
 import { type Failure, IMPACT_RESULTS, type ImpactFinding, type ImpactResult } from './failure.ts'
-import { assessFlows } from './flow-impact.ts'
-import { assessPairs, type PairImpact, type PairListener } from './pair-impact.ts'
+import { assessEndpoints, assessFlows, type PairImpact } from './pair-findings.ts'
+import type { PairListener } from './pair-impact.ts'
 import { type Port, PortMap } from './port-map.ts'
 import { assessRoutes } from './route-impact.ts'
 import { assessSessions } from './session-impact.ts'
@@ -54,22 +55,26 @@ export function* assessImpact(
   followsDetour = true,
   flows: readonly RulePlan[] = [],
 ): Generator<void, Impact> {
-  const [paths, ports] = [findPaths(snapshot), PortMap.of(snapshot)]
-  const failed = new FailedGraphs(paths, ports, failure)
+  const paths = findPaths(snapshot)
+  const ports = PortMap.of(snapshot)
+  const hostGroups = listHostGroups(snapshot, paths, ports, failure)
+  const failed = new FailedGraphs(snapshot, paths, ports, failure)
   const islands = new CablingIslands({ ...paths, snapshot, ports })
   const context = {
     ...paths,
     snapshot,
     ports,
     failure,
+    evaluation: EvaluationContext.withinAgents(snapshot, paths),
     failed,
     findIsland: islands.split(failure),
     mayReroute: islands.createRerouteTest(failure),
-    hostGroups: listHostGroups(snapshot, paths, ports, failure),
+    hostGroups,
+    groupsByHost: new Map(hostGroups.flatMap((group) => group.names.map((name) => [name, group]))),
     ownIps: listOwnIps(snapshot, paths, failure),
   }
   const local = [...assessAttachments(context), ...assessSessions(context)]
-  const pairs = yield* assessPairs(context, onPair)
+  const pairs = yield* assessEndpoints(context, onPair)
   const routes = yield* assessRoutes(context, pairs.reportedIps)
   const findings = [
     ...pairs.findings,

@@ -2,15 +2,17 @@ import { stpTable } from '../../tables/l2/stp.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { ROUTING_PROTOCOL_TABLES } from '../../tables/routing/protocols.ts'
 import { describeWiring } from '../cabling/wiring.ts'
+import { EvaluationContext } from '../evaluate/context.ts'
+import { findAddressClass, findCrossings, sendFromAll } from '../evaluate/one-way.ts'
 import { type DestinationKey, toRedundancyKey } from '../expectations/baseline-keys.ts'
 import type { Observations } from '../expectations/baseline-learner.ts'
 import { RouteHoldings } from '../expectations/route-holdings.ts'
-import { createRouteSolvers, getExampleAddress } from '../expectations/route-paths.ts'
+import { createRouterLookup, getExampleAddress } from '../expectations/route-paths.ts'
 import { getIpVersion } from '../forwarding/packet.ts'
 import { findSubnetOwners, listInterfaceSubnets, listRouterSources } from '../graph/endpoints.ts'
-import type { FlowSolver } from '../graph/flow-solver.ts'
-import type { ForwardingGraph } from '../graph/forwarding-graph.ts'
+import { PING } from '../graph/packet-kinds.ts'
 import { findPaths, type NetworkPaths } from '../graph/path-model.ts'
+import type { SourceList } from '../graph/source-list.ts'
 import { SourceNames, SourceSet } from '../graph/source-set.ts'
 import { IdentityCache } from '../memo/identity-cache.ts'
 import type { NetworkState } from '../state/network-state.ts'
@@ -73,7 +75,7 @@ class Sources {
   }
 }
 
-/** Keeps the result for a destination for as long as the solver keeps its outcome, and the cables stay. */
+/** Keeps the result for a destination for as long as its paths have the same outcome, and the cables stay. */
 class RedundancyModel {
   private inputs: readonly unknown[] = []
   private edges = new Sources([])
@@ -105,11 +107,11 @@ class RedundancyModel {
     const hiding = new Set(snapshot.polledHostnames.filter((name) => mayHideNextHops(snapshot, name)))
     const finder = new SinglePointFinder(paths, ports, hiding)
     const assess = this.createAssessor(snapshot, finder, paths, ports)
-    const getSolver = createRouteSolvers(snapshot, paths)
+    const getRouters = createRouterLookup(snapshot, paths)
     const found = [
       ...([4, 6] as const).flatMap((version) => this.assessLoopbacks(paths, version, assess)),
       ...listPrefixes(snapshot, paths, this.cabled).map(({ vrf, ip, ...destination }) =>
-        assess(destination, vrf, getSolver(vrf, getIpVersion(ip)), paths.graphs.getGraph(ip, true)),
+        assess(destination, vrf, getRouters(vrf, getIpVersion(ip)), { ip, isPrefix: true }),
       ),
       ...assessGateways(finder, paths),
       evpn,
@@ -125,25 +127,34 @@ class RedundancyModel {
     ports: PortMap,
   ): Assessor {
     const { edges } = this
-    const lists = new Map<FlowSolver, Map<string, readonly PointSource[]>>()
-    const listSources = ({ sources, list }: FlowSolver, vrf: string) => {
+    const lists = new Map<SourceList, Map<string, readonly PointSource[]>>()
+    const listSources = ({ items: sources, version }: SourceList, vrf: string) => {
       const indexes = new Map(
         sources.flatMap((source, i) => (source.vrf === vrf ? [[source.hostname, i] as const] : [])),
       )
       return edges.hostnames.map((hostname) => ({
-        state: paths.graphs.nodes.getState({ hostname, vrf }, list.version),
+        state: paths.graphs.nodes.getState({ hostname, vrf }, version),
         index: indexes.get(hostname),
       }))
     }
-    return (destination, vrf, solver, graph) => {
-      const outcome = solver.solve(graph)
+    const context = EvaluationContext.withinAgents(snapshot, paths)
+    return (destination, vrf, list, address) => {
+      const transmission = sendFromAll(list, PING)
+      const addresses = findAddressClass(context, transmission, { ...address, owners: [] })
+      const outcome = addresses.outcome!
       const known = this.redundant.find(outcome) ?? this.partial.find(outcome)
       // Prefixes that start alike have one example address.
       if (known?.key === destination.key) return known
-      const byVrf = lists.get(solver) ?? lists.set(solver, new Map()).get(solver)!
-      if (!byVrf.has(vrf)) byVrf.set(vrf, listSources(solver, vrf))
+      const byVrf = lists.get(list) ?? lists.set(list, new Map()).get(list)!
+      if (!byVrf.has(vrf)) byVrf.set(vrf, listSources(list, vrf))
       const { owners } = destination
-      const results = finder.find(solver, graph, byVrf.get(vrf)!, owners.length === 1 ? owners[0] : undefined)
+      const crossings = findCrossings(context, transmission, addresses)
+      const results = finder.find(
+        addresses.graph,
+        crossings,
+        byVrf.get(vrf)!,
+        owners.length === 1 ? owners[0] : undefined,
+      )
       const found = edges.summarize(
         destination,
         results.map((result) => excuseShortcut(result, snapshot, paths, ports)),
@@ -159,7 +170,8 @@ class RedundancyModel {
     assess: Assessor,
   ): Redundancy[] {
     const sources = listRouterSources(endpoints, version)
-    const [solver, edges] = [graphs.getSolver(sources, version), new Set(this.edges.hostnames)]
+    const list = graphs.getSourceList(sources, version)
+    const edges = new Set(this.edges.hostnames)
     const byIp = Map.groupBy(
       sources.filter(({ hostname }) => edges.has(hostname)),
       ({ ip }) => ip,
@@ -171,7 +183,7 @@ class RedundancyModel {
         title: ip,
         owners: group.map(({ hostname }) => hostname),
       }
-      return assess(destination, vrf, solver, graphs.getGraph(ip))
+      return assess(destination, vrf, list, { ip, isPrefix: false })
     })
   }
 }
@@ -189,8 +201,8 @@ function describeCables({ all }: PortMap): string {
 type Assessor = (
   destination: Destination,
   vrf: string,
-  solver: FlowSolver,
-  graph: ForwardingGraph,
+  list: SourceList,
+  address: { readonly ip: string; readonly isPrefix: boolean },
 ) => Redundancy
 
 /** A spine has one link to each leaf by design, and no user depends on its own paths. */

@@ -1,5 +1,8 @@
+import { runToEnd } from '../../steps.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 import { containsSubnet, type IpPrefix, parsePrefix } from '../../text/net/ip.ts'
+import type { SenderList } from '../evaluate/expectation.ts'
+import { selectRoutedSources } from '../evaluate/one-way.ts'
 import { Baseline } from '../expectations/baseline.ts'
 import { toOutsideKey } from '../expectations/baseline-keys.ts'
 import type { VrfPrefix } from '../expectations/route-holdings.ts'
@@ -9,17 +12,19 @@ import type { RouteAction, RoutePrefix } from '../forwarding/route-registry.ts'
 import { getTraits } from '../forwarding/stop-traits.ts'
 import { type Decision, State } from '../graph/elements.ts'
 import { findSubnetOwners, listInterfaceSubnets } from '../graph/endpoints.ts'
-import { type FlowSolver, PING } from '../graph/flow-solver.ts'
 import type { GraphStore } from '../graph/graph-store.ts'
+import { PING } from '../graph/packet-kinds.ts'
 import { IdentityCache } from '../memo/identity-cache.ts'
 import { Memo } from '../memo/memo.ts'
 import { OUTSIDE } from './cabling-islands.ts'
 import { FATE, isDoubtful, uniteEnds } from './failed-graph.ts'
 import type { ImpactFinding } from './failure.ts'
 import type { ImpactContext } from './impact-context.ts'
-import { CHANGE, listAssessedEndpoints, listChanges } from './pair-impact.ts'
+import { listAssessedSenders } from './impact-expectations.ts'
 import type { Port } from './port-map.ts'
 import { getKnownLinks } from './port-roles.ts'
+import type { TripChange } from './trip-changes.ts'
+import { CHANGE, compareRoundTrips } from './trip-changes.ts'
 
 const ANY_ADDRESSES = { 4: '0.0.0.0', 6: '::' }
 
@@ -70,7 +75,7 @@ class RouteAssessor {
   private readonly lostSubnets: readonly IpPrefix[]
   private readonly examples = new Map<RoutePrefix, string | undefined>()
   private readonly filtered = new Map<RoutePrefix, boolean>()
-  private readonly solvers: Partial<Record<4 | 6, FlowSolver>> = {}
+  private readonly senders: Partial<Record<4 | 6, SenderList>> = {}
 
   constructor(context: ImpactContext, reportedIps: ReadonlySet<string>) {
     const { network, endpoints, ownIps } = context
@@ -156,17 +161,28 @@ class RouteAssessor {
   /** True if the packets of some source would move to a path on which a filter or a rule drops them. */
   private isFiltered({ vrf, prefix }: VrfPrefix, ip: string): boolean {
     const { context } = this
-    const { graphs, failure, network } = context
+    const { failure, network } = context
     // The pairs cover the addresses of nodes.
     if (prefix.isHost && network.findPortsByIp(ip).length > 0) return false
     if (!this.filtered.has(prefix)) {
       const { version } = prefix
-      this.solvers[version] ??= graphs.getSolver(listAssessedEndpoints(context, version), version)
-      const [solver, graph] = [this.solvers[version], graphs.getGraph(ip, !prefix.isHost)]
-      const changes = listChanges(context, solver, graph, PING, solver.selectRouted(graph, vrf))
-      const isWorse = (change: number, i: number) =>
-        change & CHANGE.doubtful && !failure.nodes.has(solver.sources[i]!.hostname)
-      this.filtered.set(prefix, changes.some(isWorse))
+      this.senders[version] ??= listAssessedSenders(context, version)
+      const senders = this.senders[version]
+      const target = { ip, owners: [], repliers: [], isPrefix: !prefix.isHost }
+      const sources = selectRoutedSources(context.evaluation, senders.list, target, vrf)
+      const pings = {
+        senders,
+        sources,
+        targets: [target],
+        request: PING,
+        reply: undefined,
+        repliers: senders,
+      }
+      const changes = runToEnd(compareRoundTrips(context, [{ ...pings, isCompared: true }]))
+      const staysUp = (index: number) => !failure.nodes.has(senders.endpoints[index]!.hostname)
+      const isWorse = (change: TripChange) =>
+        change.request & CHANGE.doubtful && change.sources.list().some(staysUp)
+      this.filtered.set(prefix, changes.get(target)!.some(isWorse))
     }
     return this.filtered.get(prefix)!
   }

@@ -1,7 +1,6 @@
 import { isMissingData } from '../forwarding/stop-traits.ts'
 import { type Decision, type Edge, type HopLeg, State } from '../graph/elements.ts'
 import type { Flow } from '../graph/flow.ts'
-import type { FlowSolver } from '../graph/flow-solver.ts'
 import type { ForwardingGraph } from '../graph/forwarding-graph.ts'
 import type { NetworkPaths } from '../graph/path-model.ts'
 import { partition } from '../graph/source-set.ts'
@@ -14,7 +13,7 @@ export type SinglePoint = string | Port
 /** What all installed paths cross, from the source on. */
 export type Dependence = readonly SinglePoint[] | 'dropped' | 'unknown'
 
-/** Where packets start, and their position among a solver's sources if they have an address. */
+/** Where packets start, and their position in a list of sources if they have an address. */
 export interface PointSource {
   readonly state: State
   readonly index: number | undefined
@@ -27,7 +26,6 @@ interface PointWay {
 }
 
 const NONE: readonly SinglePoint[] = []
-const NO_CROSSINGS: Flow['crossings'] = new Map()
 const NO_NODES: ReadonlySet<string> = new Set()
 const hasPoints = (result: Dependence) => typeof result !== 'string' && result.length > 0
 
@@ -50,16 +48,15 @@ export class SinglePointFinder {
 
   /** @param owner the only node that has the address, which is then no single point */
   find(
-    solver: FlowSolver,
     graph: ForwardingGraph,
+    crossings: Flow['crossings'],
     sources: readonly PointSource[],
     owner?: string,
   ): Dependence[] {
-    const crossings = solver.solve(graph).hasJunctions ? solver.explore(graph).flow.crossings : NO_CROSSINGS
     // The sources that the same edges stop have the same graph.
     const stopped = [...crossings].flatMap(([state, { arrived, passed }]) =>
       listEdges(graph, crossings, state).map((edge) =>
-        arrived.subtract(passed.get(edge) ?? solver.createSet()),
+        passed.has(edge) ? arrived.subtract(passed.get(edge)!) : arrived,
       ),
     )
     const groups = partition(stopped.filter(({ isEmpty }) => !isEmpty))

@@ -4,6 +4,7 @@ import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import { isTransit, listTakers, MAX_REENTRIES } from '../forwarding/gaps.ts'
 import { getIpVersion } from '../forwarding/packet.ts'
 import type { NetworkExit } from '../forwarding/path.ts'
+import type { Alteration, ForwardingGraph } from '../graph/forwarding-graph.ts'
 import type { GraphStore } from '../graph/graph-store.ts'
 import type { NetworkPaths } from '../graph/path-model.ts'
 import type { AgentlessGateway } from '../state/edge-memory.ts'
@@ -17,6 +18,8 @@ export class EvaluationContext {
   readonly gateways: readonly AgentlessGateway[]
   /** Returns false once the evaluation has used up its time. */
   readonly hasTime: () => boolean
+  /** Set if the graphs are evaluated as they would be, such as without a failed node. */
+  readonly alteration: Alteration | undefined
   private readonly snapshot: NetworkState
   private readonly takers = new Map<string, AgentlessGateway[]>()
   private readonly transitExits = new Map<string, boolean>()
@@ -27,12 +30,28 @@ export class EvaluationContext {
     { network, graphs }: NetworkPaths,
     gateways: readonly AgentlessGateway[],
     hasTime: () => boolean,
+    alteration?: Alteration,
   ) {
     this.snapshot = snapshot
     this.network = network
     this.graphs = graphs
     this.gateways = gateways
     this.hasTime = hasTime
+    this.alteration = alteration
+  }
+
+  /** Returns one without a deadline, whose paths end at the first router without an agent. */
+  static withinAgents(
+    snapshot: NetworkState,
+    paths: NetworkPaths,
+    alteration?: Alteration,
+  ): EvaluationContext {
+    return new EvaluationContext(snapshot, paths, [], () => true, alteration)
+  }
+
+  getGraph(ip: string, isPrefix?: boolean): ForwardingGraph {
+    const graph = this.graphs.getGraph(ip, isPrefix)
+    return this.alteration?.apply(graph) ?? graph
   }
 
   get hostnames(): readonly string[] {

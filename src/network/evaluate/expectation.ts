@@ -3,8 +3,8 @@ import type { PortRef } from '../cabling/ports.ts'
 import type { PathStop } from '../forwarding/path.ts'
 import type { FlowEnd, FlowStop } from '../graph/elements.ts'
 import type { FlowEndpoint } from '../graph/endpoints.ts'
-import type { PacketKind } from '../graph/filter-guards.ts'
-import type { FlowSolver } from '../graph/flow-solver.ts'
+import type { PacketKind } from '../graph/packet-kinds.ts'
+import type { SourceList } from '../graph/source-list.ts'
 import type { SourceSet } from '../graph/source-set.ts'
 
 export interface Sender extends FlowEndpoint {
@@ -14,7 +14,7 @@ export interface Sender extends FlowEndpoint {
 
 /** Senders of one IP version. Each is known by its position. */
 export interface SenderList {
-  readonly solver: FlowSolver
+  readonly list: SourceList
   /** Undefined for a position that takes no part. */
   readonly endpoints: readonly (Sender | undefined)[]
   /** True if there are many expectations that each have few of them, as with learned flows. */
@@ -61,6 +61,11 @@ export interface PathExpectation {
   readonly answered?: SourceSet
   /** The sources whose replies are worth a trace where the graph cannot tell. Defaults to all. */
   readonly traced?: SourceSet | undefined
+  /**
+   * Set if the result is compared with that of altered graphs. No reply is then traced, because a trace knows
+   * no alteration. Every replier answers, and a reply with a path that does not arrive has all its paths.
+   */
+  readonly isCompared?: true
 }
 
 type Verdict = 'delivered' | 'dropped' | 'unknown' | 'not-evaluated'

@@ -14,9 +14,9 @@ import type { RoutingPoint } from '../forwarding/packet.ts'
 import type { NetworkExit } from '../forwarding/path.ts'
 import { isFilterDrop } from '../forwarding/stop-traits.ts'
 import type { FlowEnd } from '../graph/elements.ts'
-import type { PacketKind } from '../graph/filter-guards.ts'
-import type { FlowSolver } from '../graph/flow-solver.ts'
 import type { ForwardingGraph } from '../graph/forwarding-graph.ts'
+import type { PacketKind } from '../graph/packet-kinds.ts'
+import type { SourceList } from '../graph/source-list.ts'
 import { partition, type SourceSet } from '../graph/source-set.ts'
 import type { EvaluationContext } from './context.ts'
 import type { SenderList, Transmission } from './expectation.ts'
@@ -44,7 +44,7 @@ export function crossGap(
   if (leak) return [[{ hostname: exit.hostname, stop: leak }, sources]]
   // The graph does not keep the addresses that NAT has given them.
   if (end.isTranslated) return [ended]
-  return resumeBeyond(context, senders.solver, graph, ended, kind).flatMap((far) =>
+  return resumeBeyond(context, senders.list, graph, ended, kind).flatMap((far) =>
     far[0] === end ? dropBounced(context, senders, ip, far) : [far],
   )
 }
@@ -52,7 +52,7 @@ export function crossGap(
 /** Separates the sources outside whose packets leave by the exit that they came from, for good. */
 function dropBounced(
   { network }: EvaluationContext,
-  { solver, endpoints }: SenderList,
+  { list, endpoints }: SenderList,
   ip: string,
   [end, sources]: EndedSources,
 ): EndedSources[] {
@@ -64,13 +64,13 @@ function dropBounced(
   const stop = bounced.length > 0 ? findBounce(network, exit, ip) : undefined
   if (!stop) return [[end, sources]]
   const others = sources.without(bounced)
-  const dropped = bounced.reduce((set, i) => set.add(i), solver.createSet())
+  const dropped = bounced.reduce((set, i) => set.add(i), list.createSet())
   return [[{ hostname: exit.hostname, stop }, dropped], ...(others.isEmpty ? [] : [[end, others] as const])]
 }
 
 function resumeBeyond(
   context: EvaluationContext,
-  solver: FlowSolver,
+  list: SourceList,
   graph: ForwardingGraph,
   [end, sources]: EndedSources,
   kind: PacketKind,
@@ -79,7 +79,7 @@ function resumeBeyond(
   const { ip } = graph.destination
   const reentries = listReentries(network, end.stop!.exit!, ip, context.listTakers(ip))
   const outcomes = reentries.map((port) =>
-    [...solver.resume(graph, toArrival(network, port), kind)].map(
+    [...context.graphs.findSolver(list).resume(graph, toArrival(network, port), kind)].map(
       ([one, all]) => [one, all.intersect(sources)] as const,
     ),
   )
@@ -101,7 +101,7 @@ function resumeBeyond(
  */
 export function listDropsBeforeExit(
   context: EvaluationContext,
-  solver: FlowSolver,
+  list: SourceList,
   graph: ForwardingGraph,
   [end, sources]: EndedSources,
   kind: PacketKind,
@@ -117,7 +117,7 @@ export function listDropsBeforeExit(
     return []
   const ends = gateways
     .filter((port) => isOwn({ ...port, isHost: false }) && !findExitRoute(network, port, ip))
-    .flatMap((port) => [...solver.resume(graph, toArrival(network, port), kind)])
+    .flatMap((port) => [...context.graphs.findSolver(list).resume(graph, toArrival(network, port), kind)])
   const stuck = ends.reduce(
     (set, [{ stop }, some]) => (stop?.exit && !isOwn(stop.exit) ? set.subtract(some) : set),
     sources,

@@ -14,12 +14,12 @@ import { getLastHop, type TraceHop, type TracePath } from '../forwarding/path.ts
 import { listSourceAddresses } from '../forwarding/source-address.ts'
 import { isFilterDrop } from '../forwarding/stop-traits.ts'
 import type { FlowStop } from '../graph/elements.ts'
-import type { FlowEndpoint, HostEndpoint } from '../graph/endpoints.ts'
-import { toPacketKind } from '../graph/flow-solver.ts'
+import { type FlowEndpoint, getEndpointName, type HostEndpoint } from '../graph/endpoints.ts'
+import { toPacketKind } from '../graph/packet-kinds.ts'
 import { SourceSet } from '../graph/source-set.ts'
 import type { EvaluationContext } from './context.ts'
 import { classifyAddresses, evaluatePaths } from './one-way.ts'
-import { isCertain, SegmentTracer, type SizeGap } from './tcp-segments.ts'
+import { getEndpointMtu, isAgentless, isCertain, SegmentTracer, type SizeGap } from './tcp-segments.ts'
 
 /** The error quotes as much of the packet as fits into these. */
 const ERROR_BYTES = { 4: 576, 6: 1280 }
@@ -32,7 +32,13 @@ export interface BlackHole {
   readonly errorEnd: FlowStop
   /** The senders that the traced one stands for, and itself. */
   readonly alike: readonly HostEndpoint[]
+  /**
+   * All sampled hosts behind the hop. The search has ended with `receiver`, so it has not cleared the others.
+   */
+  readonly behind: readonly HostEndpoint[]
 }
+
+type TracedHole = Omit<BlackHole, 'alike' | 'behind'>
 
 /** A router with an interface that is too small for some host. */
 interface NarrowRouter extends FlowEndpoint {
@@ -56,7 +62,7 @@ export function evaluatePathMtus(
   const { network } = context
   const hosts = allHosts.filter(({ subnet }) => subnet.version === version)
   const groups = groupHosts(network, hosts)
-  const largestMtu = groups.reduce((largest, [host]) => Math.max(largest, getMtu(network, host!)), 0)
+  const largestMtu = groups.reduce((largest, [host]) => Math.max(largest, getEndpointMtu(network, host!)), 0)
   const narrow = context.hostnames
     // `Forwarding Paths` is unknown for the paths through a node without current data.
     .filter((hostname) => !network.findRoutingBlocker('', hostname))
@@ -64,24 +70,30 @@ export function evaluatePathMtus(
     .flatMap((hostname) => listNarrowRouters(network, hostname, groups, version))
   const result: PathMtuResult = { blackHoles: [], gaps: [] }
   for (const [router, unwarned] of listUnwarnedHosts(context, narrow, hosts, version)) {
-    const receivers = router.receivers.flatMap((group) => sampleHosts(network, group))
+    // A host with an agent comes first, since its MTU is known.
+    const receivers = router.receivers
+      .flatMap((group) => sampleHosts(network, group))
+      .sort((a, b) => Number(isAgentless(a)) - Number(isAgentless(b)))
     for (const alike of groupHosts(network, unwarned)) {
       // Large packets only get to the router over a link that is larger itself.
       if (!listRouteMtus(network, router, alike[0]!).some((mtu) => mtu > router.mtu)) continue
       const search = new BlackHoleSearch(context, router)
       const found = search.find(sampleHosts(network, alike), receivers)
-      if (found) result.blackHoles.push({ ...found, alike })
+      if (found) result.blackHoles.push({ ...found, alike, behind: receivers })
       else if (search.gap) result.gaps.push({ hostname: router.hostname, why: search.gap })
     }
   }
   return result
 }
 
-const getMtu = (network: ForwardingView, host: HostEndpoint): number => network.findInterface(host)?.mtu ?? 0
-
 /** Groups the hosts whose segments take the same way, and have the same size. */
 function groupHosts(network: ForwardingView, hosts: readonly HostEndpoint[]): HostEndpoint[][] {
-  return [...Map.groupBy(hosts, (host) => `${host.vrf} ${host.subnetText} ${getMtu(network, host)}`).values()]
+  return [
+    ...Map.groupBy(
+      hosts,
+      (host) => `${host.vrf} ${host.subnetText} ${getEndpointMtu(network, host)}`,
+    ).values(),
+  ]
 }
 
 /** Returns one host for each firewall, since one that admits no connection cannot stand for the others. */
@@ -137,7 +149,7 @@ function listNarrowRouters(
     const at = { hostname, vrf }
     const behind = groups
       .map((group) => ({ group, mtu: Math.min(...listRouteMtus(network, at, group[0]!)) }))
-      .filter(({ group, mtu }) => mtu < getMtu(network, group[0]!))
+      .filter(({ group, mtu }) => mtu < getEndpointMtu(network, group[0]!))
       .sort((a, b) => a.mtu - b.mtu)
     const [ip] = behind.length > 0 ? listSourceAddresses(network, at, version, undefined) : []
     if (ip === undefined) return []
@@ -157,11 +169,11 @@ function listUnwarnedHosts(
 ): (readonly [NarrowRouter, HostEndpoint[]])[] {
   if (routers.length === 0) return []
   const errors = {
-    senders: { solver: context.graphs.getSolver(routers, version), endpoints: routers },
+    senders: { list: context.graphs.getSourceList(routers, version), endpoints: routers },
     sources: SourceSet.of(routers, () => true),
     kind: toPacketKind(toErrorTransport(version), true),
   }
-  const addresses = hosts.map((host) => ({ host, ip: host.ip, owners: [host.hostname] }))
+  const addresses = hosts.map((host) => ({ host, ip: host.ip, owners: [getEndpointName(host)] }))
   return classifyAddresses(context, errors, addresses).flatMap((alike) =>
     evaluatePaths(context, errors, alike)
       .filter(({ end }) => end.stop && isFilterDrop(end.stop) && !end.needsRequest)
@@ -184,10 +196,7 @@ class BlackHoleSearch {
     this.tracer = new SegmentTracer(context)
   }
 
-  find(
-    senders: readonly HostEndpoint[],
-    receivers: readonly HostEndpoint[],
-  ): Omit<BlackHole, 'alike'> | undefined {
+  find(senders: readonly HostEndpoint[], receivers: readonly HostEndpoint[]): TracedHole | undefined {
     for (const [sender, receiver] of this.tracer.listPairs(senders, receivers)) {
       const found = this.tracePair(sender, receiver)
       if (found) return found
@@ -196,13 +205,20 @@ class BlackHoleSearch {
     return undefined
   }
 
-  private tracePair(sender: HostEndpoint, receiver: HostEndpoint): Omit<BlackHole, 'alike'> | undefined {
+  private tracePair(sender: HostEndpoint, receiver: HostEndpoint): TracedHole | undefined {
     const { router, tracer } = this
     const isRouting = ({ hostname, outRouterIf }: TraceHop) =>
       hostname === router.hostname && outRouterIf !== null
-    const paths = tracer.traceData(sender, receiver).filter(({ hops }) => hops.slice(1).some(isRouting))
+    // The path of a host without an agent starts at its gateway.
+    const firstRouter = isAgentless(sender) ? 0 : 1
+    const paths = tracer
+      .traceData(sender, receiver)
+      .filter(({ hops }) => hops.slice(firstRouter).some(isRouting))
     if (paths.length === 0) return undefined
     const path = paths.find(isCertain)
+    // A router may forward to a management address, which a host without an agent is not assumed to use.
+    const isOtherPort = !isAgentless(sender) && paths[0]!.hops[0]!.outRouterIf !== sender.interface
+    if (isOtherPort && isAgentless(receiver)) return undefined
     if (path && !tracer.mayConnect(sender, receiver) && !tracer.mayConnect(receiver, sender)) return undefined
     const size = path && tracer.findSegmentSize(path, sender, receiver)
     if (!path || size === undefined) {

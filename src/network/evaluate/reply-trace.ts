@@ -50,7 +50,7 @@ export class ReplyTracer {
   private confirm(trip: Trip, reply: ReplyVerdict): ReplyVerdict[] {
     const { context } = this
     if (reply.verdict !== 'dropped' || !context.mayAlterRequests) return [reply]
-    const arrived = uniteSources(trip.expectation.senders.solver, trip.requests, 'delivered')
+    const arrived = uniteSources(trip.expectation.senders.list, trip.requests, 'delivered')
     const source = reply.sources.intersect(arrived).findFirst(trip.expectation.traced ?? arrived)
     if (source === undefined) return [reply]
     if (!context.hasTime()) return [{ ...reply, verdict: 'not-evaluated' }]
@@ -100,7 +100,7 @@ export class ReplyTracer {
     const { ip, accessPorts } = targets[0]!
     const end = accessPorts && this.context.graphs.hops.findAccessDrop(ip, accessPorts)
     if (!end) return []
-    const sources = uniteSources(expectation.senders.solver, requests, 'delivered')
+    const sources = uniteSources(expectation.senders.list, requests, 'delivered')
     return narrow({ verdict: 'dropped', end, sources, replier: 0 }, sources)
   }
 

@@ -6,10 +6,12 @@
  * the graph of 10.1.1.0/24, for all repliers at once. The result is one round trip with all 30 targets, whose
  * reply is dropped on spine01 for all sources in 10.1.1.0/24.
  */
+
+import { runToEnd, type Steps } from '../../steps.ts'
 import { identifyStop } from '../forwarding/stop-traits.ts'
 import type { FlowEnd } from '../graph/elements.ts'
 import { getEndpointName } from '../graph/endpoints.ts'
-import type { PacketKind } from '../graph/filter-guards.ts'
+import type { PacketKind } from '../graph/packet-kinds.ts'
 import type { SourceSet } from '../graph/source-set.ts'
 import type { EvaluationContext } from './context.ts'
 import type {
@@ -21,7 +23,7 @@ import type {
   Target,
   TargetAddress,
 } from './expectation.ts'
-import { type AddressClass, classifyAddresses, evaluatePaths, uniteSources } from './one-way.ts'
+import { type AddressClass, classifyInSteps, evaluatePaths, uniteSources } from './one-way.ts'
 import { ReplyTracer } from './reply-trace.ts'
 
 /** The requests to one class of targets. */
@@ -49,34 +51,37 @@ interface ReturnAddress extends TargetAddress {
 }
 
 /** Returns one result for each class of an expectation's targets, in the order of the expectations. */
-export function evaluateRoundTrips<E extends PathExpectation>(
+export const evaluateRoundTrips = <E extends PathExpectation>(
   context: EvaluationContext,
   expectations: readonly E[],
-): RoundTrip<E>[] {
-  const all = expectations.flatMap((expectation) => sendRequests(context, expectation))
+): RoundTrip<E>[] => runToEnd(evaluateInSteps(context, expectations))
+
+/** Like `evaluateRoundTrips`, with a step for each address that requests or replies are sent to. */
+export function* evaluateInSteps<E extends PathExpectation>(
+  context: EvaluationContext,
+  expectations: readonly E[],
+): Steps<RoundTrip<E>[]> {
+  const all: Requests[] = []
+  for (const expectation of expectations) {
+    const { senders, sources, targets, request: kind } = expectation
+    const transmission = { senders, sources, kind }
+    for (const addresses of yield* classifyInSteps(context, transmission, targets)) {
+      const paths = evaluatePaths(context, transmission, addresses)
+      all.push({ expectation, addresses, paths, replies: new Map() })
+    }
+  }
   const tracers = new Map<Requests, ReplyTracer>()
   for (const batch of groupByReplies(all)) {
-    const tracer = new ReplyTracer(context, new ReplyFollower(context, batch).follow())
-    for (const requests of batch) tracers.set(requests, tracer)
+    const tracer = new ReplyTracer(context, yield* new ReplyFollower(context, batch).follow())
+    for (const requests of batch) if (!requests.expectation.isCompared) tracers.set(requests, tracer)
   }
   return all.flatMap((requests) => conclude(requests, tracers.get(requests)) as RoundTrip<E>[])
-}
-
-function sendRequests(context: EvaluationContext, expectation: PathExpectation): Requests[] {
-  const { senders, sources, targets, request: kind } = expectation
-  const transmission = { senders, sources, kind }
-  return classifyAddresses(context, transmission, targets).map((addresses) => ({
-    expectation,
-    addresses,
-    paths: evaluatePaths(context, transmission, addresses),
-    replies: new Map(),
-  }))
 }
 
 /** The replies of all targets to one source are followed together, if they are the same kind of packet. */
 function groupByReplies(all: readonly Requests[]): Requests[][] {
   let batches = [all.filter(({ expectation }) => expectation.reply)]
-  for (const field of ['senders', 'repliers', 'reply'] as const)
+  for (const field of ['senders', 'repliers', 'reply', 'isCompared'] as const)
     batches = batches.flatMap((batch) => [
       ...Map.groupBy(batch, ({ expectation }) => expectation[field]).values(),
     ])
@@ -90,6 +95,7 @@ class ReplyFollower {
   private readonly senders: SenderList
   private readonly repliers: SenderList
   private readonly kind: PacketKind
+  private readonly isCompared: boolean
   /** By position among the repliers. */
   private readonly arrivals = new Map<number, (readonly [Arrival, Target])[]>()
   /** The repliers that any request may reach. */
@@ -100,50 +106,58 @@ class ReplyFollower {
   private readonly asked = new Map<string, { readonly sources: SourceSet; readonly repliers: SourceSet }>()
 
   constructor(context: EvaluationContext, batch: readonly Requests[]) {
-    const { senders, repliers, reply } = batch[0]!.expectation
+    const { senders, repliers, reply, isCompared = false } = batch[0]!.expectation
     this.context = context
     this.batch = batch
     this.senders = senders
     this.repliers = repliers
     this.kind = reply!
-    this.reached = repliers.solver.createSet()
-    this.waiting = senders.solver.createSet()
+    this.isCompared = isCompared
+    this.reached = repliers.list.createSet()
+    this.waiting = senders.list.createSet()
     for (const requests of batch) this.addArrivals(requests)
   }
 
   /** Returns the sources to which the replies fare alike. */
-  follow(): SourceSet[] {
+  *follow(): Steps<SourceSet[]> {
     const classes: SourceSet[] = []
     for (const [repliers, addresses] of this.groupByRepliers()) {
       const transmission = { senders: this.repliers, sources: repliers, kind: this.kind }
-      for (const alike of classifyAddresses(this.context, transmission, addresses)) {
+      for (const alike of yield* classifyInSteps(this.context, transmission, addresses)) {
         const sources = alike.members.reduce(
           (set, { index }) => set.add(index),
-          this.senders.solver.createSet(),
+          this.senders.list.createSet(),
         )
         classes.push(sources)
         if (!alike.outcome) {
           this.giveUp()
           return classes
         }
-        for (const path of evaluatePaths(this.context, transmission, alike, this.reached))
-          if (path.verdict !== 'delivered' || path.gap) this.addReply(path, sources)
+        const paths = evaluatePaths(this.context, transmission, alike, this.reached)
+        for (const path of this.selectListed(paths)) this.addReply(path, sources)
       }
     }
     return classes
   }
 
+  /** Nearly all replies arrive, so those are left out. */
+  private selectListed(paths: readonly PathVerdict[]): PathVerdict[] {
+    if (!this.isCompared) return paths.filter(({ verdict, gap }) => verdict !== 'delivered' || gap)
+    const troubled = uniteSources(this.repliers.list, paths, 'dropped', 'unknown')
+    return paths.map((path) => ({ ...path, sources: path.sources.intersect(troubled) }))
+  }
+
   private addArrivals(requests: Requests): void {
     const { expectation, addresses, paths } = requests
     const { answered = expectation.sources } = expectation
-    const { solver } = this.senders
+    const { list } = this.senders
     const { repliers, isOutside } = addresses.members[0]!
     for (const [replier, position] of repliers.entries()) {
       // Of several exits or owners, the one that a request comes to has its reply.
-      const isChosen = repliers.length > 1 || isOutside === true
+      const isChosen = !this.isCompared && (repliers.length > 1 || isOutside === true)
       const own = isChosen ? paths.filter(({ end }) => this.isAtReplier(end, position)) : paths
-      const delivered = uniteSources(solver, own, 'delivered').restrictTo(answered)
-      const possible = isChosen ? delivered : uniteSources(solver, own, 'delivered', 'unknown')
+      const delivered = uniteSources(list, own, 'delivered').restrictTo(answered)
+      const possible = isChosen ? delivered : uniteSources(list, own, 'delivered', 'unknown')
       const arrival = { requests, replier, delivered, possible: possible.restrictTo(answered) }
       // Only the exits depend on the paths, so that a fault leaves most kept results as they are.
       const asked = this.findAsked(isOutside ? delivered : answered)
@@ -168,7 +182,7 @@ class ReplyFollower {
 
   private findAsked(sources: SourceSet): SourceSet {
     const { key } = sources
-    if (!this.asked.has(key)) this.asked.set(key, { sources, repliers: this.repliers.solver.createSet() })
+    if (!this.asked.has(key)) this.asked.set(key, { sources, repliers: this.repliers.list.createSet() })
     return this.asked.get(key)!.repliers
   }
 
@@ -203,7 +217,7 @@ class ReplyFollower {
 
   private toVerdict(path: PathVerdict, arrival: Arrival, addressed: SourceSet): ReplyVerdict | undefined {
     // Where a request cannot be followed, only a drop of its reply says more.
-    const asking = path.verdict === 'dropped' ? arrival.possible : arrival.delivered
+    const asking = path.verdict === 'dropped' || this.isCompared ? arrival.possible : arrival.delivered
     if (addressed.findFirst(asking) === undefined) return undefined
     const sources = addressed.intersect(asking)
     if (path.end.needsRequest) sources.removeAll(this.findTracked(arrival.requests, path.end.hostname))
@@ -212,13 +226,16 @@ class ReplyFollower {
 
   /** Returns the sources whose requests the connection tracking of a node may see. */
   private findTracked({ expectation, addresses }: Requests, hostname: string): SourceSet {
-    const { solver } = this.senders
+    const { list } = this.senders
     const tracked =
-      solver.findSeenBy(hostname, addresses.graph, expectation.request)?.clone() ?? solver.createSet()
+      this.context.graphs
+        .findSolver(list)
+        .findSeenBy(hostname, addresses.graph, expectation.request)
+        ?.clone() ?? list.createSet()
     // A request that the model loses sight of may come back anywhere.
     for (const [end, sources] of addresses.outcome!.ends)
       if (end.stop || end.hostname === hostname) tracked.addAll(sources)
-    return tracked.addAll(solver.listOwn(hostname))
+    return tracked.addAll(list.listOwn(hostname))
   }
 
   private giveUp(): void {
@@ -259,7 +276,7 @@ function conclude(requests: Requests, tracer: ReplyTracer | undefined): RoundTri
 function mergeVerdicts(verdicts: readonly ReplyVerdict[]): readonly ReplyVerdict[] {
   if (verdicts.length < 2) return verdicts
   const identify = ({ verdict, replier, end, gap }: ReplyVerdict) =>
-    `${verdict} ${replier} ${end.hostname} ${end.stop && identifyStop(end.stop)} ${gap && identifyStop(gap.stop)}`
+    `${verdict} ${replier} ${end.hostname} ${end.mark} ${end.needsRequest} ${end.stop && identifyStop(end.stop)} ${gap && identifyStop(gap.stop)}`
   return [...Map.groupBy(verdicts, identify).values()].map(([first, ...others]) => ({
     ...first!,
     sources: others.reduce((all, { sources }) => all.addAll(sources), first!.sources.clone()),

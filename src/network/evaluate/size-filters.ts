@@ -4,19 +4,15 @@
  * Example: leaf02 has `ip daddr 10.1.2.101 meta length > 1000 drop`. Pings and handshakes get to 10.1.2.101,
  * and each transfer stalls.
  */
-import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import { getIpVersion } from '../forwarding/packet.ts'
 import { isFilterDrop } from '../forwarding/stop-traits.ts'
 import type { FlowStop } from '../graph/elements.ts'
 import { type FlowEndpoint, getEndpointName, type HostEndpoint } from '../graph/endpoints.ts'
-import { toPacketKind } from '../graph/flow-solver.ts'
+import { toPacketKind } from '../graph/packet-kinds.ts'
 import { SourceSet } from '../graph/source-set.ts'
 import type { EvaluationContext } from './context.ts'
 import { classifyAddresses, evaluatePaths, uniteSources } from './one-way.ts'
-import { SegmentTracer, type SizeGap } from './tcp-segments.ts'
-
-/** Assumed for a router's loopback, and for a host without an agent. */
-const ETHERNET_MTU_BYTES = 1500
+import { getEndpointMtu, SegmentTracer, type SizeGap } from './tcp-segments.ts'
 
 const SMALL_SEGMENT = toPacketKind({ protocol: 'tcp', message: 'data' }, true)
 
@@ -38,7 +34,7 @@ export function evaluateSizeFilters(
   version: 4 | 6,
 ): SizeFilterResult {
   const own = endpoints.filter(({ ip }) => getIpVersion(ip) === version)
-  const mtus = own.map((endpoint) => findMtu(context.network, endpoint))
+  const mtus = own.map((endpoint) => getEndpointMtu(context.network, endpoint))
   const result: SizeFilterResult = { drops: [], gaps: [] }
   for (const size of new Set(mtus)) {
     const sources = SourceSet.of(mtus, (mtu) => mtu >= size)
@@ -92,10 +88,6 @@ function findPair(
   return undefined
 }
 
-function findMtu(network: ForwardingView, endpoint: FlowEndpoint | HostEndpoint): number {
-  return ('interface' in endpoint && network.findInterface(endpoint)?.mtu) || ETHERNET_MTU_BYTES
-}
-
 /** @param sources the endpoints that send and receive packets of this size */
 function compareSizes(
   context: EvaluationContext,
@@ -104,8 +96,8 @@ function compareSizes(
   size: number,
   sources: SourceSet,
 ): SizeDrop[] {
-  const solver = context.graphs.getSolver(own, version)
-  const senders = { solver, endpoints: own }
+  const list = context.graphs.getSourceList(own, version)
+  const senders = { list, endpoints: own }
   const small = { senders, sources, kind: SMALL_SEGMENT }
   const full = { senders, sources, kind: toPacketKind({ protocol: 'tcp', message: 'data', size }, true) }
   const addresses = own
@@ -122,9 +114,7 @@ function compareSizes(
     if (drops.length === 0) return []
     return classifyAddresses(context, small, alike.members).flatMap((part) => {
       const paths = evaluatePaths(context, small, part).filter(({ end }) => !end.needsRequest)
-      const working = uniteSources(solver, paths, 'delivered').subtract(
-        uniteSources(solver, paths, 'dropped'),
-      )
+      const working = uniteSources(list, paths, 'delivered').subtract(uniteSources(list, paths, 'dropped'))
       const targets = part.members.map(({ endpoint }) => endpoint)
       return drops.flatMap(({ end, sources: dropped }) => {
         const lost = dropped.intersect(working).list()

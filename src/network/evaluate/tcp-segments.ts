@@ -7,11 +7,13 @@
 import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import { getIpVersion, type Packet, type Transport } from '../forwarding/packet.ts'
 import { getPathMtu, type TracePath } from '../forwarding/path.ts'
-import { findUnverifiedWarning } from '../forwarding/stop-traits.ts'
+import { isWayVerified } from '../forwarding/stop-traits.ts'
 import type { FlowEndpoint, HostEndpoint } from '../graph/endpoints.ts'
 import type { EvaluationContext } from './context.ts'
 import { MAX_TRACE_STEPS, traceSteps } from './trace-steps.ts'
 
+/** Assumed for a router's loopback, and for a host without an agent. */
+const ETHERNET_MTU_BYTES = 1500
 /** The IP and TCP headers, which the MSS does not count. */
 const HEADER_BYTES = { 4: 40, 6: 60 }
 /** For one router or rule: the senders, and the receivers. */
@@ -20,12 +22,25 @@ const MAX_TRACED_HOSTS = 8
 /** Why the large packets through a node could not be evaluated. */
 export interface SizeGap {
   readonly hostname: string
-  readonly why: 'too-many-hosts' | 'too-many-paths' | 'unverified'
+  readonly why: 'too-many-hosts' | 'too-many-paths' | 'unverified' | 'assumed-mtu'
 }
 
 /** A device without an agent may clamp, so a path across one is not certain. */
-export const isCertain = (path: TracePath): boolean =>
-  path.end.verdict === 'delivered' && !findUnverifiedWarning(path)
+export const isCertain = (path: TracePath): boolean => path.end.verdict === 'delivered' && isWayVerified(path)
+
+export const isAgentless = ({ ingress }: FlowEndpoint): boolean => ingress !== undefined
+
+/** A host without an agent is taken to have Ethernet's MTU, or the smaller one of its gateway. */
+export function getEndpointMtu(network: ForwardingView, endpoint: FlowEndpoint | HostEndpoint): number {
+  const { hostname, ingress } = endpoint
+  const name = ingress ?? ('interface' in endpoint ? endpoint.interface : '')
+  const mtu = network.findInterface({ hostname, interface: name })?.mtu || ETHERNET_MTU_BYTES
+  return isAgentless(endpoint) ? Math.min(mtu, ETHERNET_MTU_BYTES) : mtu
+}
+
+/** Returns the largest packet that the sender of a path puts on it. */
+const getSendingMtu = (network: ForwardingView, { hops }: TracePath, sender: FlowEndpoint): number =>
+  isAgentless(sender) ? getEndpointMtu(network, sender) : (hops[0]!.mtu ?? 0)
 
 export class SegmentTracer {
   /** The limit that has kept some pair from being traced. A packet with too many paths seems to have none. */
@@ -74,7 +89,7 @@ export class SegmentTracer {
     return this.trace(from, { source: from.ip, destination: to.ip, transport }).some(
       ({ end, packet, hops }) =>
         end.verdict === 'delivered' &&
-        hops[0]!.outRouterIf === from.interface &&
+        (isAgentless(from) || hops[0]!.outRouterIf === from.interface) &&
         !packet?.translations?.length,
     )
   }
@@ -83,12 +98,14 @@ export class SegmentTracer {
    * Returns the largest packet that TCP sends on a path before any ICMP error: what the sender's route takes,
    * and what the receiver's SYN asks for. It is undefined if the way of that SYN is not certain.
    */
-  findSegmentSize({ hops }: TracePath, sender: FlowEndpoint, receiver: FlowEndpoint): number | undefined {
+  findSegmentSize(path: TracePath, sender: FlowEndpoint, receiver: FlowEndpoint): number | undefined {
+    const { network } = this.context
     const announced = this.traceData(receiver, sender)
       .filter(isCertain)
-      .map((path) => getAnnouncedSize(this.context.network, path, receiver, sender))
+      .map((back) => getAnnouncedSize(network, back, receiver, sender))
+    if (announced.length === 0) return undefined
     // A clamp that only some handshakes meet leaves the other connections without one.
-    return announced.length > 0 ? Math.min(hops[0]!.mtu ?? 0, Math.max(...announced)) : undefined
+    return Math.min(getSendingMtu(network, path, sender), Math.max(...announced))
   }
 
   /** True if the largest segments that TCP comes to send between two ends are certain to arrive. */
@@ -111,12 +128,12 @@ export class SegmentTracer {
 /** Returns the largest packet that a host's SYN asks for, once it has crossed a path. */
 function getAnnouncedSize(
   network: ForwardingView,
-  { hops }: TracePath,
+  path: TracePath,
   from: FlowEndpoint,
   to: FlowEndpoint,
 ): number {
   const syn: Packet = { source: from.ip, destination: to.ip, transport: { protocol: 'tcp' } }
-  const limits = hops.flatMap(({ hostname, inRouterIf, inVrf, outRouterIf, mtu }) => {
+  const limits = path.hops.flatMap(({ hostname, inRouterIf, inVrf, outRouterIf, mtu }) => {
     if (inRouterIf === null && outRouterIf === null) return []
     const at = { hostname, vrf: inVrf ?? 'default', ingress: inRouterIf ?? undefined }
     const clamps = network
@@ -127,5 +144,5 @@ function getAnnouncedSize(
       mss === undefined ? (mtu ?? 0) : mss + HEADER_BYTES[getIpVersion(to.ip)],
     )
   })
-  return Math.min(hops[0]!.mtu ?? 0, ...limits)
+  return Math.min(getSendingMtu(network, path, from), ...limits)
 }

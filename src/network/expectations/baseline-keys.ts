@@ -39,6 +39,8 @@ type DestinationFields =
       readonly interface: string
       readonly subnet: string
     }
+  /** The packets that a port carries to and from devices without an agent. The source is the node itself. */
+  | { readonly kind: 'mtu'; readonly hostname: string; readonly interface: string; readonly bytes: number }
   /** A TCP port in steady use. A source is a `client` in that VRF. */
   | { readonly kind: 'flow'; readonly vrf: string; readonly ip: string; readonly port: number }
   /** A TCP port that clients from outside use. The source is the node itself. */
@@ -101,6 +103,8 @@ function formatName(fields: Fields): string {
       return fields.prefix
     case 'gateway':
       return `${fields.hostname} ${fields.interface} ${fields.ip}`
+    case 'mtu':
+      return `${fields.hostname} ${fields.interface} ${fields.bytes}`
     case 'flow':
     case 'service':
       return `${fields.vrf} ${fields.ip} ${fields.port}`
@@ -154,6 +158,9 @@ export const toAnnouncementKey = (
   port: string,
   subnet: string,
 ): DestinationKey<'announcement'> => intern({ kind: 'announcement', hostname, interface: port, subnet })
+
+export const toMtuKey = (hostname: string, port: string, bytes: number): DestinationKey<'mtu'> =>
+  intern({ kind: 'mtu', hostname, interface: port, bytes })
 
 export type FlowKey = DestinationKey<'flow' | 'service'>
 
@@ -212,6 +219,8 @@ export function parseStoredKey(text: string): DestinationKey | undefined {
   if (kind === 'outside' && words.length === 1) return toOutsideKey(last)
   if (kind === 'gateway' && words.length > 2) return toGatewayKey(first, joinFrom(1), last)
   if (kind === 'announcement' && words.length > 2) return toAnnouncementKey(first, joinFrom(1), last)
+  if (kind === 'mtu' && words.length > 2 && Number(last) > 0)
+    return toMtuKey(first, joinFrom(1), Number(last))
   if ((kind === 'flow' || kind === 'service') && words.length === 3 && parsePrefix(second))
     return toFlowKey(kind, first, second, Number(last))
   if (kind === 'table' && (last === '4' || last === '6'))

@@ -88,6 +88,7 @@ const rowSchema = z.object({
   redundancy: z.array(z.tuple([z.string()], z.string())).default([]),
   announcements: z.array(z.tuple([z.string()], z.string())).default([]),
   addresses: z.array(z.tuple([z.string()], z.string())).default([]),
+  mtus: z.array(z.tuple([z.string()], z.string())).default([]),
   tables: z.array(z.tuple([z.string(), tableSizeSchema], z.string())).default([]),
   agentless: z.array(z.tuple([z.string(), attachmentSchema], z.string())).default([]),
   flows: z.array(z.tuple([z.string(), z.number()], z.string())).default([]),
@@ -97,6 +98,7 @@ const SEPARATE_LISTS: Partial<Record<DestinationKind, string>> = {
   redundancy: 'redundancy',
   announcement: 'announcements',
   address: 'addresses',
+  mtu: 'mtus',
   table: 'tables',
   endpoint: 'agentless',
   outside: 'agentless',
@@ -324,7 +326,9 @@ export const addBaseline = (snapshot: NetworkState, rows: BaselineRows): Network
 function rankDestination(key: DestinationKey): number {
   if (key.kind === 'route' && parsePrefix(key.prefix)?.length === 0) return 1
   const ranks = { discard: 0, table: 1, gateway: 1, outside: 1, router: 2, host: 3, route: 4, adjacency: 5 }
-  return { ...ranks, announcement: 5, address: 6, endpoint: 6, redundancy: 7, service: 8, flow: 8 }[key.kind]
+  return { ...ranks, announcement: 5, mtu: 7, address: 6, endpoint: 6, redundancy: 7, service: 8, flow: 8 }[
+    key.kind
+  ]
 }
 
 export const NO_SOURCES: ReadonlySet<never> = new Set()
@@ -371,9 +375,8 @@ function parseRow(text: string): (readonly [DestinationKey, Expectation])[] | un
     const address = stored.find((origin) => origin.startsWith(ADDRESS_MARK))?.slice(1)
     return { sources, origins, ...(address && { address }) }
   }
-  const entries = [...row.destinations, ...row.redundancy, ...row.announcements, ...row.addresses].map(
-    ([key, ...stored]) => [parseStoredKey(key), parsePlace(stored)] as const,
-  )
+  const plain = [row.destinations, row.redundancy, row.announcements, row.addresses, row.mtus].flat()
+  const entries = plain.map(([key, ...stored]) => [parseStoredKey(key), parsePlace(stored)] as const)
   const flows = row.flows.map(
     ([key, since, ...stored]) => [parseStoredKey(key), { ...parsePlace(stored), since }] as const,
   )

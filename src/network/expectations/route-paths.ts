@@ -2,12 +2,16 @@ import { addressTable } from '../../tables/l3/address.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatIp, type IpPrefix, isLinkLocal, toNetworkAddress } from '../../text/net/ip.ts'
 import { isManagementPort } from '../../text/net/management-port.ts'
+import { EvaluationContext } from '../evaluate/context.ts'
+import type { PathVerdict } from '../evaluate/expectation.ts'
+import { evaluatePaths, findAddressClass, sendFromAll } from '../evaluate/one-way.ts'
 import { getIpVersion } from '../forwarding/packet.ts'
 import type { PathStop } from '../forwarding/path.ts'
 import { getTraits, isMissingData } from '../forwarding/stop-traits.ts'
 import type { FlowOutcome } from '../graph/flow-outcome.ts'
-import type { FlowSolver } from '../graph/flow-solver.ts'
+import { PING } from '../graph/packet-kinds.ts'
 import type { NetworkPaths } from '../graph/path-model.ts'
+import type { SourceList } from '../graph/source-list.ts'
 import { SourceNames, SourceSet } from '../graph/source-set.ts'
 import { IdentityCache } from '../memo/identity-cache.ts'
 import { memoizeByHost } from '../state/host-memo.ts'
@@ -40,32 +44,36 @@ interface FollowedRoute {
 
 /** Most outcomes outlast a change. */
 const followedRoutes = new IdentityCache<FlowOutcome, FollowedRoute>()
-const pathNames = new IdentityCache<FlowSolver, SourceNames<BaselineSource>>()
+const pathNames = new IdentityCache<SourceList, SourceNames<BaselineSource>>()
 
 /** Follows a packet from each router along its route for a prefix, which may exist and yet lead nowhere. */
 export class RoutePathFollower {
   private readonly paths: NetworkPaths
-  private readonly getSolver: ReturnType<typeof createRouteSolvers>
+  private readonly context: EvaluationContext
+  private readonly getRouters: ReturnType<typeof createRouterLookup>
 
   constructor(snapshot: NetworkState, paths: NetworkPaths) {
     this.paths = paths
-    this.getSolver = createRouteSolvers(snapshot, paths)
+    this.context = EvaluationContext.withinAgents(snapshot, paths)
+    this.getRouters = createRouterLookup(snapshot, paths)
   }
 
   /** @returns the failures, and the path sources of the other routers; undefined for a host route */
   follow(route: VrfPrefix): FollowedRoute | undefined {
     const { vrf, prefix } = route
     if (prefix.isHost) return undefined
-    const solver = this.getSolver(vrf, prefix.version)
-    const outcome = solver.solve(this.paths.graphs.getGraph(getExampleAddress(prefix), true))
-    if (prefix.length === 0) return this.summarize(solver, outcome, route)
-    return followedRoutes.get(outcome, () => this.summarize(solver, outcome, route))
+    const list = this.getRouters(vrf, prefix.version)
+    const transmission = sendFromAll(list, PING)
+    const target = { ip: getExampleAddress(prefix), owners: [], isPrefix: true }
+    const addresses = findAddressClass(this.context, transmission, target)
+    const summarize = () => this.summarize(list, evaluatePaths(this.context, transmission, addresses), route)
+    return prefix.length === 0 ? summarize() : followedRoutes.get(addresses.outcome!, summarize)
   }
 
-  private summarize(solver: FlowSolver, { ends }: FlowOutcome, route: VrfPrefix): FollowedRoute {
-    const { sources } = solver
+  private summarize(list: SourceList, paths: readonly PathVerdict[], route: VrfPrefix): FollowedRoute {
+    const sources = list.items
     const failures: PathFailure[] = []
-    let working = SourceSet.of(sources, () => true)
+    let working = list.all
     const fail = (members: SourceSet, reason: string, culprit?: string, stop?: PathStop) => {
       const nodes = members
         .intersect(working)
@@ -79,7 +87,7 @@ export class RoutePathFollower {
         SourceSet.of(sources, ({ hostname }) => this.leavesByManagementPort(hostname, route)),
         'only the default route of the management port remains',
       )
-    const stops = [...ends].flatMap(([{ hostname, stop }, members]) =>
+    const stops = paths.flatMap(({ end: { hostname, stop }, sources: members }) =>
       stop ? { hostname, members, stop } : [],
     )
     const failing = stops.filter(({ stop }) => getTraits(stop).coversPrefix)
@@ -88,7 +96,7 @@ export class RoutePathFollower {
     // A silent node may hide a failure that has always been there.
     for (const { members, stop } of stops) if (isMissingData(stop)) working = working.subtract(members)
     const names = pathNames.get(
-      solver,
+      list,
       () => new SourceNames(sources.map(({ hostname }) => toPathSource(hostname))),
     )
     return { working: names.toNames(working), failures }
@@ -102,22 +110,22 @@ export class RoutePathFollower {
   }
 }
 
-/** Returns a lookup of the solver whose sources are the routers of a VRF. */
-export function createRouteSolvers(
+/** Returns a lookup of the routers of a VRF, as sources. */
+export function createRouterLookup(
   snapshot: NetworkState,
   { endpoints, graphs }: NetworkPaths,
-): (vrf: string, version: 4 | 6) => FlowSolver {
-  const solvers = new Map<string, FlowSolver>()
+): (vrf: string, version: 4 | 6) => SourceList {
+  const lists = new Map<string, SourceList>()
   return (vrf, version) => {
     const key = `${vrf} ${version}`
-    if (!solvers.has(key)) {
+    if (!lists.has(key)) {
       const sources = [...endpoints.routerNames].flatMap((hostname) => {
         const ip = findOldestAddresses(snapshot, hostname).get(key)
         return ip === undefined ? [] : { hostname, vrf, ip }
       })
-      solvers.set(key, graphs.getSolver(sources, version))
+      lists.set(key, graphs.getSourceList(sources, version))
     }
-    return solvers.get(key)!
+    return lists.get(key)!
   }
 }
 

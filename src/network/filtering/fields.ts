@@ -154,6 +154,8 @@ function matchStatus(value: string): Condition {
   return (packet) => hasConnection(packet) && packet.translations.some((one) => one.side === side)
 }
 
+const NEIGHBOR_DISCOVERY_TTL = 255
+
 export const fields = {
   source: defineAddressField('source'),
   destination: defineAddressField('destination'),
@@ -168,7 +170,7 @@ export const fields = {
   packetType: { equals: matchPacketType },
   size: defineRangeField(({ size }) => toPoint(size)),
   ipv6PayloadSize: defineRangeField(({ size }) => toPoint(size && size - 40)),
-  hopLimit: defineRangeField(({ resolution }) => toPoint(resolution && 255)),
+  ttl: defineRangeField(({ resolution, ttl }) => toPoint(resolution ? NEIGHBOR_DISCOVERY_TTL : ttl)),
   input: defineInterfaceField('input'),
   output: defineInterfaceField('output'),
   icmpType: { equals: (value) => (/^\d/.test(value) ? icmpNumber : icmpName).equals(value) },

@@ -1,4 +1,5 @@
 import {
+  compareField,
   defineChoiceField,
   defineMarkField,
   defineTupleField,
@@ -102,6 +103,11 @@ const TUPLE_OPTIONS = ['orig', 'repl'].flatMap((direction) =>
     ] as const
   }),
 )
+const TTL_OPTIONS = ['ttl --ttl', 'hl --hl'].flatMap((option): [string, OptionParser][] => [
+  [`${option}-eq`, matchValue(fields.ttl)],
+  [`${option}-lt`, ([value = '']) => compareField(fields.ttl, '<', value)],
+  [`${option}-gt`, ([value = '']) => compareField(fields.ttl, '>', value)],
+])
 
 /** The options that are understood, by match extension. */
 const OPTIONS = new Map<string, OptionParser>([
@@ -133,7 +139,7 @@ const OPTIONS = new Map<string, OptionParser>([
   ['conntrack --ctdir', matchList(fields.direction)],
   ['mark --mark', matchMark('mark')],
   ['connmark --mark', matchMark('connectionMark')],
-  ['hl --hl-eq', matchValue(fields.hopLimit)],
+  ...TTL_OPTIONS,
   ['physdev --physdev-in', matchBridgePort('input')],
   ['physdev --physdev-out', matchBridgePort('output')],
   ['physdev --physdev-is-bridged', () => (packet) => packet.bridgePorts !== undefined],

@@ -88,11 +88,12 @@ const SELECTORS = new Map<string, Selector>([
   ['arp operation', [fields.arpOperation, isArp]],
   ['arp saddr ip', [fields.source, isArp]],
   ['arp daddr ip', [fields.destination, isArp]],
-  ['ip6 hoplimit', [fields.hopLimit, IPV6]],
+  ['ip ttl', [fields.ttl, IPV4]],
+  ['ip6 hoplimit', [fields.ttl, IPV6]],
+  ['ip dscp', [fields.unknown, IPV4]],
   ['ip6 dscp', [fields.unknown, IPV6]],
   ['rt type', [fields.unknown, hasExtension]],
   ...toEntries('meta skuid,meta skgid,ether saddr,ether daddr', [fields.unknown]),
-  ...toEntries('ip ttl,ip dscp', [fields.unknown, IPV4]),
 ])
 
 const LOG_OPTIONS = ['prefix', 'level', 'group', 'snaplen', 'queue-threshold', 'flags']

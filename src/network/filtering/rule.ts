@@ -41,6 +41,8 @@ export interface FilterPacket {
   readonly destinationPort: Port
   /** In bytes, with the IP header. */
   readonly size: number | undefined
+  /** In IPv6, the hop limit. */
+  readonly ttl?: number | undefined
   readonly isReply: Truth
   readonly state: 'new' | 'established' | 'related' | 'invalid' | 'untracked' | undefined
   /** True after `notrack`. */

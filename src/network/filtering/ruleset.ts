@@ -39,6 +39,8 @@ export interface Ruleset {
   /** True if a rule looks up the route back to the source. */
   readonly readsRoutes: boolean
   readonly readsSizes: boolean
+  readonly readsTtl: boolean
+  readonly setsTtl: boolean
   readonly clamps: readonly MssClamp[]
   /** No rule tells apart two ports that lie between the same bounds. */
   listPortBounds(): number[]
@@ -135,6 +137,8 @@ export function compileRuleset(rows: readonly Row[], digest = ''): Ruleset {
     altersConnections: mentions(/notrack|ct mark set|-j CONNMARK/i),
     readsRoutes: mentions(/fib saddr .*oif|-m rpfilter/),
     readsSizes: mentions(SIZE_MATCH),
+    readsTtl: mentions(/ip ttl|ip6 hoplimit|-m (ttl|hl) /),
+    setsTtl: mentions(/(ttl|hoplimit) set |-j (TTL|HL) /),
     clamps,
     listPortBounds: () => listPortBounds(texts),
     listDropped: () => listDropped(active),

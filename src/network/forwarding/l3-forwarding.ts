@@ -3,7 +3,7 @@ import { followBeyondAgents } from './agentless-target.ts'
 import type { ForwardingView } from './forwarding-view.ts'
 import type { L2Stream } from './l2-forwarding.ts'
 import { NextHopSender } from './next-hop.ts'
-import type { FilterStep } from './node-filter.ts'
+import type { FilterStep, NodeFilter } from './node-filter.ts'
 import {
   encapsulate,
   getIpVersion,
@@ -34,6 +34,7 @@ import { selectsOn, UNBOUND_SOURCE } from './policy-rules.ts'
 import { findRoutedVni } from './polled-switch.ts'
 import { crossPorts, cutPath, listFilteredPorts, markTunneledCables } from './port-filters.ts'
 import { listSourceAddresses } from './source-address.ts'
+import { findRemainingTtl } from './ttl.ts'
 
 /** The hooks of the current node that a packet has yet to pass after a route lookup. */
 type FilterStage = 'send' | 'transmit' | 'done'
@@ -64,7 +65,8 @@ export class L3Forwarder {
    */
   *route(vrf: string, packet: Packet, path: PartialPath, ingress?: string): PathStream {
     const at = { hostname: getLastHop(path).hostname, vrf, ingress }
-    const steps = ingress === undefined ? undefined : this.network.getFilter(at.hostname)?.receive(at, packet)
+    const filter = ingress === undefined ? undefined : this.network.getFilter(at.hostname)
+    const steps = filter?.receive(at, packet, this.findTtl(filter, packet, path))
     const results = applySteps(steps, packet, path, (next, passed) =>
       this.lookUp(at, next, passed, ingress === undefined ? 'send' : 'transmit'),
     )
@@ -153,9 +155,14 @@ export class L3Forwarder {
     const steps = stage === 'send' ? filter?.send(at, bound, { interface: 'lo' }) : undefined
     return applySteps(steps, bound, path, (sent, passed) =>
       sent.destination === packet.destination
-        ? applySteps(filter?.deliver(at, sent), sent, passed, function* (_, arrived) {
-            yield markDelivered(arrived, name)
-          })
+        ? applySteps(
+            filter?.deliver(at, sent, this.findTtl(filter, sent, passed)),
+            sent,
+            passed,
+            function* (_, arrived) {
+              yield markDelivered(arrived, name)
+            },
+          )
         : this.lookUp(at, sent, passed, 'transmit'),
     )
   }
@@ -237,12 +244,15 @@ export class L3Forwarder {
       outVrf: exit.vrf,
     }
     // At a tunnel's ingress node, the hop shows the routing of the inner packet.
-    const next = routing && getLastHop(path).outTunnel === null ? updateLastHop(path, routing) : path
+    const routed = routing && getLastHop(path).outTunnel === null ? updateLastHop(path, routing) : path
+    const isSender = !this.isOuter && path.hops.length === 1
+    const next = isSender && nextHop?.hopLimit ? { ...routed, hopLimit: nextHop.hopLimit } : routed
     const isLeak = out?.type === 'vrf'
     const bound = packet.source === UNBOUND_SOURCE && !isLeak ? this.bindSource(at, nextHop, packet) : packet
     const filter = stage === 'done' ? undefined : this.network.getFilter(at.hostname)
     const egress = { interface: isLeak ? undefined : nextHop?.interface, gateway: nextHop?.gateway }
-    const steps = stage === 'send' ? filter?.send(at, bound, egress) : undefined
+    const ttl = filter && this.findTtl(filter, packet, next)
+    const steps = stage === 'send' ? filter?.send(at, bound, egress, ttl) : undefined
     const toPath = (step: FilterStep | undefined) => (step?.isRerouted ? path : next)
     return applySteps(steps, bound, toPath, (sent, passed, step) => {
       // With a new mark, the node looks up the same destination again, which is not a loop.
@@ -253,7 +263,7 @@ export class L3Forwarder {
           passed,
           'transmit',
         )
-      return applySteps(filter?.transmit(at, sent, egress), sent, passed, (leaving, left) =>
+      return applySteps(filter?.transmit(at, sent, egress, ttl), sent, passed, (leaving, left) =>
         // A VRF's device routes a leaked packet as if the node had sent it.
         isLeak
           ? this.lookUp({ hostname: at.hostname, vrf: out.name }, leaving, left, 'done')
@@ -264,6 +274,10 @@ export class L3Forwarder {
             ),
       )
     })
+  }
+
+  private findTtl({ ruleset }: NodeFilter, packet: Packet, path: PartialPath): number | undefined {
+    return ruleset.readsTtl && !this.isOuter ? findRemainingTtl(this.network, path, packet) : undefined
   }
 
   private findOverlayExit({ hostname, vrf }: RoutingPoint, vni: number) {

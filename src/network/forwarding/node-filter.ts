@@ -49,6 +49,8 @@ export interface FilterPlace {
   /** Set if a bridge passes the frame to the IP chains. */
   readonly bridgePorts?: FilterPacket['bridgePorts']
   readonly isTagged?: boolean | undefined
+  /** The packet's TTL there, if it is known. */
+  readonly ttl?: number | undefined
 }
 
 /** The interface that a packet leaves by, and its next hop. The interface is undefined for another VRF. */
@@ -101,24 +103,25 @@ export class NodeFilter {
   }
 
   /** Before the route lookup of a received packet. */
-  receive(at: RoutingPoint, packet: Packet): FilterStep[] {
-    return listBranches((choose) => this.run(['ingress', 'prerouting'], { at }, packet, choose))
+  receive(at: RoutingPoint, packet: Packet, ttl?: number): FilterStep[] {
+    return listBranches((choose) => this.run(['ingress', 'prerouting'], { at, ttl }, packet, choose))
   }
 
   /** After the first route lookup of a packet that the node sends. */
-  send(at: RoutingPoint, { mark, ...unmarked }: Packet, egress: Egress): FilterStep[] {
+  send(at: RoutingPoint, { mark, ...unmarked }: Packet, egress: Egress, ttl?: number): FilterStep[] {
     const socketMark = mark === undefined ? undefined : { hostname: this.hostname, mark: toMark(mark) }
     const packet = { ...unmarked, nodeMark: unmarked.nodeMark ?? socketMark }
-    return listBranches((choose) => this.run(['output'], { at, egress }, packet, choose))
+    return listBranches((choose) => this.run(['output'], { at, egress, ttl }, packet, choose))
   }
 
-  transmit(at: RoutingPoint, packet: Packet, egress: Egress): FilterStep[] {
+  /** @param ttl a router has already taken one from it */
+  transmit(at: RoutingPoint, packet: Packet, egress: Egress, ttl?: number): FilterStep[] {
     const hooks = (['forward', 'postrouting', 'egress'] as const).slice(at.ingress === undefined ? 1 : 0)
-    return listBranches((choose) => this.run(hooks, { at, egress }, packet, choose))
+    return listBranches((choose) => this.run(hooks, { at, egress, ttl }, packet, choose))
   }
 
-  deliver(at: RoutingPoint, packet: Packet): FilterStep[] {
-    const place = { at: { ...at, ingress: at.ingress ?? 'lo' } }
+  deliver(at: RoutingPoint, packet: Packet, ttl?: number): FilterStep[] {
+    const place = { at: { ...at, ingress: at.ingress ?? 'lo' }, ttl }
     return listBranches((choose) => this.run(['input'], place, packet, choose))
   }
 
@@ -247,6 +250,7 @@ export class NodeFilter {
       sourcePort,
       destinationPort,
       size: isArp ? undefined : resolution ? NEIGHBOR_DISCOVERY_BYTES : getPacketSize(packet),
+      ttl: place.ttl,
       isReply: protocol === 'any' ? undefined : request !== undefined,
       state: this.findState(packet),
       isUntracked: connection ? connection.isUntracked : resolution !== undefined,

@@ -20,6 +20,8 @@ export interface Packet {
   /** Set for ARP in IPv4, and for neighbor discovery in IPv6. */
   readonly resolution?: 'request' | 'reply'
   readonly transport?: Transport | undefined
+  /** Set if the sender may choose its TTL, so that none expires and no rule on it is decided. */
+  readonly hasAnyTtl?: true | undefined
   /** Set for a reply. */
   readonly request?: Request | undefined
   /** The nodes with rules whose connection tracking has seen the packet. */

@@ -39,6 +39,8 @@ export interface PartialPath {
   readonly tunnels: readonly PathTunnel[]
   /** The packet as it was last routed, after any NAT. */
   readonly packet?: Packet | undefined
+  /** The `hoplimit` of the route by which the first node sends it, if any. */
+  readonly hopLimit?: number | undefined
   /** The cables that the packet crosses inside a tunnel, each by the index of the hop before it. */
   readonly tunneledCables?: readonly number[]
   /** The mark that the outer packet of the last tunnel has at its far end, if any. */

@@ -12,6 +12,8 @@ export interface RouteAction {
   readonly nextHops: readonly (Nexthop | undefined)[]
   /** True if the route came from another router. */
   readonly isLearned: boolean
+  /** True if a next hop has a `hopLimit`. */
+  readonly hasHopLimit?: boolean
 }
 
 export interface RoutePrefix extends IpPrefix {
@@ -58,7 +60,8 @@ export class RouteRegistry {
     if (action === undefined) {
       const nextHops = texts.map(parseNexthop).filter((hop) => !hop?.isDead && !hop?.isForTos)
       const isSkipped = texts.length > 0 && nextHops.length === 0
-      action = isSkipped ? 0 : this.actions.push({ type: String(type), nextHops, isLearned }) - 1
+      const hasHopLimit = nextHops.some((hop) => hop?.hopLimit !== undefined)
+      action = isSkipped ? 0 : this.actions.push({ type: String(type), nextHops, isLearned, hasHopLimit }) - 1
       this.actionsByText.set(key, action)
     }
     if (Array.isArray(nexthops)) this.actionsByList.set(nexthops, { row, action })

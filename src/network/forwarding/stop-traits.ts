@@ -187,3 +187,7 @@ const MAY_HIDE_DROP: Readonly<Record<PathWarning['code'], boolean>> = {
 
 export const findUnverifiedWarning = ({ warnings }: PartialPath): MessageJson | undefined =>
   warnings.find(({ code }) => MAY_HIDE_DROP[code as PathWarning['code']])
+
+/** True if no warning puts the way of a packet in doubt. Its target may still be switched off. */
+export const isWayVerified = ({ warnings }: PartialPath): boolean =>
+  warnings.every(({ code }) => code === 'target-not-seen' || !MAY_HIDE_DROP[code as PathWarning['code']])

@@ -23,6 +23,8 @@ export interface FlowEnd {
   readonly needsRequest?: true
   /** An analysis tells its own ends apart by this. */
   readonly mark?: number
+  /** Set with a mark if the packets are not lost, and take one of the other paths. */
+  readonly isDetour?: true
 }
 
 export type FlowStop = Required<Pick<FlowEnd, 'hostname' | 'stop'>>

@@ -3,16 +3,12 @@ import type { FilterStep } from '../forwarding/node-filter.ts'
 import { getPacketSize, getTransport, isEveryPacket, type Packet } from '../forwarding/packet.ts'
 import type { PathStop } from '../forwarding/path.ts'
 import { toUnknown, untraceableReasons } from '../forwarding/path-outcomes.ts'
+import { hasDefaultTtl } from '../forwarding/ttl.ts'
 import { IdentityCache } from '../memo/identity-cache.ts'
 import { countUpTo } from './address-index.ts'
 import type { Edge, GraphNode, State } from './elements.ts'
 import type { NodeFacts, NodeIndex } from './node-index.ts'
-
-/** A packet apart from its addresses. By default it is a ping. */
-export interface PacketKind extends Pick<Packet, 'udpPort' | 'transport' | 'translations' | 'connections'> {
-  /** True for the reply of a connection that is established. */
-  readonly isReply?: true
-}
+import type { PacketKind } from './packet-kinds.ts'
 
 /** Where a node's rules see a packet: before its route lookup, or after it. */
 export type FilterStage = 'receive' | 'deliver' | 'send' | 'transmit'
@@ -38,6 +34,8 @@ export interface GuardResult extends Pick<FilterStep, 'stop' | 'guess' | 'limit'
   readonly nodeMark: NodeMark
   /** Set if the node has translated the packet, or remembers more of it than of a plain one. */
   readonly changed: Packet | undefined
+  /** True if a rule is undecided only because the packet's TTL was not given. */
+  readonly needsTtl: boolean
 }
 
 /** What the rules of a node are known to do. */
@@ -77,9 +75,10 @@ export class FilterGuards {
     source: FlowAddress,
     destination: FlowAddress,
     nodeMark?: NodeMark,
+    ttl?: number,
   ): readonly GuardResult[] | undefined {
     const memory = this.recall(state.node)
-    const { addressBounds, readsRoutes } = memory.facts.ruleset!
+    const { addressBounds, readsRoutes, readsTtl } = memory.facts.ruleset!
     const locate = ({ ip, bits }: FlowAddress) =>
       memory.ownPositions.get(ip) ?? countUpTo(addressBounds, bits)
     const pair = locate(source) * (addressBounds.length + memory.ownPositions.size + 1) + locate(destination)
@@ -89,6 +88,7 @@ export class FilterGuards {
     })
     let place: string = edge ? `${stage} ${edge.nextHop?.interface}` : stage
     if (nodeMark) place += JSON.stringify(nodeMark)
+    if (ttl !== undefined) place += ` ttl ${ttl}`
     for (const isStrict of readsRoutes ? [true, false] : [])
       place += this.getFilter(state).hasReverseRoute(state.at, createPacket(), isStrict, NO_MARK)
     const known = findResults(memory, state, kind, place)
@@ -97,18 +97,25 @@ export class FilterGuards {
     const isTransit = state.at.ingress !== undefined && !memory.ownPositions.has(destination.ip)
     const untrackedStop =
       kind.isReply && isTransit
-        ? this.evaluate(state, stage, edge, { ...packet, request: UNSEEN_REQUEST }).find(({ stop }) => stop)
-            ?.stop
+        ? this.evaluate(state, stage, edge, { ...packet, request: UNSEEN_REQUEST }, ttl).find(
+            ({ stop }) => stop,
+          )?.stop
         : undefined
     const keepsMark = stage === 'receive' || stage === 'send' || isLeak(edge!)
-    const all = this.evaluate(state, stage, edge, packet).map((step) => ({
+    const steps = this.evaluate(state, stage, edge, packet, ttl)
+    const mayNeedTtl = readsTtl && ttl === undefined && hasDefaultTtl(kind)
+    const needsTtl =
+      mayNeedTtl &&
+      countWarnings(steps) > countWarnings(this.evaluate(state, stage, edge, packet, SAMPLE_TTL))
+    const all = steps.map((step) => ({
       ...toResult(step, kind),
+      needsTtl,
       untrackedStop: step.stop ? undefined : untrackedStop,
       nodeMark: keepsMark ? step.packet.nodeMark : nodeMark,
     }))
     const isPlain = (result: GuardResult) =>
       result.nodeMark === nodeMark && !(result.stop || result.untrackedStop || result.limit || result.changed)
-    const results = all.every(isPlain) ? undefined : all
+    const results = !needsTtl && all.every(isPlain) ? undefined : all
     // A changed packet has the addresses of this pair.
     if (!all.some(({ changed }) => changed)) known.set(pair, results)
     return results
@@ -132,11 +139,17 @@ export class FilterGuards {
     return this.nodes.network.getFilter(node.hostname)!
   }
 
-  private evaluate(state: State, stage: FilterStage, edge: Edge | undefined, packet: Packet): FilterStep[] {
+  private evaluate(
+    state: State,
+    stage: FilterStage,
+    edge: Edge | undefined,
+    packet: Packet,
+    ttl?: number,
+  ): FilterStep[] {
     const filter = this.getFilter(state)
-    if (stage === 'receive' || stage === 'deliver') return filter[stage](state.at, packet)
+    if (stage === 'receive' || stage === 'deliver') return filter[stage](state.at, packet, ttl)
     const { interface: name, gateway } = edge!.nextHop ?? {}
-    return filter[stage](state.at, packet, { interface: isLeak(edge!) ? undefined : name, gateway })
+    return filter[stage](state.at, packet, { interface: isLeak(edge!) ? undefined : name, gateway }, ttl)
   }
 
   private recall(node: GraphNode): NodeMemory {
@@ -150,6 +163,12 @@ export class FilterGuards {
   }
 }
 
+/** Any TTL decides the rules on it. */
+const SAMPLE_TTL = 64
+
+const countWarnings = (steps: readonly FilterStep[]): number =>
+  steps.reduce((sum, { warnings }) => sum + warnings.length, 0)
+
 /** True for an edge into another VRF of the same node. */
 export const isLeak = ({ arrival }: Edge): boolean => arrival !== undefined && arrival.ingress === undefined
 
@@ -157,7 +176,7 @@ export const isLeak = ({ arrival }: Edge): boolean => arrival !== undefined && a
 function toResult(
   { packet, ...step }: FilterStep,
   kind: PacketKind,
-): Omit<GuardResult, 'untrackedStop' | 'nodeMark'> {
+): Omit<GuardResult, 'untrackedStop' | 'nodeMark' | 'needsTtl'> {
   const doubt = packet.doubts?.destination ?? (isEveryPacket(kind) ? packet.doubts?.source : undefined)
   if (doubt && isEveryPacket(kind))
     return {

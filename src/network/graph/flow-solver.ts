@@ -1,41 +1,20 @@
-import type { RoutingPoint, Transport } from '../forwarding/packet.ts'
+import type { RoutingPoint } from '../forwarding/packet.ts'
 import { IdentityCache } from '../memo/identity-cache.ts'
 import { Memo } from '../memo/memo.ts'
 import type { State } from './elements.ts'
-import { type FlowEndpoint, getEndpointName } from './endpoints.ts'
-import type { PacketKind } from './filter-guards.ts'
+import type { FlowEndpoint } from './endpoints.ts'
 import { Flow } from './flow.ts'
 import type { FlowOutcome } from './flow-outcome.ts'
 import { mergeEnds, uniteEndMaps } from './flow-outcome.ts'
 import type { ForwardingGraph } from './forwarding-graph.ts'
+import type { PacketKind } from './packet-kinds.ts'
+import { PING } from './packet-kinds.ts'
 import { SenderGroups } from './sender-groups.ts'
 import { SourceList } from './source-list.ts'
 import { SourceSet } from './source-set.ts'
 import type { SortingContext } from './source-sorter.ts'
 import { SourceSorter } from './source-sorter.ts'
 import { SubnetFlow } from './subnet-flow.ts'
-
-export const PING: PacketKind = {}
-export const PING_REPLY: PacketKind = { isReply: true }
-const udpKinds = new Map<number, PacketKind>()
-
-/** Returns the outer packet of a tunnel. Results are kept by the identity of a kind. */
-export const toUdpKind = (udpPort: number): PacketKind =>
-  udpKinds.get(udpPort) ?? udpKinds.set(udpPort, { udpPort }).get(udpPort)!
-
-const transportKinds = new Map<string, PacketKind>()
-
-export function toPacketKind(transport: Transport, isReply?: true): PacketKind {
-  const { protocol, sourcePort, destinationPort, size, message } = transport
-  const key = `${protocol} ${sourcePort} ${destinationPort} ${size} ${message} ${isReply}`
-  if (!transportKinds.has(key)) transportKinds.set(key, { transport, ...(isReply && { isReply }) })
-  return transportKinds.get(key)!
-}
-
-export interface SolverContext extends SortingContext {
-  /** False if no node has a packet filter, so that a reply fares like a request. */
-  readonly hasFilters: boolean
-}
 
 /** A result for one graph, one kind of packet and some of the sources. */
 interface KeptResult<T> {
@@ -50,70 +29,22 @@ type KeptResults<T> = IdentityCache<ForwardingGraph, KeptResult<T>[]>
 
 /** A restriction of the sources that is unused for this number of rounds of changes is probably outdated. */
 const RECENT_ROUNDS = 10
-/** For a node with more, an operation on whole sets costs less than one for each address. */
-const FEW_ADDRESSES = 32
 
 /** Follows a fixed list of sources to any destination, and keeps the outcomes that no change has touched. */
 export class FlowSolver {
   readonly list: SourceList
-  private readonly context: SolverContext
+  private readonly context: SortingContext
   private readonly groups = new Map<PacketKind, SenderGroups>()
   private readonly outcomes: KeptResults<Memo<FlowOutcome>> = new IdentityCache()
   private readonly subnets: KeptResults<SubnetFlow> = new IdentityCache()
   private readonly crossed: KeptResults<Memo<ReadonlyMap<string, SourceSet>>> = new IdentityCache()
   private readonly resumed = new Map<State, KeptResults<Memo<FlowOutcome['ends']>>>()
-  private indexes: ReadonlyMap<string, number> | undefined
-  private lastOwn: { readonly hostname: string; readonly own: SourceSet } | undefined
   private byVrf: ReadonlyMap<string, readonly number[]> | undefined
-  private byHost: ReadonlyMap<string, readonly number[]> | undefined
 
   /** @param sources all of this IP version */
-  constructor(context: SolverContext, sources: readonly FlowEndpoint[], version: 4 | 6) {
+  constructor(context: SortingContext, sources: readonly FlowEndpoint[], version: 4 | 6) {
     this.context = context
     this.list = new SourceList(context.nodes, sources, version)
-  }
-
-  get sources(): readonly FlowEndpoint[] {
-    return this.list.items
-  }
-
-  createSet(): SourceSet {
-    return this.list.createSet()
-  }
-
-  findSource(hostname: string, ip: string): number | undefined {
-    this.indexes ??= new Map(this.sources.map((source, i) => [`${source.hostname} ${source.ip}`, i]))
-    return this.indexes.get(`${hostname} ${ip}`)
-  }
-
-  /** Returns the positions of the sources on a node. */
-  listOwnIndexes(hostname: string): readonly number[] {
-    this.byHost ??= Map.groupBy(this.sources.keys(), (i) => getEndpointName(this.sources[i]!))
-    return this.byHost.get(hostname) ?? []
-  }
-
-  /** Leaves out the sources on some nodes. It may return `sources` itself. */
-  withoutOwn(sources: SourceSet, hostnames: readonly string[]): SourceSet {
-    return hostnames.reduce((rest, hostname) => {
-      const own = this.listOwnIndexes(hostname)
-      return own.length > FEW_ADDRESSES ? rest.subtract(this.listOwn(hostname)) : rest.without(own)
-    }, sources)
-  }
-
-  /** Counts those of some sources that are on a node. */
-  countOwn(sources: SourceSet, hostname: string): number {
-    const own = this.listOwnIndexes(hostname)
-    if (own.length > FEW_ADDRESSES) return sources.intersect(this.listOwn(hostname)).size
-    return own.filter((i) => sources.has(i)).length
-  }
-
-  /** Returns the sources on a node. The caller must not change them. */
-  listOwn(hostname: string): SourceSet {
-    if (this.lastOwn?.hostname !== hostname) {
-      const own = this.listOwnIndexes(hostname).reduce((set, i) => set.add(i), this.createSet())
-      this.lastOwn = { hostname, own }
-    }
-    return this.lastOwn.own
   }
 
   /**
@@ -121,14 +52,14 @@ export class FlowSolver {
    * its own, in every graph. Returns undefined if there are none.
    */
   selectRouted(graph: ForwardingGraph, vrf: string): SourceSet | undefined {
-    this.byVrf ??= Map.groupBy(this.sources.keys(), (i) => this.sources[i]!.vrf)
+    this.byVrf ??= Map.groupBy(this.list.items.keys(), (i) => this.list.items[i]!.vrf)
     const { starts } = this.getGroups(PING).getLayout()
-    const dropped = this.createSet()
+    const dropped = this.list.createSet()
     for (const [name, indexes] of this.byVrf)
       for (const i of name === vrf ? [] : indexes)
         if (starts[i]!.slot >= 0 && this.context.decider.dropsAll(starts[i]!, graph.destination))
           dropped.add(i)
-    return dropped.isEmpty ? undefined : SourceSet.of(this.sources, (_, i) => !dropped.has(i))
+    return dropped.isEmpty ? undefined : SourceSet.of(this.list.items, (_, i) => !dropped.has(i))
   }
 
   /**
@@ -160,19 +91,15 @@ export class FlowSolver {
     const subnet = graph.findSubnetGraph()
     subnet?.markRead()
     for (const i of only.list()) {
-      const state = nodes.getState(this.sources[i]!, this.list.version)
+      const state = nodes.getState(this.list.items[i]!, this.list.version)
       const isOwner = nodes.listOwners(graph.destination.ip).includes(state.node)
       const decision = isOwner ? undefined : subnet?.decide(state)
       const isShared =
         decision?.kind === 'forward' && (!decision.isJunction || flow.passes(state, decision, i))
       state.node.markRead()
-      flow.send(isShared ? subnet!.uniteFates(decision) : state.asFate, this.createSet().add(i))
+      flow.send(isShared ? subnet!.uniteFates(decision) : state.asFate, this.list.createSet().add(i))
     }
     return { ends: mergeEnds(flow.run().ends), hostRouted: undefined, hasJunctions: flow.crossings.size > 0 }
-  }
-
-  get replyKind(): PacketKind {
-    return this.context.hasFilters ? PING_REPLY : PING
   }
 
   /**
@@ -211,9 +138,8 @@ export class FlowSolver {
     const state = this.context.nodes.getState(at, this.list.version)
     const follow = () => {
       const flow = new Flow(this.context, graph, this.list, kind)
-      const all = SourceSet.of(this.sources, () => true)
       state.node.markRead()
-      flow.send(graph.findFate(state), all)
+      flow.send(graph.findFate(state), this.list.all)
       return mergeEnds(flow.run().ends)
     }
     if (!this.resumed.has(state)) this.resumed.set(state, new IdentityCache())

@@ -2,9 +2,11 @@ import { isEveryPacket, type NodeRule, type Packet, VXLAN_UDP_PORT } from '../fo
 import type { PathStop } from '../forwarding/path.ts'
 import { toDrop, toUnknown, untraceableReasons } from '../forwarding/path-outcomes.ts'
 import { crossPort } from '../forwarding/port-filters.ts'
+import { findSentTtl } from '../forwarding/ttl.ts'
 import type { Input } from '../memo/memo.ts'
 import type { Decision, Edge, Fate, FlowEnd } from './elements.ts'
 import { State, toEndDecision } from './elements.ts'
+import type { FlowEndpoint } from './endpoints.ts'
 import {
   type FilterGuards,
   type FilterStage,
@@ -12,11 +14,12 @@ import {
   type GuardResult,
   isLeak,
   type NodeMark,
-  type PacketKind,
   toPacket,
 } from './filter-guards.ts'
 import { type ForwardingGraph, toLoopEnd } from './forwarding-graph.ts'
 import type { NodeIndex } from './node-index.ts'
+import type { PacketKind } from './packet-kinds.ts'
+import { RouterCounter } from './router-counter.ts'
 import { listRuleBounds, SourceList } from './source-list.ts'
 import { partition, type SourceSet } from './source-set.ts'
 
@@ -222,13 +225,80 @@ export class Flow {
       if (!results) continue
       const members = sources.intersect(all)
       passing = passing.subtract(members)
-      const starts = results.map((result) => (flow: Flow) => flow.apply(state, result, rest, members))
-      const guess = results.find((result) => result.guess)?.guess
-      if (guess)
-        this.followEither(state, starts, members, toUnknown(untraceableReasons.create('nat-unknown', guess)))
-      else for (const start of starts) start(this)
+      if (!results[0]!.needsTtl) {
+        this.applyAll(state, results, rest, members)
+        continue
+      }
+      for (const [ttl, some] of this.groupByTtl(state, stage, edge, members)) {
+        const decided = guards.run(
+          state,
+          stage,
+          edge,
+          this.kind,
+          this.toAddress(first!),
+          this.destination,
+          mark,
+          ttl,
+        )
+        if (decided) this.applyAll(state, decided, rest, some)
+        else this.resume(state, rest, some, mark)
+      }
     }
     this.resume(state, rest, passing, mark)
+  }
+
+  /**
+   * Groups sources by the TTL with which their packets meet a node's rules, or under undefined if that is not
+   * known. With paths of unequal length, a source has several.
+   */
+  private groupByTtl(
+    state: State,
+    stage: FilterStage,
+    edge: Edge | undefined,
+    sources: SourceSet,
+  ): Map<number | undefined, SourceSet> {
+    if (!this.followsSenders) return new Map([[undefined, sources]])
+    const { nodes } = this.context
+    const { items, version } = this.sources
+    // A router has taken one before its `forward` chain.
+    const ownRouters = Number(stage === 'transmit')
+    const counter = new RouterCounter(nodes, this.graph, (to) => (to === state ? ownRouters : undefined))
+    const listTtls = (source: FlowEndpoint): (number | undefined)[] => {
+      if (source.name === undefined && nodes.getState(source, version) === state) {
+        state.node.rows.markRead()
+        return [edge?.nextHop && findSentTtl(nodes.network, source.hostname, edge.nextHop, version)]
+      }
+      const paths = counter.listPaths(source, version)
+      return paths.length > 0
+        ? paths.flatMap(({ ttl, fewest, most }) => [ttl - fewest, ttl - most])
+        : [undefined]
+    }
+    const groups = new Map<number | undefined, SourceSet>()
+    for (const index of sources.list())
+      for (const ttl of listTtls(items[index]!))
+        groups.set(ttl, (groups.get(ttl) ?? this.sources.createSet()).add(index))
+    return groups
+  }
+
+  /** False after NAT, from where this graph no longer shows how the packets have come. */
+  private get followsSenders(): boolean {
+    const before = this.origin?.flow
+    return (
+      !before || (before.graph === this.graph && before.sources === this.sources && before.followsSenders)
+    )
+  }
+
+  private applyAll(
+    state: State,
+    results: readonly GuardResult[],
+    rest: Resumption,
+    members: SourceSet,
+  ): void {
+    const starts = results.map((result) => (flow: Flow) => flow.apply(state, result, rest, members))
+    const guess = results.find((result) => result.guess)?.guess
+    if (guess)
+      this.followEither(state, starts, members, toUnknown(untraceableReasons.create('nat-unknown', guess)))
+    else for (const start of starts) start(this)
   }
 
   private apply(state: State, result: GuardResult, planned: Resumption, members: SourceSet): void {

@@ -3,6 +3,7 @@ import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import { getIpVersion } from '../forwarding/packet.ts'
 import type { RoutingTables } from '../forwarding/route-lookup.ts'
 import type { RouteAction, RoutePrefix } from '../forwarding/route-registry.ts'
+import { IdentityCache } from '../memo/identity-cache.ts'
 import { Input } from '../memo/memo.ts'
 import type { InputRecorder } from '../memo/tracked-cache.ts'
 import { AddressIndex, toBits } from './address-index.ts'
@@ -10,10 +11,14 @@ import { Decider } from './decider.ts'
 import type { Decision, Destination, GraphNode, State } from './elements.ts'
 import type { Endpoints, FlowEndpoint } from './endpoints.ts'
 import { FilterGuards } from './filter-guards.ts'
-import { FlowSolver, type SolverContext } from './flow-solver.ts'
+import { FlowSolver } from './flow-solver.ts'
 import { ForwardingGraph } from './forwarding-graph.ts'
 import { HopCache, type HopQuery } from './hop-cache.ts'
 import { NodeIndex } from './node-index.ts'
+import type { PacketKind } from './packet-kinds.ts'
+import { PING, PING_REPLY } from './packet-kinds.ts'
+import type { SourceList } from './source-list.ts'
+import type { SortingContext } from './source-sorter.ts'
 import { TunnelUnderlay } from './tunnel-underlay.ts'
 
 /** The input of a hop that has traced a packet to an address. */
@@ -45,7 +50,7 @@ export interface RouteChanges {
 }
 
 /** Keeps the graphs, and what they are made of. A change drops only the decisions that it touches. */
-export class GraphStore implements SolverContext {
+export class GraphStore implements SortingContext {
   readonly nodes: NodeIndex
   readonly hops: HopCache
   readonly decider: Decider
@@ -63,6 +68,7 @@ export class GraphStore implements SolverContext {
   private indexes: Partial<Record<4 | 6, AddressIndex<AddressGraphs>>> = {}
   /** By list of sources. */
   private readonly solvers = new Map<string, { readonly solver: FlowSolver; lastUpdate: number }>()
+  private readonly solversByList = new IdentityCache<SourceList, FlowSolver>()
   private vtepSolvers: Partial<Record<4 | 6, FlowSolver>> = {}
   private updateCount = 0
 
@@ -118,6 +124,7 @@ export class GraphStore implements SolverContext {
 
   /** Notes a route for a single address, unless it is the local one of a node that has the address. */
   noteRoute(node: GraphNode, prefix: RoutePrefix, action: RouteAction | undefined): void {
+    if (action?.hasHopLimit) this.nodes.noteLowTtl(node)
     if (!prefix.isHost && action?.type === 'local') this.subnetTakers.add(node)
     if (!prefix.isHost || !action || this.hostRoutes.has(prefix)) return
     if (action.type !== 'local' || !this.nodes.getFacts(node).addresses.has(formatIp(prefix)))
@@ -142,7 +149,26 @@ export class GraphStore implements SolverContext {
     const text = `${version}\n${sources.map(({ hostname, vrf, ip, ingress = '' }) => `${hostname} ${vrf} ${ip} ${ingress}`).join('\n')}`
     const solver = this.solvers.get(text)?.solver ?? new FlowSolver(this, sources, version)
     this.solvers.set(text, { solver, lastUpdate: this.updateCount })
+    this.solversByList.set(solver.list, solver)
     return solver
+  }
+
+  /** @param sources all of this IP version. Equal ones get the same list, and share its results. */
+  getSourceList(sources: readonly FlowEndpoint[], version: 4 | 6): SourceList {
+    return this.getSolver(sources, version).list
+  }
+
+  findSolver(list: SourceList): FlowSolver {
+    return this.solversByList.find(list)!
+  }
+
+  /** Without a packet filter, a reply fares like a request, and the two share their results. */
+  get pingReply(): PacketKind {
+    return this.hasFilters ? PING_REPLY : PING
+  }
+
+  getVtepList(version: 4 | 6): SourceList {
+    return this.getVtepSolver(version).list
   }
 
   getVtepSolver(version: 4 | 6): FlowSolver {

@@ -51,7 +51,7 @@ interface Hop {
 }
 
 const formatKey = ({ node, nextHop, version, ip, vni, isFromHost }: HopQuery) =>
-  `${isFromHost ? '<' : ''}${node?.hostname ?? vni} ${ip ?? version} ${nextHop?.interface} ${nextHop?.gateway} ${nextHop?.encap}${nextHop?.overlay ? JSON.stringify(nextHop.overlay) : ''}`
+  `${isFromHost ? '<' : ''}${node?.hostname ?? vni} ${ip ?? version} ${nextHop?.interface} ${nextHop?.gateway} ${nextHop?.encap}${nextHop?.hopLimit ?? ''}${nextHop?.overlay ? JSON.stringify(nextHop.overlay) : ''}`
 
 /** Resolves next hops into edges with the trace's L2 model, and keeps them until what they read changes. */
 export class HopCache {

@@ -1,3 +1,4 @@
+import type { Row } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { forwardingTable } from '../../tables/l3/forwarding.ts'
 import { ipRuleTable } from '../../tables/l3/ip-rule.ts'
@@ -8,6 +9,7 @@ import type { RoutingPoint } from '../forwarding/packet.ts'
 import type { PathStop } from '../forwarding/path.ts'
 import { toUnknown } from '../forwarding/path-outcomes.ts'
 import { readTtl } from '../forwarding/ttl.ts'
+import { Input } from '../memo/memo.ts'
 import { GraphNode, State } from './elements.ts'
 import { mapRoutedVnis } from './routed-vnis.ts'
 
@@ -20,8 +22,8 @@ export interface NodeFacts {
   readonly addresses: ReadonlyMap<string, readonly (string | undefined)[]>
   readonly wireguardInterfaces: ReadonlySet<unknown>
   readonly routedVnis: ReadonlyMap<string, number>
-  /** The TTLs below `AMPLE_TTL`, by `<interface> <IP version>`. */
-  readonly lowTtls: ReadonlyMap<string, number>
+  /** True if an interface has a TTL below `AMPLE_TTL`. */
+  readonly hasLowTtl: boolean
   /** Equal for nodes that select a table in the same way. */
   readonly ruleText: string
 }
@@ -44,24 +46,16 @@ export function readNodeFacts(network: ForwardingView, hostname: string): NodeFa
     ),
     wireguardInterfaces: new Set(network.rowsIfKnown(wireguardTable, hostname).map((row) => row.interface)),
     routedVnis: mapRoutedVnis(network, hostname),
-    lowTtls: mapLowTtls(network, hostname),
+    hasLowTtl: network.rowsIfKnown(forwardingTable, hostname).some(hasLowTtl),
     ruleText: `${vrfs} ${rules} ${JSON.stringify(network.getRouter(hostname).marks)}`,
   }
 }
 
 /** No monitored path has this many routers. */
 const AMPLE_TTL = 32
-const NO_TTLS: ReadonlyMap<string, number> = new Map()
 
-function mapLowTtls(network: ForwardingView, hostname: string): ReadonlyMap<string, number> {
-  const ttls = new Map<string, number>()
-  for (const row of network.rowsIfKnown(forwardingTable, hostname))
-    for (const version of [4, 6] as const) {
-      const ttl = readTtl(row, version)
-      if (ttl !== undefined && ttl < AMPLE_TTL) ttls.set(`${row.interface} ${version}`, ttl)
-    }
-  return ttls.size > 0 ? ttls : NO_TTLS
-}
+const hasLowTtl = (settings: Row): boolean =>
+  ([4, 6] as const).some((version) => (readTtl(settings, version) ?? AMPLE_TTL) < AMPLE_TTL)
 
 const NO_OWNERS: readonly GraphNode[] = []
 const NO_FACTS = {
@@ -69,7 +63,7 @@ const NO_FACTS = {
   addresses: new Map(),
   wireguardInterfaces: new Set(),
   routedVnis: new Map(),
-  lowTtls: NO_TTLS,
+  hasLowTtl: false,
 }
 
 /** The nodes and their states. They outlive a snapshot, so they hold nothing of one. */
@@ -77,8 +71,8 @@ export class NodeIndex {
   network: ForwardingView
   /** Counts the rounds in which changes are applied. */
   round = 0
-  /** The nodes that give their packets a TTL which a path may use up. */
-  readonly lowTtlNodes = new Set<GraphNode>()
+  private readonly lowTtlNodes = new Set<GraphNode>()
+  private readonly lowTtlInput = new Input()
   /** The states of routers, by slot. */
   readonly slots: Readonly<Record<4 | 6, State[]>> = { 4: [], 6: [] }
   private readonly nodes = new Map<string, GraphNode>()
@@ -112,8 +106,18 @@ export class NodeIndex {
     }
     for (const ip of facts.addresses.keys()) this.owners.set(ip, [...this.listOwners(ip), node])
     this.facts.set(node, facts)
-    if (facts.lowTtls.size > 0) this.lowTtlNodes.add(node)
-    else this.lowTtlNodes.delete(node)
+    if (facts.hasLowTtl) this.noteLowTtl(node)
+  }
+
+  noteLowTtl(node: GraphNode): void {
+    if (!this.lowTtlNodes.has(node)) this.lowTtlInput.markChanged()
+    this.lowTtlNodes.add(node)
+  }
+
+  /** Lists the nodes that have had a setting or a route with a TTL which a path may use up. */
+  listLowTtlNodes(): ReadonlySet<GraphNode> {
+    this.lowTtlInput.markRead()
+    return this.lowTtlNodes
   }
 
   listOwners(ip: string): readonly GraphNode[] {

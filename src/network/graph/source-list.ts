@@ -5,12 +5,15 @@ import { IdentityCache } from '../memo/identity-cache.ts'
 import { Input, Memo } from '../memo/memo.ts'
 import { AddressIndex, countUpTo, toBits, toBounds } from './address-index.ts'
 import type { GraphNode, HopArrival } from './elements.ts'
-import type { FlowEndpoint } from './endpoints.ts'
+import { type FlowEndpoint, getEndpointName } from './endpoints.ts'
 import type { FlowAddress } from './filter-guards.ts'
 import type { NodeIndex } from './node-index.ts'
 import { SourceSet } from './source-set.ts'
 
 type Range = readonly [from: number, to: number]
+
+/** For a node with more, an operation on whole sets costs less than one for each address. */
+const FEW_ADDRESSES = 32
 
 /** A node's routes back to the sources, and what each of its interfaces rejects. */
 interface ReverseRoutes {
@@ -26,23 +29,64 @@ export class SourceList {
   readonly items: readonly FlowEndpoint[]
   readonly version: 4 | 6
   readonly bits: readonly bigint[]
+  /** The caller must not change it. */
+  readonly all: SourceSet
   readonly byAddress: AddressIndex<number>
   private readonly nodes: NodeIndex
   private readonly classes = new Map<string, readonly SourceSet[]>()
   private readonly ranges = new Map<RoutePrefix, readonly number[]>()
   private readonly reverseRoutes = new Map<GraphNode, Memo<ReverseRoutes>>()
   private readonly refused = new IdentityCache<SourceCheck, SourceSet>()
+  private indexes: ReadonlyMap<string, number> | undefined
+  private lastOwn: { readonly hostname: string; readonly own: SourceSet } | undefined
+  private byHost: ReadonlyMap<string, readonly number[]> | undefined
 
   constructor(nodes: NodeIndex, items: readonly FlowEndpoint[], version: 4 | 6) {
     this.nodes = nodes
     this.items = items
     this.version = version
     this.bits = items.map(({ ip }) => toBits(ip))
+    this.all = SourceSet.of(items, () => true)
     this.byAddress = new AddressIndex(items.keys(), (i) => this.bits[i]!)
   }
 
   createSet(): SourceSet {
     return new SourceSet(this.items.length)
+  }
+
+  findSource(hostname: string, ip: string): number | undefined {
+    this.indexes ??= new Map(this.items.map((source, i) => [`${source.hostname} ${source.ip}`, i]))
+    return this.indexes.get(`${hostname} ${ip}`)
+  }
+
+  /** Returns the positions of the sources on a node. */
+  listOwnIndexes(hostname: string): readonly number[] {
+    this.byHost ??= Map.groupBy(this.items.keys(), (i) => getEndpointName(this.items[i]!))
+    return this.byHost.get(hostname) ?? []
+  }
+
+  /** Leaves out the sources on some nodes. It may return `sources` itself. */
+  withoutOwn(sources: SourceSet, hostnames: readonly string[]): SourceSet {
+    return hostnames.reduce((rest, hostname) => {
+      const own = this.listOwnIndexes(hostname)
+      return own.length > FEW_ADDRESSES ? rest.subtract(this.listOwn(hostname)) : rest.without(own)
+    }, sources)
+  }
+
+  /** Counts those of some sources that are on a node. */
+  countOwn(sources: SourceSet, hostname: string): number {
+    const own = this.listOwnIndexes(hostname)
+    if (own.length > FEW_ADDRESSES) return sources.intersect(this.listOwn(hostname)).size
+    return own.filter((i) => sources.has(i)).length
+  }
+
+  /** Returns the sources on a node. The caller must not change them. */
+  listOwn(hostname: string): SourceSet {
+    if (this.lastOwn?.hostname !== hostname) {
+      const own = this.listOwnIndexes(hostname).reduce((set, i) => set.add(i), this.createSet())
+      this.lastOwn = { hostname, own }
+    }
+    return this.lastOwn.own
   }
 
   /**

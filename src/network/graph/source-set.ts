@@ -1,6 +1,6 @@
 import { IdentityCache } from '../memo/identity-cache.ts'
 
-/** A set of source numbers, as a bit mask. All sets of one solver have the same size. */
+/** A set of source numbers, as a bit mask. All sets of one list have the same size. */
 export class SourceSet {
   /** Not a typed array, which takes ten times as long to allocate. */
   private readonly words: number[]
@@ -50,13 +50,6 @@ export class SourceSet {
     const { words } = this
     for (let i = 0; i < words.length; i++) if (words[i] !== other[i]) return false
     return true
-  }
-
-  /** Sets some bits in the element of each member. */
-  mark(elements: Uint8Array, bits: number): void {
-    const { words } = this
-    for (let i = 0; i < words.length; i++)
-      for (let word = words[i]!; word !== 0; word &= word - 1) elements[32 * i + findLowestBit(word)]! |= bits
   }
 
   /** Lists the members in ascending order. */
@@ -147,7 +140,7 @@ export function partition(sets: readonly SourceSet[]): SourceSet[] {
   return groups
 }
 
-/** Converts between the sets of one solver and sets of names. Equal sets share one object. */
+/** Converts between the sets of one list and sets of names. Equal sets share one object. */
 export class SourceNames<T = string> {
   private readonly names: readonly (T | undefined)[]
   private readonly byKey = new Map<string, ReadonlySet<T>>()

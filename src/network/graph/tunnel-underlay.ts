@@ -10,9 +10,10 @@ import type { InputRecorder } from '../memo/tracked-cache.ts'
 import type { FlowEnd } from './elements.ts'
 import type { FlowContext } from './flow.ts'
 import type { FlowOutcome } from './flow-outcome.ts'
-import { type FlowSolver, PING, toUdpKind } from './flow-solver.ts'
+import type { FlowSolver } from './flow-solver.ts'
 import { describeStop } from './hop-cache.ts'
 import type { NodeFacts } from './node-index.ts'
+import { PING, toUdpKind } from './packet-kinds.ts'
 
 /** No underlay has this many hops, so a tunnel with such a TTL needs no hop count. */
 const AMPLE_TTL = 16
@@ -49,7 +50,7 @@ export class TunnelUnderlay {
     const { hostname } = getLastHop(path)
     const isPlain = !packet.transport && ttl >= AMPLE_TTL && !this.isBusy && !this.mayBeMarked(packet)
     const index = isPlain
-      ? context.getVtepSolver(getIpVersion(source)).findSource(hostname, source)
+      ? context.getVtepSolver(getIpVersion(source)).list.findSource(hostname, source)
       : undefined
     if (index === undefined || context.getGraph(destination).isBusy)
       return yield* new L3Forwarder(context.nodes.network, true).route(vrf, packet, path)
@@ -76,7 +77,7 @@ export class TunnelUnderlay {
       used.outcome = outcome
       const solver = this.context.getVtepSolver(getIpVersion(used.destination))
       const changed = [...used.tunnels].flatMap(([input, { hostname, source, text }]) => {
-        const index = solver.findSource(hostname, source)
+        const index = solver.list.findSource(hostname, source)
         return index === undefined || describeEnds(listEnds(outcome, index)) !== text ? input : []
       })
       for (const input of changed) used.tunnels.delete(input)

@@ -53,6 +53,7 @@ const KIND_TITLES = {
   outside: 'outside',
   gateway: 'next hop',
   announcement: 'announcement',
+  mtu: 'MTU',
   flow: 'flow',
   service: 'flow from outside',
 } as const

@@ -1,5 +1,6 @@
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { ResultCache } from '../../network/state/result-cache.ts'
+import { runToEnd } from '../../steps.ts'
 import { tables } from '../../tables/index.ts'
 import { toFinding, toLimitProblem, toUnknownOutcome } from './row-tests.ts'
 import type {
@@ -90,10 +91,7 @@ export type SuppressionLookup = (failure: CheckFinding, test: number) => string 
 
 /** Evaluates the selected tests of a check on the given hosts. */
 export function evaluateCheck(...args: Parameters<typeof evaluateTests>): CheckResult {
-  const steps = evaluateTests(...args)
-  let step = steps.next()
-  while (!step.done) step = steps.next()
-  return step.value
+  return runToEnd(evaluateTests(...args))
 }
 
 /**

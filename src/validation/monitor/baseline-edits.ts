@@ -26,6 +26,7 @@ import { observeFlows } from '../flows/flow-observer.ts'
 import { learnedFlowsTest } from '../flows/learned-flows.ts'
 import { expectedRoutesTest } from '../reachability/expected-routes.ts'
 import { evaluatePairs, forwardingTest } from '../reachability/forwarding-paths.ts'
+import { largePacketsTest, observeLargePackets } from '../reachability/large-packets.ts'
 
 /** Without one of these, a node's endpoints and routes may seem to be gone. */
 const DEFINING_TABLES = [...ROUTING_TABLES, ...ROUTING_PROTOCOL_TABLES, addressTable, vxlanTable]
@@ -39,6 +40,7 @@ function observeNetwork(snapshot: NetworkState): NetworkObservation | undefined 
   observeRoutes(snapshot, paths, baseline, observations)
   observeAdjacencies(snapshot, baseline, observations)
   observeAnnouncements(snapshot, paths.network, baseline, observations)
+  if (!observeLargePackets(snapshot, observations)) return undefined
   observeRedundancy(snapshot, observations)
   observeFlows(snapshot, baseline, observations)
   return {
@@ -90,7 +92,8 @@ export function planAcceptance(
   isChosen: LossSelector,
   otherTests: readonly CheckTest[],
 ): BaselineEditReply {
-  const chosen = [forwardingTest, expectedRoutesTest, learnedFlowsTest, ...otherTests].flatMap((test) => {
+  const tests = [forwardingTest, expectedRoutesTest, learnedFlowsTest, largePacketsTest, ...otherTests]
+  const chosen = tests.flatMap((test) => {
     const evaluateHost = test.createEvaluator(snapshot)
     return snapshot.hostnames.flatMap((hostname) =>
       evaluateHost(hostname)

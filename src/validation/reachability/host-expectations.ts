@@ -6,7 +6,7 @@
 import type { BaselineSource, DestinationKey } from '../../network/expectations/baseline-keys.ts'
 import { getIpVersion } from '../../network/forwarding/packet.ts'
 import type { Endpoints, FlowEndpoint } from '../../network/graph/endpoints.ts'
-import type { FlowSolver } from '../../network/graph/flow-solver.ts'
+import type { SourceList } from '../../network/graph/source-list.ts'
 import { SourceNames, SourceSet } from '../../network/graph/source-set.ts'
 import { memoizeByIdentity } from '../../network/memo/identity-cache.ts'
 import { isLinkLocal } from '../../text/net/ip.ts'
@@ -19,13 +19,13 @@ const toKey = ({ hostname, vrf, ip }: FlowEndpoint) => `${hostname} ${vrf} ${ip}
 
 export function groupHosts(context: PairContext, hosts: readonly AttachedHost[], version: 4 | 6): PairGroup {
   const gateways = listGateways(context, hosts, version)
-  const solver = context.graphs.getSolver([...hosts, ...gateways], version)
+  const list = context.graphs.getSourceList([...hosts, ...gateways], version)
   const keys = hosts.map(toEndpointKey)
   const ends = hosts.map((host, i): PairEnd => {
     const source = standsForNode(context, host) ? keys[i] : undefined
     return { ...host, source, subnet: host.subnetText }
   })
-  const findRequirement = createRequirementLookup(context, solver, hosts, gateways, keys)
+  const findRequirement = createRequirementLookup(context, list, hosts, gateways, keys)
   const targets = hosts.map(
     (host, i): PairTarget => ({
       ip: host.ip,
@@ -38,7 +38,7 @@ export function groupHosts(context: PairContext, hosts: readonly AttachedHost[],
     }),
   )
   const gatewayEnds = gateways.map((gateway) => ({ ...gateway, source: undefined, tenant: gateway.vrf }))
-  return new PairGroup(solver, [...ends, ...gatewayEnds], targets)
+  return new PairGroup(list, [...ends, ...gatewayEnds], targets)
 }
 
 /**
@@ -46,12 +46,12 @@ export function groupHosts(context: PairContext, hosts: readonly AttachedHost[],
  */
 function createRequirementLookup(
   context: PairContext,
-  solver: FlowSolver,
+  list: SourceList,
   hosts: readonly AttachedHost[],
   gateways: readonly FlowEndpoint[],
   keys: readonly DestinationKey<'host'>[],
 ): (host: AttachedHost, key: DestinationKey) => Requirement {
-  const names = new SourceNames<BaselineSource>(solver.sources.map((_, i) => keys[i]))
+  const names = new SourceNames<BaselineSource>(list.items.map((_, i) => keys[i]))
   const gatewayIndexes = new Map(gateways.map((gateway, i) => [toKey(gateway), hosts.length + i]))
   const tenantBySubnet = new Map(
     hosts.flatMap(({ subnetText, tenant }) => (tenant ? [[subnetText, tenant] as const] : [])),
@@ -61,7 +61,7 @@ function createRequirementLookup(
     for (const [name, indexes] of Map.groupBy(hosts.keys(), (i) => toGroup(hosts[i]!)))
       groups.set(
         name,
-        indexes.reduce((set, i) => set.add(i), solver.createSet()),
+        indexes.reduce((set, i) => set.add(i), list.createSet()),
       )
     return (host: AttachedHost) => groups.get(toGroup(host))!
   }
@@ -69,8 +69,8 @@ function createRequirementLookup(
     ({ tenant, subnetText }) => `${tenant ?? tenantBySubnet.get(subnetText)} ${subnetText}`,
   )
   const findTenant = indexHosts(({ tenant }) => tenant)
-  const strays = findStraySources(context, hosts, solver.sources.length)
-  const answered = SourceSet.of(solver.sources, (_, i) => i < hosts.length)
+  const strays = findStraySources(context, hosts, list.items.length)
+  const answered = SourceSet.of(list.items, (_, i) => i < hosts.length)
   const create = (host: AttachedHost, remembered: SourceSet): Requirement => {
     const peers = findSubnet(host).clone()
     for (const gateway of host.gateways)

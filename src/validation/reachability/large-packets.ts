@@ -1,20 +1,31 @@
 import type { Diagnosis } from '../../contracts/alerts/diagnosis.ts'
+import { formatPort } from '../../network/cabling/ports.ts'
 import { EvaluationContext } from '../../network/evaluate/context.ts'
 import { Deadline } from '../../network/evaluate/deadline.ts'
-import { type BlackHole, evaluatePathMtus } from '../../network/evaluate/path-mtu.ts'
+import { type BlackHole, evaluatePathMtus, type PathMtuResult } from '../../network/evaluate/path-mtu.ts'
 import { evaluateSizeFilters, type SizeDrop } from '../../network/evaluate/size-filters.ts'
-import type { SizeGap } from '../../network/evaluate/tcp-segments.ts'
+import { isAgentless, type SizeGap } from '../../network/evaluate/tcp-segments.ts'
 import { listAgentlessEndpoints, recallAgentless } from '../../network/expectations/agentless-endpoints.ts'
-import { Baseline } from '../../network/expectations/baseline.ts'
+import { Baseline, formatLossId, type Loss } from '../../network/expectations/baseline.ts'
+import type { Observations } from '../../network/expectations/baseline-learner.ts'
+import {
+  listMtuKeys,
+  type MtuKey,
+  observeEdgeMtus,
+  sampleAgentlessHosts,
+  toEdgeMemory,
+} from '../../network/expectations/edge-mtus.ts'
 import { selectReachabilityRows } from '../../network/expectations/load-rows.ts'
 import { getFact, identifyStop } from '../../network/forwarding/stop-traits.ts'
-import { type FlowEndpoint, getEndpointName } from '../../network/graph/endpoints.ts'
+import { type FlowEndpoint, getEndpointName, type HostEndpoint } from '../../network/graph/endpoints.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
+import type { EdgeMemory } from '../../network/state/edge-memory.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 import { WHOLE_NETWORK } from '../engine/evaluate.ts'
 import { toFinding, toUnknownOutcome } from '../engine/row-tests.ts'
 import type { CheckTest, TestFinding } from '../engine/types.ts'
+import { findLoweredMtus } from './lowered-mtus.ts'
 import { CONVERGENCE_TIME_MS } from './required-pairs.ts'
 
 const MAX_DURATION_MS = 5000
@@ -23,6 +34,7 @@ const IP_VERSIONS = [4, 6] as const
 const GAP_REASONS = {
   'too-many-hosts': 'too many hosts depend on an MSS clamp to check their large packets',
   'too-many-paths': 'there are too many paths to check the large packets that it may drop',
+  'assumed-mtu': 'it is an MTU black hole for hosts without an agent, unless their MTU is small enough',
   unverified: 'a filter drops its ICMP errors, and no MSS clamp can be verified on the paths across it',
 } as const
 
@@ -36,12 +48,14 @@ export const largePacketsTest: CheckTest = {
     const deadline = new Deadline(MAX_DURATION_MS)
     const { losses, gaps } = evaluateSizes(snapshot, deadline)
     const lossesByNode = Map.groupBy(losses, ({ hostname }) => hostname)
+    const lowered = findLoweredMtus(findPaths(snapshot).network, Baseline.of(snapshot.baseline))
     const gapsByNode = Map.groupBy(gaps, ({ hostname }) => hostname)
     const late = deadline.isMissed
       ? toUnknownOutcome('some paths were not evaluated in time', 'deadline').findings
       : []
     return (hostname) => {
       const findings = (lossesByNode.get(hostname) ?? []).map(describeLoss)
+      if (lowered.has(hostname)) findings.push(lowered.get(hostname)!)
       const reasons = new Set(gapsByNode.get(hostname)?.map(({ why }) => why))
       return { checked: findings.length, findings: [...findings, ...late, ...[...reasons].map(describeGap)] }
     }
@@ -51,7 +65,7 @@ export const largePacketsTest: CheckTest = {
 /** A limit never passes. A device without an agent is only stated, as in the other tests of paths. */
 function describeGap(why: SizeGap['why']): TestFinding {
   const finding = toFinding({ unknown: GAP_REASONS[why] }, WHOLE_NETWORK)
-  return why === 'unverified' ? { ...finding, isAdvisory: true } : finding
+  return why === 'unverified' || why === 'assumed-mtu' ? { ...finding, isAdvisory: true } : finding
 }
 
 /** What one rule, or one interface, costs. */
@@ -64,6 +78,8 @@ interface SizeLoss {
   readonly sources: readonly FlowEndpoint[]
   readonly targets: readonly FlowEndpoint[]
   readonly otherNodes: readonly string[]
+  /** Set if it rests on the baseline, and so can be accepted. */
+  readonly expected?: readonly MtuKey[] | undefined
 }
 
 function evaluateSizes(
@@ -74,7 +90,8 @@ function evaluateSizes(
   const { graphs, endpoints } = paths
   // Both faults take a packet filter. `check mtu` finds the links that lose large frames by themselves.
   if (!graphs.hasFilters) return { losses: [], gaps: [] }
-  const agentless = recallAgentless(paths, Baseline.of(snapshot.baseline))
+  const baseline = Baseline.of(snapshot.baseline)
+  const agentless = recallAgentless(paths, baseline)
   const context = new EvaluationContext(snapshot, paths, agentless.gateways, hasTime)
   const listEnds = () => [
     ...endpoints.routers.filter(({ isPrimary }) => isPrimary),
@@ -87,17 +104,55 @@ function evaluateSizes(
   const ends = readsSizes ? listEnds() : undefined
   const filters = ends ? IP_VERSIONS.map((version) => evaluateSizeFilters(context, ends, version)) : []
   const drops = filters.flatMap((result) => result.drops)
-  const pathMtus = IP_VERSIONS.map((version) => evaluatePathMtus(context, endpoints.hosts, version))
+  const pathMtus = evaluateBlackHoles(context, endpoints.hosts, baseline.edges)
+  const losses = [...Map.groupBy(drops, ({ end }) => identifyStop(end.stop)).values()].map(toFilterLoss)
+  const gaps = [...filters, ...pathMtus].flatMap((result) => result.gaps)
   const holes = pathMtus.flatMap(({ blackHoles }) => blackHoles)
-  const losses = [
-    ...Map.groupBy(drops, ({ end }) => identifyStop(end.stop))
-      .values()
-      .map(toFilterLoss),
-    ...Map.groupBy(holes, ({ hop }) => `${hop.hostname} ${hop.outRouterIf}`)
-      .values()
-      .map(toBlackHoleLoss),
-  ]
-  return { losses, gaps: [...filters, ...pathMtus].flatMap(({ gaps }) => gaps) }
+  for (const atPort of Map.groupBy(holes, ({ hop }) => `${hop.hostname} ${hop.outRouterIf}`).values()) {
+    const loss = findBlackHoleLoss(atPort, baseline)
+    if (loss) losses.push(loss)
+    else gaps.push({ hostname: atPort[0]!.hop.hostname, why: 'assumed-mtu' })
+  }
+  return { losses, gaps }
+}
+
+function evaluateBlackHoles(
+  context: EvaluationContext,
+  monitored: readonly HostEndpoint[],
+  edges: EdgeMemory,
+): PathMtuResult[] {
+  const hosts = [...monitored, ...sampleAgentlessHosts(edges, monitored)]
+  return IP_VERSIONS.map((version) => evaluatePathMtus(context, hosts, version))
+}
+
+/**
+ * Adds the sizes that the ports toward devices without an agent carry.
+ * @param observations has those devices
+ * @returns false if the time did not suffice
+ */
+export function observeLargePackets(snapshot: NetworkState, observations: Observations): boolean {
+  const deadline = new Deadline(MAX_DURATION_MS)
+  const paths = findPaths(snapshot)
+  const edges = toEdgeMemory(observations)
+  const context = new EvaluationContext(snapshot, paths, edges.gateways, deadline.hasTime)
+  const isSearched = paths.graphs.hasFilters && edges.hosts.length > 0
+  const blocked = (isSearched ? evaluateBlackHoles(context, paths.endpoints.hosts, edges) : [])
+    .flatMap(({ blackHoles }) => blackHoles)
+    .flatMap(({ alike, behind }) => [...alike, ...behind].filter(isAgentless))
+  observeEdgeMtus(paths.network, Baseline.of(snapshot.baseline), observations, edges, blocked)
+  return !deadline.isMissed
+}
+
+/** A host without an agent may have a small MTU on purpose, so its black hole is a loss only if it is new. */
+function findBlackHoleLoss(holes: readonly BlackHole[], baseline: Baseline): SizeLoss | undefined {
+  const listAssumed = ({ alike, receiver }: BlackHole) => [alike[0]!, receiver].filter(isAgentless)
+  const keysByPort = Map.groupBy(listMtuKeys(baseline), formatPort)
+  const lost = holes.filter((hole) => listAssumed(hole).every((host) => keysByPort.has(formatPort(host))))
+  if (lost.length === 0) return undefined
+  const loss = toBlackHoleLoss(lost)
+  if (lost.some((hole) => listAssumed(hole).length === 0)) return loss
+  const hosts = lost.flatMap(({ alike, behind }) => [...alike, ...behind].filter(isAgentless))
+  return { ...loss, expected: [...new Set(hosts.flatMap((host) => keysByPort.get(formatPort(host)) ?? []))] }
 }
 
 function toFilterLoss(drops: readonly SizeDrop[]): SizeLoss {
@@ -128,7 +183,9 @@ function toBlackHoleLoss(holes: readonly BlackHole[]): SizeLoss {
   }
 }
 
-function describeLoss({ subject, title, cause, sources, targets, otherNodes }: SizeLoss): TestFinding {
+function describeLoss(loss: SizeLoss): TestFinding {
+  const { subject, title, cause, sources, targets, otherNodes, expected } = loss
+  const losses = expected?.map((key): Loss => [key, [key.hostname]])
   const listNames = (ends: readonly FlowEndpoint[]) => [...new Set(ends.map(getEndpointName))]
   const from = listNames(sources)
   const diagnosis: Diagnosis = {
@@ -144,9 +201,13 @@ function describeLoss({ subject, title, cause, sources, targets, otherNodes }: S
   }
   return {
     verdict: 'failed',
-    about: { example: `${from[0]} to ${targets[0]!.ip}` },
+    about: {
+      example: `${from[0]} to ${targets[0]!.ip}`,
+      ...(losses && { lossId: formatLossId(subject, losses) }),
+    },
     reason: `large TCP packets from ${formatShortList(from)} are lost: ${cause}`,
     namedNodes: otherNodes,
+    ...(losses && { listLosses: () => losses }),
     listParts: () => [{ subject, diagnosis }],
   }
 }

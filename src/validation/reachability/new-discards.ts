@@ -125,7 +125,7 @@ function followPart(
     end: { ...whole.end, ip, name },
     repliers: [...exits.keys()],
   }
-  const part = new PairGroup(context.graphs.getSolver(exits, getIpVersion(ip)), exits, [target])
+  const part = new PairGroup(context.graphs.getSourceList(exits, getIpVersion(ip)), exits, [target])
   const tally = new CulpritTally(context.snapshot, [])
   const outputs = { tally, observations: undefined, neverWorked: undefined, mislearned: undefined }
   evaluateGroups({ ...context, ...outputs }, groups, [part])

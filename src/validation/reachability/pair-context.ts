@@ -75,16 +75,16 @@ export function reportPairs(
   { end, members, required, memory, isReply }: PairFailure,
 ): SourceSet {
   const { snapshot } = context
-  const { solver } = expectation.from
+  const { list } = expectation.from
   // A gap is named by its address, and a polled device's verdict depends on that.
   const isReportedOnce = snapshot.polledHostnames.length === 0 && !isGap(end.stop, snapshot)
-  const reported = solver.createSet()
+  const reported = list.createSet()
   for (const [first, ...others] of isReportedOnce ? [targets] : targets.map((target) => [target])) {
     const flow = {
       end,
       destination: first!.end,
       peers: others.map(({ end: destination, key }) => ({ destination, key })),
-      sources: solver.sources,
+      sources: list.items,
       members,
       ...(isReply && { isReply }),
     }

@@ -7,7 +7,7 @@ import { toAddressKey } from '../../network/expectations/baseline-keys.ts'
 import { MAX_REENTRIES } from '../../network/forwarding/gaps.ts'
 import { getIpVersion } from '../../network/forwarding/packet.ts'
 import { getEndpointName, type HostEndpoint } from '../../network/graph/endpoints.ts'
-import { PING } from '../../network/graph/flow-solver.ts'
+import { PING } from '../../network/graph/packet-kinds.ts'
 import type { SourceSet } from '../../network/graph/source-set.ts'
 import { toEndpointKey } from './gateways.ts'
 import type { PairContext } from './pair-context.ts'
@@ -47,7 +47,7 @@ export function groupOthers(context: PairContext, hosts: readonly HostEndpoint[]
       agentless,
     })
   }
-  return new PairGroup(context.graphs.getSolver(ends, version), ends, targets)
+  return new PairGroup(context.graphs.getSourceList(ends, version), ends, targets)
 }
 
 /** Returns one expectation for each set of targets of which the same is expected. */
@@ -84,8 +84,8 @@ function toExpectation(
   const { baseline, observations } = context
   const target = targets[0]!
   const requirement = from === to ? target.requirement : undefined
-  const sources = requirement?.sources.clone() ?? from.solver.createSet()
-  const remembered = requirement?.memory?.remembered.clone() ?? from.solver.createSet()
+  const sources = requirement?.sources.clone() ?? from.list.createSet()
+  const remembered = requirement?.memory?.remembered.clone() ?? from.list.createSet()
   let learnable: SourceSet | undefined
   let isLimited = false
   if (target.isLearned) {
@@ -104,7 +104,7 @@ function toExpectation(
     sources,
     targets,
     request: PING,
-    reply: from.solver.replyKind,
+    reply: context.graphs.pingReply,
     repliers: to.repliers,
     answered: requirement?.answered ? sources.intersect(requirement.answered) : sources,
     traced: observations ? undefined : remembered,
@@ -151,5 +151,5 @@ export function groupFurtherAddresses(
     targets.push({ ip, owners: [hostname], repliers: [targets.length], key, end, isLearned: true, isVirtual })
   }
   const ends = targets.map(({ end }) => end)
-  return new PairGroup(context.graphs.getSolver(ends, version), ends, targets)
+  return new PairGroup(context.graphs.getSourceList(ends, version), ends, targets)
 }

@@ -13,7 +13,7 @@ import {
   type PlainSource,
   qualifySource,
 } from '../../network/expectations/baseline-keys.ts'
-import type { FlowSolver } from '../../network/graph/flow-solver.ts'
+import type { SourceList } from '../../network/graph/source-list.ts'
 import { SourceNames, SourceSet } from '../../network/graph/source-set.ts'
 import type { CulpritTally, PairMemory } from './culprits.ts'
 
@@ -71,10 +71,10 @@ export interface PairExpectation extends PathExpectation {
 
 export type PairTrip = RoundTrip<PairExpectation>
 
-/** The endpoints that share a solver: the routers, the hosts, or all others. */
+/** The endpoints that share a list of sources: the routers, the hosts, or all others. */
 export class PairGroup implements SenderList {
-  readonly solver: FlowSolver
-  /** By position in the solver. */
+  readonly list: SourceList
+  /** By position in the list. */
   readonly endpoints: readonly PairEnd[]
   readonly targets: readonly PairTarget[]
   /** Where the replies of its targets start. */
@@ -83,12 +83,12 @@ export class PairGroup implements SenderList {
   private readonly selections = new Map<string, SourceSet>()
 
   constructor(
-    solver: FlowSolver,
+    list: SourceList,
     endpoints: readonly PairEnd[],
     targets: readonly PairTarget[],
     repliers?: SenderList,
   ) {
-    this.solver = solver
+    this.list = list
     this.endpoints = endpoints
     this.targets = targets
     this.repliers = repliers ?? this
@@ -118,14 +118,14 @@ export class PairGroup implements SenderList {
   }
 
   listOwnIndexes({ owners }: PairTarget): number[] {
-    return owners.flatMap((name) => this.solver.listOwnIndexes(name))
+    return owners.flatMap((name) => this.list.listOwnIndexes(name))
   }
 
   /** Counts the pairs of a target with some sources, of which its own are none. */
   countPairs(tally: CulpritTally, targets: readonly PairTarget[], sources: SourceSet): void {
     const { size } = sources
     for (const target of targets) {
-      const own = target.owners.reduce((sum, name) => sum + this.solver.countOwn(sources, name), 0)
+      const own = target.owners.reduce((sum, name) => sum + this.list.countOwn(sources, name), 0)
       tally.countPairs(target.end.hostname, size - own)
     }
   }

@@ -55,12 +55,12 @@ export class RequiredPairEvaluator {
   }
 
   evaluateRequests(trip: PairTrip): void {
-    const { solver } = this.group
+    const { list } = this.group
     const { why, sources: followed } = trip.expectation.requirement!
     const { ip } = trip.targets[0]!
-    const delivered = solver.createSet()
-    const stopped = solver.createSet()
-    const reported = this.reported.get(ip)?.clone() ?? solver.createSet()
+    const delivered = list.createSet()
+    const stopped = list.createSet()
+    const reported = this.reported.get(ip)?.clone() ?? list.createSet()
     for (const path of trip.requests) {
       const end = path.gap ?? path.end
       const { hostname, stop } = end
@@ -72,7 +72,7 @@ export class RequiredPairEvaluator {
       stopped.addAll(sources)
       let members = sources
       if (isHandedOver(stop) && why !== 'hosts') {
-        const pings = this.handedOver.get(ip) ?? solver.createSet()
+        const pings = this.handedOver.get(ip) ?? list.createSet()
         // A tunnel may cross the gap that the pings between its VTEPs cross.
         if (why === 'tunnel') members = sources.subtract(pings)
         else this.handedOver.set(ip, pings.addAll(sources))
@@ -118,7 +118,7 @@ export class RequiredPairEvaluator {
   private selectRequired({ expectation, targets, hostRouted }: PairTrip, end: FlowEnd): SourceSet {
     const { why, sources, peers, strays } = expectation.requirement!
     const stop = end.stop!
-    const none = this.group.solver.createSet()
+    const none = this.group.list.createSet()
     if (why === 'tunnel') return peers
     if (why === 'hosts') {
       // A firewall may also keep the hosts of one subnet apart.
@@ -142,7 +142,7 @@ export class RequiredPairEvaluator {
   private evaluateReplies(trip: PairTrip, delivered: SourceSet): SourceSet {
     const { context, group } = this
     const memory = recall(trip)!
-    const unanswered = group.solver.createSet()
+    const unanswered = group.list.createSet()
     for (const reply of trip.replies) {
       const { verdict, gap, isDoubtful, isTranslated } = reply
       const end = reply.end as FlowStop
@@ -162,7 +162,7 @@ export class RequiredPairEvaluator {
           const learned = memory.names.toNames(members.intersect(memory.remembered))
           for (const { key } of targets) context.mislearned?.push([key, learned])
         } else if (!isDoubtful) {
-          const failure = { end, members, required: group.solver.createSet(), isReply: true } as const
+          const failure = { end, members, required: group.list.createSet(), isReply: true } as const
           const repliers = targets.map((target) => ({ ...target, end: this.findReplier(target, reply) }))
           reportPairs(context, { ...trip, targets: repliers }, { ...failure, memory })
         }
@@ -181,17 +181,17 @@ export class RequiredPairEvaluator {
     reply: ReplyVerdict,
     sources: SourceSet,
   ): (readonly [targets: readonly PairTarget[], sources: SourceSet])[] {
-    const { solver, endpoints } = this.group
+    const { list, endpoints } = this.group
     const byReported = Map.groupBy(sources.list(), (i) => this.reported.get(endpoints[i]!.ip))
     return [...byReported].flatMap(([reported, indexes]) => {
       const targets = trip.targets.filter((target) => {
         const { hostname, ip } = this.findReplier(target, reply)
-        const asSource = reported && solver.findSource(hostname, ip)
+        const asSource = reported && list.findSource(hostname, ip)
         if (asSource === undefined || !reported!.has(asSource)) return true
         if (this.context.onMirroredLoss) for (const i of indexes) this.noteMirrored(trip, target, i, asSource)
         return false
       })
-      return targets.length > 0 ? [[targets, indexes.reduce((set, i) => set.add(i), solver.createSet())]] : []
+      return targets.length > 0 ? [[targets, indexes.reduce((set, i) => set.add(i), list.createSet())]] : []
     })
   }
 

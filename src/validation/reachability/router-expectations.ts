@@ -7,7 +7,7 @@ import { toRouterKey, toVtepSource } from '../../network/expectations/baseline-k
 import { getIpVersion, VXLAN_UDP_PORT } from '../../network/forwarding/packet.ts'
 import type { FlowEndpoint } from '../../network/graph/endpoints.ts'
 import { listRouterSources, type RouterEndpoint } from '../../network/graph/endpoints.ts'
-import { toUdpKind } from '../../network/graph/flow-solver.ts'
+import { toUdpKind } from '../../network/graph/packet-kinds.ts'
 import { SourceNames, SourceSet } from '../../network/graph/source-set.ts'
 import { ipRuleTable } from '../../tables/l3/ip-rule.ts'
 import type { PairContext } from './pair-context.ts'
@@ -18,7 +18,7 @@ export function groupRouters(context: PairContext, version: 4 | 6): PairGroup {
   const { graphs, baseline } = context
   const endpoints = context.endpoints.routers.filter(({ ip }) => getIpVersion(ip) === version)
   const senders = listRouterSources(context.endpoints, version)
-  const solver = graphs.getSolver(senders, version)
+  const list = graphs.getSourceList(senders, version)
   const names = new SourceNames<BaselineSource>(
     senders.map(({ hostname, isPrimary }) => (isPrimary ? hostname : toVtepSource(hostname))),
   )
@@ -39,8 +39,8 @@ export function groupRouters(context: PairContext, version: 4 | 6): PairGroup {
       requirement: { why: 'routers', sources, peers: findTunnelPeers(owners), memory },
     }
   })
-  const repliers = { solver: graphs.getSolver(endpoints, version), endpoints }
-  return new PairGroup(solver, senders.map(toPairEnd), targets, repliers)
+  const repliers = { list: graphs.getSourceList(endpoints, version), endpoints }
+  return new PairGroup(list, senders.map(toPairEnd), targets, repliers)
 }
 
 const toPairEnd = (router: RouterEndpoint): PairEnd => ({
@@ -57,7 +57,7 @@ export const hasProtocolRules = ({ graphs, snapshot }: PairContext): boolean =>
 /** Expects the outer packets of VXLAN to arrive at each VTEP. */
 export function listTunnelExpectations(context: PairContext, routers: PairGroup): PairExpectation[] {
   return routers.targets.flatMap((target) => {
-    const peers = routers.solver.withoutOwn(target.requirement!.peers, target.owners)
+    const peers = routers.list.withoutOwn(target.requirement!.peers, target.owners)
     if (peers.isEmpty) return []
     return [...listVtepPorts(context, target.end)].map((port) => ({
       from: routers,

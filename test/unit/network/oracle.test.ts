@@ -8,7 +8,7 @@ import { RuleEvaluator } from '../../../src/network/expectations/intent/rule-eva
 import { RulePlanner } from '../../../src/network/expectations/intent/rule-plan.ts'
 import { createPrefixFateLookup } from '../../../src/network/expectations/prefix-fates.ts'
 import {
-  createRouteSolvers,
+  createRouterLookup,
   getExampleAddress,
   RoutePathFollower,
 } from '../../../src/network/expectations/route-paths.ts'
@@ -214,7 +214,8 @@ function compareRoutes({ network, snapshot, oracle, verify }: Comparison): void 
   // The interface by which a packet comes back may drop it before it loops.
   const mayDropLoop = ['ruleset', 'forwarding'].some((table) => network.rows(table).length > 0)
   const certainCodes = ['rule-discards', ...(mayDropLoop ? [] : ['routing-loop'])]
-  const [follower, getSolver] = [new RoutePathFollower(snapshot, paths), createRouteSolvers(snapshot, paths)]
+  const follower = new RoutePathFollower(snapshot, paths)
+  const getRouters = createRouterLookup(snapshot, paths)
   for (const version of network.versions)
     for (const text of new Set([
       OUTSIDE_PREFIXES[version],
@@ -223,7 +224,7 @@ function compareRoutes({ network, snapshot, oracle, verify }: Comparison): void 
       const prefix = paths.network.routes.registry.register(text)!
       const { failures } = follower.follow({ vrf: 'default', prefix })!
       const findFate = createPrefixFateLookup(paths, prefix, text !== OUTSIDE_PREFIXES[version])
-      for (const source of getSolver('default', version).sources) {
+      for (const source of getRouters('default', version).items) {
         const traced = oracle.trace(source, getExampleAddress(prefix))
         const describe = () => `${source.hostname} to ${text}: ${formatSet(traced.map(formatPath))}`
         if (failures.some(({ nodes }) => nodes.includes(source.hostname)))

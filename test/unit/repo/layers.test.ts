@@ -214,8 +214,9 @@ describe('single responsibility', () => {
   const listMatching = (directories: RegExp, code: RegExp) =>
     files.filter((file) => directories.test(file) && code.test(readFileSync(join(root, file), 'utf8')))
 
-  it('the checks leave the solver to the evaluator', () => {
-    expect(listMatching(/^src\/(validation|query)\//, /\.solve\w*\(/)).toEqual([])
+  it('only the evaluator calls the solver', () => {
+    const others = /^src\/(?!network\/(graph|evaluate)\/)/
+    expect(listMatching(others, /flow-solver\.ts|\.(get|find)\w*Solver\(/)).toEqual([])
   })
 
   it('only the evaluator and the trace follow a packet path by path', () => {
@@ -229,6 +230,10 @@ describe('single responsibility', () => {
     expect(listMatching(/^src\/(network|validation)\//, /WeakMap/)).toEqual([
       'src/network/memo/identity-cache.ts',
     ])
+  })
+
+  it('the model stamps its changes only in the memo', () => {
+    expect(listMatching(/^src\/network\//, /\bchangedAt\b/)).toEqual(['src/network/memo/memo.ts'])
   })
 
   it('the cts-auth API polls its peers in one module', () => {

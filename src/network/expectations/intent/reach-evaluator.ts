@@ -137,7 +137,7 @@ export class ReachEvaluator {
     pairs.result.exit ??= ended[0].stop!.exit!
     if (!pairs.plan.rule.protocol || isPrivate(destination.ip)) return
     const graph = context.graphs.getGraph(destination.ip)
-    const drops = listDropsBeforeExit(context, pairs.clients.solver, graph, ended, packet.request)
+    const drops = listDropsBeforeExit(context, pairs.clients.list, graph, ended, packet.request)
     for (const [end, some] of drops)
       pairs.add(
         pairs.toProblem(toPairResult(end as FlowStop, 'if it comes back, '), some, destination, packet),
@@ -154,7 +154,9 @@ export class ReachEvaluator {
     const { pairs } = this
     const isForwarded = end.stop && isFilterDrop(end.stop) && !this.owns(end.hostname, destination.ip)
     const local = pairs.clients.toSet(
-      isForwarded ? pairs.clients.list(members).filter((one) => isBypassed(one, destination.ip, end)) : [],
+      isForwarded
+        ? pairs.clients.listMembers(members).filter((one) => isBypassed(one, destination.ip, end))
+        : [],
     )
     const reason = `it has no agent, and is in the subnet of ${destination.ip}`
     pairs.add(pairs.toProblem({ verdict: 'unknown', reason }, local, destination, packet))
@@ -196,7 +198,7 @@ export class ReachEvaluator {
   ): void {
     const { hostname, stop } = end
     if (!stop || (isSegment && !isSizeDrop(stop))) return
-    for (const source of this.pairs.clients.list(sources)) {
+    for (const source of this.pairs.clients.listMembers(sources)) {
       const isFollowed = ({ repliers }: RuleDestination) =>
         !isBypassed(repliers[0]!, source.ip, end) || this.owns(hostname, source.ip)
       const destinations = targets.map(({ destination }) => destination).filter(isFollowed)

@@ -9,8 +9,8 @@ import { getTransport } from '../../forwarding/packet.ts'
 import { getFact } from '../../forwarding/stop-traits.ts'
 import type { FlowEnd } from '../../graph/elements.ts'
 import { getEndpointName } from '../../graph/endpoints.ts'
-import type { PacketKind } from '../../graph/filter-guards.ts'
 import type { GraphStore } from '../../graph/graph-store.ts'
+import type { PacketKind } from '../../graph/packet-kinds.ts'
 import type { NetworkPaths } from '../../graph/path-model.ts'
 import { IdentityCache, memoizeByIdentity } from '../../memo/identity-cache.ts'
 import type { ReadSet } from '../../memo/memo.ts'
@@ -47,6 +47,10 @@ const isCurrent = ({ ends, reads }: KeptPass, current: readonly unknown[]): bool
 /** Follows the packets of rules. */
 export class RuleEvaluator {
   private readonly context: EvaluationContext
+  /**
+   * What leaves for a router without an agent may get anywhere, so a `never` rule is not followed past it.
+   */
+  private readonly neverContext: EvaluationContext
   private readonly lag: LagDetector
   private readonly senders: SenderIndex
   private readonly packets: PacketSampler
@@ -56,6 +60,7 @@ export class RuleEvaluator {
   constructor(snapshot: NetworkState, paths: NetworkPaths, plans: readonly RulePlan[]) {
     const { hasTime } = this.deadline
     this.context = new EvaluationContext(snapshot, paths, paths.network.recall().gateways, hasTime)
+    this.neverContext = EvaluationContext.withinAgents(snapshot, paths)
     this.lag = paths.network.createLagDetector(snapshot)
     this.senders = new SenderIndex(paths, plans)
     this.packets = new PacketSampler(snapshot, paths)
@@ -72,7 +77,7 @@ export class RuleEvaluator {
     const ends = [...plan.sources, ...plan.destinations.map(({ owner }) => owner)]
     const known = passes.find(key)
     if (known && isCurrent(known, ends)) {
-      // The routes back to a source are watched only while a solver has it.
+      // The routes back to a source are watched only while a list of sources has it.
       for (const { version } of plan.destinations) this.senders.get(plan, version)
       return { ...plan, pairs: known.pairs, problems: [], skipped: [], samples: [] }
     }
@@ -116,7 +121,12 @@ export class RuleEvaluator {
     for (const destination of pairs.destinations) {
       if (!pairs.hasTime([destination])) continue
       const [reported, suspects] = [pairs.clients.toSet([]), pairs.clients.toSet([])]
-      for (const [end, members] of pairs.listEnds(destination, destination.ip, packet.request)) {
+      for (const [end, members] of pairs.listEnds(
+        this.neverContext,
+        destination,
+        destination.ip,
+        packet.request,
+      )) {
         const found = pairs.doubtSource(end, members) ?? evaluateNever(end, destination)
         if (!found) continue
         const problem = pairs.toProblem(found, members, destination, packet)
@@ -124,7 +134,9 @@ export class RuleEvaluator {
         pairs.add(isCertain ? problem : search.confirmDelivery(problem, getTransport(packet.request)))
         reported.addAll(members)
       }
-      for (const [end, members] of coversAll ? pairs.listEnds(destination, destination.ip, ANY_PACKET) : [])
+      for (const [end, members] of coversAll
+        ? pairs.listEnds(this.neverContext, destination, destination.ip, ANY_PACKET)
+        : [])
         if (evaluateNever(end, destination)) suspects.addAll(members.subtract(reported))
       if (!suspects.isEmpty)
         pairs.add(search.confirmOthers(pairs.toProblem(SUSPECTED, suspects, destination)))
@@ -136,7 +148,7 @@ export class RuleEvaluator {
     for (const entrance of entrances) {
       const { ip, destination } = entrance
       if (destination.version !== version || !pairs.hasTime([destination])) continue
-      for (const [end, members] of pairs.listEnds(destination, ip, ANY_PACKET)) {
+      for (const [end, members] of pairs.listEnds(this.neverContext, destination, ip, ANY_PACKET)) {
         if (!mayEnter(entrance, end.translatedTo ?? ip, end.stop)) continue
         const problem = { ...pairs.toProblem(SUSPECTED, members, destination), entrance: ip }
         // NAT can turn any port into a forbidden one.

@@ -2,8 +2,8 @@ import { ALL_PORTS, type IntentRule, parsePortRange } from '../../../contracts/s
 import { ipRuleTable } from '../../../tables/l3/ip-rule.ts'
 import { listPortBounds, type Ruleset } from '../../filtering/ruleset.ts'
 import type { Transport } from '../../forwarding/packet.ts'
-import type { PacketKind } from '../../graph/filter-guards.ts'
-import { PING, PING_REPLY, toPacketKind } from '../../graph/flow-solver.ts'
+import type { PacketKind } from '../../graph/packet-kinds.ts'
+import { PING, PING_REPLY, toPacketKind } from '../../graph/packet-kinds.ts'
 import type { NetworkPaths } from '../../graph/path-model.ts'
 import type { NetworkState } from '../../state/network-state.ts'
 

@@ -1,9 +1,12 @@
+import type { EvaluationContext } from '../../evaluate/context.ts'
 import type { Deadline } from '../../evaluate/deadline.ts'
 import type { EndedSources } from '../../evaluate/gap-crossing.ts'
+import { evaluateOneWay } from '../../evaluate/one-way.ts'
 import type { NetworkExit } from '../../forwarding/path.ts'
 import { getFact } from '../../forwarding/stop-traits.ts'
 import type { FlowEnd, FlowStop } from '../../graph/elements.ts'
-import type { PacketKind } from '../../graph/filter-guards.ts'
+import type { PacketKind } from '../../graph/packet-kinds.ts'
+import { withAnyTtl } from '../../graph/packet-kinds.ts'
 import type { SourceSet } from '../../graph/source-set.ts'
 import type { RulePacket } from './rule-packets.ts'
 import type { RuleDestination, RuleProblem } from './rule-parts.ts'
@@ -46,7 +49,7 @@ export class RulePairs {
   private readonly deadline: Deadline
 
   constructor(plan: RulePlan, { clients, servers }: RuleSides, result: RuleResult, deadline: Deadline) {
-    const { version } = clients.solver.list
+    const { version } = clients.list
     const sources = plan.sources.filter((one) => one.version === version)
     this.plan = plan
     this.result = result
@@ -72,9 +75,18 @@ export class RulePairs {
   }
 
   /** Lists the ends of the packets to an address, with the sources on other nodes that end there. */
-  listEnds(destination: RuleDestination, ip: string, kind: PacketKind): EndedSources[] {
-    const { ends } = this.clients.solver.solve(ip, this.selectSenders(destination), kind)
-    return [...ends].flatMap(([end, ended]) => {
+  listEnds(
+    context: EvaluationContext,
+    destination: RuleDestination,
+    ip: string,
+    kind: PacketKind,
+  ): EndedSources[] {
+    const transmission = {
+      senders: this.clients,
+      sources: this.selectSenders(destination),
+      kind: withAnyTtl(kind),
+    }
+    return evaluateOneWay(context, transmission, { ip, owners: [] }).flatMap(({ end, sources: ended }) => {
       const others = this.withoutOwn(ended, getOwnName(destination))
       const members = end.stop ? others : this.withoutOwn(others, end.hostname)
       return members.isEmpty ? [] : [[end, members] as const]
@@ -100,7 +112,7 @@ export class RulePairs {
       port: packet?.request.transport?.destinationPort,
       pairs: members.size,
       example: { source: clients.getFirst(members), destination },
-      listSources: () => clients.list(members),
+      listSources: () => clients.listMembers(members),
       listDestinations: () => [destination],
     }
   }
@@ -115,7 +127,7 @@ export class RulePairs {
   }
 
   withoutOwn(sources: SourceSet, name: string | undefined): SourceSet {
-    return name === undefined ? sources : sources.without(this.clients.solver.listOwnIndexes(name))
+    return name === undefined ? sources : sources.without(this.clients.list.listOwnIndexes(name))
   }
 }
 

@@ -1,16 +1,16 @@
 import { formatService } from '../../../contracts/settings/intent.ts'
 import type { SenderList } from '../../evaluate/expectation.ts'
-import type { FlowSolver } from '../../graph/flow-solver.ts'
 import type { NetworkPaths } from '../../graph/path-model.ts'
+import type { SourceList } from '../../graph/source-list.ts'
 import type { SourceSet } from '../../graph/source-set.ts'
 import type { RuleSource } from './rule-parts.ts'
 import type { RulePlan } from './rule-plan.ts'
 
 const toKey = ({ hostname, vrf, ip, ingress }: RuleSource) => `${hostname} ${vrf} ${ip} ${ingress}`
 
-/** Senders of one IP version, and the solver that follows their packets. */
+/** The senders of some rules, in one IP version. */
 export class RuleSenders implements SenderList {
-  readonly solver: FlowSolver
+  readonly list: SourceList
   readonly endpoints: readonly RuleSource[]
   readonly isSparse = true
   private readonly indexes: ReadonlyMap<string, number>
@@ -19,7 +19,7 @@ export class RuleSenders implements SenderList {
     const byKey = new Map(all.filter((one) => one.version === version).map((one) => [toKey(one), one]))
     this.endpoints = [...byKey.values()]
     this.indexes = new Map(byKey.keys().map((key, i) => [key, i]))
-    this.solver = paths.graphs.getSolver(this.endpoints, version)
+    this.list = paths.graphs.getSourceList(this.endpoints, version)
   }
 
   findIndex(sender: RuleSource): number {
@@ -27,7 +27,7 @@ export class RuleSenders implements SenderList {
   }
 
   toSet(senders: readonly RuleSource[]): SourceSet {
-    const set = this.solver.createSet()
+    const set = this.list.createSet()
     for (const sender of senders) set.add(this.findIndex(sender))
     return set
   }
@@ -36,7 +36,7 @@ export class RuleSenders implements SenderList {
     return this.endpoints[set.findFirst()!]!
   }
 
-  list(set: SourceSet): RuleSource[] {
+  listMembers(set: SourceSet): RuleSource[] {
     return set.list().map((i) => this.endpoints[i]!)
   }
 }
@@ -47,7 +47,7 @@ export interface RuleSides {
   readonly servers: RuleSenders
 }
 
-/** A solver describes each of its senders once per kind of packet, so each service has solvers of its own. */
+/** Each sender of a list is described once per kind of packet, so each service has lists of its own. */
 export class SenderIndex {
   private readonly paths: NetworkPaths
   private readonly plans: ReadonlyMap<string, readonly RulePlan[]>

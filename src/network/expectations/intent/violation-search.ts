@@ -37,8 +37,8 @@ export function mayEnter(
 }
 
 /**
- * Confirms with traces what the solver suspects of one `never` rule. The solver passes the filter rules that
- * it cannot evaluate, and a violation needs a path that is certain.
+ * Confirms with traces what the evaluator suspects of one `never` rule. The evaluator passes the filter rules
+ * that it cannot evaluate, and a violation needs a path that is certain.
  */
 export class ViolationSearch {
   private readonly network: ForwardingView
@@ -50,7 +50,7 @@ export class ViolationSearch {
     this.deadline = deadline
   }
 
-  /** @param problem has packets that the solver delivers */
+  /** @param problem has packets that the evaluator delivers */
   confirmDelivery(problem: RuleProblem, transport: Transport): RuleProblem {
     const { destination } = problem.example
     let filtered: string | undefined
@@ -135,8 +135,9 @@ export class ViolationSearch {
 
   /** Yields the paths that are not dropped, until the search is exhausted. */
   private *trace(source: RuleSource, destination: string, transport: Transport): Generator<TracePath> {
-    const packet = { source: source.interface === undefined ? undefined : source.ip, destination, transport }
-    // A small TTL protects nothing, because a sender may choose another.
+    const from = source.interface === undefined ? undefined : source.ip
+    // A TTL protects nothing for certain, because a sender may choose another.
+    const packet = { source: from, destination, transport, hasAnyTtl: true } as const
     for (const path of followPaths(this.network, source, packet)) {
       this.remainingSteps--
       if (this.isExhausted) return

@@ -174,6 +174,65 @@ describe('a path that is smaller than its hosts', () => {
   })
 })
 
+describe('hosts without an agent', () => {
+  /** site1 and site2 are routers, and only h1 has an agent. */
+  function createBranch(forward) {
+    const network = createSites({ forward }).drop('lldp', ({ row }) => row.peerHostname === 'h2')
+    for (const site of ['site1', 'site2'])
+      network.put('bgp', site, { vrf: 'default', peerName: 'tun0', state: 'established' })
+    for (const table of ['link', 'address', 'neighbor', 'route', 'lldp'])
+      network.drop(table, ({ hostname }) => hostname === 'h2')
+    network.agents.delete('h2')
+    return network
+  }
+
+  it('page when their path loses its clamp, until that is accepted', async () => {
+    const pages = await listPages(
+      () => createBranch([CLAMP]),
+      () => createBranch([]),
+    )
+    expect(pages).toEqual([expect.stringMatching(/^CRITICAL site1 tun0 is an MTU black hole/)])
+    const network = (await createBranch([CLAMP]).learn()).drop(
+      'ruleset',
+      ({ hostname }) => hostname === 'site2',
+    )
+    expect((await network.editBaseline({ accept: 'all' })).accepted).toHaveLength(1)
+    expect(await listReasons(await network.learn())).toEqual([])
+  })
+
+  it('are only stated if they have never had a clamp, since their MTU may be small', async () => {
+    const network = await (await createBranch([]).learn()).learn()
+    const snapshot = await loadReachability({ store: network.reader() }, NOW)
+    expect(largePacketsTest.createEvaluator(snapshot)('site1').findings).toMatchObject([
+      { verdict: 'unknown', isAdvisory: true, reason: expect.stringContaining('unless their MTU is small') },
+    ])
+  })
+
+  it.for([[['br10', 'swp7', 'swp8']], [['swp9']]])(
+    'are warned about when the MTU of %j falls',
+    async ([ports]) => {
+      const lower = (network) =>
+        ports.reduce((one, port) => one.change('leaf02', port, { mtu: 1300 }), network)
+      expect(await listPages(createEdgeNetwork, lower)).toEqual([
+        expect.stringMatching(
+          `^WARNING cannot verify large packets: the MTU of leaf02 ${ports[0]}.* has fallen`,
+        ),
+      ])
+      const network = await lower(await createEdgeNetwork().learn()).learn()
+      expect((await runCheck(network, 'reachability')).outcome).toBe('unknown')
+      await network.editBaseline({ accept: 'all' })
+      expect((await runCheck(network, 'reachability')).outcome).toBe('passed')
+    },
+  )
+
+  it('pass when the MTU of their port rises', async () => {
+    const network = await createEdgeNetwork().change('leaf02', 'swp9', { mtu: 1500 }).learn()
+    expect((await runCheck(network.change('leaf02', 'swp9', { mtu: 9000 }), 'reachability')).outcome).toBe(
+      'passed',
+    )
+  })
+})
+
 describe('a filter that reads the size', () => {
   const filter = (network, ...rules) => putChain(network, 'leaf02', 'forward', rules)
 

@@ -22,6 +22,8 @@ function addGuestBridge(network, hostname, address) {
   return network.cable(hostname, 'v1', hostname, 'v2').address(hostname, 'br9', address)
 }
 
+const createWithTtls = () => leafSpine().settings('server01', 'eth1', { ipv4Ttl: 64 })
+
 describe('a small TTL', () => {
   it.for([
     ['server01', 3, 'dropped'],
@@ -31,11 +33,56 @@ describe('a small TTL', () => {
     const network = await putSocket(leafSpine(), 'server01', 'connect', WEB, 5432, DATABASE).learn()
     network.settings(hostname, 'eth1', { ipv4Ttl })
     const rules = await parseRule('from: server01, reach: server02')
-    const judge = async (tests) => (await ask(network, 'check-reachability', rules, { tests })).verdict
+    const evaluate = async (tests) => (await ask(network, 'check-reachability', rules, { tests })).verdict
     const expected = verdict === 'dropped' ? 'failed' : 'passed'
     expect((await check(network)).outcome).toBe(expected)
-    expect(await judge('3')).toBe(expected)
+    expect(await evaluate('3')).toBe(expected)
     expect(await listFlows(network)).toEqual([expect.stringContaining(` ${verdict}: `)])
+  })
+
+  const evaluatePing = async (network) => [
+    (await check(network)).outcome,
+    (await traceJson(network, '10.1.2.101', 'server01')).verdict,
+  ]
+  const LOST = ['failed', 'dropped']
+  const KEPT = ['passed', 'delivered']
+
+  it.for([
+    [3, LOST],
+    [4, KEPT],
+  ])('of %i on a route gives %j', async ([hopLimit, expected]) => {
+    const network = await leafSpine().learn()
+    network.route('server01', '10.1.2.0/24', [`10.1.1.1: eth1 (hoplimit ${hopLimit})`], {
+      protocol: 'static',
+    })
+    expect(await evaluatePing(network)).toEqual(expected)
+  })
+
+  // The packets of server01 have 61 left in that chain.
+  it.for([
+    ['ip saddr 10.1.1.101 ip ttl < 62 drop', LOST],
+    ['ip saddr 10.1.1.101 ip ttl < 61 drop', KEPT],
+    ['-s 10.1.1.101/32 -m ttl --ttl-eq 61 -j DROP', LOST],
+    ['-s 10.1.1.101/32 -m ttl --ttl-gt 61 -j DROP', KEPT],
+  ])('in the filter %s gives %j', async ([rule, expected]) => {
+    const network = putChain(await createWithTtls().learn(), 'leaf02', 'forward', [rule])
+    expect(await evaluatePing(network)).toEqual(expected)
+  })
+
+  it('is not certain behind a rule that sets it', async () => {
+    const network = (await leafSpine().learn()).settings('server01', 'eth1', { ipv4Ttl: 3 })
+    putChain(network, 'leaf01', 'prerouting', ['ip ttl set 64'])
+    expect((await traceJson(network, '10.1.2.101', 'server01')).verdict).not.toBe('dropped')
+  })
+
+  it.for([
+    ['reach: 10.1.2.101, port: 5432', 'failed'],
+    ['reach: 10.1.2.101, port: 179', 'passed'],
+    ['never: 10.1.2.101, port: 5432', 'unknown'],
+  ])('that a program may raise makes `%s` %s', async ([rule, verdict]) => {
+    const network = putChain(createWithTtls(), 'server02', 'input', ['ip protocol tcp ip ttl < 200 drop'])
+    const rules = await parseRule(`from: server01, ${rule}`)
+    expect((await ask(network, 'check-reachability', rules, { tests: '3' })).verdict).toBe(verdict)
   })
 })
 
