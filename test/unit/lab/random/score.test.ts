@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { parseOptions } from '../../../../lab/random/options.ts'
 import { readTrace } from '../../../../lab/random/score/answers.ts'
-import { classifyChange } from '../../../../lab/random/score/packets.ts'
+import { classifyChange, isLargePacketLoss } from '../../../../lab/random/score/packets.ts'
 import {
   listPages,
   scoreCause,
@@ -36,6 +36,15 @@ test.each([
     expect(classifyChange(facts, before, { node }, { unanswered, withdrawn }).class).toBe(name)
   },
 )
+
+test.each([
+  [['large'], true],
+  [['bulk'], true],
+  [['tcp'], false],
+  [['tcp', 'bulk'], false],
+])('the loss of %j is one of large packets: %s', (kinds, isLarge) => {
+  expect(isLargePacketLoss(kinds.map((kind) => `${kind} ${H1} ${H2}`))).toBe(isLarge)
+})
 
 test('unknown is never right', () => {
   const checks = [{ check: 'mtu', verdict: 'unknown', applicable: true }]
