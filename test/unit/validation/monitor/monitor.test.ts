@@ -349,7 +349,8 @@ test('in a large network, the results of the tests go out before the baseline is
   using update = vi.spyOn(rig.conditions, 'update')
   await rig.run()
   expect(update.mock.calls[0]![0].reports.map(({ id }) => id)).toContain('reachability\tForwarding Paths')
-  expect(learn.mock.invocationCallOrder[0]).toBeGreaterThan(update.mock.invocationCallOrder[0]!)
+  const lastReport = update.mock.calls.findLastIndex(([{ reports }]) => reports.length > 0)
+  expect(learn.mock.invocationCallOrder[0]).toBeGreaterThan(update.mock.invocationCallOrder[lastReport]!)
 })
 
 test('a port that cannot be verified is counted, and its check passes as in netq check', async () => {
