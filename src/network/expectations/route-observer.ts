@@ -62,10 +62,9 @@ export function observeRoutes(
       // A server that gives up an anycast address need not reach it.
       const isAnycast = prefix.isHost && owners.get(prefix.text)!.length > 1
       const holders = isAnycast ? all.difference(new Set(owners.get(prefix.text))) : all
-      const followed = holders.size > 0 ? follower.follow({ vrf, prefix })?.working : undefined
-      const working = followed
-        ? sets.apply('union', holders, sets.apply('intersection', followed, toPathSources(holders)))
-        : holders
+      const followed =
+        holders.size > 0 ? follower.follow({ vrf, prefix }, toPathSources(holders))?.working : undefined
+      const working = followed ? sets.apply('union', holders, followed) : holders
       const findOrigins = () => {
         const attached = (owners.get(prefix.text) ?? []).filter((hostname) => all.has(hostname))
         return attached.length > 0 ? attached : holdings.findExits({ vrf, prefix })

@@ -3,7 +3,7 @@ import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatIp, type IpPrefix, isLinkLocal, toNetworkAddress } from '../../text/net/ip.ts'
 import { isManagementPort } from '../../text/net/management-port.ts'
 import { EvaluationContext } from '../evaluate/context.ts'
-import type { PathVerdict } from '../evaluate/expectation.ts'
+import type { PathVerdict, Transmission } from '../evaluate/expectation.ts'
 import { evaluatePaths, findAddressClass, sendFromAll } from '../evaluate/one-way.ts'
 import { getIpVersion } from '../forwarding/packet.ts'
 import type { PathStop } from '../forwarding/path.ts'
@@ -13,7 +13,7 @@ import { PING } from '../graph/packet-kinds.ts'
 import type { NetworkPaths } from '../graph/path-model.ts'
 import type { SourceList } from '../graph/source-list.ts'
 import { SourceNames, SourceSet } from '../graph/source-set.ts'
-import { IdentityCache } from '../memo/identity-cache.ts'
+import { IdentityCache, memoizeByIdentity } from '../memo/identity-cache.ts'
 import { memoizeByHost } from '../state/host-memo.ts'
 import type { NetworkState } from '../state/network-state.ts'
 import { type BaselineSource, toPathSource } from './baseline-keys.ts'
@@ -44,7 +44,10 @@ interface FollowedRoute {
 
 /** Most outcomes outlast a change. */
 const followedRoutes = new IdentityCache<FlowOutcome, FollowedRoute>()
-const pathNames = new IdentityCache<SourceList, SourceNames<BaselineSource>>()
+
+const getPathNames = memoizeByIdentity(
+  ({ items }: SourceList) => new SourceNames(items.map(({ hostname }) => toPathSource(hostname))),
+)
 
 /** Follows a packet from each router along its route for a prefix, which may exist and yet lead nowhere. */
 export class RoutePathFollower {
@@ -58,22 +61,33 @@ export class RoutePathFollower {
     this.getRouters = createRouterLookup(snapshot, paths)
   }
 
-  /** @returns the failures, and the path sources of the other routers; undefined for a host route */
-  follow(route: VrfPrefix): FollowedRoute | undefined {
+  /**
+   * @param from the path sources to follow; all routers by default. A subnet that only one pod knows would
+   * otherwise have a missing route on each of the others.
+   * @returns the failures, and the path sources of the other routers; undefined for a host route
+   */
+  follow(route: VrfPrefix, from?: ReadonlySet<BaselineSource>): FollowedRoute | undefined {
     const { vrf, prefix } = route
     if (prefix.isHost) return undefined
     const list = this.getRouters(vrf, prefix.version)
-    const transmission = sendFromAll(list, PING)
+    const sources = from ? getPathNames(list).toSources(from) : list.all
+    const transmission = { ...sendFromAll(list, PING), sources }
     const target = { ip: getExampleAddress(prefix), owners: [], isPrefix: true }
     const addresses = findAddressClass(this.context, transmission, target)
-    const summarize = () => this.summarize(list, evaluatePaths(this.context, transmission, addresses), route)
+    const summarize = () =>
+      this.summarize(transmission, evaluatePaths(this.context, transmission, addresses), route)
     return prefix.length === 0 ? summarize() : followedRoutes.get(addresses.outcome!, summarize)
   }
 
-  private summarize(list: SourceList, paths: readonly PathVerdict[], route: VrfPrefix): FollowedRoute {
+  private summarize(
+    transmission: Transmission,
+    paths: readonly PathVerdict[],
+    route: VrfPrefix,
+  ): FollowedRoute {
+    const { list } = transmission.senders
     const sources = list.items
     const failures: PathFailure[] = []
-    let working = list.all
+    let working = transmission.sources
     const fail = (members: SourceSet, reason: string, culprit?: string, stop?: PathStop) => {
       const nodes = members
         .intersect(working)
@@ -95,11 +109,7 @@ export class RoutePathFollower {
     for (const { hostname, members, stop } of failing) fail(members, stop.reason.sentence, hostname, stop)
     // A silent node may hide a failure that has always been there.
     for (const { members, stop } of stops) if (isMissingData(stop)) working = working.subtract(members)
-    const names = pathNames.get(
-      list,
-      () => new SourceNames(sources.map(({ hostname }) => toPathSource(hostname))),
-    )
-    return { working: names.toNames(working), failures }
+    return { working: getPathNames(list).toNames(working), failures }
   }
 
   private leavesByManagementPort(hostname: string, { vrf, prefix }: VrfPrefix): boolean {

@@ -125,7 +125,7 @@ export class Decider {
   follow(state: State, destination: Destination, action: RouteAction, scope = OTHER_ROUTE): Decision {
     const compiled = this.compile(state)
     return (
-      (destination.isPrefix ? this.crossVni(state, action, compiled) : undefined) ??
+      (destination.isPrefix ? this.crossVni(state, action, scope.isDefaultRoute) : undefined) ??
       toDecision(
         compiled,
         action.nextHops.flatMap((hop) => this.hops.listEdges(state.node, hop, destination.ip)),
@@ -159,8 +159,23 @@ export class Decider {
   }
 
   /**
+   * Tells which decisions of a state a changed route may affect: `none` if the route is in a table that the
+   * state does not read, such as that of another VRF. If a default route is replaced or lost, no packet has
+   * got past its table, so it affects only those that took the `default`.
+   * @param before the node's routes until now
+   */
+  assessRouteChange(state: State, before: RoutingTables, prefix: RoutePrefix): 'none' | 'default' | 'any' {
+    const { isBlocked, hasPlainRules, leadingTables } = this.compile(state)
+    if (isBlocked) return 'none'
+    const current = this.nodes.network.getRoutes(state.node.hostname)!
+    const table = leadingTables.find((name) => before.find(name, prefix) !== current.find(name, prefix))
+    if (table === undefined) return hasPlainRules ? 'none' : 'any'
+    return prefix.length === 0 && before.find(table, prefix)?.type === 'unicast' ? 'default' : 'any'
+  }
+
+  /**
    * Returns a test of whether a change of a node's routes may change what a state does for a destination. A
-   * leaf that loses its default route still sends the packets for 10.1.2.0/24 along the route for that
+   * leaf that gets a route for 10.1.0.0/16 still sends the packets for 10.1.2.0/24 along the route for that
    * prefix.
    * @param before the node's routes until now
    */
@@ -169,7 +184,6 @@ export class Decider {
     const { actions } = this.nodes.network.routes.registry
     const lookUpBefore = before.createLookup(compiled.leadingTables)
     return ({ ip, subnet }) => {
-      if (compiled.isBlocked) return false
       const code = this.lookUp(state, compiled, ip, subnet?.length)
       if (code !== lookUpBefore(ip, subnet?.length)) return true
       const action = actions[code >> 2]
@@ -214,11 +228,12 @@ export class Decider {
     action: RouteAction,
     code: number,
   ): Decision {
-    const shared = destination.isPrefix ? this.crossVni(state, action, compiled) : undefined
+    const isDefaultRoute = (code & 2) !== 0
+    const shared = destination.isPrefix ? this.crossVni(state, action, isDefaultRoute) : undefined
     if (shared) return shared
     let decision = compiled.decisions.get(code)
     if (!decision) {
-      const scope = { isHostRoute: (code & 1) !== 0, isDefaultRoute: (code & 2) !== 0 }
+      const scope = { isHostRoute: (code & 1) !== 0, isDefaultRoute }
       decision = this.follow(state, { ip: destination.ip, isPrefix: false }, action, scope)
       if (!action.nextHops.every((hop) => this.hops.isFixed(state.node, hop))) return decision
       compiled.decisions.set(code, decision)
@@ -229,7 +244,8 @@ export class Decider {
   }
 
   /** Returns the decision of a route through an L3 VNI; undefined for any other route. */
-  crossVni(state: State, action: RouteAction, compiled = this.compile(state)): Decision | undefined {
+  crossVni(state: State, action: RouteAction, isDefaultRoute = false): Decision | undefined {
+    const compiled = this.compile(state)
     const { version } = state
     let vni: number | undefined
     for (const hop of action.nextHops) {
@@ -240,14 +256,15 @@ export class Decider {
     }
     if (vni === undefined) return undefined
     const hasRules = compiled.hasArrivalRules || compiled.hasDepartureRules
-    const key = 4 * vni + 2 * Number(version === 6) + Number(hasRules)
+    const key = 8 * vni + 4 * Number(isDefaultRoute) + 2 * Number(version === 6) + Number(hasRules)
     // All VTEPs are asked for the same route in a row.
     if (this.lastVni?.action === action && this.lastVni.key === key) return this.lastVni.decision
     const known = this.vniDecisions.get(action) ?? this.vniDecisions.set(action, new Map()).get(action)!
     if (!known.has(key)) {
       const byHop = action.nextHops.map((hop) => this.hops.listVniEdges(hop!, vni, version))
       const isComplete = byHop.every(({ length }) => length > 0)
-      known.set(key, isComplete ? toDecision(compiled, byHop.flat(), action, OTHER_ROUTE) : undefined)
+      const scope = { isHostRoute: false, isDefaultRoute }
+      known.set(key, isComplete ? toDecision(compiled, byHop.flat(), action, scope) : undefined)
     }
     this.lastVni = { action, key, decision: known.get(key) }
     return this.lastVni.decision

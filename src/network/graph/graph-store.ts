@@ -234,7 +234,13 @@ export class GraphStore implements SortingContext {
         this.addresses.values().filter((entry) => entry.version === version),
         ({ bits }) => bits,
       )
-      const states = listStates(nodes, version)
+      const { any: states = [], default: defaulting = [] } = Object.groupBy(
+        listStates(nodes, version),
+        (state) => {
+          const tables = before.get(state.node)
+          return tables ? this.decider.assessRouteChange(state, tables, prefix) : 'any'
+        },
+      )
       const takers = prefix.isHost ? listStates([...this.subnetTakers], version) : []
       // A host with a route of its own for an address no longer sends to it like the rest of its group.
       const isSingledOut = hosts.length > 0 && prefix.length > 0
@@ -246,6 +252,9 @@ export class GraphStore implements SortingContext {
         this.changeCount++
         for (const graph of entry.graphs) {
           graph?.invalidate(states, this.nodes.round, (_, state) => isRerouted(state, graph.destination))
+          graph?.invalidate(defaulting, this.nodes.round, ({ kind, isDefaultRoute }, state) =>
+            kind === 'forward' ? isDefaultRoute : isRerouted(state, graph.destination),
+          )
           graph?.invalidate(takers, this.nodes.round)
           if (isReclassified || isSingledOut) graph?.markChanged()
         }

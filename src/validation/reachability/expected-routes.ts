@@ -138,8 +138,8 @@ function listProblems(
 function listPathProblems(route: ExpectedRoute, follower: RoutePathFollower): RouteProblem[] {
   const { key, vrf, prefix, sources, missing, origins } = route
   const reported = new Set([...missing.values()].flat())
-  const failures = (follower.follow(route)?.failures ?? []).flatMap((failure) => {
-    const nodes = failure.nodes.filter((node) => sources.has(toPathSource(node)) && !reported.has(node))
+  const failures = (follower.follow(route, sources)?.failures ?? []).flatMap((failure) => {
+    const nodes = failure.nodes.filter((node) => !reported.has(node))
     return nodes.length > 0 ? { ...failure, nodes } : []
   })
   if (failures.length === 0) return []
