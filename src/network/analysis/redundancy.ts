@@ -65,7 +65,7 @@ class Sources {
   /** @param results in the order of `hostnames` */
   summarize(destination: Destination, results: readonly Dependence[]): Redundancy {
     const [dependent, unknown] = [new Map<string, readonly SinglePoint[]>(), [] as string[]]
-    const redundant = new SourceSet(results.length)
+    const redundant = new SourceSet()
     results.forEach((result, i) => {
       if (result === 'unknown') unknown.push(this.hostnames[i]!)
       else if (result.length === 0) redundant.add(i)

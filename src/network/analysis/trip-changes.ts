@@ -7,7 +7,7 @@
 import type { Steps } from '../../steps.ts'
 import type { PathExpectation, PathVerdict, RoundTrip, Target } from '../evaluate/expectation.ts'
 import { evaluateInSteps } from '../evaluate/round-trip.ts'
-import { partition, type SourceSet } from '../graph/source-set.ts'
+import { partition, SourceSet } from '../graph/source-set.ts'
 import { FATE, isDoubtful } from './failed-graph.ts'
 import type { ImpactContext } from './impact-context.ts'
 
@@ -64,7 +64,7 @@ function compare(context: ImpactContext, target: Target, before: Trip, after: Tr
 
 /** Returns those of the requests, and then those of each replier's replies. */
 function listFates({ failed }: ImpactContext, target: Target, trip: Trip): SourcesByFate[] {
-  const { list, endpoints } = trip.expectation.senders
+  const { endpoints } = trip.expectation.senders
   const fates = Array.from({ length: 1 + target.repliers.length }, () => new Map<number, SourceSet>())
   const add = (position: number, { end, sources }: Pick<PathVerdict, 'end' | 'sources'>, ip: string) => {
     // Whether the node would see the request is not known.
@@ -79,7 +79,7 @@ function listFates({ failed }: ImpactContext, target: Target, trip: Trip): Sourc
     // A stranded node may have a spare route to some of the sources.
     else
       for (const i of sources.list())
-        add(1 + replier, { end, sources: list.createSet().add(i) }, endpoints[i]!.ip)
+        add(1 + replier, { end, sources: new SourceSet().add(i) }, endpoints[i]!.ip)
   }
   return fates
 }

@@ -17,7 +17,7 @@ import type { FlowEnd } from '../graph/elements.ts'
 import type { ForwardingGraph } from '../graph/forwarding-graph.ts'
 import type { PacketKind } from '../graph/packet-kinds.ts'
 import type { SourceList } from '../graph/source-list.ts'
-import { partition, type SourceSet } from '../graph/source-set.ts'
+import { partition, SourceSet } from '../graph/source-set.ts'
 import type { EvaluationContext } from './context.ts'
 import type { SenderList, Transmission } from './expectation.ts'
 
@@ -52,7 +52,7 @@ export function crossGap(
 /** Separates the sources outside whose packets leave by the exit that they came from, for good. */
 function dropBounced(
   { network }: EvaluationContext,
-  { list, endpoints }: SenderList,
+  { endpoints }: SenderList,
   ip: string,
   [end, sources]: EndedSources,
 ): EndedSources[] {
@@ -64,7 +64,7 @@ function dropBounced(
   const stop = bounced.length > 0 ? findBounce(network, exit, ip) : undefined
   if (!stop) return [[end, sources]]
   const others = sources.without(bounced)
-  const dropped = bounced.reduce((set, i) => set.add(i), list.createSet())
+  const dropped = SourceSet.from(bounced)
   return [[{ hostname: exit.hostname, stop }, dropped], ...(others.isEmpty ? [] : [[end, others] as const])]
 }
 

@@ -14,7 +14,7 @@ import type { FlowOutcome } from '../graph/flow-outcome.ts'
 import type { ForwardingGraph } from '../graph/forwarding-graph.ts'
 import type { PacketKind } from '../graph/packet-kinds.ts'
 import type { SourceList } from '../graph/source-list.ts'
-import type { SourceSet } from '../graph/source-set.ts'
+import { SourceSet } from '../graph/source-set.ts'
 import type { EvaluationContext } from './context.ts'
 import type { Transmission } from './expectation.ts'
 import { isAtHost, type PathVerdict, type TargetAddress } from './expectation.ts'
@@ -126,7 +126,7 @@ function separate<D extends TargetAddress>(
   // Where a packet comes back from a gap depends on its address.
   if (context.crossesGaps && ends.keys().some(({ stop }) => isHandedOver(stop)))
     return alike.map((one) => [one])
-  const stopped = list.createSet()
+  const stopped = new SourceSet()
   for (const [{ stop }, sources] of ends) if (stop) stopped.addAll(sources)
   // The packets of a node to its own address never take the way on which they would stop.
   const isStoppedSource = ({ owners }: D) =>
@@ -180,25 +180,24 @@ function expireTtls(
   graph: ForwardingGraph,
   paths: PathVerdict[],
 ): PathVerdict[] {
-  const arriving = uniteSources(list, paths, 'delivered')
+  const arriving = uniteSources(paths, 'delivered')
   const expired = listExpiredSources(graphs.nodes, list, graph, arriving)
   const lost = expired.flatMap(({ index, isTotal }) => (isTotal ? index : []))
   const remaining = paths
     .map((path) => (path.verdict === 'delivered' ? { ...path, sources: path.sources.without(lost) } : path))
     .filter(({ sources }) => !sources.isEmpty)
   const drops = expired.map(
-    ({ index, end }): PathVerdict => ({ verdict: 'dropped', end, sources: list.createSet().add(index) }),
+    ({ index, end }): PathVerdict => ({ verdict: 'dropped', end, sources: new SourceSet().add(index) }),
   )
   return [...remaining, ...drops]
 }
 
 /** Returns the sources that have a path with one of these verdicts. */
 export function uniteSources(
-  list: SourceList,
   paths: readonly PathVerdict[],
   ...verdicts: readonly PathVerdict['verdict'][]
 ): SourceSet {
-  const united = list.createSet()
+  const united = new SourceSet()
   for (const { verdict, sources } of paths) if (verdicts.includes(verdict)) united.addAll(sources)
   return united
 }

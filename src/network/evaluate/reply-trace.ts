@@ -50,7 +50,7 @@ export class ReplyTracer {
   private confirm(trip: Trip, reply: ReplyVerdict): ReplyVerdict[] {
     const { context } = this
     if (reply.verdict !== 'dropped' || !context.mayAlterRequests) return [reply]
-    const arrived = uniteSources(trip.expectation.senders.list, trip.requests, 'delivered')
+    const arrived = uniteSources(trip.requests, 'delivered')
     const source = reply.sources.intersect(arrived).findFirst(trip.expectation.traced ?? arrived)
     if (source === undefined) return [reply]
     if (!context.hasTime()) return [{ ...reply, verdict: 'not-evaluated' }]
@@ -96,11 +96,11 @@ export class ReplyTracer {
   }
 
   /** The replies of a host without an agent are followed from its gateway, which they must reach first. */
-  private checkAccess({ expectation, targets, requests }: Trip): ReplyVerdict[] {
+  private checkAccess({ targets, requests }: Trip): ReplyVerdict[] {
     const { ip, accessPorts } = targets[0]!
     const end = accessPorts && this.context.graphs.hops.findAccessDrop(ip, accessPorts)
     if (!end) return []
-    const sources = uniteSources(expectation.senders.list, requests, 'delivered')
+    const sources = uniteSources(requests, 'delivered')
     return narrow({ verdict: 'dropped', end, sources, replier: 0 }, sources)
   }
 

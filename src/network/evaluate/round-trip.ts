@@ -12,7 +12,7 @@ import { identifyStop } from '../forwarding/stop-traits.ts'
 import type { FlowEnd } from '../graph/elements.ts'
 import { getEndpointName } from '../graph/endpoints.ts'
 import type { PacketKind } from '../graph/packet-kinds.ts'
-import type { SourceSet } from '../graph/source-set.ts'
+import { SourceSet } from '../graph/source-set.ts'
 import type { EvaluationContext } from './context.ts'
 import type {
   PathExpectation,
@@ -113,8 +113,8 @@ class ReplyFollower {
     this.repliers = repliers
     this.kind = reply!
     this.isCompared = isCompared
-    this.reached = repliers.list.createSet()
-    this.waiting = senders.list.createSet()
+    this.reached = new SourceSet()
+    this.waiting = new SourceSet()
     for (const requests of batch) this.addArrivals(requests)
   }
 
@@ -124,10 +124,7 @@ class ReplyFollower {
     for (const [repliers, addresses] of this.groupByRepliers()) {
       const transmission = { senders: this.repliers, sources: repliers, kind: this.kind }
       for (const alike of yield* classifyInSteps(this.context, transmission, addresses)) {
-        const sources = alike.members.reduce(
-          (set, { index }) => set.add(index),
-          this.senders.list.createSet(),
-        )
+        const sources = alike.members.reduce((set, { index }) => set.add(index), new SourceSet())
         classes.push(sources)
         if (!alike.outcome) {
           this.giveUp()
@@ -143,21 +140,20 @@ class ReplyFollower {
   /** Nearly all replies arrive, so those are left out. */
   private selectListed(paths: readonly PathVerdict[]): PathVerdict[] {
     if (!this.isCompared) return paths.filter(({ verdict, gap }) => verdict !== 'delivered' || gap)
-    const troubled = uniteSources(this.repliers.list, paths, 'dropped', 'unknown')
+    const troubled = uniteSources(paths, 'dropped', 'unknown')
     return paths.map((path) => ({ ...path, sources: path.sources.intersect(troubled) }))
   }
 
   private addArrivals(requests: Requests): void {
     const { expectation, addresses, paths } = requests
     const { answered = expectation.sources } = expectation
-    const { list } = this.senders
     const { repliers, isOutside } = addresses.members[0]!
     for (const [replier, position] of repliers.entries()) {
       // Of several exits or owners, the one that a request comes to has its reply.
       const isChosen = !this.isCompared && (repliers.length > 1 || isOutside === true)
       const own = isChosen ? paths.filter(({ end }) => this.isAtReplier(end, position)) : paths
-      const delivered = uniteSources(list, own, 'delivered').restrictTo(answered)
-      const possible = isChosen ? delivered : uniteSources(list, own, 'delivered', 'unknown')
+      const delivered = uniteSources(own, 'delivered').restrictTo(answered)
+      const possible = isChosen ? delivered : uniteSources(own, 'delivered', 'unknown')
       const arrival = { requests, replier, delivered, possible: possible.restrictTo(answered) }
       // Only the exits depend on the paths, so that a fault leaves most kept results as they are.
       const asked = this.findAsked(isOutside ? delivered : answered)
@@ -182,7 +178,7 @@ class ReplyFollower {
 
   private findAsked(sources: SourceSet): SourceSet {
     const { key } = sources
-    if (!this.asked.has(key)) this.asked.set(key, { sources, repliers: this.repliers.list.createSet() })
+    if (!this.asked.has(key)) this.asked.set(key, { sources, repliers: new SourceSet() })
     return this.asked.get(key)!.repliers
   }
 
@@ -231,7 +227,7 @@ class ReplyFollower {
       this.context.graphs
         .findSolver(list)
         .findSeenBy(hostname, addresses.graph, expectation.request)
-        ?.clone() ?? list.createSet()
+        ?.clone() ?? new SourceSet()
     // A request that the model loses sight of may come back anywhere.
     for (const [end, sources] of addresses.outcome!.ends)
       if (end.stop || end.hostname === hostname) tracked.addAll(sources)

@@ -114,7 +114,7 @@ function compareSizes(
     if (drops.length === 0) return []
     return classifyAddresses(context, small, alike.members).flatMap((part) => {
       const paths = evaluatePaths(context, small, part).filter(({ end }) => !end.needsRequest)
-      const working = uniteSources(list, paths, 'delivered').subtract(uniteSources(list, paths, 'dropped'))
+      const working = uniteSources(paths, 'delivered').subtract(uniteSources(paths, 'dropped'))
       const targets = part.members.map(({ endpoint }) => endpoint)
       return drops.flatMap(({ end, sources: dropped }) => {
         const lost = dropped.intersect(working).list()

@@ -3,10 +3,11 @@ import type { Nexthop } from '../../tables/l3/route.ts'
 import { isLinkLocal } from '../../text/net/ip.ts'
 import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import { getIpVersion } from '../forwarding/packet.ts'
-import { listInterfaceSubnets } from '../graph/endpoints.ts'
+import { type Endpoints, findEndpoints, listInterfaceSubnets } from '../graph/endpoints.ts'
+import { memoizeByIdentity } from '../memo/identity-cache.ts'
 import type { NetworkState } from '../state/network-state.ts'
 import type { Baseline } from './baseline.ts'
-import { type BaselineSource, type DestinationKey, toPlainSource } from './baseline-keys.ts'
+import { type BaselineSource, type DestinationKey, toHostKey, toPlainSource } from './baseline-keys.ts'
 
 /** An interface or loopback that has lost its address and has no other, or its subnet and its gateway. */
 export interface MissingHost {
@@ -51,14 +52,20 @@ function hasAddressLike(snapshot: NetworkState, hostname: string, port: string, 
     .some(({ row }) => getIpVersion(`${row.address}`) === getIpVersion(ip) && !isLinkLocal(`${row.address}`))
 }
 
+const listHostKeys = memoizeByIdentity(
+  ({ hosts }: Endpoints) =>
+    new Set(hosts.map((host) => toHostKey(host.hostname, host.interface, host.subnetText))),
+)
+
 /** Leaves out the hosts whose interface was deleted, and those whose address has moved. */
 function listMissingInterfaces(
   snapshot: NetworkState,
   network: ForwardingView,
   baseline: Baseline,
 ): MissingHost[] {
+  const present = listHostKeys(findEndpoints(snapshot))
   return baseline.list('host').flatMap(([key, { sources, address: ip }]) => {
-    if (ip === undefined || sources.size < 2) return []
+    if (present.has(key) || ip === undefined || sources.size < 2) return []
     const { hostname, interface: port } = key
     if (!snapshot.findLink(hostname, port) || !snapshot.rows(addressTable, hostname)) return []
     const hasAddress = hasAddressLike(snapshot, hostname, port, ip)

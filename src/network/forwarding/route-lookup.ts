@@ -33,6 +33,7 @@ const MIN_ARRAY_DENSITY = 1 / 8
 export class RoutingTables {
   readonly registry: RouteRegistry
   private readonly tables: ReadonlyMap<string, ActionIndex>
+  private gatewayActions: readonly RouteAction[] | undefined
   private isLearner: boolean | undefined
   private gatewayInterfaces: ReadonlySet<string | undefined> | undefined
 
@@ -111,10 +112,15 @@ export class RoutingTables {
   }
 
   /** Lists the actions of the routes that have a gateway. */
-  listGatewayActions(): RouteAction[] {
-    const actions = new Set<RouteAction | undefined>()
-    this.forEachDifference(undefined, (_, __, action) => actions.add(action))
-    return [...actions].flatMap((action) => (action?.nextHops.some((hop) => hop?.gateway) ? action : []))
+  listGatewayActions(): readonly RouteAction[] {
+    if (!this.gatewayActions) {
+      const actions = new Set<RouteAction | undefined>()
+      this.forEachDifference(undefined, (_, __, action) => actions.add(action))
+      this.gatewayActions = [...actions].flatMap((action) =>
+        action?.nextHops.some((hop) => hop?.gateway) ? action : [],
+      )
+    }
+    return this.gatewayActions
   }
 
   /** True if a routing protocol has installed a route through a gateway. */

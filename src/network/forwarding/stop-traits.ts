@@ -1,5 +1,6 @@
 /** What logic needs to know of the reason for which a packet stops. Its sentence is only for people. */
 import type { MessageJson } from '../../contracts/messages/catalog.ts'
+import { memoizeByIdentity } from '../memo/identity-cache.ts'
 import type { PartialPath, PathStop } from './path.ts'
 import type { DropReason, PathWarning, UntraceableReason } from './path-outcomes.ts'
 
@@ -144,10 +145,10 @@ export const getFact = ({ reason }: PathStop, name: string): string =>
   String((reason.facts as Record<string, unknown>)[name] ?? '')
 
 /** Returns a key that is equal for the stops that mean the same. */
-export function identifyStop({ reason, exit }: PathStop): string {
+export const identifyStop = memoizeByIdentity(({ reason, exit }: PathStop): string => {
   const place = exit ? ` ${exit.hostname} ${exit.interface} ${exit.ip}` : ''
   return `${reason.code} ${JSON.stringify(reason.facts)}${place}`
-}
+})
 
 /** True for the warnings with which a delivered packet may in fact be dropped. */
 const MAY_HIDE_DROP: Readonly<Record<PathWarning['code'], boolean>> = {

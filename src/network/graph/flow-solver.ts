@@ -54,7 +54,7 @@ export class FlowSolver {
   selectRouted(graph: ForwardingGraph, vrf: string): SourceSet | undefined {
     this.byVrf ??= Map.groupBy(this.list.items.keys(), (i) => this.list.items[i]!.vrf)
     const { starts } = this.getGroups(PING).getLayout()
-    const dropped = this.list.createSet()
+    const dropped = new SourceSet()
     for (const [name, indexes] of this.byVrf)
       for (const i of name === vrf ? [] : indexes)
         if (starts[i]!.slot >= 0 && this.context.decider.dropsAll(starts[i]!, graph.destination))
@@ -97,7 +97,7 @@ export class FlowSolver {
       const isShared =
         decision?.kind === 'forward' && (!decision.isJunction || flow.passes(state, decision, i))
       state.node.markRead()
-      flow.send(isShared ? subnet!.uniteFates(decision) : state.asFate, this.list.createSet().add(i))
+      flow.send(isShared ? subnet!.uniteFates(decision) : state.asFate, new SourceSet().add(i))
     }
     return { ends: mergeEnds(flow.run().ends), hostRouted: undefined, hasJunctions: flow.crossings.size > 0 }
   }

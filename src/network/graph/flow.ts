@@ -21,7 +21,7 @@ import type { NodeIndex } from './node-index.ts'
 import type { PacketKind } from './packet-kinds.ts'
 import { RouterCounter } from './router-counter.ts'
 import { listRuleBounds, SourceList } from './source-list.ts'
-import { partition, type SourceSet } from './source-set.ts'
+import { partition, SourceSet } from './source-set.ts'
 
 export interface FlowContext {
   readonly nodes: NodeIndex
@@ -276,7 +276,7 @@ export class Flow {
     const groups = new Map<number | undefined, SourceSet>()
     for (const index of sources.list())
       for (const ttl of listTtls(items[index]!))
-        groups.set(ttl, (groups.get(ttl) ?? this.sources.createSet()).add(index))
+        groups.set(ttl, (groups.get(ttl) ?? new SourceSet()).add(index))
     return groups
   }
 
@@ -339,7 +339,7 @@ export class Flow {
       return this.sources.classify(addressBounds, addressKey)
     return sources.list().flatMap((i) => {
       const { hostname, vrf } = this.sources.items[i]!
-      return hostname === at.hostname && vrf === at.vrf ? this.sources.createSet().add(i) : []
+      return hostname === at.hostname && vrf === at.vrf ? new SourceSet().add(i) : []
     })
   }
 
@@ -371,10 +371,7 @@ export class Flow {
       )
       groups = [...Map.groupBy(passed, ([one]) => JSON.stringify(one)).values()].map(
         (alike) =>
-          [
-            alike[0]![0],
-            alike.reduce((set, [, some]) => set.addAll(some), this.sources.createSet()),
-          ] as const,
+          [alike[0]![0], alike.reduce((set, [, some]) => set.addAll(some), new SourceSet())] as const,
       )
     }
     return groups
@@ -426,7 +423,7 @@ export class Flow {
     const isDrop = ({ stop }: FlowEnd) => stop?.verdict === 'dropped'
     const dropped = (isEveryPacket(this.kind) ? [] : branches)
       .map((ends) =>
-        ends.reduce((all, [end, some]) => (isDrop(end) ? all.addAll(some) : all), this.sources.createSet()),
+        ends.reduce((all, [end, some]) => (isDrop(end) ? all.addAll(some) : all), new SourceSet()),
       )
       .reduce((all, some) => all.intersect(some), members)
     for (const [end, ended] of branches.flat()) {
@@ -459,7 +456,7 @@ export class Flow {
       ip === undefined
         ? sources
         : new SourceList(context.nodes, [{ hostname: '', vrf: '', ip }], sources.version)
-    const moving = ip === undefined ? members : list.createSet().add(0)
+    const moving = ip === undefined ? members : new SourceSet().add(0)
     // `rp_filter` reads the routes to the new source.
     if (ip !== undefined) context.watchRoutes(ip).markRead()
     const flow = new Flow(
@@ -519,7 +516,7 @@ export class Flow {
       return sets
     }
     const countSources = () => links.reduce((sum, { sources }) => sum + sources.size, 0)
-    const none = this.sources.createSet()
+    const none = new SourceSet()
     for (let count = Infinity; countSources() < count; ) {
       count = countSources()
       const [leaving, entering] = [collect('from'), collect('to')]

@@ -12,7 +12,7 @@ import type { HopCache } from './hop-cache.ts'
 import type { NodeIndex } from './node-index.ts'
 import type { PacketKind } from './packet-kinds.ts'
 import type { SourceList } from './source-list.ts'
-import type { SourceSet } from './source-set.ts'
+import { SourceSet } from './source-set.ts'
 
 export interface GroupContext {
   readonly nodes: NodeIndex
@@ -26,7 +26,7 @@ export interface SenderGroup {
   readonly indexes: readonly number[]
   /** False if each member has to be followed, whatever the destination. */
   readonly isUniform: boolean
-  /** Set if they are many addresses of one router, and so start at one state. */
+  /** Its members, if it is uniform, or if they are many addresses of one router and so start at one state. */
   readonly set?: SourceSet | undefined
   /** The current profiles of its members, by position. Only a uniform group has them. */
   readonly members?: Memo<ReadonlyMap<number, SenderProfile>>
@@ -148,7 +148,7 @@ export class SenderGroups {
     const members = new Memo<ReadonlyMap<number, SenderProfile>>(
       () => new Map(indexes.map((i) => [i, this.profiles[i]!.get()])),
     )
-    return { indexes, isUniform: true, members }
+    return { indexes, isUniform: true, set: SourceSet.from(indexes), members }
   }
 
   private splitByRouter(indexes: readonly number[], profiles: readonly SenderProfile[]): SenderGroup[] {
@@ -163,7 +163,7 @@ export class SenderGroups {
       ...large.map(([, members]) => ({
         isUniform: false,
         indexes: members,
-        set: members.reduce((set, i) => set.add(i), this.sources.createSet()),
+        set: SourceSet.from(members),
       })),
     ]
   }

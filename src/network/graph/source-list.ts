@@ -50,10 +50,6 @@ export class SourceList {
     this.byAddress = new AddressIndex(items.keys(), (i) => this.bits[i]!)
   }
 
-  createSet(): SourceSet {
-    return new SourceSet(this.items.length)
-  }
-
   findSource(hostname: string, ip: string): number | undefined {
     this.indexes ??= new Map(this.items.map((source, i) => [`${source.hostname} ${source.ip}`, i]))
     return this.indexes.get(`${hostname} ${ip}`)
@@ -83,7 +79,7 @@ export class SourceList {
   /** Returns the sources on a node. The caller must not change them. */
   listOwn(hostname: string): SourceSet {
     if (this.lastOwn?.hostname !== hostname) {
-      const own = this.listOwnIndexes(hostname).reduce((set, i) => set.add(i), this.createSet())
+      const own = SourceSet.from(this.listOwnIndexes(hostname))
       this.lastOwn = { hostname, own }
     }
     return this.lastOwn.own
@@ -171,7 +167,7 @@ export class SourceList {
   }
 
   private toSet(ranges: readonly Range[]): SourceSet {
-    const set = this.createSet()
+    const set = new SourceSet()
     for (const [from, to] of ranges) for (let i = from; i < to; i++) set.add(this.byAddress.items[i]!)
     return set
   }

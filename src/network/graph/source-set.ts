@@ -1,38 +1,83 @@
 import { IdentityCache } from '../memo/identity-cache.ts'
 
-/** A set of source numbers, as a bit mask. All sets of one list have the same size. */
+/**
+ * A set of source numbers, as a bit mask that spans only its members.
+ *
+ * Example: among 4,800 hosts, the set of all has 150 words, and that of the hosts 70 and 71 has one.
+ */
 export class SourceSet {
-  /** Not a typed array, which takes ten times as long to allocate. */
-  private readonly words: number[]
+  /** Not a typed array, which takes ten times as long to allocate. The words at either end may be zero. */
+  private words: number[]
+  /** The number of the first word. Word n has the sources from 32 n. */
+  private start: number
 
-  constructor(capacity: number, words: number[] = new Array(Math.ceil(capacity / 32)).fill(0)) {
+  constructor(words: number[] = [], start = 0) {
     this.words = words
+    this.start = start
   }
 
   static of<T>(sources: readonly T[], isMember: (source: T, index: number) => boolean): SourceSet {
-    const set = new SourceSet(sources.length)
+    const set = new SourceSet()
     for (let i = 0; i < sources.length; i++) if (isMember(sources[i]!, i)) set.add(i)
     return set
   }
 
+  static from(indexes: readonly number[]): SourceSet {
+    const set = new SourceSet()
+    for (const index of indexes) set.add(index)
+    return set
+  }
+
+  /** The number after that of the last word. */
+  private get end(): number {
+    return this.start + this.words.length
+  }
+
+  private getWord(number: number): number {
+    const i = number - this.start
+    return i >= 0 && i < this.words.length ? this.words[i]! : 0
+  }
+
+  private extend(start: number, end: number): void {
+    if (this.words.length === 0) this.start = start
+    if (start < this.start) {
+      this.words = listZeros(this.start - start).concat(this.words)
+      this.start = start
+    }
+    while (this.end < end) this.words.push(0)
+  }
+
   add(index: number): this {
-    this.words[index >> 5]! |= 1 << index
+    const number = index >> 5
+    if (number < this.start || number >= this.end) this.extend(number, number + 1)
+    this.words[number - this.start]! |= 1 << index
     return this
   }
 
   has(index: number): boolean {
-    return (this.words[index >> 5]! & (1 << index)) !== 0
+    return (this.getWord(index >> 5) & (1 << index)) !== 0
   }
 
-  addAll({ words: other }: SourceSet): this {
+  addAll(other: SourceSet): this {
+    const added = other.words
+    if (added.length === 0) return this
+    if (this.words.length === 0) {
+      this.words = added.slice()
+      this.start = other.start
+      return this
+    }
+    this.extend(other.start, other.end)
     const { words } = this
-    for (let i = 0; i < words.length; i++) words[i]! |= other[i]!
+    const offset = other.start - this.start
+    for (let i = 0; i < added.length; i++) words[offset + i]! |= added[i]!
     return this
   }
 
-  removeAll({ words: other }: SourceSet): this {
-    const { words } = this
-    for (let i = 0; i < words.length; i++) words[i]! &= ~other[i]!
+  removeAll(other: SourceSet): this {
+    const { words, start } = this
+    const end = Math.min(this.end, other.end)
+    for (let n = Math.max(start, other.start); n < end; n++)
+      words[n - start]! &= ~other.words[n - other.start]!
     return this
   }
 
@@ -40,40 +85,46 @@ export class SourceSet {
     return this.findFirst() === undefined
   }
 
-  isSubsetOf({ words: other }: SourceSet): boolean {
-    const { words } = this
-    for (let i = 0; i < words.length; i++) if (words[i]! & ~other[i]!) return false
+  isSubsetOf(other: SourceSet): boolean {
+    const { words, start } = this
+    for (let i = 0; i < words.length; i++) if (words[i]! & ~other.getWord(start + i)) return false
     return true
   }
 
-  equals({ words: other }: SourceSet): boolean {
-    const { words } = this
-    for (let i = 0; i < words.length; i++) if (words[i] !== other[i]) return false
-    return true
+  equals(other: SourceSet): boolean {
+    return this.isSubsetOf(other) && other.isSubsetOf(this)
   }
 
   /** Lists the members in ascending order. */
   list(): number[] {
-    const { words } = this
+    const { words, start } = this
     const members: number[] = []
     for (let i = 0; i < words.length; i++)
-      for (let word = words[i]!; word !== 0; word &= word - 1) members.push(32 * i + findLowestBit(word))
+      for (let word = words[i]!; word !== 0; word &= word - 1)
+        members.push(32 * (start + i) + findLowestBit(word))
     return members
   }
 
   intersect(other: SourceSet): SourceSet {
-    return this.combine(other, 0)
+    const start = Math.max(this.start, other.start)
+    const end = Math.min(this.end, other.end)
+    if (start >= end) return new SourceSet()
+    const words = this.words.slice(start - this.start, end - this.start)
+    const offset = start - other.start
+    for (let i = 0; i < words.length; i++) words[i]! &= other.words[offset + i]!
+    return new SourceSet(words, start)
   }
 
   subtract(other: SourceSet): SourceSet {
-    return this.combine(other, -1)
+    return this.clone().removeAll(other)
   }
 
   /** Returns a set without these members, or this set itself if it has none of them. */
   without(indexes: readonly number[]): SourceSet {
-    if (!indexes.some((index) => this.has(index))) return this
+    const members = indexes.filter((index) => this.has(index))
+    if (members.length === 0) return this
     const rest = this.clone()
-    for (const index of indexes) rest.words[index >> 5]! &= ~(1 << index)
+    for (const index of members) rest.words[(index >> 5) - rest.start]! &= ~(1 << index)
     return rest
   }
 
@@ -83,7 +134,7 @@ export class SourceSet {
   }
 
   clone(): SourceSet {
-    return new SourceSet(0, this.words.slice())
+    return new SourceSet(this.words.slice(), this.start)
   }
 
   get size(): number {
@@ -95,30 +146,31 @@ export class SourceSet {
 
   /** Equal sets have equal keys. */
   get key(): string {
-    const { words } = this
+    const { words, start } = this
     let key = ''
+    let previous = 0
     // Most sets have nearly all sources or nearly none.
-    for (let i = 0; i < words.length; i++)
-      if (i === 0 || words[i] !== words[i - 1]) key += `${i}:${words[i]} `
+    for (let i = 0; i <= words.length; i++) {
+      const word = i < words.length ? words[i]! : 0
+      if (word !== previous) key += `${start + i}:${word} `
+      previous = word
+    }
     return key
   }
 
   /** Returns the lowest member, of those that another set also has; undefined if there is none. */
-  findFirst({ words: other }: SourceSet = this): number | undefined {
-    const { words } = this
-    for (let i = 0; i < words.length; i++) {
-      const word = words[i]! & other[i]!
-      if (word !== 0) return 32 * i + findLowestBit(word)
+  findFirst(other: SourceSet = this): number | undefined {
+    const { words, start } = this
+    const end = Math.min(this.end, other.end)
+    for (let n = Math.max(start, other.start); n < end; n++) {
+      const word = words[n - start]! & other.words[n - other.start]!
+      if (word !== 0) return 32 * n + findLowestBit(word)
     }
     return undefined
   }
-
-  private combine({ words: other }: SourceSet, inversion: number): SourceSet {
-    const words = this.words.slice()
-    for (let i = 0; i < words.length; i++) words[i]! &= other[i]! ^ inversion
-    return new SourceSet(0, words)
-  }
 }
+
+const listZeros = (count: number): number[] => Array.from({ length: count }, () => 0)
 
 const findLowestBit = (word: number) => 31 - Math.clz32(word & -word)
 
@@ -161,8 +213,7 @@ export class SourceNames<T = string> {
 
   toNames(sources: SourceSet): ReadonlySet<T> {
     const { key } = sources
-    if (!this.byKey.has(key))
-      this.byKey.set(key, new Set(this.names.filter((name, i): name is T => !!name && sources.has(i))))
+    if (!this.byKey.has(key)) this.byKey.set(key, new Set(this.listNames(sources.list())))
     return this.byKey.get(key)!
   }
 

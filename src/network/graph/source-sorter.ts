@@ -3,7 +3,7 @@ import type { Flow, FlowContext } from './flow.ts'
 import type { ForwardingGraph } from './forwarding-graph.ts'
 import type { GroupContext, SenderGroup, SenderLayout } from './sender-groups.ts'
 import type { SourceList } from './source-list.ts'
-import type { SourceSet } from './source-set.ts'
+import { SourceSet } from './source-set.ts'
 
 export type SortingContext = FlowContext & GroupContext
 
@@ -38,23 +38,33 @@ export class SourceSorter {
   sortForSubnet(): SenderGroup[] {
     const { graph, groups } = this
     const exceptions = groups.listExceptions(graph)
-    /** Returns false if the source depends on the address. */
-    const sort = (first: number, indexes: readonly number[]) => {
-      const state = groups.starts[first]!
-      const decision = graph.decide(state)
-      if (decision.isJunction && (decision.kind !== 'forward' || !groups.profiles[first]!.isUnfiltered))
-        return false
-      this.addAll(indexes, graph.uniteFates(decision), false)
-      return true
+    /** Returns undefined if the source depends on the address. */
+    const findFate = (first: number) => {
+      const decision = graph.decide(groups.starts[first]!)
+      const isShared =
+        !decision.isJunction || (decision.kind === 'forward' && groups.profiles[first]!.isUnfiltered)
+      return isShared ? graph.uniteFates(decision) : undefined
     }
-    return groups.all.flatMap((group) => {
-      const { indexes, isUniform } = group
-      if (exceptions.has(group)) return group
-      if (isUniform) return !this.hasWanted(indexes) || sort(indexes[0]!, indexes) ? [] : group
-      const wanted = indexes.filter((i) => this.only?.has(i) !== false)
-      for (const i of wanted) if (groups.slots[i]! < 0) groups.starts[i]!.node.markRead()
-      return { ...group, set: undefined, indexes: wanted.filter((i) => !sort(i, [i])) }
-    })
+    const others: SenderGroup[] = []
+    for (const group of groups.all) {
+      if (exceptions.has(group)) others.push(group)
+      else if (!group.isUniform) {
+        const indexes: number[] = []
+        for (const i of group.indexes) {
+          if (this.only?.has(i) === false) continue
+          if (groups.slots[i]! < 0) groups.starts[i]!.node.markRead()
+          const fate = findFate(i)
+          if (fate) this.add(i, fate, false)
+          else indexes.push(i)
+        }
+        others.push({ ...group, set: undefined, indexes })
+      } else if (this.hasWanted(group)) {
+        const fate = findFate(group.indexes[0]!)
+        if (fate) this.addAll(group.set!, fate, false)
+        else others.push(group)
+      }
+    }
+    return others
   }
 
   /** Sorts the sources of some groups in the graph of an address. */
@@ -65,26 +75,33 @@ export class SourceSorter {
     context: GroupContext,
   ): void {
     for (const group of all) {
-      const { indexes } = group
-      if (!this.hasWanted(indexes) || (group.set && this.addRouter(indexes[0]!, group.set))) continue
-      const rest = !group.isUniform
-        ? indexes
-        : exceptions.has(group)
-          ? this.sortNeighbors(group, flow, context)
-          : this.share(indexes, flow)
-            ? []
-            : indexes
-      for (const i of rest) if (this.only?.has(i) !== false) this.follow(i, flow)
+      if (!this.hasWanted(group)) continue
+      for (const i of this.sortTogether(group, exceptions.has(group), flow, context))
+        if (this.only?.has(i) !== false) this.follow(i, flow)
     }
   }
 
+  /** Returns the sources that have to be followed one by one. */
+  private sortTogether(
+    group: SenderGroup,
+    isException: boolean,
+    flow: Flow,
+    context: GroupContext,
+  ): readonly number[] {
+    const { indexes, isUniform, set } = group
+    if (!isUniform) return set && this.addRouter(indexes[0]!, set) ? [] : indexes
+    if (isException) return this.sortNeighbors(group, flow, context)
+    return this.share(set!, flow) ? [] : indexes
+  }
+
   /** Gives sources the fate of the first, unless something on an edge stops it. */
-  private share(indexes: readonly number[], flow: Flow): boolean {
-    const state = this.groups.starts[indexes[0]!]!
+  private share(sources: SourceSet, flow: Flow): boolean {
+    const first = sources.findFirst()!
+    const state = this.groups.starts[first]!
     const decision = this.graph.decide(state)
-    if (decision.kind !== 'forward' || (decision.isJunction && !flow.passes(state, decision, indexes[0]!)))
+    if (decision.kind !== 'forward' || (decision.isJunction && !flow.passes(state, decision, first)))
       return false
-    this.addAll(indexes, this.graph.uniteFates(decision), decision.isHostRoute)
+    this.addAll(sources, this.graph.uniteFates(decision), decision.isHostRoute)
     return true
   }
 
@@ -126,7 +143,7 @@ export class SourceSorter {
           .get(i)!
           .bridged.get(edges[0]!.nextHop!.interface)!
           .some(({ from }) => onward.some(({ to }) => to === from))
-      return !same.some(isOnWay) && this.share(same, flow) ? [] : same
+      return !same.some(isOnWay) && this.share(SourceSet.from(same), flow) ? [] : same
     })
   }
 
@@ -135,9 +152,7 @@ export class SourceSorter {
     const state = this.groups.starts[first]!
     const { isJunction, isHostRoute } = this.graph.decide(state)
     if (isJunction) return false
-    const [fate, sources] = [this.graph.findFate(state), all.intersect(this.only ?? all)]
-    if (isHostRoute) this.hostRouted = this.hostRouted?.addAll(sources) ?? sources.clone()
-    this.byFate.set(fate, this.byFate.get(fate)?.addAll(sources) ?? sources)
+    this.addAll(all, this.graph.findFate(state), isHostRoute)
     return true
   }
 
@@ -165,22 +180,30 @@ export class SourceSorter {
     )
   }
 
-  private hasWanted(indexes: readonly number[]): boolean {
+  private hasWanted({ indexes, set }: SenderGroup): boolean {
     const { only } = this
-    return !only || indexes.some((i) => only.has(i))
+    if (!only) return true
+    return set ? set.findFirst(only) !== undefined : indexes.some((i) => only.has(i))
   }
 
-  private addAll(indexes: readonly number[], fate: Fate, isHostRoute: boolean): void {
-    for (const i of indexes) if (this.only?.has(i) !== false) this.add(i, fate, isHostRoute)
+  private addAll(all: SourceSet, fate: Fate, isHostRoute: boolean): void {
+    const sources = this.only ? all.restrictTo(this.only) : all
+    if (sources.isEmpty) return
+    this.getSet(fate).addAll(sources)
+    if (isHostRoute) this.hostRouted = (this.hostRouted ?? new SourceSet()).addAll(sources)
   }
 
   private add(index: number, fate: Fate, isHostRoute: boolean): void {
+    this.getSet(fate).add(index)
+    if (isHostRoute) this.hostRouted = (this.hostRouted ?? new SourceSet()).add(index)
+  }
+
+  private getSet(fate: Fate): SourceSet {
     if (fate !== this.lastFate) {
       this.lastFate = fate
-      this.lastSet = this.byFate.get(fate) ?? this.sources.createSet()
+      this.lastSet = this.byFate.get(fate) ?? new SourceSet()
       this.byFate.set(fate, this.lastSet)
     }
-    this.lastSet!.add(index)
-    if (isHostRoute) this.hostRouted = (this.hostRouted ?? this.sources.createSet()).add(index)
+    return this.lastSet!
   }
 }

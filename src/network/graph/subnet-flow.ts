@@ -14,7 +14,7 @@ import type { ForwardingGraph } from './forwarding-graph.ts'
 import type { PacketKind } from './packet-kinds.ts'
 import type { SenderGroup, SenderGroups, SenderLayout } from './sender-groups.ts'
 import type { SourceList } from './source-list.ts'
-import type { SourceSet } from './source-set.ts'
+import { SourceSet } from './source-set.ts'
 import { type SortingContext, SourceSorter } from './source-sorter.ts'
 
 /** The end of the packets that arrive at any address of a class. */
@@ -109,7 +109,7 @@ function followToSubnet({ list, groups, only }: Traffic, graph: ForwardingGraph)
       const sets: Map<State | FlowEnd, SourceSet> = exit instanceof State ? junctions : stops
       sets.set(exit, sets.get(exit)?.addAll(sources) ?? sources.clone())
     }
-  const arriving = list.createSet()
+  const arriving = new SourceSet()
   for (const sources of junctions.values()) arriving.addAll(sources)
   for (const { indexes } of others) for (const i of indexes) if (only?.has(i) !== false) arriving.add(i)
   const ends = mergeEnds(stops)

@@ -6,7 +6,7 @@ import { labelFlow, type RulePlan } from '../../network/expectations/intent/rule
 import type { PathStop } from '../../network/forwarding/path.ts'
 import { SourceSet } from '../../network/graph/source-set.ts'
 import type { PairList } from '../engine/types.ts'
-import type { FailedFlow } from '../reachability/culprits.ts'
+import type { FailedFlow } from '../reachability/failed-pairs.ts'
 
 /** Returns the packet of a problem as the arguments of a trace; nothing for a ping. */
 export function toExamplePacket({ protocol, ports }: IntentRule, problem?: RuleProblem): ExamplePacket {

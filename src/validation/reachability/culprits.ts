@@ -1,4 +1,3 @@
-import type { ExamplePacket } from '../../contracts/alerts/condition.ts'
 import {
   formatScope,
   type LostPairs,
@@ -7,8 +6,7 @@ import {
 } from '../../contracts/alerts/diagnosis.ts'
 import { selectVictims, toInternetLoss } from '../../contracts/alerts/victims.ts'
 import { formatPort } from '../../network/cabling/ports.ts'
-import { Baseline, formatLossId, type Loss } from '../../network/expectations/baseline.ts'
-import type { BaselineSource, DestinationKey } from '../../network/expectations/baseline-keys.ts'
+import { Baseline, formatLossId } from '../../network/expectations/baseline.ts'
 import type { LagDetector } from '../../network/forwarding/lag-detector.ts'
 import type { PathStop } from '../../network/forwarding/path.ts'
 import { toUnknown, untraceableReasons } from '../../network/forwarding/path-outcomes.ts'
@@ -17,14 +15,22 @@ import type { FlowStop } from '../../network/graph/elements.ts'
 import { type FlowEndpoint, findEndpoints, getEndpointName } from '../../network/graph/endpoints.ts'
 import { findLastEdges } from '../../network/graph/last-edges.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
-import { type SourceNames, SourceSet } from '../../network/graph/source-set.ts'
+import { SourceSet } from '../../network/graph/source-set.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { formatVrfSuffix } from '../../tables/core/event-builder.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
-import type { FindingPart, HostTestOutcome, PairList, TestFinding } from '../engine/types.ts'
+import type { FindingPart, HostTestOutcome, TestFinding } from '../engine/types.ts'
+import {
+  countPairs,
+  type FailedFlow,
+  FlowMerger,
+  listDestinations,
+  listLosses,
+  listPairs,
+} from './failed-pairs.ts'
 import {
   diagnoseDrop,
   findExpectedPrefix,
@@ -40,50 +46,12 @@ import { isAwaitingData, toUnverifiedPart } from './unverified-paths.ts'
 /** Each alert stores its losses. Without the parts, a second fault on their paths is critical too. */
 const MAX_NAMES_IN_PARTS = 200
 
-/** The sources that the baseline has for a destination. */
-export interface PairMemory {
-  readonly key: DestinationKey
-  readonly names: SourceNames<BaselineSource>
-  readonly remembered: SourceSet
-}
-
-/** The pairs of some sources and one destination that end in the same way. */
-export interface FailedFlow {
-  readonly end: FlowStop
-  readonly destination: FlowEndpoint
-  /** Further destinations of which the same is true. */
-  readonly peers?: readonly { readonly destination: FlowEndpoint; readonly key: DestinationKey }[]
-  /** `members` are positions in `sources`. */
-  readonly sources: readonly FlowEndpoint[]
-  readonly members: SourceSet
-  /** Set if some members are a failure only because they have worked. */
-  readonly memory?: PairMemory
-  /** The members that are in the baseline. */
-  readonly verified?: SourceSet | undefined
-  /** Set if the requests arrive, and `end` is that of the replies. */
-  readonly isReply?: true
-  /** What accepting it changes, if not the pairs: a new discard of a part of a prefix, or a learned flow. */
-  readonly loss?: Loss
-  /** Set if the packets are those of a declared or learned flow. */
-  readonly flow?: { readonly name: string; readonly label: string; readonly packet: ExamplePacket }
-}
-
-const listDestinations = ({ destination, peers = [] }: FailedFlow) => [
-  destination,
-  ...peers.map((peer) => peer.destination),
-]
-
-export function listLosses({ memory, peers = [], loss }: FailedFlow): Loss[] {
-  if (loss) return [loss]
-  const names = memory?.names.toNames(memory.remembered)
-  return names ? [memory!, ...peers].map(({ key }) => [key, names]) : []
-}
-
 /** Groups failed pairs by the node and the reason where their packets die. */
 export class CulpritTally {
   private readonly snapshot: NetworkState
   private readonly vteps: ReadonlyMap<string, FlowEndpoint>
   readonly flows: FailedFlow[] = []
+  private readonly merger = new FlowMerger()
   private readonly checked = new Map<string, number>()
   /** The pairs that cross a device which does not provide the path. They are not counted. */
   private readonly untraced: FailedFlow[] = []
@@ -110,7 +78,7 @@ export class CulpritTally {
     const { hostname, stop } = flow.end
     if (flow.members.findFirst() === undefined) return
     if (stop.reason.code === 'not-provided') this.untraced.push(flow)
-    else if (snapshot.polledHostnames.length === 0) this.flows.push(flow)
+    else if (snapshot.polledHostnames.length === 0) this.addMerged(flow)
     else {
       this.lag ??= findPaths(snapshot).network.createLagDetector(snapshot)
       this.flows.push({
@@ -118,6 +86,13 @@ export class CulpritTally {
         end: { hostname, stop: this.lag.doubt(hostname, stop, flow.destination.ip) },
       })
     }
+  }
+
+  private addMerged(flow: FailedFlow): void {
+    // A gap is named by its address, and a declared or learned flow by its name.
+    const isNamed = flow.flow || flow.loss || isGap(flow.end.stop, this.snapshot)
+    const added = isNamed ? flow : this.merger.merge(flow)
+    if (added) this.flows.push(added)
   }
 
   addPair(end: FlowStop, source: FlowEndpoint, destination: FlowEndpoint): void {
@@ -144,9 +119,9 @@ export class CulpritTally {
       const describe = (some: readonly FailedFlow[]) => {
         const reason =
           code === 'unadvertised' ? this.describeWithdrawal(some) : describeStops(some, this.snapshot)
-        return toFinding(some, reason, key)
+        return toFinding(some, reason)
       }
-      const finding = describe(flows)
+      const finding = addLosses(describe(flows), flows, key)
       const listParts = () =>
         groupIntoParts(flows, (flow) => this.identifyPart(flow), `other ${culprit} ${code}`).map(
           ([subject, some]) => ({
@@ -181,7 +156,7 @@ export class CulpritTally {
     const groups = Map.groupBy(all, ({ destination }) => `${destination.vrf} ${destination.ip}`)
     return [...groups].map(([key, flows]) => ({
       destination: flows[0]!.destination,
-      finding: toFinding(flows, describeStops(flows, this.snapshot), key),
+      finding: addLosses(toFinding(flows, describeStops(flows, this.snapshot)), flows, key),
       nodes: [...new Set(flows.map(({ end }) => end.hostname))],
     }))
   }
@@ -197,9 +172,7 @@ export class CulpritTally {
     const why =
       exit?.isHost === false ? `${formatPort(exit)} now routes to ${exit.ip}, which has no agent` : reason
     const what = `${listSorted(ends.from)} to ${listSorted(ends.to)}: ${why}`
-    return [
-      { ...toUnverifiedPart(key.replace('\t', ' '), what, ends), finding: toFinding(flows, reason, key) },
-    ]
+    return [{ ...toUnverifiedPart(key.replace('\t', ' '), what, ends), finding: toFinding(flows, reason) }]
   }
 
   /** @param flows those that one object stops */
@@ -368,27 +341,7 @@ function describeStops(flows: readonly FailedFlow[], snapshot: NetworkState): st
   return `${lead}${first}${others.length > 0 ? ' (and similar)' : ''}`
 }
 
-function countPairs(flows: readonly FailedFlow[]): number {
-  let pairs = 0
-  // With ECMP, one pair can die at several ports of the same node.
-  for (const bySources of Map.groupBy(flows, ({ sources }) => sources).values()) {
-    const byAddress = new Map<string, SourceSet>()
-    for (const flow of bySources)
-      for (const { ip } of listDestinations(flow))
-        byAddress.set(ip, byAddress.get(ip)?.clone().addAll(flow.members) ?? flow.members)
-    const sizes = Map.groupBy(byAddress.values(), (members) => members)
-    for (const [members, { length }] of sizes) pairs += members.size * length
-  }
-  return pairs
-}
-
-function listPairs(failed: FailedFlow): PairList[] {
-  const { sources, members, flow } = failed
-  const from = members.list().map((i) => `${getEndpointName(sources[i]!)} ${sources[i]!.ip}`)
-  return listDestinations(failed).map(({ vrf, ip }) => [`${flow?.name} ${vrf} ${ip}`, from])
-}
-
-function toFinding(flows: readonly FailedFlow[], reason: string, key: string): TestFinding {
+function toFinding(flows: readonly FailedFlow[], reason: string): TestFinding {
   const pairs = countPairs(flows)
   const { sources, members, destination, end, flow } = flows[0]!
   const source = sources[members.findFirst()!]!
@@ -400,11 +353,9 @@ function toFinding(flows: readonly FailedFlow[], reason: string, key: string): T
   const about = { pairs: String(pairs), example }
   if (getTraits(end.stop).awaitsPoll)
     return { verdict, about, reason, pathStop, examplePath, isPending: true }
-  // Missing data is not a loss. Accepting it would remove pairs that may well work.
-  const losses = isMissingData(end.stop) ? [] : flows.flatMap(listLosses)
   const stopped = isMissingRoute(end.stop) ? listDistinct(flows.map((flow) => flow.end.hostname)) : []
   const namedNodes = listDistinct([...listStopNodes(end.stop), ...stopped.sort(naturalCompare)])
-  const finding = {
+  return {
     verdict,
     about,
     reason,
@@ -412,9 +363,17 @@ function toFinding(flows: readonly FailedFlow[], reason: string, key: string): T
     pathStop,
     examplePath,
     listPairs: () => flows.flatMap(listPairs),
-  } as const
+  }
+}
+
+/** Lets an operator accept a finding. */
+function addLosses(finding: TestFinding, flows: readonly FailedFlow[], key: string): TestFinding {
+  // Missing data is not a loss. Accepting it would remove pairs that may well work.
+  if (finding.isPending || isMissingData(flows[0]!.end.stop)) return finding
+  const losses = flows.flatMap(listLosses)
   if (losses.length === 0) return finding
-  return { ...finding, about: { ...about, lossId: formatLossId(key, losses) }, listLosses: () => losses }
+  const about = { ...finding.about, lossId: formatLossId(key, losses) }
+  return { ...finding, about, listLosses: () => losses }
 }
 
 function findAffectedHost(flows: readonly FailedFlow[], selected: ReadonlySet<string>): string | undefined {

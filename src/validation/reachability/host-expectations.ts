@@ -59,17 +59,14 @@ function createRequirementLookup(
   const indexHosts = (toGroup: (host: AttachedHost) => string | undefined) => {
     const groups = new Map<string | undefined, SourceSet>()
     for (const [name, indexes] of Map.groupBy(hosts.keys(), (i) => toGroup(hosts[i]!)))
-      groups.set(
-        name,
-        indexes.reduce((set, i) => set.add(i), list.createSet()),
-      )
+      groups.set(name, SourceSet.from(indexes))
     return (host: AttachedHost) => groups.get(toGroup(host))!
   }
   const findSubnet = indexHosts(
     ({ tenant, subnetText }) => `${tenant ?? tenantBySubnet.get(subnetText)} ${subnetText}`,
   )
   const findTenant = indexHosts(({ tenant }) => tenant)
-  const strays = findStraySources(context, hosts, list.items.length)
+  const strays = findStraySources(context, hosts)
   const answered = SourceSet.of(list.items, (_, i) => i < hosts.length)
   const create = (host: AttachedHost, remembered: SourceSet): Requirement => {
     const peers = findSubnet(host).clone()
@@ -114,13 +111,12 @@ function listGateways(
 function findStraySources(
   { network }: PairContext,
   hosts: readonly AttachedHost[],
-  capacity: number,
 ): ReadonlyMap<string, SourceSet> {
   const multihomed = [...Map.groupBy(hosts.entries(), ([, { hostname }]) => hostname)]
     .filter(([hostname, own]) => own.length > 1 && !network.findRoutingBlocker('', hostname))
     .flatMap(([, own]) => own)
   const findStrays = (members: readonly AttachedHost[]) => {
-    const strays = new SourceSet(capacity)
+    const strays = new SourceSet()
     for (const [i, { hostname, vrf, ip, interface: name }] of multihomed) {
       const destination = members.find((member) => member.hostname !== hostname)?.ip
       if (destination === undefined) continue

@@ -11,11 +11,11 @@ import { findExitRoute, isHandedOver, isTransit, MAX_REENTRIES } from '../../net
 import type { NetworkExit, PathStop } from '../../network/forwarding/path.ts'
 import { toDrop } from '../../network/forwarding/path-outcomes.ts'
 import type { FlowEnd, FlowStop } from '../../network/graph/elements.ts'
-import type { SourceSet } from '../../network/graph/source-set.ts'
+import { SourceSet } from '../../network/graph/source-set.ts'
 import { AT_DESTINATION } from '../../network/graph/subnet-flow.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { isLinkLocal, isPrivate } from '../../text/net/ip.ts'
-import type { PairMemory } from './culprits.ts'
+import type { PairMemory } from './failed-pairs.ts'
 import { isIdleStop } from './idle-hosts.ts'
 import type { PairContext } from './pair-context.ts'
 import { reportPairs } from './pair-context.ts'
@@ -46,13 +46,13 @@ export class LearnedPairEvaluator {
     this.trip = trip
     this.from = from
     this.target = trip.targets[0]!
-    this.covered = requirement?.sources ?? from.list.createSet()
+    this.covered = requirement?.sources ?? new SourceSet()
     this.attempted = hasGap
       ? learnable!
       : learnable!.subtract(this.covered).addAll(this.recall('gap').remembered)
     this.skipped = this.findSkipped()
-    this.stopped = from.list.createSet()
-    this.gapped = from.list.createSet()
+    this.stopped = new SourceSet()
+    this.gapped = new SourceSet()
   }
 
   evaluateRequests(): void {
@@ -68,7 +68,7 @@ export class LearnedPairEvaluator {
       const isDetour = target.isOutside && isHandedOver(end.stop) && !this.isIntendedExit(target, end)
       const left = gap ?? (isDetour || end.stop?.isLinkGap ? end : undefined)
       if (left && !crossings.has(left))
-        crossings.set(left, { sources: sources.clone(), lost: this.from.list.createSet() })
+        crossings.set(left, { sources: sources.clone(), lost: new SourceSet() })
       const crossing = left && crossings.get(left)
       crossing?.sources.addAll(sources)
       if (gap && context.agentless.gateways.length > MAX_REENTRIES) this.noteLeftOut()
@@ -153,7 +153,7 @@ export class LearnedPairEvaluator {
   private findSkipped(): SourceSet {
     const { from, target } = this
     const { subnet, tenant, hostname } = target.end
-    if (subnet === undefined || from.targets.at(-1)?.agentless === undefined) return from.list.createSet()
+    if (subnet === undefined || from.targets.at(-1)?.agentless === undefined) return new SourceSet()
     const isNeighbor = (end: PairEnd) =>
       end.name !== undefined && end.subnet === subnet && (tenant ?? end.tenant) === end.tenant
     const skipped = from.select(`subnet ${subnet} ${tenant}`, isNeighbor).clone()
@@ -175,7 +175,7 @@ export class LearnedPairEvaluator {
   }
 
   private collectArrivals(isWanted: (end: FlowEnd) => boolean): SourceSet {
-    const arrived = this.from.list.createSet()
+    const arrived = new SourceSet()
     for (const [end, sources] of this.arrivals) if (isWanted(end)) arrived.addAll(sources)
     return arrived
   }
@@ -251,7 +251,7 @@ export class LearnedPairEvaluator {
     for (const i of anywhere ? sources.list() : []) {
       const unread = hasTime() ? findUnreadRouter(network, this.from.endpoints[i]!, end.ip) : anywhere
       if (!unread) continue
-      if (!groups.has(unread.hostname)) groups.set(unread.hostname, [unread, this.from.list.createSet()])
+      if (!groups.has(unread.hostname)) groups.set(unread.hostname, [unread, new SourceSet()])
       groups.get(unread.hostname)![1].add(i)
     }
     return [...groups.values()]
@@ -269,7 +269,7 @@ export class LearnedPairEvaluator {
 
   private reportExpected(end: FlowStop, members: SourceSet, memory: PairMemory, isReply?: true): void {
     if (members.isEmpty) return
-    const required = this.from.list.createSet()
+    const required = new SourceSet()
     reportPairs(this.context, this.trip, { end, members, required, memory, isReply })
   }
 

@@ -9,10 +9,11 @@ import type { PathStop } from '../../network/forwarding/path.ts'
 import { getFact, getTraits, isFilterDrop } from '../../network/forwarding/stop-traits.ts'
 import type { FlowStop } from '../../network/graph/elements.ts'
 import type { NetworkPaths } from '../../network/graph/path-model.ts'
-import type { SourceSet } from '../../network/graph/source-set.ts'
+import { SourceSet } from '../../network/graph/source-set.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { hasOldAgent } from '../engine/old-agents.ts'
-import { type CulpritTally, type FailedFlow, listLosses, type PairMemory } from './culprits.ts'
+import type { CulpritTally } from './culprits.ts'
+import { type FailedFlow, listLosses, type PairMemory } from './failed-pairs.ts'
 import type { PairTarget, PairTrip } from './pair-groups.ts'
 import { isGap } from './stop-diagnosis.ts'
 
@@ -78,7 +79,7 @@ export function reportPairs(
   const { list } = expectation.from
   // A gap is named by its address, and a polled device's verdict depends on that.
   const isReportedOnce = snapshot.polledHostnames.length === 0 && !isGap(end.stop, snapshot)
-  const reported = list.createSet()
+  const reported = new SourceSet()
   for (const [first, ...others] of isReportedOnce ? [targets] : targets.map((target) => [target])) {
     const flow = {
       end,
@@ -103,7 +104,7 @@ function evaluateFlow(
   const isAcrossGap = isHandedOver(stop)
   // What has worked on both sides of a gap is checked as a learned pair, and stated as not verified.
   const required = stop.isLinkGap
-    ? offered.subtract(offered)
+    ? new SourceSet()
     : isAcrossGap && memory
       ? offered.subtract(memory.names.toSources(baseline.getQualified(memory.key, 'gap')))
       : offered
@@ -114,9 +115,8 @@ function evaluateFlow(
     mislearned?.push(...listLosses({ ...flow, memory: { ...memory, remembered: wrong } }))
   // A pair that a limit has kept from being followed may be one that must work.
   const expected = getTraits(stop).isCutShort ? flow.members : memory?.remembered
-  const members = flow.members.intersect(
-    expected && !isRevealed ? expected.clone().addAll(required) : required,
-  )
+  const members = flow.members.intersect(required)
+  if (expected && !isRevealed) members.addAll(flow.members.intersect(expected))
   const remembered = members.findFirst(required) === undefined ? members : members.subtract(required)
   const isLoss = memory !== undefined && remembered.findFirst() !== undefined
   const verified = memory && members.restrictTo(memory.remembered)

@@ -8,7 +8,7 @@ import { MAX_REENTRIES } from '../../network/forwarding/gaps.ts'
 import { getIpVersion } from '../../network/forwarding/packet.ts'
 import { getEndpointName, type HostEndpoint } from '../../network/graph/endpoints.ts'
 import { PING } from '../../network/graph/packet-kinds.ts'
-import type { SourceSet } from '../../network/graph/source-set.ts'
+import { SourceSet } from '../../network/graph/source-set.ts'
 import { toEndpointKey } from './gateways.ts'
 import type { PairContext } from './pair-context.ts'
 import type { PairExpectation } from './pair-groups.ts'
@@ -84,8 +84,8 @@ function toExpectation(
   const { baseline, observations } = context
   const target = targets[0]!
   const requirement = from === to ? target.requirement : undefined
-  const sources = requirement?.sources.clone() ?? from.list.createSet()
-  const remembered = requirement?.memory?.remembered.clone() ?? from.list.createSet()
+  const sources = requirement?.sources.clone() ?? new SourceSet()
+  const remembered = requirement?.memory?.remembered.clone() ?? new SourceSet()
   let learnable: SourceSet | undefined
   let isLimited = false
   if (target.isLearned) {

@@ -15,7 +15,8 @@ import {
 } from '../../network/expectations/baseline-keys.ts'
 import type { SourceList } from '../../network/graph/source-list.ts'
 import { SourceNames, SourceSet } from '../../network/graph/source-set.ts'
-import type { CulpritTally, PairMemory } from './culprits.ts'
+import type { CulpritTally } from './culprits.ts'
+import type { PairMemory } from './failed-pairs.ts'
 
 /** One end of a pair. */
 export interface PairEnd extends Sender {

@@ -11,10 +11,10 @@ import type { DestinationKey } from '../../network/expectations/baseline-keys.ts
 import { isHandedOver } from '../../network/forwarding/gaps.ts'
 import { getTraits, isFilterDrop } from '../../network/forwarding/stop-traits.ts'
 import type { FlowEnd, FlowStop } from '../../network/graph/elements.ts'
-import type { SourceSet } from '../../network/graph/source-set.ts'
+import { SourceSet } from '../../network/graph/source-set.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { routeTable } from '../../tables/l3/route.ts'
-import type { PairMemory } from './culprits.ts'
+import type { PairMemory } from './failed-pairs.ts'
 import type { PairContext } from './pair-context.ts'
 import { reportPairs } from './pair-context.ts'
 import type { PairEnd, PairGroup, PairTarget, PairTrip } from './pair-groups.ts'
@@ -55,12 +55,11 @@ export class RequiredPairEvaluator {
   }
 
   evaluateRequests(trip: PairTrip): void {
-    const { list } = this.group
     const { why, sources: followed } = trip.expectation.requirement!
     const { ip } = trip.targets[0]!
-    const delivered = list.createSet()
-    const stopped = list.createSet()
-    const reported = this.reported.get(ip)?.clone() ?? list.createSet()
+    const delivered = new SourceSet()
+    const stopped = new SourceSet()
+    const reported = this.reported.get(ip)?.clone() ?? new SourceSet()
     for (const path of trip.requests) {
       const end = path.gap ?? path.end
       const { hostname, stop } = end
@@ -72,7 +71,7 @@ export class RequiredPairEvaluator {
       stopped.addAll(sources)
       let members = sources
       if (isHandedOver(stop) && why !== 'hosts') {
-        const pings = this.handedOver.get(ip) ?? list.createSet()
+        const pings = this.handedOver.get(ip) ?? new SourceSet()
         // A tunnel may cross the gap that the pings between its VTEPs cross.
         if (why === 'tunnel') members = sources.subtract(pings)
         else this.handedOver.set(ip, pings.addAll(sources))
@@ -118,7 +117,7 @@ export class RequiredPairEvaluator {
   private selectRequired({ expectation, targets, hostRouted }: PairTrip, end: FlowEnd): SourceSet {
     const { why, sources, peers, strays } = expectation.requirement!
     const stop = end.stop!
-    const none = this.group.list.createSet()
+    const none = new SourceSet()
     if (why === 'tunnel') return peers
     if (why === 'hosts') {
       // A firewall may also keep the hosts of one subnet apart.
@@ -140,9 +139,9 @@ export class RequiredPairEvaluator {
 
   /** A pair works only if its reply passes too. Returns the sources whose replies do not. */
   private evaluateReplies(trip: PairTrip, delivered: SourceSet): SourceSet {
-    const { context, group } = this
+    const { context } = this
     const memory = recall(trip)!
-    const unanswered = group.list.createSet()
+    const unanswered = new SourceSet()
     for (const reply of trip.replies) {
       const { verdict, gap, isDoubtful, isTranslated } = reply
       const end = reply.end as FlowStop
@@ -162,7 +161,7 @@ export class RequiredPairEvaluator {
           const learned = memory.names.toNames(members.intersect(memory.remembered))
           for (const { key } of targets) context.mislearned?.push([key, learned])
         } else if (!isDoubtful) {
-          const failure = { end, members, required: group.list.createSet(), isReply: true } as const
+          const failure = { end, members, required: new SourceSet(), isReply: true } as const
           const repliers = targets.map((target) => ({ ...target, end: this.findReplier(target, reply) }))
           reportPairs(context, { ...trip, targets: repliers }, { ...failure, memory })
         }
@@ -191,7 +190,7 @@ export class RequiredPairEvaluator {
         if (this.context.onMirroredLoss) for (const i of indexes) this.noteMirrored(trip, target, i, asSource)
         return false
       })
-      return targets.length > 0 ? [[targets, indexes.reduce((set, i) => set.add(i), list.createSet())]] : []
+      return targets.length > 0 ? [[targets, SourceSet.from(indexes)]] : []
     })
   }
 

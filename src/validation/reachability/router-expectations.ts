@@ -87,9 +87,9 @@ function createTunnelPeerLookup(
 ): (owners: readonly RouterEndpoint[]) => SourceSet {
   const byVni = new Map<number, SourceSet>()
   for (const [i, { vnis }] of sources.entries())
-    for (const vni of vnis) (byVni.get(vni) ?? byVni.set(vni, new SourceSet(sources.length)).get(vni)!).add(i)
+    for (const vni of vnis) (byVni.get(vni) ?? byVni.set(vni, new SourceSet()).get(vni)!).add(i)
   return (owners) =>
     owners
       .flatMap(({ vnis }) => vnis)
-      .reduce((peers, vni) => peers.addAll(byVni.get(vni) ?? peers), new SourceSet(sources.length))
+      .reduce((peers, vni) => peers.addAll(byVni.get(vni) ?? peers), new SourceSet())
 }

@@ -1,8 +1,11 @@
 import { describe, expect, test, vi } from 'vitest'
+import { Clos } from '../../../bench/clos.ts'
 import { RoutedClos } from '../../../bench/routed-clos.ts'
 import { Flow } from '../../../src/network/graph/flow.ts'
 import { loadReachability } from '../../../src/query/checks/baseline-handler.ts'
-import { forwardingTest } from '../../../src/validation/reachability/forwarding-paths.ts'
+import { expectedRoutesTest } from '../../../src/validation/reachability/expected-routes.ts'
+import { listDestinations } from '../../../src/validation/reachability/failed-pairs.ts'
+import { evaluatePairs, forwardingTest } from '../../../src/validation/reachability/forwarding-paths.ts'
 import { FakeNetwork } from '../../support/query/fake-network.ts'
 import { agent, NOW } from '../../support/query/fake-reader.ts'
 import { SharedModel } from '../../support/query/shared-model.ts'
@@ -17,27 +20,32 @@ const clos = new RoutedClos({
   supersPerPlane: 0,
   hostsPerLeaf: HOSTS_PER_LEAF,
 })
-const tablesByNode = new Map(clos.generateTables())
 
-const listRows = (hostname) =>
-  [...tablesByNode.get(hostname)].flatMap(([table, rows]) => rows.map((row) => [table, hostname, row]))
+/** Returns a lookup of the rows of a generated node. */
+function indexRows(generator) {
+  const tablesByNode = new Map(generator.generateTables())
+  return (hostname) =>
+    [...tablesByNode.get(hostname)].flatMap(([table, rows]) => rows.map((row) => [table, hostname, row]))
+}
 
-function createNetwork(hostnames = clos.hostnames) {
+const listRows = indexRows(clos)
+
+function createNetwork(hostnames = clos.hostnames, findRows = listRows) {
   const network = new FakeNetwork()
   for (const hostname of hostnames) {
     network.agents.set(hostname, agent(hostname))
-    for (const row of listRows(hostname)) network.put(...row)
+    for (const row of findRows(hostname)) network.put(...row)
   }
   return network
 }
 
 /** Evaluates all pairs. A walk follows one class of packets through a graph. */
-async function evaluate(model) {
+async function evaluate(model, checkTest = forwardingTest) {
   suspendDeadlines()
   using run = vi.spyOn(Flow.prototype, 'run')
   const outcomes = await model.run(async (sources) => {
     const snapshot = await loadReachability(sources, NOW)
-    const evaluateHost = forwardingTest.createEvaluator(snapshot)
+    const evaluateHost = checkTest.createEvaluator(snapshot)
     return snapshot.hostnames.toSorted().map((hostname) => evaluateHost(hostname))
   })
   return {
@@ -99,4 +107,30 @@ test('a host that joins gets the results of a full evaluation', async () => {
   const { pairs, reasons } = await evaluate(model)
   expect(reasons).not.toEqual([])
   expect(await evaluate(new SharedModel(network))).toMatchObject({ pairs, reasons })
+})
+
+test('the hosts of a dead switch lose all their destinations in a few flows', async () => {
+  const { model } = await start()
+  model.write(toChanges('dead switch'))
+  const { flows } = await model.run(async (sources) => evaluatePairs(await loadReachability(sources, NOW)))
+  const lost = flows.filter(({ end, isReply }) => end.hostname === 'host1-3-1' && !isReply)
+  const destinations = lost.flatMap(listDestinations)
+  expect(new Set(destinations.map(({ ip }) => ip)).size).toBeGreaterThan(2 * LEAF_COUNT * HOSTS_PER_LEAF)
+  expect(lost.length).toBeLessThan(2 * LEAF_COUNT)
+})
+
+test('a default route that all leaves lose is the only prefix that is followed again', async () => {
+  const fabric = new Clos({ leaves: 4, leavesPerPod: 2, vlans: 3, learnedPerVlan: 0 })
+  const findRows = indexRows(fabric)
+  const network = createNetwork(fabric.hostnames, findRows)
+  const model = new SharedModel(await network.learn())
+  await evaluate(model, expectedRoutesTest)
+  const defaults = fabric.leaves
+    .flatMap(({ name }) => findRows(name))
+    .filter(([table, , row]) => table === 'route' && row.vrf === 'red' && row.prefix === '0.0.0.0/0')
+  model.write(defaults.map((change) => [...change, true]))
+  const { walks, reasons } = await evaluate(model, expectedRoutesTest)
+  expect(walks).toBe(1)
+  expect(reasons).toEqual([expect.stringContaining('the default route')])
+  expect(reasons).toEqual((await evaluate(new SharedModel(network), expectedRoutesTest)).reasons)
 })

@@ -2,7 +2,7 @@ import { formatService } from '../../../contracts/settings/intent.ts'
 import type { SenderList } from '../../evaluate/expectation.ts'
 import type { NetworkPaths } from '../../graph/path-model.ts'
 import type { SourceList } from '../../graph/source-list.ts'
-import type { SourceSet } from '../../graph/source-set.ts'
+import { SourceSet } from '../../graph/source-set.ts'
 import type { RuleSource } from './rule-parts.ts'
 import type { RulePlan } from './rule-plan.ts'
 
@@ -27,7 +27,7 @@ export class RuleSenders implements SenderList {
   }
 
   toSet(senders: readonly RuleSource[]): SourceSet {
-    const set = this.list.createSet()
+    const set = new SourceSet()
     for (const sender of senders) set.add(this.findIndex(sender))
     return set
   }
