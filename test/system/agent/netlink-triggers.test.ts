@@ -146,6 +146,8 @@ it('follows sysctls, bridge ports, flood lists, route MTUs, nftables and qdiscs 
   run('ip route change 198.51.100.0/24 via 192.0.2.2 mtu 1300 hoplimit 3')
   await expectRow('route', { nexthops: ['192.0.2.2: swp1 (mtu 1300, hoplimit 3)'] })
   run('ip route change 198.51.100.0/24 via 192.0.2.2 hoplimit 64')
+  await expectRow('route', { nexthops: ['192.0.2.2: swp1 (hoplimit 64)'] })
+  run('ip route change 198.51.100.0/24 via 192.0.2.2 hoplimit 64 proto ra')
   await expectRow('route', { nexthops: ['192.0.2.2: swp1'] })
   run(
     `nft 'add table inet fw; add chain inet fw in { type filter hook input priority 0; }; add rule inet fw in udp dport 4789 drop'`,

@@ -150,7 +150,8 @@ function formatRouteNotes(item: JsonObject): string[] {
   const notes: string[] = []
   if (tos) notes.push(`tos ${tos}`)
   if (mtu) notes.push(`mtu ${mtu}`)
-  if (hopLimit && hopLimit !== DEFAULT_HOP_LIMIT) notes.push(`hoplimit ${hopLimit}`)
+  const isAdvertised = hopLimit === DEFAULT_HOP_LIMIT && getString(item, 'protocol') === 'ra'
+  if (hopLimit && !isAdvertised) notes.push(`hoplimit ${hopLimit}`)
   return notes
 }
 
