@@ -16,9 +16,8 @@ import { isFilterDrop } from '../forwarding/stop-traits.ts'
 import type { FlowStop } from '../graph/elements.ts'
 import { type FlowEndpoint, getEndpointName, type HostEndpoint } from '../graph/endpoints.ts'
 import { toPacketKind } from '../graph/packet-kinds.ts'
-import { SourceSet } from '../graph/source-set.ts'
 import type { EvaluationContext } from './context.ts'
-import { classifyAddresses, evaluatePaths } from './one-way.ts'
+import { classifyAddresses, evaluatePaths, sendFromAll } from './one-way.ts'
 import { getEndpointMtu, isAgentless, isCertain, SegmentTracer, type SizeGap } from './tcp-segments.ts'
 
 /** The error quotes as much of the packet as fits into these. */
@@ -168,11 +167,8 @@ function listUnwarnedHosts(
   version: 4 | 6,
 ): (readonly [NarrowRouter, HostEndpoint[]])[] {
   if (routers.length === 0) return []
-  const errors = {
-    senders: { list: context.graphs.getSourceList(routers, version), endpoints: routers },
-    sources: SourceSet.of(routers, () => true),
-    kind: toPacketKind(toErrorTransport(version), true),
-  }
+  const kind = toPacketKind(toErrorTransport(version), true)
+  const errors = sendFromAll(context.graphs.getSourceList(routers, version), kind)
   const addresses = hosts.map((host) => ({ host, ip: host.ip, owners: [getEndpointName(host)] }))
   return classifyAddresses(context, errors, addresses).flatMap((alike) =>
     evaluatePaths(context, errors, alike)

@@ -323,12 +323,27 @@ export const addBaseline = (snapshot: NetworkState, rows: BaselineRows): Network
   snapshot.with({ baseline: rows, edges: Baseline.of(rows).edges })
 
 /** Discard routes come first, because one that is left out would seem new. Defaults and tables are next. */
+const RANK_BY_KIND: Readonly<Record<DestinationKind, number>> = {
+  discard: 0,
+  table: 1,
+  gateway: 1,
+  outside: 1,
+  router: 2,
+  host: 3,
+  route: 4,
+  adjacency: 5,
+  announcement: 5,
+  address: 6,
+  endpoint: 6,
+  mtu: 7,
+  redundancy: 7,
+  service: 8,
+  flow: 8,
+}
+
 function rankDestination(key: DestinationKey): number {
-  if (key.kind === 'route' && parsePrefix(key.prefix)?.length === 0) return 1
-  const ranks = { discard: 0, table: 1, gateway: 1, outside: 1, router: 2, host: 3, route: 4, adjacency: 5 }
-  return { ...ranks, announcement: 5, mtu: 7, address: 6, endpoint: 6, redundancy: 7, service: 8, flow: 8 }[
-    key.kind
-  ]
+  const isDefaultRoute = key.kind === 'route' && parsePrefix(key.prefix)?.length === 0
+  return RANK_BY_KIND[isDefaultRoute ? 'table' : key.kind]
 }
 
 export const NO_SOURCES: ReadonlySet<never> = new Set()

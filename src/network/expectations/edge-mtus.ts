@@ -12,6 +12,7 @@ import { EdgeMemory } from '../state/edge-memory.ts'
 import { type Baseline, NO_SOURCES } from './baseline.ts'
 import { type DestinationKey, toMtuKey } from './baseline-keys.ts'
 import type { Observations } from './baseline-learner.ts'
+import { SetAlgebra } from './set-algebra.ts'
 
 export type MtuKey = DestinationKey<'mtu'>
 
@@ -43,26 +44,34 @@ export function sampleAgentlessHosts(edges: EdgeMemory, monitored: readonly Host
   })
 }
 
+/** Lists the gateways of the hosts that have lost a path. A black hole on that path would not show. */
+export function listCutOffGateways(baseline: Baseline, observations: Observations): PortRef[] {
+  const sets = new SetAlgebra()
+  return [...observations].flatMap(([key, { attachment, working }]) => {
+    if (key.kind !== 'endpoint' || !attachment) return []
+    return sets.apply('difference', baseline.getSources(key), working).size > 0 ? attachment.gateways : []
+  })
+}
+
 /**
  * Adds the MTU of each such port. A larger one that it has had stays expected.
- * @param blocked the ports whose hosts are behind an MTU black hole, if they send full frames
+ * @param isDoubtful true for a port whose hosts may be behind an MTU black hole. It keeps what it has.
  */
 export function observeEdgeMtus(
   network: ForwardingView,
   baseline: Baseline,
   observations: Observations,
   edges: EdgeMemory,
-  blocked: readonly PortRef[],
+  isDoubtful: (port: PortRef) => boolean,
 ): void {
   const expected = Map.groupBy(listMtuKeys(baseline), formatPort)
-  const blockedNames = new Set(blocked.map(formatPort))
   for (const [name, port] of listEdgePorts(edges)) {
     const mtu = network.findInterface(port)?.mtu
     if (!mtu) continue
     const findOrigins = () => [port.hostname]
     for (const key of expected.get(name) ?? [])
-      if (key.bytes > mtu) observations.set(key, { working: NO_SOURCES, findOrigins })
-    const working = blockedNames.has(name) ? NO_SOURCES : new Set([port.hostname])
+      if (key.bytes > mtu || isDoubtful(port)) observations.set(key, { working: NO_SOURCES, findOrigins })
+    const working = isDoubtful(port) ? NO_SOURCES : new Set([port.hostname])
     observations.set(toMtuKey(port.hostname, port.interface, mtu), { working, findOrigins })
   }
 }

@@ -40,7 +40,7 @@ function observeNetwork(snapshot: NetworkState): NetworkObservation | undefined 
   observeRoutes(snapshot, paths, baseline, observations)
   observeAdjacencies(snapshot, baseline, observations)
   observeAnnouncements(snapshot, paths.network, baseline, observations)
-  if (!observeLargePackets(snapshot, observations)) return undefined
+  observeLargePackets(snapshot, observations)
   observeRedundancy(snapshot, observations)
   observeFlows(snapshot, baseline, observations)
   return {

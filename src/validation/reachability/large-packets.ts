@@ -1,5 +1,5 @@
 import type { Diagnosis } from '../../contracts/alerts/diagnosis.ts'
-import { formatPort } from '../../network/cabling/ports.ts'
+import { formatPort, type PortRef } from '../../network/cabling/ports.ts'
 import { EvaluationContext } from '../../network/evaluate/context.ts'
 import { Deadline } from '../../network/evaluate/deadline.ts'
 import { type BlackHole, evaluatePathMtus, type PathMtuResult } from '../../network/evaluate/path-mtu.ts'
@@ -9,6 +9,7 @@ import { listAgentlessEndpoints, recallAgentless } from '../../network/expectati
 import { Baseline, formatLossId, type Loss } from '../../network/expectations/baseline.ts'
 import type { Observations } from '../../network/expectations/baseline-learner.ts'
 import {
+  listCutOffGateways,
   listMtuKeys,
   type MtuKey,
   observeEdgeMtus,
@@ -128,9 +129,8 @@ function evaluateBlackHoles(
 /**
  * Adds the sizes that the ports toward devices without an agent carry.
  * @param observations has those devices
- * @returns false if the time did not suffice
  */
-export function observeLargePackets(snapshot: NetworkState, observations: Observations): boolean {
+export function observeLargePackets(snapshot: NetworkState, observations: Observations): void {
   const deadline = new Deadline(MAX_DURATION_MS)
   const paths = findPaths(snapshot)
   const edges = toEdgeMemory(observations)
@@ -139,8 +139,11 @@ export function observeLargePackets(snapshot: NetworkState, observations: Observ
   const blocked = (isSearched ? evaluateBlackHoles(context, paths.endpoints.hosts, edges) : [])
     .flatMap(({ blackHoles }) => blackHoles)
     .flatMap(({ alike, behind }) => [...alike, ...behind].filter(isAgentless))
-  observeEdgeMtus(paths.network, Baseline.of(snapshot.baseline), observations, edges, blocked)
-  return !deadline.isMissed
+  const baseline = Baseline.of(snapshot.baseline)
+  const cutOff = isSearched ? listCutOffGateways(baseline, observations) : []
+  const doubtful = new Set([...blocked, ...cutOff].map(formatPort))
+  const isDoubtful = (port: PortRef) => deadline.isMissed || doubtful.has(formatPort(port))
+  observeEdgeMtus(paths.network, baseline, observations, edges, isDoubtful)
 }
 
 /** A host without an agent may have a small MTU on purpose, so its black hole is a loss only if it is new. */

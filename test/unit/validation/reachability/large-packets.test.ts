@@ -1,11 +1,13 @@
 import { describe, expect, it, vi } from 'vitest'
 import { SegmentTracer } from '../../../../src/network/evaluate/tcp-segments.ts'
+import { BaselineLearner } from '../../../../src/network/expectations/baseline-learner.ts'
 import { loadReachability } from '../../../../src/query/checks/baseline-handler.ts'
+import { planLearning } from '../../../../src/validation/monitor/baseline-edits.ts'
 import { largePacketsTest } from '../../../../src/validation/reachability/large-packets.ts'
 import { listNumbers, listSides, readLimit, runCheck } from '../../../support/limits.ts'
 import { listPages } from '../../../support/notifier/change-pages.ts'
 import { createEdgeNetwork, DB } from '../../../support/query/edge-network.ts'
-import { NOW } from '../../../support/query/fake-reader.ts'
+import { HOUR, NOW } from '../../../support/query/fake-reader.ts'
 import { putChain, toChainRow } from '../../../support/query/fake-rulesets.ts'
 import { twoSites } from '../../../support/query/tunnel-network.ts'
 import { getMac, leafSpine } from '../../query/trace/helpers.ts'
@@ -206,6 +208,21 @@ describe('hosts without an agent', () => {
     expect(largePacketsTest.createEvaluator(snapshot)('site1').findings).toMatchObject([
       { verdict: 'unknown', isAdvisory: true, reason: expect.stringContaining('unless their MTU is small') },
     ])
+  })
+
+  it('do not learn from an outage that hides their black hole', async () => {
+    const network = await (await createBranch([]).learn()).learn()
+    await putChain(network, 'site1', 'forward', ['drop']).learn()
+    expect(await listReasons(network.drop('ruleset', ({ hostname }) => hostname === 'site1'))).toEqual([])
+  })
+
+  it('keep their black hole when the MTU of their port is raised', async () => {
+    const network = await createBranch([CLAMP]).learn()
+    network.drop('ruleset', ({ hostname }) => hostname === 'site2').change('site2', 'eth2', { mtu: 9000 })
+    const learner = new BaselineLearner()
+    for (const now of [0, HOUR, 2 * HOUR])
+      network.save(planLearning(await loadReachability({ store: network.reader() }, NOW), learner, now))
+    expect(await listReasons(network)).toEqual([expect.stringContaining('site1 tun0 carries only')])
   })
 
   it.for([[['br10', 'swp7', 'swp8']], [['swp9']]])(
