@@ -160,17 +160,19 @@ export class Decider {
 
   /**
    * Tells which decisions of a state a changed route may affect: `none` if the route is in a table that the
-   * state does not read, such as that of another VRF. If a default route is replaced or lost, no packet has
-   * got past its table, so it affects only those that took the `default`.
+   * state does not read, such as that of another VRF. A default route that is replaced or lost affects only
+   * those that took the `default`, whereas a new one also hides the tables after its own.
    * @param before the node's routes until now
    */
   assessRouteChange(state: State, before: RoutingTables, prefix: RoutePrefix): 'none' | 'default' | 'any' {
     const { isBlocked, hasPlainRules, leadingTables } = this.compile(state)
     if (isBlocked) return 'none'
     const current = this.nodes.network.getRoutes(state.node.hostname)!
-    const table = leadingTables.find((name) => before.find(name, prefix) !== current.find(name, prefix))
-    if (table === undefined) return hasPlainRules ? 'none' : 'any'
-    return prefix.length === 0 && before.find(table, prefix)?.type === 'unicast' ? 'default' : 'any'
+    if (!hasPlainRules) return 'any'
+    const tables = leadingTables.filter((name) => before.find(name, prefix) !== current.find(name, prefix))
+    if (tables.length === 0) return 'none'
+    const isReplaced = tables.every((name) => before.find(name, prefix)?.type === 'unicast')
+    return prefix.length === 0 && isReplaced ? 'default' : 'any'
   }
 
   /**

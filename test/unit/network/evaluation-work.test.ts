@@ -4,12 +4,13 @@ import { RoutedClos } from '../../../bench/routed-clos.ts'
 import { Flow } from '../../../src/network/graph/flow.ts'
 import { loadReachability } from '../../../src/query/checks/baseline-handler.ts'
 import { expectedRoutesTest } from '../../../src/validation/reachability/expected-routes.ts'
-import { listDestinations } from '../../../src/validation/reachability/failed-pairs.ts'
+import { countPairs, listDestinations } from '../../../src/validation/reachability/failed-pairs.ts'
 import { evaluatePairs, forwardingTest } from '../../../src/validation/reachability/forwarding-paths.ts'
-import { FakeNetwork } from '../../support/query/fake-network.ts'
+import { FakeNetwork, linkLocal } from '../../support/query/fake-network.ts'
 import { agent, NOW } from '../../support/query/fake-reader.ts'
 import { SharedModel } from '../../support/query/shared-model.ts'
 import { suspendDeadlines } from '../../support/thorough.ts'
+import { leafSpine } from '../query/trace/helpers.ts'
 
 const LEAF_COUNT = 6
 const HOSTS_PER_LEAF = 8
@@ -133,4 +134,20 @@ test('a default route that all leaves lose is the only prefix that is followed a
   expect(walks).toBe(1)
   expect(reasons).toEqual([expect.stringContaining('the default route')])
   expect(reasons).toEqual((await evaluate(new SharedModel(network), expectedRoutesTest)).reasons)
+})
+
+test('a new default route is followed behind a table that throws', async () => {
+  const toRoute = (table, prefix, type, ...nexthops) => [
+    'route',
+    'leaf01',
+    { vrf: `table-${table}`, prefix, metric: 0, type, protocol: 'static', nexthops },
+  ]
+  const toDefault = (n) =>
+    toRoute(100, '0.0.0.0/0', 'unicast', `${linkLocal(`spine0${n}`, 'swp1')}: swp5${n}`)
+  const network = leafSpine().rules('leaf01', ['from all', 'lookup 100'], ['from all', 'lookup 200'])
+  const { model } = await start(network.put(...toDefault(1)).put(...toRoute(100, '10.0.0.0/8', 'throw')))
+  model.write([toDefault(2), toRoute(200, '0.0.0.0/0', 'blackhole')])
+  const countLost = (one) =>
+    one.run(async (sources) => countPairs(evaluatePairs(await loadReachability(sources, NOW)).flows))
+  expect(await countLost(model)).toBe(await countLost(new SharedModel(network)))
 })
