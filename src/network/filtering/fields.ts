@@ -170,7 +170,9 @@ export const fields = {
   packetType: { equals: matchPacketType },
   size: defineRangeField(({ size }) => toPoint(size)),
   ipv6PayloadSize: defineRangeField(({ size }) => toPoint(size && size - 40)),
-  ttl: defineRangeField(({ resolution, ttl }) => toPoint(resolution ? NEIGHBOR_DISCOVERY_TTL : ttl)),
+  ttl: defineRangeField(({ resolution, readTtl }) =>
+    toPoint(resolution ? NEIGHBOR_DISCOVERY_TTL : readTtl?.()),
+  ),
   input: defineInterfaceField('input'),
   output: defineInterfaceField('output'),
   icmpType: { equals: (value) => (/^\d/.test(value) ? icmpNumber : icmpName).equals(value) },

@@ -41,8 +41,8 @@ export interface FilterPacket {
   readonly destinationPort: Port
   /** In bytes, with the IP header. */
   readonly size: number | undefined
-  /** In IPv6, the hop limit. */
-  readonly ttl?: number | undefined
+  /** Returns the TTL, or in IPv6 the hop limit, if it is known. Only a rule that needs it calls this. */
+  readonly readTtl?: (() => number | undefined) | undefined
   readonly isReply: Truth
   readonly state: 'new' | 'established' | 'related' | 'invalid' | 'untracked' | undefined
   /** True after `notrack`. */

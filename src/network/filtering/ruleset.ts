@@ -5,6 +5,7 @@ import { parseIptablesRule } from './iptables-parser.ts'
 import { type MssClamp, parseClamp } from './mss-clamps.ts'
 import { parseNftRule } from './nft-parser.ts'
 import type { Rule } from './rule.ts'
+import { parseTtlSetter, type SideEffect } from './side-effects.ts'
 
 export interface Chain {
   /** As in the `filter` table, e.g. `nftables inet filter input`. */
@@ -39,8 +40,7 @@ export interface Ruleset {
   /** True if a rule looks up the route back to the source. */
   readonly readsRoutes: boolean
   readonly readsSizes: boolean
-  readonly readsTtl: boolean
-  readonly setsTtl: boolean
+  readonly ttlSetters: readonly SideEffect[]
   readonly clamps: readonly MssClamp[]
   /** No rule tells apart two ports that lie between the same bounds. */
   listPortBounds(): number[]
@@ -72,6 +72,7 @@ const isChain = ({ type }: Row): boolean => type !== 'set' && type !== 'large-se
 export function compileRuleset(rows: readonly Row[], digest = ''): Ruleset {
   const bases: (BaseChain & { readonly hook: string })[] = []
   const clamps: MssClamp[] = []
+  const ttlSetters: SideEffect[] = []
   const ipsets = new Map(rows.filter(({ kind }) => kind === 'ipset').map((row) => [row.name, row]))
   for (const table of Map.groupBy(rows, (row) => `${row.kind} ${row.family} ${row.tableName}`)) {
     const [prefix, members] = table
@@ -101,6 +102,7 @@ export function compileRuleset(rows: readonly Row[], digest = ''): Ruleset {
         ? omitNestedRules(toListItems(row.entries)).flatMap(parse).map(applyLimit)
         : UNREPORTED_RULES
       clamps.push(...toListItems(row.entries).flatMap((text) => parseClamp(text, row, parse) ?? []))
+      ttlSetters.push(...toListItems(row.entries).flatMap((text) => parseTtlSetter(text, row, parse) ?? []))
       const chain = { name: `${prefix} ${row.name}`, rules, siblings }
       siblings.set(String(row.name), chain)
       if (typeof row.hook !== 'string') continue
@@ -137,8 +139,7 @@ export function compileRuleset(rows: readonly Row[], digest = ''): Ruleset {
     altersConnections: mentions(/notrack|ct mark set|-j CONNMARK/i),
     readsRoutes: mentions(/fib saddr .*oif|-m rpfilter/),
     readsSizes: mentions(SIZE_MATCH),
-    readsTtl: mentions(/ip ttl|ip6 hoplimit|-m (ttl|hl) /),
-    setsTtl: mentions(/(ttl|hoplimit) set |-j (TTL|HL) /),
+    ttlSetters,
     clamps,
     listPortBounds: () => listPortBounds(texts),
     listDropped: () => listDropped(active),

@@ -3,7 +3,7 @@ import { followBeyondAgents } from './agentless-target.ts'
 import type { ForwardingView } from './forwarding-view.ts'
 import type { L2Stream } from './l2-forwarding.ts'
 import { NextHopSender } from './next-hop.ts'
-import type { FilterStep, NodeFilter } from './node-filter.ts'
+import type { FilterStep, NodeFilter, TtlReader } from './node-filter.ts'
 import {
   encapsulate,
   getIpVersion,
@@ -66,7 +66,7 @@ export class L3Forwarder {
   *route(vrf: string, packet: Packet, path: PartialPath, ingress?: string): PathStream {
     const at = { hostname: getLastHop(path).hostname, vrf, ingress }
     const filter = ingress === undefined ? undefined : this.network.getFilter(at.hostname)
-    const steps = filter?.receive(at, packet, this.findTtl(filter, packet, path))
+    const steps = filter?.receive(at, packet, this.createTtlReader(filter, packet, path))
     const results = applySteps(steps, packet, path, (next, passed) =>
       this.lookUp(at, next, passed, ingress === undefined ? 'send' : 'transmit'),
     )
@@ -156,7 +156,7 @@ export class L3Forwarder {
     return applySteps(steps, bound, path, (sent, passed) =>
       sent.destination === packet.destination
         ? applySteps(
-            filter?.deliver(at, sent, this.findTtl(filter, sent, passed)),
+            filter?.deliver(at, sent, this.createTtlReader(filter, sent, passed)),
             sent,
             passed,
             function* (_, arrived) {
@@ -251,8 +251,8 @@ export class L3Forwarder {
     const bound = packet.source === UNBOUND_SOURCE && !isLeak ? this.bindSource(at, nextHop, packet) : packet
     const filter = stage === 'done' ? undefined : this.network.getFilter(at.hostname)
     const egress = { interface: isLeak ? undefined : nextHop?.interface, gateway: nextHop?.gateway }
-    const ttl = filter && this.findTtl(filter, packet, next)
-    const steps = stage === 'send' ? filter?.send(at, bound, egress, ttl) : undefined
+    const readTtl = filter && this.createTtlReader(filter, packet, next)
+    const steps = stage === 'send' ? filter?.send(at, bound, egress, readTtl) : undefined
     const toPath = (step: FilterStep | undefined) => (step?.isRerouted ? path : next)
     return applySteps(steps, bound, toPath, (sent, passed, step) => {
       // With a new mark, the node looks up the same destination again, which is not a loop.
@@ -263,7 +263,7 @@ export class L3Forwarder {
           passed,
           'transmit',
         )
-      return applySteps(filter?.transmit(at, sent, egress, ttl), sent, passed, (leaving, left) =>
+      return applySteps(filter?.transmit(at, sent, egress, readTtl), sent, passed, (leaving, left) =>
         // A VRF's device routes a leaked packet as if the node had sent it.
         isLeak
           ? this.lookUp({ hostname: at.hostname, vrf: out.name }, leaving, left, 'done')
@@ -276,8 +276,11 @@ export class L3Forwarder {
     })
   }
 
-  private findTtl({ ruleset }: NodeFilter, packet: Packet, path: PartialPath): number | undefined {
-    return ruleset.readsTtl && !this.isOuter ? findRemainingTtl(this.network, path, packet) : undefined
+  private createTtlReader(filter: NodeFilter, packet: Packet, path: PartialPath): TtlReader {
+    return () =>
+      this.isOuter || filter.maySetTtl(packet.source, packet.destination)
+        ? undefined
+        : findRemainingTtl(this.network, path, packet)
   }
 
   private findOverlayExit({ hostname, vrf }: RoutingPoint, vni: number) {

@@ -8,9 +8,10 @@ import { type Chooser, listBranches } from '../filtering/choices.ts'
 import { PROTOCOLS } from '../filtering/fields.ts'
 import { evaluateHook, type Hook, type HookResult, isIpHook } from '../filtering/hook-evaluator.ts'
 import { type Mark, NO_MARK, toMark, UNKNOWN_MARK } from '../filtering/marks.ts'
-import { type MssClamp, selectClamps } from '../filtering/mss-clamps.ts'
+import type { MssClamp } from '../filtering/mss-clamps.ts'
 import type { FilterPacket, RuleRef, Truth } from '../filtering/rule.ts'
 import { compileRuleset, type Ruleset } from '../filtering/ruleset.ts'
+import { selectSideEffects } from '../filtering/side-effects.ts'
 import { memoizeByIdentity } from '../memo/identity-cache.ts'
 import type { NetworkTables } from './network-tables.ts'
 import {
@@ -49,9 +50,11 @@ export interface FilterPlace {
   /** Set if a bridge passes the frame to the IP chains. */
   readonly bridgePorts?: FilterPacket['bridgePorts']
   readonly isTagged?: boolean | undefined
-  /** The packet's TTL there, if it is known. */
-  readonly ttl?: number | undefined
+  readonly readTtl?: TtlReader
 }
+
+/** Returns the TTL that a packet has where rules see it, if that is known. */
+export type TtlReader = FilterPacket['readTtl']
 
 /** The interface that a packet leaves by, and its next hop. The interface is undefined for another VRF. */
 export interface Egress {
@@ -103,25 +106,25 @@ export class NodeFilter {
   }
 
   /** Before the route lookup of a received packet. */
-  receive(at: RoutingPoint, packet: Packet, ttl?: number): FilterStep[] {
-    return listBranches((choose) => this.run(['ingress', 'prerouting'], { at, ttl }, packet, choose))
+  receive(at: RoutingPoint, packet: Packet, readTtl?: TtlReader): FilterStep[] {
+    return listBranches((choose) => this.run(['ingress', 'prerouting'], { at, readTtl }, packet, choose))
   }
 
   /** After the first route lookup of a packet that the node sends. */
-  send(at: RoutingPoint, { mark, ...unmarked }: Packet, egress: Egress, ttl?: number): FilterStep[] {
+  send(at: RoutingPoint, { mark, ...unmarked }: Packet, egress: Egress, readTtl?: TtlReader): FilterStep[] {
     const socketMark = mark === undefined ? undefined : { hostname: this.hostname, mark: toMark(mark) }
     const packet = { ...unmarked, nodeMark: unmarked.nodeMark ?? socketMark }
-    return listBranches((choose) => this.run(['output'], { at, egress, ttl }, packet, choose))
+    return listBranches((choose) => this.run(['output'], { at, egress, readTtl }, packet, choose))
   }
 
-  /** @param ttl a router has already taken one from it */
-  transmit(at: RoutingPoint, packet: Packet, egress: Egress, ttl?: number): FilterStep[] {
+  /** @param readTtl a router has already taken one from the TTL */
+  transmit(at: RoutingPoint, packet: Packet, egress: Egress, readTtl?: TtlReader): FilterStep[] {
     const hooks = (['forward', 'postrouting', 'egress'] as const).slice(at.ingress === undefined ? 1 : 0)
-    return listBranches((choose) => this.run(hooks, { at, egress, ttl }, packet, choose))
+    return listBranches((choose) => this.run(hooks, { at, egress, readTtl }, packet, choose))
   }
 
-  deliver(at: RoutingPoint, packet: Packet, ttl?: number): FilterStep[] {
-    const place = { at: { ...at, ingress: at.ingress ?? 'lo' }, ttl }
+  deliver(at: RoutingPoint, packet: Packet, readTtl?: TtlReader): FilterStep[] {
+    const place = { at: { ...at, ingress: at.ingress ?? 'lo' }, readTtl }
     return listBranches((choose) => this.run(['input'], place, packet, choose))
   }
 
@@ -147,10 +150,19 @@ export class NodeFilter {
 
   /** Lists the clamps that may change a SYN. */
   listClamps(place: FilterPlace, syn: Packet): MssClamp[] {
-    return selectClamps(
+    return selectSideEffects(
       this.ruleset.clamps,
       this.toFilterPacket('forward', place, syn, () => undefined),
     )
+  }
+
+  /** False if no rule can replace the TTL of the packets between two addresses, wherever it sees them. */
+  maySetTtl(source: string | undefined, destination: string): boolean {
+    const { hostname, ruleset } = this
+    if (ruleset.ttlSetters.length === 0) return false
+    const packet: Packet = { source, destination, transport: { protocol: 'any' } }
+    const seen = this.toFilterPacket('forward', { at: { hostname, vrf: 'default' } }, packet, () => undefined)
+    return selectSideEffects(ruleset.ttlSetters, { ...seen, input: undefined, output: undefined }).length > 0
   }
 
   /** True if the node has a route back to a source: if `isStrict`, through the interface that received it. */
@@ -250,7 +262,7 @@ export class NodeFilter {
       sourcePort,
       destinationPort,
       size: isArp ? undefined : resolution ? NEIGHBOR_DISCOVERY_BYTES : getPacketSize(packet),
-      ttl: place.ttl,
+      readTtl: place.readTtl,
       isReply: protocol === 'any' ? undefined : request !== undefined,
       state: this.findState(packet),
       isUntracked: connection ? connection.isUntracked : resolution !== undefined,

@@ -64,8 +64,13 @@ export function checkTtl(network: ForwardingView, path: TracePath): TracePath {
 function findFirstTtl(network: ForwardingView, path: PartialPath, packet: Packet): number | undefined {
   const { hostname, outRouterIf } = path.hops[0]!
   if (!isOwnPacket(path) || outRouterIf === null || !hasDefaultTtl(packet)) return undefined
-  const setsTtl = (hop: TraceHop) =>
-    hop.outRouterIf !== null && network.getFilter(hop.hostname)?.ruleset.setsTtl
+  // The rules before NAT have seen other addresses.
+  const isTranslated = Boolean(packet.translations?.length)
+  const setsTtl = ({ hostname, outRouterIf }: TraceHop) => {
+    const filter = outRouterIf === null ? undefined : network.getFilter(hostname)
+    if (isTranslated) return filter !== undefined && filter.ruleset.ttlSetters.length > 0
+    return filter?.maySetTtl(packet.source, packet.destination)
+  }
   if (path.hops.some(setsTtl)) return undefined
   const nextHop = { interface: outRouterIf, hopLimit: path.hopLimit }
   return findSentTtl(network, hostname, nextHop, getIpVersion(packet.destination))

@@ -1,5 +1,5 @@
 import { NO_MARK } from '../filtering/marks.ts'
-import type { FilterStep } from '../forwarding/node-filter.ts'
+import type { FilterStep, TtlReader } from '../forwarding/node-filter.ts'
 import { getPacketSize, getTransport, isEveryPacket, type Packet } from '../forwarding/packet.ts'
 import type { PathStop } from '../forwarding/path.ts'
 import { toUnknown, untraceableReasons } from '../forwarding/path-outcomes.ts'
@@ -34,7 +34,7 @@ export interface GuardResult extends Pick<FilterStep, 'stop' | 'guess' | 'limit'
   readonly nodeMark: NodeMark
   /** Set if the node has translated the packet, or remembers more of it than of a plain one. */
   readonly changed: Packet | undefined
-  /** True if a rule is undecided only because the packet's TTL was not given. */
+  /** True if a rule is undecided, and one has asked for the TTL, which was not given. */
   readonly needsTtl: boolean
 }
 
@@ -78,7 +78,7 @@ export class FilterGuards {
     ttl?: number,
   ): readonly GuardResult[] | undefined {
     const memory = this.recall(state.node)
-    const { addressBounds, readsRoutes, readsTtl } = memory.facts.ruleset!
+    const { addressBounds, readsRoutes } = memory.facts.ruleset!
     const locate = ({ ip, bits }: FlowAddress) =>
       memory.ownPositions.get(ip) ?? countUpTo(addressBounds, bits)
     const pair = locate(source) * (addressBounds.length + memory.ownPositions.size + 1) + locate(destination)
@@ -94,19 +94,22 @@ export class FilterGuards {
     const known = findResults(memory, state, kind, place)
     if (known.has(pair)) return known.get(pair)
     const packet = createPacket()
+    let isTtlRead = false
+    const readTtl = () => {
+      isTtlRead = true
+      return ttl
+    }
     const isTransit = state.at.ingress !== undefined && !memory.ownPositions.has(destination.ip)
     const untrackedStop =
       kind.isReply && isTransit
-        ? this.evaluate(state, stage, edge, { ...packet, request: UNSEEN_REQUEST }, ttl).find(
+        ? this.evaluate(state, stage, edge, { ...packet, request: UNSEEN_REQUEST }, readTtl).find(
             ({ stop }) => stop,
           )?.stop
         : undefined
     const keepsMark = stage === 'receive' || stage === 'send' || isLeak(edge!)
-    const steps = this.evaluate(state, stage, edge, packet, ttl)
-    const mayNeedTtl = readsTtl && ttl === undefined && hasDefaultTtl(kind)
-    const needsTtl =
-      mayNeedTtl &&
-      countWarnings(steps) > countWarnings(this.evaluate(state, stage, edge, packet, SAMPLE_TTL))
+    const steps = this.evaluate(state, stage, edge, packet, readTtl)
+    const isUndecided = steps.some(({ warnings }) => warnings.length > 0)
+    const needsTtl = isTtlRead && isUndecided && ttl === undefined && hasDefaultTtl(kind)
     const all = steps.map((step) => ({
       ...toResult(step, kind),
       needsTtl,
@@ -144,12 +147,12 @@ export class FilterGuards {
     stage: FilterStage,
     edge: Edge | undefined,
     packet: Packet,
-    ttl?: number,
+    readTtl?: TtlReader,
   ): FilterStep[] {
     const filter = this.getFilter(state)
-    if (stage === 'receive' || stage === 'deliver') return filter[stage](state.at, packet, ttl)
+    if (stage === 'receive' || stage === 'deliver') return filter[stage](state.at, packet, readTtl)
     const { interface: name, gateway } = edge!.nextHop ?? {}
-    return filter[stage](state.at, packet, { interface: isLeak(edge!) ? undefined : name, gateway }, ttl)
+    return filter[stage](state.at, packet, { interface: isLeak(edge!) ? undefined : name, gateway }, readTtl)
   }
 
   private recall(node: GraphNode): NodeMemory {
@@ -162,12 +165,6 @@ export class FilterGuards {
     return this.memories.get(node)!
   }
 }
-
-/** Any TTL decides the rules on it. */
-const SAMPLE_TTL = 64
-
-const countWarnings = (steps: readonly FilterStep[]): number =>
-  steps.reduce((sum, { warnings }) => sum + warnings.length, 0)
 
 /** True for an edge into another VRF of the same node. */
 export const isLeak = ({ arrival }: Edge): boolean => arrival !== undefined && arrival.ingress === undefined

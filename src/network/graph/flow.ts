@@ -263,7 +263,9 @@ export class Flow {
     // A router has taken one before its `forward` chain.
     const ownRouters = Number(stage === 'transmit')
     const counter = new RouterCounter(nodes, this.graph, (to) => (to === state ? ownRouters : undefined))
+    const filter = nodes.network.getFilter(state.node.hostname)!
     const listTtls = (source: FlowEndpoint): (number | undefined)[] => {
+      if (filter.maySetTtl(source.ip, this.destination.ip)) return [undefined]
       if (source.name === undefined && nodes.getState(source, version) === state) {
         state.node.rows.markRead()
         return [edge?.nextHop && findSentTtl(nodes.network, source.hostname, edge.nextHop, version)]

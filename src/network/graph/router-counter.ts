@@ -32,7 +32,7 @@ export class RouterCounter {
   private readonly graph: ForwardingGraph
   private readonly goal: Goal
   private counts = new Map<State, RouterCount | undefined>()
-  /** The source address for which a policy rule has selected a route, so that the counts hold only for it. */
+  /** The source address that a rule has looked at, so that the counts hold only for it. */
   private boundSource: string | undefined
 
   constructor(nodes: NodeIndex, graph: ForwardingGraph, goal: Goal) {
@@ -60,7 +60,11 @@ export class RouterCounter {
       this.boundSource = undefined
     }
     state.node.markRead()
-    if (this.nodes.getFacts(state.node).ruleset?.setsTtl) return []
+    if (this.nodes.getFacts(state.node).ruleset?.ttlSetters.length) {
+      const filter = this.nodes.network.getFilter(state.node.hostname)!
+      this.boundSource = source
+      if (filter.maySetTtl(source, this.graph.destination.ip)) return []
+    }
     const decision = this.graph.decide(state)
     if (decision.kind !== 'rules') return decision.edges
     this.boundSource = source

@@ -69,6 +69,30 @@ describe('a small TTL', () => {
     expect(await evaluatePing(network)).toEqual(expected)
   })
 
+  it('in a filter is decided beside a rule that is not', async () => {
+    const rules = ['ip saddr 10.1.1.101 ip ttl < 62 drop', 'ip protocol icmp limit rate over 100/second drop']
+    const network = putChain(await createWithTtls().learn(), 'leaf02', 'forward', rules)
+    expect(await evaluatePing(network)).toEqual(LOST)
+  })
+
+  it.for([
+    ['leaf02', 'forward'],
+    ['server02', 'input'],
+  ])('in a filter is not certain if %s has set it before %s', async ([hostname, hook]) => {
+    const network = putChain(await createWithTtls().learn(), hostname, 'prerouting', ['ip ttl set 255'])
+    putChain(network, hostname, hook, ['ip saddr 10.1.1.101 ip ttl < 100 drop'])
+    expect(await evaluatePing(network)).toEqual(KEPT)
+  })
+
+  it.for([
+    ['ip daddr 203.0.113.9 ip ttl set 64', LOST],
+    ['-d 203.0.113.9/32 -j TTL --ttl-set 64', LOST],
+    ['iifname "swp1" ip saddr 10.1.1.101 ip ttl set 64', KEPT],
+  ])('behind the rule %s gives %j', async ([rule, expected]) => {
+    const network = (await leafSpine().learn()).settings('server01', 'eth1', { ipv4Ttl: 2 })
+    expect(await evaluatePing(putChain(network, 'leaf01', 'prerouting', [rule]))).toEqual(expected)
+  })
+
   it('is not certain behind a rule that sets it', async () => {
     const network = (await leafSpine().learn()).settings('server01', 'eth1', { ipv4Ttl: 3 })
     putChain(network, 'leaf01', 'prerouting', ['ip ttl set 64'])
