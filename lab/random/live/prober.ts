@@ -84,6 +84,8 @@ async function canConnect(
     // On a busy machine, the timer can fire while the connection is waiting to be noticed.
     const timer = setTimeout(() => setImmediate(() => setImmediate(() => socket.destroy())), TIMEOUT_MS)
     socket.on('error', () => {})
+    // The last segment would otherwise wait for a delayed ACK, which takes most of the timeout.
+    socket.setNoDelay()
     if (isBulk) socket.write(Buffer.alloc(BULK_BYTES))
     socket.once(isBulk ? 'data' : 'connect', () => {
       resolve(true)
