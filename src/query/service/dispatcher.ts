@@ -14,6 +14,7 @@ import type { ApiToken } from '../../contracts/settings/api-token.ts'
 import { type HttpReply, toProblemReply } from '../../http/reply.ts'
 import type { Logger } from '../../platform/log.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
+import { readUsableMemoryBytes } from '../../platform/usable-memory.ts'
 import { KeyIndex } from '../../store/read/key-index.ts'
 import type { QueryQueueClass } from '../../tables/core/table.ts'
 import type { SerializedQueryResult } from '../core/handler.ts'
@@ -24,7 +25,7 @@ import { QueryExecutor, type TimestampedQuery } from './executor.ts'
 import type { IndexSelector } from './index-proxy.ts'
 import { noteNodeCount, scheduleMemoryControl } from './memory.ts'
 import { queryHandlers } from './registry.ts'
-import { DEFAULT_LIMITS, QueryWorker } from './worker-client.ts'
+import { getModelHeapMib, QueryWorker } from './worker-client.ts'
 import { WorkerPool } from './worker-pool.ts'
 
 /** The rows that a streamed result typically holds, for the budget of responses in flight. */
@@ -47,8 +48,8 @@ export class QueryDispatcher {
     const location = { paths, address }
     this.executor = new QueryExecutor(location, this.keyIndex)
     this.modelWorker = new QueryWorker(location, log, {
-      ...DEFAULT_LIMITS,
       seconds: MAX_POLL_SECONDS,
+      memory: getModelHeapMib(readUsableMemoryBytes()),
       idleMs: MODEL_IDLE_MS,
     })
     this.pool = new WorkerPool(() => new QueryWorker(location, log))

@@ -18,6 +18,11 @@ export const DEFAULT_LIMITS: { seconds: number; memory: number; idleMs?: number 
   seconds: 50,
   memory: 1024,
 }
+
+/** The model grows with the network, by about 100 MiB for 1,000 hosts. A server's RAM is sized for that. */
+export const getModelHeapMib = (usableBytes: number): number =>
+  Math.max(DEFAULT_LIMITS.memory, Math.floor(usableBytes / 4 / 2 ** 20))
+
 /**
  * The heap is polled and V8's own limit is set well above ours, because V8 usually aborts the whole process
  * when a worker runs out of heap.

@@ -9,7 +9,7 @@ import { isUnexpectedError } from '../../../../src/http/unexpected-error.ts'
 import { describeUnexpectedError } from '../../../../src/platform/log.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import type { ServerPathsAndAddress } from '../../../../src/query/service/executor.ts'
-import { QueryWorker } from '../../../../src/query/service/worker-client.ts'
+import { getModelHeapMib, QueryWorker } from '../../../../src/query/service/worker-client.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { show } from '../../../support/query/fake-reader.ts'
 import { startStore } from '../../../support/redis.ts'
@@ -168,4 +168,8 @@ test('a crash fails the running query as a bug, or is logged if the worker was i
   expect(await worker.execute(buildQuery('next'))).toBe('ok')
   await until('the crash is logged', () => logged.length > 0)
   expect(logged).toEqual([expect.stringMatching(/while idle .*crash\.mjs:5/)])
+})
+
+test('the model may take a quarter of the RAM, and never less than another query', () => {
+  expect([2, 4, 24].map((gib) => getModelHeapMib(gib * 2 ** 30))).toEqual([1024, 1024, 6144])
 })
