@@ -26,6 +26,8 @@ export const ROUTED_SHAPES = {
   /** 200 switches and 4,800 hosts. */
   hosts: {
     full: { pods: 8, leavesPerPod: 20, supersPerPlane: 2, hostsPerLeaf: 30 },
+    /** 764 switches and 20,160 hosts. */
+    huge: { pods: 21, leavesPerPod: 32, supersPerPlane: 2, hostsPerLeaf: 30 },
     tenth: { pods: 1, leavesPerPod: 16, supersPerPlane: 0, hostsPerLeaf: 30 },
   },
   /** 2,000 routers. */

@@ -17,8 +17,9 @@ import {
 
 const TARGETS = { conditionSeconds: 2, hostsMemoryMb: 1000 }
 /** A fault that takes longer counts as missed. */
-const DETECTION_TIMEOUT_MS = 30_000
-const [SHAPES, SIZES] = [['hosts', 'routers'] as const, ['tenth', 'full'] as const]
+const DETECTION_TIMEOUT_MS = 90_000
+const SHAPES = ['hosts', 'routers'] as const
+const SIZES = ['tenth', 'full'] as const
 const FLOW_COUNTS = { tenth: 1000, full: 10_000 }
 const PATH_TEST_ID = formatTestId('reachability', 'Forwarding Paths')
 const MESSAGE_BY_FAULT: Readonly<Record<RoutedFault, RegExp>> = {
@@ -34,13 +35,20 @@ type Costs = Record<string, number>
 export const shapes: Bench = {
   usage: `  shapes [hosts|routers] [tenth|full] [flows] [trials]   a loop, a blackhole and a dead switch, until they are conditions:
       hosts, routers                  200 switches with 4,800 dual-stack hosts that have firewalls; 2,000 routers
-      flows                           the hosts also have 10,000 learned flows, and one host closes its ports`,
+      flows                           the hosts also have 10,000 learned flows, and one host closes its ports
+      huge                            only 764 switches with 20,160 hosts, which takes 10 GB`,
   comparison: 'repeated',
   async run(options, report) {
     const { parts, trials = 1 } = options
-    const known: readonly string[] = [...SHAPES, ...SIZES, 'flows']
+    const known: readonly string[] = [...SHAPES, ...SIZES, 'flows', 'huge']
     const unknown = parts.find((part) => !known.includes(part))
     if (unknown) throw new Error(`unknown part ${unknown}: ${known.join(', ')}`)
+    if (parts.includes('huge')) {
+      const clos = new RoutedClos(ROUTED_SHAPES.hosts.huge)
+      return withSeededServer(clos.generateTables(), options, report, async (seeded) => {
+        await measureShape(seeded, clos, 'hosts, huge', trials, 0)
+      })
+    }
     const select = <T extends string>(all: readonly T[]) =>
       all.some((one) => parts.includes(one)) ? all.filter((one) => parts.includes(one)) : all
     for (const shape of select(SHAPES)) {
