@@ -46,7 +46,7 @@ interface Outlier {
 
 /**
  * Nothing reports a smaller MTU within a subnet, so its hosts must agree, and a gateway must take their
- * packets. A gateway may have a larger MTU: it only passes on what other hosts send.
+ * packets. A gateway may have a larger MTU than hosts with at least 1500: it only passes on what others send.
  */
 export const subnetMtuTest: CheckTest = {
   name: 'Subnet MTU',
@@ -110,10 +110,25 @@ function listOutliers(snapshot: NetworkState): Outlier[] {
     if (usual.length === 0) return listRouterOutliers(snapshot, group)
     const { mtu } = usual[0]!
     const hosts = usual.sort((a, b) => naturalCompare(a.hostname, b.hostname))
-    return group
+    const outliers = group
       .filter((member) => (member.isHost ? member.mtu !== mtu : member.mtu < mtu))
       .map((member) => ({ member, hosts }))
+    return [...outliers, ...listSmallHosts(snapshot, hosts, group)]
   })
+}
+
+/** Any other network may send 1500 bytes. The test of cables compares a host that has an LLDP neighbor. */
+function listSmallHosts(
+  snapshot: NetworkState,
+  hosts: readonly SubnetMember[],
+  group: readonly SubnetMember[],
+): Outlier[] {
+  const { mtu } = hosts[0]!
+  const gateways = mtu < ETHERNET_MTU ? group.filter((member) => member.isRouter && member.mtu > mtu) : []
+  if (gateways.length === 0) return []
+  return hosts
+    .filter((host) => snapshot.findRows(lldpTable, host.hostname, 'interface', host.interface).length === 0)
+    .map((member) => ({ member, hosts: gateways }))
 }
 
 /** The two routers of a link must agree too. If LLDP shows their cable, the test of cables compares them. */

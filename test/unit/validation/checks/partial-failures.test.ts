@@ -32,6 +32,18 @@ describe('Subnet MTU', () => {
     ])
   })
 
+  it('fails a host below 1500 behind a larger gateway, unless LLDP shows its cable', async () => {
+    const network = twoSites('gre', true).change('h1', 'eth1', { mtu: 1300 })
+    network
+      .settings('h1', 'eth1', { ipv4Forwarding: false })
+      .settings('site1', 'eth2', { ipv4Forwarding: true })
+    expect(await check(network)).toEqual([])
+    expect(await check(network.drop('lldp', () => true))).toEqual([
+      'h1: MTU 1300 is smaller than that of site1 eth2 (9216) in 10.1.0.0/24',
+    ])
+    expect(await check(network.change('h1', 'eth1', { mtu: 1500 }))).toEqual([])
+  })
+
   it('passes separate segments that use the same subnet', async () => {
     const network = setHostMtus(overlay(), 1500, 9000).change('leaf02', 'swp1', { vlans: ['30'], pvid: 30 })
     expect(await check(network)).toEqual([])
