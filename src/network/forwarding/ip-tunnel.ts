@@ -4,7 +4,7 @@ import type { Nexthop } from '../../tables/l3/route.ts'
 import { tunnelTable } from '../../tables/l3/tunnel.ts'
 import { listAllowedPrefixes, wireguardTable } from '../../tables/l3/wireguard.ts'
 import { containsSubnet, parsePrefix } from '../../text/net/ip.ts'
-import type { TraceInterface } from '../cabling/ports.ts'
+import type { PortRef, TraceInterface } from '../cabling/ports.ts'
 import { IdentityCache } from '../memo/identity-cache.ts'
 import type { ForwardingView } from './forwarding-view.ts'
 import type { L2DeliveredPath, L2Stream } from './l2-forwarding.ts'
@@ -45,6 +45,9 @@ interface Encapsulation {
 
 const IP_PROTOCOLS = new Map<unknown, number>(Object.entries({ gre: 47, ipip: 4, sit: 41 }))
 const VISIT_PREFIX = 'tunnel '
+
+/** Marks a path that is inside a tunnel. The outer packets of further tunnels keep the mark. */
+export const toTunnelVisit = (port: PortRef): string => `${VISIT_PREFIX}${port.hostname} ${port.interface}`
 
 /**
  * Follows a packet through WireGuard, GRE and IP-in-IP. As in traceroute, a tunnel is one hop. The underlay's
@@ -118,7 +121,7 @@ export class IpTunnels {
 
   private *traverse(tunnel: Encapsulation, path: PartialPath): L2Stream {
     const { near, vrf, packet, ttl } = tunnel
-    const visit = `${VISIT_PREFIX}${near.hostname} ${near.interface}`
+    const visit = toTunnelVisit(near)
     if (path.visited.has(visit))
       return yield markDropped(path, 'tunnel-loop', { ...toPortFacts(near), ip: packet.destination })
     // The outer packet may pass the nodes that the inner one has passed.

@@ -20,6 +20,7 @@ import {
   isMisplaced,
 } from './bridge-ports.ts'
 import type { ForwardingView } from './forwarding-view.ts'
+import { toTunnelVisit } from './ip-tunnel.ts'
 import {
   appendHop,
   getLastHop,
@@ -119,7 +120,18 @@ export class L2Forwarder {
       yield* this.transmit(device.parent, vlan, frame, next)
     else if (device.type === 'bridge') yield* this.forward(device, vlan ?? device.pvid, frame, next)
     else if (device.type === 'bond') yield* this.transmitOnBond(device, vlan, frame, next)
+    else if (device.type === 'vxlan' && vlan === null) yield* this.transmitOnVxlan(device, frame, next)
     else yield* this.transmitOnCable(device, vlan, frame, next)
+  }
+
+  /** Without a known far end, the interface is like a port without LLDP. */
+  private *transmitOnVxlan(port: TraceInterface, frame: Frame, path: PartialPath): L2Stream {
+    const { hostname } = getLastHop(path)
+    const vtep = this.tunnels.findFarEnd(hostname, port, frame.mac)
+    if (vtep === undefined) return yield* this.transmitOnCable(port, null, frame, path)
+    const entered = markVisited(path, toTunnelVisit({ hostname, interface: port.name }))
+    if (entered) yield* this.tunnel(port.name, null, vtep, frame, entered)
+    else yield markDropped(path, 'tunnel-loop', { hostname, interface: port.name, ip: vtep })
   }
 
   /** Sends a routed packet to another VTEP through an L3 VNI of the current node, which is polled. */
@@ -262,8 +274,16 @@ export class L2Forwarder {
       )
     else if (name === from && this.network.settings.get(hostname, name).hairpin !== true)
       yield markDropped(path, 'sent-back', { hostname, interface: name })
-    else if (typeof entry.vtep !== 'string') yield* this.egressPort(name, vlan, frame, path)
+    else if (typeof entry.vtep !== 'string')
+      yield* this.egressPort(name, vlan, frame, entry.sticky ? this.doubtPinning(name, frame, path) : path)
     else for (const vtep of entry.vtep.split(' ')) yield* this.tunnel(name, vlan, vtep, frame, path)
+  }
+
+  /** Without LLDP, only the FDB tells which port leads to a node, and a sticky entry may be wrong. */
+  private doubtPinning(name: string, { mac }: Frame, path: PartialPath): PartialPath {
+    const port = { hostname: getLastHop(path).hostname, interface: name }
+    const isDoubtful = this.network.mayOwnMac(mac) && this.network.cabling.listPeersBelow(port).length === 0
+    return isDoubtful ? addPathWarning(path, pathWarnings.create('pinned-port', { ...port, mac })) : path
   }
 
   /** The bridge keeps its local entry for an anycast gateway that is down, and nothing takes the frame. */

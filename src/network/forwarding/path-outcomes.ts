@@ -409,6 +409,10 @@ export const pathWarnings = defineCatalog({
     (f) =>
       `${f.hostname} ${f.interface} is in hairpin mode, so a switch may learn MAC addresses on the wrong port`,
   ),
+  'pinned-port': defineMessage(
+    { ...port, mac: safeNameSchema },
+    (f) => `a sticky FDB entry on ${f.hostname} sends ${f.mac} to ${f.interface}, which has no LLDP neighbor`,
+  ),
   'no-lldp': defineMessage(
     port,
     (f) => `no LLDP neighbor on ${f.hostname} ${f.interface}; the peer was inferred from MAC addresses`,

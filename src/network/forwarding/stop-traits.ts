@@ -166,6 +166,7 @@ const MAY_HIDE_DROP: Readonly<Record<PathWarning['code'], boolean>> = {
   'answered-locally': true,
   'maybe-local': true,
   'hairpin-on': true,
+  'pinned-port': true,
   'no-lldp': false,
   'not-asked': false,
   flooded: false,

@@ -55,12 +55,45 @@ export class VxlanTunnels {
     return vnis.find((mapping) => mapping.vlan === vlan) ?? (isDedicated ? vnis[0] : undefined)
   }
 
+  /**
+   * Returns the VTEP to which a routed VXLAN interface sends a frame, if its configuration shows that. The
+   * overlays of containers have no remote, and choose the VTEP in other ways.
+   *
+   * Example: tun0 on r1 has the remote 172.31.0.1 and no bridge, and r2 has both that address and the MAC.
+   */
+  findFarEnd(hostname: string, port: TraceInterface, mac: string): string | undefined {
+    const { network } = this
+    if (this.isBridged(hostname, port.name)) return undefined
+    if (network.isPolled(hostname) || network.findBlocker(hostname, vxlanTable)) return undefined
+    const mapping = this.findVni(hostname, port.name, null)
+    const [link] = network.findRows(linkTable, hostname, 'interface', port.name)
+    const remotes = mapping?.floodList.length
+      ? mapping.floodList
+      : typeof link?.remote === 'string'
+        ? [link.remote]
+        : []
+    if (!mapping?.listsAllVteps || remotes.length === 0) return undefined
+    const owner = network.findPortsByMac(mac).find((one) => one.hostname !== hostname)
+    if (!owner || network.findBlocker(owner.hostname, vxlanTable)) return undefined
+    const far = network.vnis(owner.hostname).find((one) => one.interface === owner.interface)
+    const isOwners = (ip: string) =>
+      ip === far?.vtepIp || network.findPortsByIp(ip).some((one) => one.hostname === owner.hostname)
+    return far && remotes.find(isOwners)
+  }
+
+  private isBridged(hostname: string, name: string): boolean {
+    const links = this.network.links(hostname)
+    const master = links.get(name)?.master
+    return typeof master === 'string' && links.get(master)?.type !== 'vrf'
+  }
+
   /** True if an ARP or NDP request neither gets to a VTEP nor is answered on its behalf. */
   omitsBroadcasts(hostname: string, name: string, vlan: number | null, vtep: string): boolean {
     const { network } = this
     if (network.isPolled(hostname) || network.findBlocker(hostname, vxlanTable)) return false
     const mapping = this.findVni(hostname, name, vlan)
-    const isSuppressed = network.settings.get(hostname, name).neighborSuppression !== false
+    const isSuppressed =
+      this.isBridged(hostname, name) && network.settings.get(hostname, name).neighborSuppression !== false
     const listOwners = (ip: string) => network.findPortsByIp(ip).map((port) => port.hostname)
     // The list may have another address of that node, or a replicator.
     const isOther = (ip: string) =>

@@ -198,3 +198,48 @@ describe('a container', () => {
     expect(await getExit(withAgent.silent('c1'))).toBe(2)
   })
 })
+
+describe('a routed VXLAN interface with a fixed remote', () => {
+  const toVxlanRow = (n, replicationList = [`192.0.${3 - n}.2`]) => ({
+    vni: 200,
+    interface: 'tun0',
+    protocol: 'static',
+    vtepIp: `192.0.${n}.2`,
+    vlan: null,
+    replicationList,
+  })
+
+  function createSites(floodList?: string[]): FakeNetwork {
+    const network = twoSites('gre', true).drop('tunnel', () => true)
+    for (const n of [1, 2]) {
+      const link = { type: 'vxlan', macAddress: `02:77:00:00:00:0${n}`, remote: `192.0.${3 - n}.2` }
+      network
+        .change(`site${n}`, 'tun0', link)
+        .put('vxlan', `site${n}`, toVxlanRow(n, n === 2 ? floodList : undefined))
+    }
+    return network
+  }
+
+  it('delivers through its underlay', async () => {
+    expect(await listEnds(createSites())).toBe('delivered delivered')
+    expect(await listFindings(createSites(), 'reachability')).toEqual([])
+  })
+
+  it('drops what its underlay drops', async () => {
+    const network = putChain(await createSites().learn(), 'isp', 'forward', ['udp dport 4789 drop'])
+    expect(await listEnds(network)).toBe('filter-rule filter-rule')
+    expect(await listFindings(network, 'reachability')).toContainEqual(expect.stringContaining('4789 drop'))
+  })
+
+  it('resolves no neighbor without its flood entry', async () => {
+    expect(await listEnds(createSites([]))).toBe('delivered not-flooded')
+  })
+
+  it('is a loop if the route to its remote leads into it', async () => {
+    const network = (await createSites().learn()).route('site1', '192.0.2.2/32', ['10.200.0.2: tun0'])
+    expect(await listEnds(network)).toBe('tunnel-loop delivered')
+    expect(await listFindings(network, 'reachability')).toContainEqual(
+      expect.stringContaining('leads into that tunnel'),
+    )
+  })
+})
