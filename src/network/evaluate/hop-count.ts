@@ -12,7 +12,9 @@ import type { NodeIndex } from '../graph/node-index.ts'
 import { RouterCounter } from '../graph/router-counter.ts'
 import type { SourceList } from '../graph/source-list.ts'
 import type { SourceSet } from '../graph/source-set.ts'
+import type { EvaluationContext } from './context.ts'
 import { isAtHost } from './expectation.ts'
+import { traceSteps } from './trace-steps.ts'
 
 export interface ExpiredSource {
   readonly index: number
@@ -38,6 +40,32 @@ export function listExpiredSources(
       if (!lost) continue
       const stop = toDrop('ttl-expired', { hostname, interface: lost.interface, ttl: lost.ttl })
       const isTotal = paths.every(({ ttl, fewest }) => ttl <= fewest)
+      expired.push({ index, end: { hostname, stop }, isTotal })
+    }
+  return expired
+}
+
+/**
+ * Like `listExpiredSources`, for packets that cross a router without an agent. The graph ends there, so only
+ * a trace counts the routers on its far side.
+ */
+export function traceExpiredSources(
+  { network, graphs, hasTime }: EvaluationContext,
+  list: SourceList,
+  destination: string,
+  crossing: SourceSet,
+): ExpiredSource[] {
+  const expired: ExpiredSource[] = []
+  for (const { hostname } of graphs.nodes.listLowTtlNodes())
+    for (const index of list.listOwnIndexes(hostname)) {
+      if (!crossing.has(index) || !hasTime()) continue
+      const source = list.items[index]!
+      const ends = traceSteps(network, source, { source: source.ip, destination })
+        .flatMap((path) => (path ? [path.end] : []))
+        .toArray()
+      const stop = ends.find((end) => end.verdict === 'dropped' && end.reason.code === 'ttl-expired')
+      if (stop?.verdict !== 'dropped') continue
+      const isTotal = ends.every(({ verdict }) => verdict === 'dropped')
       expired.push({ index, end: { hostname, stop }, isTotal })
     }
   return expired

@@ -19,7 +19,7 @@ import type { EvaluationContext } from './context.ts'
 import type { Transmission } from './expectation.ts'
 import { isAtHost, type PathVerdict, type TargetAddress } from './expectation.ts'
 import { crossGap } from './gap-crossing.ts'
-import { listExpiredSources } from './hop-count.ts'
+import { listExpiredSources, traceExpiredSources } from './hop-count.ts'
 
 /** Up to this number of the senders of a sparse list are followed one by one. */
 const FEW_SENDERS = 8
@@ -175,13 +175,18 @@ function evaluateEnd(
 }
 
 function expireTtls(
-  { graphs }: EvaluationContext,
+  context: EvaluationContext,
   list: SourceList,
   graph: ForwardingGraph,
   paths: PathVerdict[],
 ): PathVerdict[] {
   const arriving = uniteSources(paths, 'delivered')
-  const expired = listExpiredSources(graphs.nodes, list, graph, arriving)
+  const counted = listExpiredSources(context.graphs.nodes, list, graph, arriving)
+  const crossing = uniteSources(
+    paths.filter(({ gap }) => gap),
+    'delivered',
+  ).without(counted.map(({ index }) => index))
+  const expired = [...counted, ...traceExpiredSources(context, list, graph.destination.ip, crossing)]
   const lost = expired.flatMap(({ index, isTotal }) => (isTotal ? index : []))
   const remaining = paths
     .map((path) => (path.verdict === 'delivered' ? { ...path, sources: path.sources.without(lost) } : path))
