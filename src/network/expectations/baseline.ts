@@ -110,6 +110,7 @@ const revisionSchema = z.object({
   version: z.number(),
   isFull: z.boolean().optional(),
   includesReplies: z.boolean().optional(),
+  includesHidden: z.boolean().optional(),
 })
 
 const qualifiedSources = new IdentityCache<
@@ -132,6 +133,8 @@ export class Baseline {
   readonly isFull: boolean
   /** False if 0.3.0 has edited it since it was last learned. Some pairs may then never have had a reply. */
   readonly includesReplies: boolean
+  /** False if a release before 0.5.0 has edited it since it was last learned. No hidden prefix is then new. */
+  readonly includesHidden: boolean
   /** True if a row is corrupt, or from a later release. Such a baseline is never edited. */
   readonly isUnreadable: boolean
   readonly edges: EdgeMemory
@@ -149,6 +152,7 @@ export class Baseline {
     this.accepted = new Map(parseJson(rowSchema, rows.get(ACCEPTED_KEY) ?? '{}')?.accepted)
     this.isFull = revision?.isFull === true
     this.includesReplies = revision?.includesReplies === true || this.expectations.size === 0
+    this.includesHidden = revision?.includesHidden === true || this.expectations.size === 0
     this.isUnreadable = revision?.version !== FORMAT_VERSION || groups.includes(undefined)
     this.edges = new EdgeMemory(
       this.list('endpoint').map(([{ vrf, ip }, { attachment }]) => ({ ...attachment!, vrf, ip })),
@@ -280,8 +284,12 @@ export class Baseline {
       .map((key) => [key, rows.get(key) ?? ''] as const)
       .filter(([key, text]) => text !== (this.rows.get(key) ?? ''))
     const includesReplies = isLearning || this.includesReplies
-    if (changes.length === 0 && isFull === this.isFull && includesReplies === this.includesReplies)
-      return undefined
+    const includesHidden = isLearning || this.includesHidden
+    const hasSameFlags =
+      isFull === this.isFull &&
+      includesReplies === this.includesReplies &&
+      includesHidden === this.includesHidden
+    if (changes.length === 0 && hasSameFlags) return undefined
     const basedOn = this.rows.get(BASELINE_REVISION_KEY) ?? ''
     const id = digest(JSON.stringify([basedOn, changes]))
     const revision = JSON.stringify({
@@ -289,6 +297,7 @@ export class Baseline {
       id,
       ...(isFull && { isFull }),
       ...(includesReplies && { includesReplies }),
+      ...(includesHidden && { includesHidden }),
     })
     return { basedOn, rows: [...changes, [BASELINE_REVISION_KEY, revision]] }
   }

@@ -44,7 +44,7 @@ export function findSubnetClash(network: ForwardingView, bridge: PortRef, ip: st
 }
 
 /** True for a bridge that no frame can leave, and for its ports. */
-function isGuestBridge(network: ForwardingView, port: PortRef): boolean {
+export function isGuestBridge(network: ForwardingView, port: PortRef): boolean {
   const { hostname } = port
   const link = network.findInterface(port)
   const name = link?.type === 'bridge' ? link.name : link?.master

@@ -9,6 +9,7 @@ import {
   type NetworkObservation,
   type Observations,
 } from '../../network/expectations/baseline-learner.ts'
+import { observeHiddenPrefixes } from '../../network/expectations/hidden-prefixes.ts'
 import { listMissingHosts } from '../../network/expectations/missing-hosts.ts'
 import { listReplacedRoutes } from '../../network/expectations/route-losses.ts'
 import { observeRoutes } from '../../network/expectations/route-observer.ts'
@@ -38,6 +39,7 @@ function observeNetwork(snapshot: NetworkState): NetworkObservation | undefined 
   if (!evaluatePairs(snapshot, { observations, mislearned }).isComplete) return undefined
   const [paths, baseline] = [findPaths(snapshot), Baseline.of(snapshot.baseline)]
   observeRoutes(snapshot, paths, baseline, observations)
+  observeHiddenPrefixes(snapshot, paths, baseline, observations)
   observeAdjacencies(snapshot, baseline, observations)
   observeAnnouncements(snapshot, paths.network, baseline, observations)
   observeLargePackets(snapshot, observations)

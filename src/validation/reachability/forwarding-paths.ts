@@ -19,6 +19,7 @@ import { toFinding, toUnknownOutcome } from '../engine/row-tests.ts'
 import type { CheckTest, TestFinding } from '../engine/types.ts'
 import { CulpritTally } from './culprits.ts'
 import { evaluateGateways, standsForNode } from './gateways.ts'
+import { findHiddenInternet } from './hidden-internet.ts'
 import { groupHosts } from './host-expectations.ts'
 import { evaluateNewDiscards } from './new-discards.ts'
 import type { PairContext } from './pair-context.ts'
@@ -57,10 +58,12 @@ export const forwardingTest: CheckTest = {
     const evaluatePaths = tally.createEvaluator(selected)
     const missing = listMissingHosts(snapshot, findPaths(snapshot).network, baseline)
     const byHost = Map.groupBy(missing, ({ hostname }) => hostname)
+    const hidden = findHiddenInternet(snapshot, baseline)
     const limits = Map.groupBy(listLimits(snapshot, tally, hostnames), ({ hostname }) => hostname)
     return (hostname) => {
       const { findings, ...counts } = evaluatePaths(hostname)
       const lost = (byHost.get(hostname) ?? []).map(toMissingHostFinding)
+      if (hidden.has(hostname)) lost.push(hidden.get(hostname)!)
       const limited = (limits.get(hostname) ?? []).map(({ reason }) =>
         toFinding({ unknown: reason }, WHOLE_NETWORK),
       )

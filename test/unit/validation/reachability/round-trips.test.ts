@@ -1,13 +1,20 @@
 import { describe, expect, it } from 'vitest'
+import { BASELINE_REVISION_KEY } from '../../../../src/contracts/protocol/baseline.ts'
 import { countHostSlots } from '../../../../src/network/expectations/host-census.ts'
 import { listNumbers, runCheck } from '../../../support/limits.ts'
 import { listPages } from '../../../support/notifier/change-pages.ts'
-import { ageOut, attachHost, createEdgeNetwork, DB } from '../../../support/query/edge-network.ts'
+import {
+  ageOut,
+  attachHost,
+  createEdgeNetwork,
+  createSites,
+  DB,
+} from '../../../support/query/edge-network.ts'
 import { linkLocal } from '../../../support/query/fake-network.ts'
 import { putChain } from '../../../support/query/fake-rulesets.ts'
 import { ask, DATABASE, listFlows, parseRule, putSocket, WEB } from '../../../support/query/flows.ts'
 import { suspendDeadlines, testAtScale } from '../../../support/thorough.ts'
-import { getMac, leafSpine, traceJson } from '../../query/trace/helpers.ts'
+import { getMac, leafSpine, overlay, traceJson } from '../../query/trace/helpers.ts'
 
 const check = (network) => runCheck(network, 'reachability')
 const withdraw = (network, prefix, node) =>
@@ -117,6 +124,63 @@ it.for([
   const network = (await createEdgeNetwork().learn()).settings('leaf02', 'swp9', { ipv4Ttl })
   expect((await check(network)).outcome).toBe(outcome)
   expect((await traceJson(network, '198.51.100.7', 'leaf02')).verdict).toBe(verdict)
+})
+
+it.for([
+  [3, 'failed', 'dropped'],
+  [4, 'passed', 'delivered'],
+])(
+  'the routers past one without an agent take theirs from a TTL of %i',
+  async ([ipv4Ttl, outcome, verdict]) => {
+    const network = (await (await createSites().learn()).learn()).settings('h1', 'eth1', { ipv4Ttl })
+    expect((await check(network)).outcome).toBe(outcome)
+    expect((await traceJson(network, '192.168.2.10', 'h1')).verdict).toBe(verdict)
+  },
+)
+
+describe('a part of the Internet', () => {
+  const PUBLIC = '192.0.2.0/24'
+  const takeSubnet = (network, address = '192.0.2.254/24') => addGuestBridge(network, 'server01', address)
+  const discard = (network) => network.route('server01', PUBLIC, [], { type: 'blackhole' })
+
+  it.for([
+    ['subnet on server01 br9', takeSubnet],
+    ['discard route on server01', discard],
+  ])('that a new %s takes is a warning, until it is accepted', async ([taker, take]) => {
+    expect(await listPages(createEdgeNetwork, take)).toEqual([
+      expect.stringContaining(`WARNING cannot verify the Internet: a new ${taker} takes ${PUBLIC}`),
+    ])
+    const network = await take(await createEdgeNetwork().learn()).learn()
+    expect((await check(network)).outcome).toBe('unknown')
+    await network.editBaseline({ accept: 'all' })
+    expect((await check(await network.learn())).outcome).toBe('passed')
+  })
+
+  it('is normal if it was taken from the start, or if it is private', async () => {
+    expect((await check(await takeSubnet(createEdgeNetwork()).learn())).outcome).toBe('passed')
+    const network = takeSubnet(await createEdgeNetwork().learn(), '172.17.0.1/16')
+    expect((await check(network)).outcome).toBe('passed')
+  })
+
+  it('is learned as normal from the baseline of an earlier release', async () => {
+    const network = takeSubnet(await createEdgeNetwork().learn())
+    const { includesHidden, ...revision } = JSON.parse(network.baseline.get(BASELINE_REVISION_KEY))
+    network.baseline = new Map(network.baseline).set(BASELINE_REVISION_KEY, JSON.stringify(revision))
+    expect(includesHidden).toBe(true)
+    expect((await check(network)).outcome).toBe('passed')
+    expect((await check(await network.learn())).outcome).toBe('passed')
+  })
+})
+
+it('a sticky FDB entry for a node leaves its path unverified, unless LLDP confirms the port', async () => {
+  const network = overlay()
+  const mac = getMac(network, 'server02', 'eth1')
+  network.drop('mac', ({ hostname, row }) => hostname === 'leaf02' && row.macAddress === mac)
+  network.learned('leaf02', mac, 'swp1', { sticky: true })
+  const findDoubt = async () => (await traceJson(network, 'server02', 'server01')).paths[0].unverified
+  expect(await findDoubt()).toBeFalsy()
+  network.drop('lldp', ({ hostname, row }) => [hostname, row.peerHostname].includes('server02'))
+  expect(await findDoubt()).toContain('a sticky FDB entry on leaf02')
 })
 
 describe('a further address of a host', () => {
