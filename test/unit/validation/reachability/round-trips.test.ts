@@ -140,30 +140,41 @@ it.for([
 
 describe('a part of the Internet', () => {
   const PUBLIC = '192.0.2.0/24'
+  // With a learned route, server01 would be a router.
+  const create = () =>
+    withdraw(createEdgeNetwork(), '0.0.0.0/0', 'server01').route(
+      'server01',
+      '0.0.0.0/0',
+      ['10.1.1.1: eth1'],
+      {
+        protocol: 'static',
+      },
+    )
   const takeSubnet = (network, address = '192.0.2.254/24') => addGuestBridge(network, 'server01', address)
-  const discard = (network) => network.route('server01', PUBLIC, [], { type: 'blackhole' })
+  const discard = (network) =>
+    network.route('server01', PUBLIC, [], { type: 'blackhole', protocol: 'static' })
 
   it.for([
     ['subnet on server01 br9', takeSubnet],
     ['discard route on server01', discard],
   ])('that a new %s takes is a warning, until it is accepted', async ([taker, take]) => {
-    expect(await listPages(createEdgeNetwork, take)).toEqual([
+    expect(await listPages(create, take)).toEqual([
       expect.stringContaining(`WARNING cannot verify the Internet: a new ${taker} takes ${PUBLIC}`),
     ])
-    const network = await take(await createEdgeNetwork().learn()).learn()
+    const network = await take(await create().learn()).learn()
     expect((await check(network)).outcome).toBe('unknown')
     await network.editBaseline({ accept: 'all' })
     expect((await check(await network.learn())).outcome).toBe('passed')
   })
 
   it('is normal if it was taken from the start, or if it is private', async () => {
-    expect((await check(await takeSubnet(createEdgeNetwork()).learn())).outcome).toBe('passed')
-    const network = takeSubnet(await createEdgeNetwork().learn(), '172.17.0.1/16')
+    expect((await check(await takeSubnet(create()).learn())).outcome).toBe('passed')
+    const network = takeSubnet(await create().learn(), '172.17.0.1/16')
     expect((await check(network)).outcome).toBe('passed')
   })
 
   it('is learned as normal from the baseline of an earlier release', async () => {
-    const network = takeSubnet(await createEdgeNetwork().learn())
+    const network = takeSubnet(await create().learn())
     const { includesHidden, ...revision } = JSON.parse(network.baseline.get(BASELINE_REVISION_KEY))
     network.baseline = new Map(network.baseline).set(BASELINE_REVISION_KEY, JSON.stringify(revision))
     expect(includesHidden).toBe(true)
