@@ -133,7 +133,7 @@ export class Baseline {
   readonly isFull: boolean
   /** False if 0.3.0 has edited it since it was last learned. Some pairs may then never have had a reply. */
   readonly includesReplies: boolean
-  /** False if a release before 0.5.0 has edited it since it was last learned. No hidden prefix is then new. */
+  /** False if an earlier release has edited it since it was last learned. No hidden prefix is then new. */
   readonly includesHidden: boolean
   /** True if a row is corrupt, or from a later release. Such a baseline is never edited. */
   readonly isUnreadable: boolean

@@ -4,7 +4,7 @@ import type { Nexthop } from '../../tables/l3/route.ts'
 import { tunnelTable } from '../../tables/l3/tunnel.ts'
 import { listAllowedPrefixes, wireguardTable } from '../../tables/l3/wireguard.ts'
 import { containsSubnet, parsePrefix } from '../../text/net/ip.ts'
-import type { PortRef, TraceInterface } from '../cabling/ports.ts'
+import type { TraceInterface } from '../cabling/ports.ts'
 import { IdentityCache } from '../memo/identity-cache.ts'
 import type { ForwardingView } from './forwarding-view.ts'
 import type { L2DeliveredPath, L2Stream } from './l2-forwarding.ts'
@@ -12,10 +12,12 @@ import type { Packet } from './packet.ts'
 import {
   appendHop,
   getLastHop,
+  isTunnelVisit,
   lowerLastHopMtu,
   type PartialPath,
   type PathStop,
   type TracePath,
+  toTunnelVisit,
   updateLastHop,
 } from './path.ts'
 import {
@@ -44,10 +46,6 @@ interface Encapsulation {
 }
 
 const IP_PROTOCOLS = new Map<unknown, number>(Object.entries({ gre: 47, ipip: 4, sit: 41 }))
-const VISIT_PREFIX = 'tunnel '
-
-/** Marks a path that is inside a tunnel. The outer packets of further tunnels keep the mark. */
-export const toTunnelVisit = (port: PortRef): string => `${VISIT_PREFIX}${port.hostname} ${port.interface}`
 
 /**
  * Follows a packet through WireGuard, GRE and IP-in-IP. As in traceroute, a tunnel is one hop. The underlay's
@@ -125,7 +123,7 @@ export class IpTunnels {
     if (path.visited.has(visit))
       return yield markDropped(path, 'tunnel-loop', { ...toPortFacts(near), ip: packet.destination })
     // The outer packet may pass the nodes that the inner one has passed.
-    const visited = new Set([visit, ...path.visited.values().filter((key) => key.startsWith(VISIT_PREFIX))])
+    const visited = new Set([visit, ...path.visited.values().filter(isTunnelVisit)])
     const followed = new Set<string>()
     for (const outer of this.underlay(vrf, packet, { ...path, visited }, ttl)) {
       const result = outer && this.decapsulate(tunnel, path, outer)

@@ -20,7 +20,6 @@ import {
   isMisplaced,
 } from './bridge-ports.ts'
 import type { ForwardingView } from './forwarding-view.ts'
-import { toTunnelVisit } from './ip-tunnel.ts'
 import {
   appendHop,
   getLastHop,
@@ -30,6 +29,7 @@ import {
   type PathStop,
   type PathStream,
   type TracePath,
+  toTunnelVisit,
   updateLastHop,
 } from './path.ts'
 import {

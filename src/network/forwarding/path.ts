@@ -121,6 +121,14 @@ export function lowerLastHopMtu(path: PartialPath, mtu: number | null): PartialP
   return mtu === null || (current !== null && current <= mtu) ? path : updateLastHop(path, { mtu })
 }
 
+const TUNNEL_VISIT_PREFIX = 'tunnel '
+
+/** Marks a path that has entered a tunnel. The outer packets of further tunnels keep the mark. */
+export const toTunnelVisit = (port: PortRef): string =>
+  `${TUNNEL_VISIT_PREFIX}${port.hostname} ${port.interface}`
+
+export const isTunnelVisit = (key: string): boolean => key.startsWith(TUNNEL_VISIT_PREFIX)
+
 /** Returns undefined if the path has already visited `key`. */
 export function markVisited(path: PartialPath, key: string): PartialPath | undefined {
   return path.visited.has(key) ? undefined : { ...path, visited: new Set([...path.visited, key]) }

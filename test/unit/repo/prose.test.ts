@@ -72,6 +72,7 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
   'src/config/devices/inventory-connection.ts': { why: "Ansible's variables", literals: ['*'] },
   'src/network/filtering/fields.ts': { why: 'syntax of nft and iptables', literals: ['*'] },
   'src/network/filtering/mss-clamps.ts': { why: 'syntax of nft and iptables', literals: ['*'] },
+  'src/network/filtering/side-effects.ts': { why: 'syntax of nft and iptables', literals: ['*'] },
   'src/network/filtering/nft-parser.ts': { why: 'syntax of nft', literals: ['*'] },
   'src/network/forwarding/route-registry.ts': { why: 'names of routing protocols', literals: ['*'] },
   'src/server/probes/endpoints.ts': { why: 'names of interfaces and VRFs', literals: ['*'] },
