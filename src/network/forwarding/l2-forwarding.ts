@@ -130,8 +130,10 @@ export class L2Forwarder {
     const vtep = this.tunnels.findFarEnd(hostname, port, frame.mac)
     if (vtep === undefined) return yield* this.transmitOnCable(port, null, frame, path)
     const entered = markVisited(path, toTunnelVisit({ hostname, interface: port.name }))
-    if (entered) yield* this.tunnel(port.name, null, vtep, frame, entered)
-    else yield markDropped(path, 'tunnel-loop', { hostname, interface: port.name, ip: vtep })
+    if (!entered) return yield markDropped(path, 'tunnel-loop', { hostname, interface: port.name, ip: vtep })
+    // A packet that has left the tunnel may enter it again.
+    for (const result of this.tunnel(port.name, null, vtep, frame, entered))
+      yield result && { ...result, visited: path.visited }
   }
 
   /** Sends a routed packet to another VTEP through an L3 VNI of the current node, which is polled. */

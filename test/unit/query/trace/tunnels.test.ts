@@ -235,6 +235,12 @@ describe('a routed VXLAN interface with a fixed remote', () => {
     expect(await listEnds(createSites([]))).toBe('delivered not-flooded')
   })
 
+  it('carries a routing loop like any link', async () => {
+    const network = createSites().route('site2', `${FAR}/32`, ['10.200.0.1: tun0'])
+    network.route('site1', `${FAR}/32`, ['10.200.0.2: tun0'])
+    expect(await listEnds(network)).toMatch(/^routing-loop /)
+  })
+
   it('is a loop if the route to its remote leads into it', async () => {
     const network = (await createSites().learn()).route('site1', '192.0.2.2/32', ['10.200.0.2: tun0'])
     expect(await listEnds(network)).toBe('tunnel-loop delivered')
