@@ -17,7 +17,7 @@ const ETHERNET_MTU_BYTES = 1500
 /** The IP and TCP headers, which the MSS does not count. */
 const HEADER_BYTES = { 4: 40, 6: 60 }
 /** For one router or rule: the senders, and the receivers. */
-const MAX_TRACED_HOSTS = 8
+const MAX_TRACED_HOSTS = 16
 
 /** Why the large packets through a node could not be evaluated. */
 export interface SizeGap {
