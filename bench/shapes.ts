@@ -36,7 +36,7 @@ export const shapes: Bench = {
   usage: `  shapes [hosts|routers] [tenth|full] [flows] [trials]   a loop, a blackhole and a dead switch, until they are conditions:
       hosts, routers                  200 switches with 4,800 dual-stack hosts that have firewalls; 2,000 routers
       flows                           the hosts also have 10,000 learned flows, and one host closes its ports
-      huge                            only 764 switches with 20,160 hosts, which takes 10 GB`,
+      huge                            only 764 switches with 20,160 hosts`,
   comparison: 'repeated',
   async run(options, report) {
     const { parts, trials = 1 } = options
