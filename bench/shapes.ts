@@ -17,7 +17,7 @@ import {
 
 const TARGETS = { conditionSeconds: 2, hostsMemoryMb: 1000 }
 /** A fault that takes longer counts as missed. */
-const DETECTION_TIMEOUT_MS = 90_000
+const DETECTION_TIMEOUT_MS = 30_000
 const SHAPES = ['hosts', 'routers'] as const
 const SIZES = ['tenth', 'full'] as const
 const FLOW_COUNTS = { tenth: 1000, full: 10_000 }
