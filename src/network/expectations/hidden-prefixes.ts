@@ -2,7 +2,7 @@
  * The parts of the Internet that a node keeps to itself, although it has a default route.
  *
  * Example: server04 has reached the Internet, and gets a bridge for containers with 198.51.100.254/24. Its
- * packets for 198.51.100.1 now stay on that bridge. Whether anybody needs that address is not known.
+ * packets for 198.51.100.1 now stay on that bridge. Whether a client needs that address is not known.
  */
 
 import { addressTable } from '../../tables/l3/address.ts'
