@@ -159,9 +159,7 @@ export class L3Forwarder {
             filter?.deliver(at, sent, this.createTtlReader(filter, sent, passed)),
             sent,
             passed,
-            function* (_, arrived) {
-              yield markDelivered(arrived, name)
-            },
+            (_, arrived) => yieldPath(markDelivered(arrived, name)),
           )
         : this.lookUp(at, sent, passed, 'transmit'),
     )
@@ -183,9 +181,7 @@ export class L3Forwarder {
   private *filterExits(frames: L2Stream, packet: Packet, start: number): L2Stream {
     for (const frame of frames)
       if (frame && 'end' in frame && frame.end.verdict === 'unknown' && frame.end.exit)
-        yield* this.crossPorts(frame, packet, start, function* (_, passed) {
-          yield { ...frame, ...passed }
-        })
+        yield* this.crossPorts(frame, packet, start, (_, passed) => yieldPath({ ...frame, ...passed }))
       else yield frame
   }
 
@@ -306,13 +302,8 @@ function* applySteps(
   start: PartialPath | ((step: FilterStep | undefined) => PartialPath),
   proceed: Continuation,
 ): PathStream {
-  function* apply(step: FilterStep | undefined): PathStream {
-    const [packet, path] = [step?.packet ?? before, typeof start === 'function' ? start(step) : start]
-    const next = { ...(step?.warnings.reduce(addPathWarning, path) ?? path), packet }
-    if (step?.stop) return yield { ...next, end: step.stop }
-    const doubt = before.doubts?.destination ? undefined : packet.doubts?.destination
-    yield* doubt ? doubtDrops(proceed(packet, next, step), doubt) : proceed(packet, next, step)
-  }
+  const apply = (step: FilterStep | undefined) =>
+    applyStep(step, before, typeof start === 'function' ? start(step) : start, proceed)
   const guess = steps?.find((step) => step.guess)?.guess
   if (guess) yield* followEither(steps!.map(apply), before, untraceableReasons.create('nat-unknown', guess))
   else for (const step of steps ?? [undefined]) yield* apply(step)
@@ -339,4 +330,22 @@ function* followEither(
 function* doubtDrops(paths: PathStream, rule: NodeRule): PathStream {
   const reason = untraceableReasons.create('nat-unknown', rule)
   for (const path of paths) yield path?.end.verdict === 'dropped' ? markUntraceable(path, reason) : path
+}
+
+/** V8 builds a new prototype for each generator function in a closure, so none is declared per packet. */
+function* applyStep(
+  step: FilterStep | undefined,
+  before: Packet,
+  path: PartialPath,
+  proceed: Continuation,
+): PathStream {
+  const packet = step?.packet ?? before
+  const next = { ...(step?.warnings.reduce(addPathWarning, path) ?? path), packet }
+  if (step?.stop) return yield { ...next, end: step.stop }
+  const doubt = before.doubts?.destination ? undefined : packet.doubts?.destination
+  yield* doubt ? doubtDrops(proceed(packet, next, step), doubt) : proceed(packet, next, step)
+}
+
+function* yieldPath(path: TracePath): PathStream {
+  yield path
 }
