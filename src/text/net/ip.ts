@@ -36,13 +36,23 @@ export function normalizeIp(address: string): string {
 
 /** Formats an address without its length, and IPv6 in the canonical form of RFC 5952, section 4. */
 export function formatIp({ version, bits }: IpPrefix): string {
-  if (version === 4) return [24, 16, 8, 0].map((shift) => (Number(bits) >>> shift) & 255).join('.')
-  const groups = Array.from({ length: 8 }, (_, i) => ((bits >> BigInt(112 - 16 * i)) & 0xffffn).toString(16))
-  const text = groups.join(':')
-  const zeroRuns = [...text.matchAll(/\b0(?::0)+\b/g)]
-  const [longest] = zeroRuns.sort((a, b) => b[0].length - a[0].length)
-  if (!longest) return text
-  return `${text.slice(0, Math.max(0, longest.index - 1))}::${text.slice(longest.index + longest[0].length + 1)}`
+  if (version === 4) {
+    const value = Number(bits)
+    return `${value >>> 24}.${(value >>> 16) & 255}.${(value >>> 8) & 255}.${value & 255}`
+  }
+  const hex = bits.toString(16).padStart(32, '0')
+  const groups: string[] = []
+  let zeros = 0
+  let longest = { start: 0, length: 1 }
+  for (let i = 0; i < 8; i++) {
+    const group = Number.parseInt(hex.slice(4 * i, 4 * i + 4), 16)
+    groups.push(group.toString(16))
+    zeros = group === 0 ? zeros + 1 : 0
+    if (zeros > longest.length) longest = { start: i + 1 - zeros, length: zeros }
+  }
+  const { start, length } = longest
+  if (length === 1) return groups.join(':')
+  return `${groups.slice(0, start).join(':')}::${groups.slice(start + length).join(':')}`
 }
 
 /** Unspecified, loopback, link-local, multicast and reserved ranges. */
