@@ -18,8 +18,8 @@ const LARGE_PROCESS_BYTES = 512 * MIB
 const MAX_SMALL_NODES = 50
 /** The main thread is tidied this long after work has begun. */
 const CONTROL_DELAY_MS = 500
-/** Only a compacting collection returns fragmented pages. */
-const COMPACTION_INTERVAL_MS = 30_000
+/** Only a compacting collection returns fragmented pages. It also discards code, which is compiled again. */
+const COMPACTION_DELAY_MS = { first: 50_000, later: 120_000 }
 /** A compaction costs 50 ms, so it waits until the heap has grown by this much. */
 const MIN_COMPACTED_BYTES = 2 * MIB
 /** A busy thread would spend a fifth of its time on these collections, and V8 has its own. */
@@ -47,7 +47,7 @@ export class CollectionPacer {
 const pacer = new CollectionPacer(performance.now())
 let nodeCount = 0
 let keptBytes = 0
-let compactedAt = performance.now()
+let compactionDueAt = performance.now() + COMPACTION_DELAY_MS.first
 let compactedBytes = 0
 let control: (() => void) | undefined
 let controlTimer: NodeJS.Timeout | undefined
@@ -84,7 +84,7 @@ export function releaseGarbage(isRecurring: boolean): void {
   const isBloated =
     (!isRecurring && heap.total_heap_size + heap.external_memory >= HEAVY_HEAP_BYTES) ||
     (isLight &&
-      performance.now() - compactedAt > COMPACTION_INTERVAL_MS &&
+      performance.now() > compactionDueAt &&
       heap.total_physical_size > compactedBytes + MIN_COMPACTED_BYTES)
   keptBytes = Math.min(keptBytes, measureHeap())
   const startedAt = performance.now()
@@ -95,7 +95,7 @@ export function releaseGarbage(isRecurring: boolean): void {
   pacer.recordCollection(startedAt, performance.now())
   keptBytes = measureHeap()
   if (!isBloated) return
-  compactedAt = performance.now()
+  compactionDueAt = performance.now() + COMPACTION_DELAY_MS.later
   compactedBytes = getHeapStatistics().total_physical_size
 }
 
@@ -114,6 +114,8 @@ export async function startMemoryControl(): Promise<void> {
     if (isSmall === wasSmall) return
     wasSmall = isSmall
     setYoungGrowth(isSmall ? 1 : 2)
+    // A small young generation is collected sooner than other threads can be woken to help.
+    setFlagsFromString(isSmall ? '--no-parallel-scavenge' : '--parallel-scavenge')
     malloc.setThreshold(isSmall ? MIB / 4 : 8 * MIB)
   }
   control()
