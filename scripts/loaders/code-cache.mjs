@@ -8,24 +8,27 @@ const uid = process.geteuid?.()
 const FLAG_HASH_OFFSET_BYTES = 12
 
 /**
- * Compiles a bundle, from its cache if there is a valid one. Otherwise the result has `saveCache`.
+ * Compiles a bundle, from its cache if there is a valid one. The result has `saveCache` until the cache holds
+ * the functions of `runCount` runs.
  * @param {string} source
- * @param {{ filename: string, digest: string, directory: string | undefined, key: string }} options
- *   `digest` identifies the source, of which V8 compares only the length
+ * @param {{
+ *   filename: string, digest: string, directory: string | undefined, key: string, runCount?: number
+ * }} options `digest` identifies the source, of which V8 compares only the length
  * @returns {{ run: Function, saveCache?: () => void }}
  */
-export function compileBundle(source, { filename, digest, directory, key }) {
+export function compileBundle(source, { filename, digest, directory, key, runCount = 1 }) {
   const path = `${directory}/${key}-${uid}`
-  const cachedData = directory ? readCache(path, digest) : undefined
-  const script = new Script(source, { filename, ...(cachedData && { cachedData }) })
+  const cache = directory ? readCache(path, digest) : undefined
+  const script = new Script(source, { filename, ...(cache && { cachedData: cache.data }) })
   const run = script.runInThisContext()
-  if (!directory || (cachedData && !script.cachedDataRejected)) return { run }
+  const cachedRuns = cache && !script.cachedDataRejected ? cache.runs : 0
+  if (!directory || cachedRuns >= runCount) return { run }
   // V8 accepts only a cache with the flags of the start. Those that daemons set later change no bytecode.
   const flagHash = new Script('').createCachedData().readUInt32LE(FLAG_HASH_OFFSET_BYTES)
   const serialize = () => {
     const data = script.createCachedData()
     data.writeUInt32LE(flagHash, FLAG_HASH_OFFSET_BYTES)
-    return Buffer.concat([Buffer.from(digest), data])
+    return Buffer.concat([Buffer.from(digest), Buffer.of(cachedRuns + 1), data])
   }
   return { run, saveCache: () => writeCache(directory, path, serialize) }
 }
@@ -43,7 +46,8 @@ function readCache(path, digest) {
       if (stats.uid !== uid || !stats.isFile()) return undefined
       const bytes = Buffer.allocUnsafeSlow(stats.size)
       const isComplete = fs.readSync(file, bytes) === stats.size
-      return isComplete && bytes.indexOf(digest) === 0 ? bytes.subarray(digest.length) : undefined
+      if (!isComplete || bytes.indexOf(digest) !== 0) return undefined
+      return { runs: bytes[digest.length] ?? 0, data: bytes.subarray(digest.length + 1) }
     } finally {
       fs.closeSync(file)
     }

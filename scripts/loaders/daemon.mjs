@@ -3,6 +3,8 @@ import { compileBundle } from './code-cache.mjs'
 
 /** By then a daemon has run its usual code, and V8 has not yet discarded that of its start. */
 const WARM_UP_MS = 15_000
+/** One run may be that of an idle replica, which calls few of the functions that the others need. */
+const CACHED_RUNS = 12
 
 const v8 = process.getBuiltinModule('node:v8')
 const { isMainThread } = process.getBuiltinModule('node:worker_threads')
@@ -24,6 +26,7 @@ const { run, saveCache } = compileBundle(source, {
   directory: process.env.NODE_COMPILE_CACHE,
   // A worker thread starts with the flags that its process has set by then.
   key: `${filename.split('/').at(-1)}-${v8.cachedDataVersionTag()}`,
+  runCount: CACHED_RUNS,
 })
 if (saveCache) setTimeout(saveCache, WARM_UP_MS).unref()
 run(require, import.meta.dirname, (/** @type {string} */ name) => import(name))
