@@ -21,8 +21,18 @@ try {
 }
 
 // The deadlines of checks and traces must not pass while a background run starves.
-if (IS_BACKGROUND)
-  performance.now = () => {
+if (IS_BACKGROUND) performance.now = createCpuClock()
+
+/** Returns a clock of this process's CPU time. It costs a system call at most once per millisecond. */
+function createCpuClock(): () => number {
+  const readWallMs = performance.now.bind(performance)
+  let readAt = Number.NEGATIVE_INFINITY
+  let cpuMs = 0
+  return () => {
+    if (readWallMs() - readAt < 1) return cpuMs
     const { user, system } = process.cpuUsage()
-    return (user + system) / 1000
+    readAt = readWallMs()
+    cpuMs = (user + system) / 1000
+    return cpuMs
   }
+}

@@ -25,6 +25,7 @@ import type {
 } from '../../../src/contracts/queries/store-reader.ts'
 import { recordAgentStatuses } from '../../../src/history/ingest/agent-status-recorder.ts'
 import { RECORDED_TABLE_LIST } from '../../../src/history/ingest/compactor.ts'
+import { pruneBefore } from '../../../src/history/maintenance/time-retention.ts'
 import { encodeChunk } from '../../../src/history/storage/chunk.ts'
 import { getNextPosition } from '../../../src/history/storage/entry-position.ts'
 import { HistoryDb } from '../../../src/history/storage/history-db.ts'
@@ -61,11 +62,18 @@ export class MemoryStore implements StoreReader {
       this.unreadable.set(host, unreadable)
       for (const line of lines) this.applyLine(host, line)
     }
+    this.restartHistory()
+  }
+
+  /** Keeps only the present rows in the history. A long simulation calls it in place of the retention. */
+  restartHistory(): void {
     this.history.sql.writeTransaction(() => {
+      this.history.deleteEntriesAfter('0-0')
       for (const [name, base] of this.tables) {
         const [host = '', table = ''] = name.split(' ')
         this.history.addChunk({ host, table, ms: this.now, bytes: encodeChunk({ base, changes: [] }) })
       }
+      pruneBefore(this.history, this.now)
       this.history.metadata.setStartTime(this.now)
     })
   }

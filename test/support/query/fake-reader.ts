@@ -145,7 +145,7 @@ export class FakeReader implements StoreReader {
     tables: readonly string[],
     hostnames: readonly string[],
     onMissing?: MissingRowsCallback,
-    isWanted: (key: string) => boolean = () => true,
+    isWanted?: (key: string) => boolean,
   ) {
     this.requestedHosts.push(...hostnames)
     for (const hostname of this.malformedRowHosts) onMissing?.(hostname, 'no-row')
@@ -154,7 +154,8 @@ export class FakeReader implements StoreReader {
     return tables.map((name) => {
       const table = findTable(name)
       return (this.rowsByTable[name] ?? []).filter(
-        ({ hostname, row }) => wanted.has(hostname) && (!table || isWanted(formatRowKey(table, row))),
+        ({ hostname, row }) =>
+          wanted.has(hostname) && (!table || isWanted?.(formatRowKey(table, row)) !== false),
       )
     })
   }
@@ -170,12 +171,15 @@ export class FakeReader implements StoreReader {
     for (const hostname of hostnames)
       for (const [i, name] of tables.entries()) {
         const table = findTable(name)
-        const rows = (byHost[i]!.get(hostname) ?? []).filter(
-          ({ row }) =>
-            (!table || isWanted?.(formatRowKey(table, row), name, hostname) !== false) &&
-            isWantedText?.(JSON.stringify(row), name) !== false,
-        )
-        const keys = rows.map(({ row }) => (table ? formatRowKey(table, row) : ''))
+        const rows: StoredRow[] = []
+        const keys: string[] = []
+        for (const one of byHost[i]!.get(hostname) ?? []) {
+          const key = table ? formatRowKey(table, one.row) : ''
+          if (table && isWanted?.(key, name, hostname) === false) continue
+          if (isWantedText?.(JSON.stringify(one.row), name) === false) continue
+          rows.push(one)
+          keys.push(key)
+        }
         if (rows.length > 0) yield { hostname, table: name, rows, keys }
       }
   }

@@ -141,6 +141,17 @@ export async function compareOnNetwork(
       new Map(network.rows(table).map((one) => [toKey(table, one.hostname, one.row), one])),
     ]),
   )
+  /** The rows of the tables that have not changed since they were listed. */
+  const sortedRows = new Map<string, StoredRow[]>()
+  const listRows = (table: string): StoredRow[] => {
+    const byKey = state.get(table)!
+    if (!sortedRows.has(table))
+      sortedRows.set(
+        table,
+        [...byKey.keys()].sort().map((key) => byKey.get(key)!),
+      )
+    return sortedRows.get(table)!
+  }
   const entries: ChangeLogEntry[] = []
   const live = new LiveModel(async (onEntry) => {
     for (const entry of entries.splice(0)) onEntry(entry)
@@ -153,6 +164,7 @@ export async function compareOnNetwork(
     const before = rows.get(key)?.row
     if (row) rows.set(key, { hostname: host, row, agentTime: NOW - HOUR, serverTime: NOW })
     else rows.delete(key)
+    sortedRows.delete(table)
     entries.push(toLogEntry([table, host, row ?? old, !row]))
     return () => write(table, host, old, before)
   }
@@ -206,9 +218,7 @@ export async function compareOnNetwork(
   const formatAbout = (about: object) =>
     JSON.stringify({ ...about, ...(pickChange && { example: undefined }) })
   const evaluate = async (model?: QueryDataSources['model']) => {
-    const rows = Object.fromEntries(
-      [...state].map(([table, byKey]) => [table, [...byKey].sort().map(([, one]) => one)]),
-    )
+    const rows = Object.fromEntries(tables.map((table) => [table, listRows(table)]))
     const store = Object.assign(new FakeReader([...network.agents.values()], rows), {
       baselineRows: network.baseline,
     })

@@ -108,6 +108,7 @@ test(
       await change(createNetwork(day), 1)
       await skip(DAY_MS / 2)
       if (day % 15 !== 0) continue
+      store.restartHistory()
       const baseline = [...(await store.baseline()).values()].map((text) => JSON.parse(text))
       const half = halves[day <= 182 ? 0 : 1]
       for (const [name, size] of measureCollections({ engine, monitor, sections, baseline }))
