@@ -55,7 +55,10 @@ async function createRepository(path: string): Promise<void> {
   for (const file of listed.split('\0').filter((file) => file !== '' && existsSync(join(checkout, file))))
     cpSync(join(checkout, file), join(path, file))
   await exec(path, 'git', 'init', '--quiet')
-  await exec(path, 'git', '-c', 'core.compression=0', 'add', '--all')
+  // npm's clone would otherwise compress all files and search them for deltas.
+  await exec(path, 'git', 'config', 'core.compression', '0')
+  await exec(path, 'git', 'config', 'pack.window', '0')
+  await exec(path, 'git', 'add', '--all')
   await exec(
     path,
     'git',
@@ -76,7 +79,8 @@ beforeAll(async () => {
   const [clone, prefix, project] = ['clone', 'prefix', 'my project'].map((name) => join(directory, name))
   await createRepository(clone)
   const installTarball = async () => {
-    // The manual takes longest to build, and the installation from git does that.
+    // The installation from git covers the slow steps: installing the dependencies and building the manual.
+    symlinkSync(join(checkout, 'node_modules'), join(clone, 'node_modules'))
     for (const path of ['dist/docs', 'dist/.site-built-from'].filter((one) =>
       existsSync(join(checkout, one)),
     ))
