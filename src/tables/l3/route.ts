@@ -105,7 +105,7 @@ export function parseNexthop(text: string): Nexthop | undefined {
   return {
     ...(gateway ? { gateway } : {}),
     interface: name,
-    isDead: attributes.includes('dead'),
+    isDead: attributes.includes('dead') || attributes.includes('shadowed'),
     isForTos: attributes.some((note) => note.startsWith('tos ')),
     ...(encap === undefined ? {} : { encap }),
     ...(mtu > 0 ? { mtu } : {}),

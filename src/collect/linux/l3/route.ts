@@ -52,7 +52,10 @@ const incremental: IncrementalTableSpec = {
     // The prefix keeps the routes of a policy routing table out of the default VRF.
     const vrf = (table: string) => findTable(table).vrf ?? `table-${findTable(table).name}`
     const objects = indexNexthops(allRoutes, nexthops)
-    return (prefix, items) => mergeRows(items.map((item) => toRouteRow(item, { prefix, vrf, objects })))
+    return (prefix, items) => {
+      const shadowed = findShadowedRoutes(prefix, items, objects)
+      return mergeRows(items.map((item) => toRouteRow(item, { prefix, vrf, objects, shadowed })))
+    }
   },
 }
 
@@ -62,13 +65,32 @@ interface RouteContext {
   readonly prefix: string
   readonly vrf: (table: string) => string
   readonly objects: NexthopObjects
+  readonly shadowed: ReadonlySet<JsonObject>
 }
 
-function toRouteRow(item: JsonObject, { prefix, vrf, objects }: RouteContext): Row {
+/**
+ * Of several IPv4 routes with one metric, the kernel uses the first that is alive. For example, a new bridge
+ * with 10.20.0.254/24 takes nothing from an older static route to 10.20.0.0/24. Only default routes are tried
+ * in turn.
+ * @param items in the kernel's order
+ */
+function findShadowedRoutes(
+  prefix: string,
+  items: readonly JsonObject[],
+  objects: NexthopObjects,
+): Set<JsonObject> {
+  if (items.length < 2 || prefix.includes(':') || prefix === '0.0.0.0/0') return new Set()
+  const isAlive = (item: JsonObject) =>
+    getHops(item, objects).some((hop) => !getStringList(hop, 'flags').includes('dead'))
+  const groups = Map.groupBy(items, (item) => `${getRouteIdentity(item)} ${getRouteType(item)}`)
+  return new Set(groups.values().flatMap((group) => group.filter(isAlive).slice(1)))
+}
+
+function toRouteRow(item: JsonObject, { prefix, vrf, objects, shadowed }: RouteContext): Row {
   const hops = getHops(item, objects)
   const type = hops.some((hop) => 'blackhole' in hop) ? 'blackhole' : getRouteType(item)
   const protocol = getString(item, 'protocol') ?? ''
-  const notes = formatRouteNotes(item)
+  const notes = [...formatRouteNotes(item), ...(shadowed.has(item) ? ['shadowed'] : [])]
   return {
     vrf: vrf(getString(item, 'table') ?? 'main'),
     prefix,
@@ -92,9 +114,9 @@ function toPrefix(dst: string, kind: KernelObjectKind): string {
 
 /**
  * Applies an event to the routes of one prefix. The kernel identifies a route by table, TOS and metric,
- * unless routes were appended. For appended IPv6 routes, an event can describe either the delta or the
- * remainder, so that case forces a dump. Deleting an unknown route is a no-op: the dump ran after its
- * removal.
+ * unless routes were appended. That case forces a dump: an IPv4 event does not give the route's position, and
+ * an IPv6 event can describe either the delta or the remainder. Deleting an unknown route is a no-op: the
+ * dump ran after its removal.
  */
 function applyRouteEvent(
   items: readonly JsonObject[],
@@ -112,8 +134,8 @@ function applyRouteEvent(
   // The event does not say which of several routes was replaced.
   if (op === 'replaced')
     return group.length > 1 ? undefined : [...items.filter((route) => !group.includes(route)), item]
-  if (equal || group.length === 0) return [...others, item]
-  return kind === 'ipv4-route' ? [...items, item] : undefined
+  if (group.length === 0) return [...items, item]
+  return equal && items.map((route) => (route === equal ? item : route))
 }
 
 function getRouteIdentity(item: JsonObject): string {

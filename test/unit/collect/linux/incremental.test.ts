@@ -2,6 +2,7 @@ import { expect, it } from 'vitest'
 import { linuxMacTable } from '../../../../src/collect/linux/l2/mac.ts'
 import { linuxRouteTable } from '../../../../src/collect/linux/l3/route.ts'
 import type { JsonObject, KernelEvent } from '../../../../src/tables/core/source-definitions.ts'
+import { parseNexthop } from '../../../../src/tables/l3/route.ts'
 
 const via = (gateway: string, overrides: JsonObject = {}): JsonObject => ({
   type: 'unicast',
@@ -24,7 +25,6 @@ const [a, b] = [via('192.0.2.1'), via('192.0.2.2')]
 it('adds, replaces and removes a route without affecting its siblings', () => {
   expect(applyEvent([], kernelEvent('added', a))).toEqual([a])
   expect(applyEvent([a], kernelEvent('replaced', b))).toEqual([b])
-  expect(applyEvent([a], kernelEvent('added', b))).toEqual([a, b])
   expect(applyEvent([a, b], kernelEvent('gone', a))).toEqual([b])
   expect(applyEvent([via('192.0.2.1', { metric: 7 })], kernelEvent('added', b))).toHaveLength(2)
 })
@@ -32,9 +32,23 @@ it('adds, replaces and removes a route without affecting its siblings', () => {
 it('ignores events that the dump already reflects', () => {
   expect(applyEvent([b], kernelEvent('gone', a))).toEqual([b])
   expect(applyEvent([b], kernelEvent('added', b))).toEqual([b])
+  expect(applyEvent([a, b], kernelEvent('added', a))).toEqual([a, b])
+})
+
+it('marks the IPv4 routes that an earlier one with the same metric shadows', () => {
+  const buildRows = linuxRouteTable.incremental!.createRowBuilder([], [])
+  const listHops = (prefix: string, ...items: JsonObject[]) => buildRows(prefix, items)[0]!.nexthops
+  const both = ['192.0.2.1: swp1', '192.0.2.2: swp1']
+  expect(listHops('10.0.0.0/24', b, a)).toEqual(['192.0.2.1: swp1 (shadowed)', '192.0.2.2: swp1'])
+  expect(listHops('10.0.0.0/24', { ...a, flags: ['dead'] }, b)).toEqual([`${both[0]} (dead)`, both[1]])
+  expect(listHops('0.0.0.0/0', b, a)).toEqual(both)
+  expect(listHops('2001:db8::/64', b, a)).toEqual(both)
+  expect(parseNexthop('192.0.2.1: swp1 (shadowed)')).toMatchObject({ isDead: true })
 })
 
 it('requests a dump when an event is ambiguous', () => {
+  // The new route may come before or after the other.
+  expect(applyEvent([a], kernelEvent('added', b))).toBeUndefined()
   expect(applyEvent([a, b], kernelEvent('replaced', b))).toBeUndefined()
   const multipath = via('', {
     gateway: undefined,
