@@ -57,14 +57,14 @@ export function compareExpectedRoutes(
         !network.findRoutingBlocker('', hostname),
     )
     const route = { key, vrf, prefix, ...expected, missing: new Map() }
-    if (known.length === 0 || isOnDeadCable(snapshot, route) || isSwitchedOff(snapshot, route, baseline))
-      return route
+    if (known.length === 0 || isOnDeadCable(snapshot, route)) return route
+    const parts = listAggregateParts(route, paths, baseline)
+    if (isSwitchedOff(snapshot, route, parts, baseline)) return route
     const lookups = new Map<RoutePrefix, ReturnType<typeof createPrefixFateLookup>>()
     const findFate = (some: RoutePrefix, hostname: string) => {
       if (!lookups.has(some)) lookups.set(some, createPrefixFateLookup(paths, some, owners.has(some.text)))
       return lookups.get(some)!({ hostname, vrf })
     }
-    const parts = listAggregateParts(route, paths, baseline)
     const missing = Map.groupBy(known, (hostname) => {
       const fate = findFate(prefix, hostname)
       const isDelivered = (part: RoutePrefix) => findFate(part, hostname) === 'routed'
@@ -112,7 +112,8 @@ function listAggregateParts(
   // Without LLDP, routes over unnumbered links seem to end before the node that announces them.
   const isUntraced = (hostname: string) =>
     !discarding.has(hostname) && !baseline.edges.gateways.some((one) => one.hostname === hostname)
-  const origins = ends.every(isUntraced) ? [...discarding].map(getSourceHost) : ends
+  const traced = ends.filter((hostname) => !isUntraced(hostname))
+  const origins = traced.length > 0 ? traced : [...discarding].map(getSourceHost)
   if (!origins.every((hostname) => discarding.has(hostname) && network.getRoutes(hostname))) return []
   const expected = baseline.list('route').flatMap(([key, { sources }]) => {
     const isOfOrigin = key.vrf === vrf && origins.some((hostname) => sources.has(hostname))
@@ -125,21 +126,31 @@ function listAggregateParts(
   return [...new Set([...expected, ...current])]
 }
 
-/** A router withdraws a subnet whose hosts, each on its own port and without an agent, are all off. */
+/**
+ * A router withdraws a subnet whose hosts, each on its own port and without an agent, are all off. An
+ * aggregate goes with its last such subnet.
+ */
 function isSwitchedOff(
   snapshot: NetworkState,
   { prefix, origins }: ExpectedRoute,
+  parts: readonly RoutePrefix[],
   { edges }: Baseline,
 ): boolean {
-  const ports = edges.hosts.flatMap((host) => (host.subnet === prefix.text ? host.ports : []))
-  const owners = findSubnetOwners(snapshot).get(prefix.text) ?? []
-  if (ports.length === 0 || owners.length === 0 || owners.some((name) => !origins.includes(name)))
-    return false
-  const single = new Set(edges.listSingleHostPorts())
-  return ports.every((port) => {
-    const link = snapshot.findLink(port.hostname, port.interface)
-    return single.has(formatPort(port)) && link?.state === 'down' && link.adminState === 'up'
-  })
+  const isOff = ({ text }: RoutePrefix) => {
+    const ports = edges.hosts.flatMap((host) => (host.subnet === text ? host.ports : []))
+    const owners = findSubnetOwners(snapshot).get(text) ?? []
+    if (ports.length === 0 || owners.length === 0 || owners.some((name) => !origins.includes(name)))
+      return false
+    const single = new Set(edges.listSingleHostPorts())
+    return ports.every((port) => {
+      const link = snapshot.findLink(port.hostname, port.interface)
+      return single.has(formatPort(port)) && link?.state === 'down' && link.adminState === 'up'
+    })
+  }
+  // The router's own address in a subnet has a route too.
+  const isOutermost = (part: RoutePrefix) =>
+    !parts.some((other) => other !== part && containsSubnet(other, part))
+  return isOff(prefix) || (parts.length > 0 && parts.every((part) => !isOutermost(part) || isOff(part)))
 }
 
 /** Returns the ports that have a subnet, if it is that of a link between two routers. */

@@ -137,6 +137,25 @@ describe('a host without an agent', () => {
     expect(pages.every((one) => one.startsWith('INFO'))).toBe(others.length === 0)
   })
 
+  test.each([
+    ['10.1.4.0/23', 'INFO leaf02 swp3 is down'],
+    ['10.1.0.0/21', 'CRITICAL'],
+  ])('whose port loses its carrier, and the aggregate %s its route, is %s', async (aggregate, page) => {
+    const create = (...prefixes) => {
+      const network = createNetwork(...prefixes)
+      network.link('leaf02', 'swp3')
+      network.address('leaf02', 'swp3', '10.1.4.1/24')
+      return network.neighbor('leaf02', 'swp3', '10.1.4.50', '02:00:00:00:10:50')
+    }
+    // The wider aggregate is also the only route to the LAN of server02.
+    const others = aggregate === '10.1.4.0/23' ? [LAN] : []
+    const on = create(aggregate, ...others).route('leaf02', aggregate, [], { type: 'blackhole' })
+    const off = create(...others).change('leaf02', 'swp3', { state: 'down' })
+    const { pages } = await change(await learnHost(on), off)
+    expect(pages).toContainEqual(expect.stringMatching(`^${page}`))
+    expect(pages.every((one) => one.startsWith('INFO'))).toBe(others.length > 0)
+  })
+
   test('is named when the route to its subnet is withdrawn', async () => {
     const pipeline = await change(await learnHost(createHost(LAN, '10.1.3.0/24')), createHost(LAN))
     expect(pipeline.pages).toEqual([expect.stringMatching(/^CRITICAL .*; affects .*10.1.3.50$/)])
