@@ -6,6 +6,8 @@ import { PROBE_PORT, type Probe, parseProbe } from '../recording.ts'
 
 /** Packets cross the namespaces within the call that sends them, so an answer needs almost no time. */
 const TIMEOUT_MS = 60 * SLOWDOWN
+/** A transfer is answered by the listener's process, which a busy machine keeps waiting. */
+const BULK_TIMEOUT_MS = 500 * SLOWDOWN
 /** The first packet may only teach the sender a path MTU or a better gateway. */
 const ATTEMPTS = 3
 /** It fits every link of a healthy network, and none whose MTU a change has lowered. */
@@ -81,8 +83,14 @@ async function canConnect(
   const target = { localAddress, host, port: PROBE_PORT }
   const socket = vrf ? await connectInVrf(vrf, target) : connect(target)
   return new Promise((resolve) => {
-    // On a busy machine, the timer can fire while the connection is waiting to be noticed.
-    const timer = setTimeout(() => setImmediate(() => setImmediate(() => socket.destroy())), TIMEOUT_MS)
+    // On a busy machine, a timer can fire while the answer is waiting to be noticed.
+    const startTimer = (ms: number, isLost: () => boolean) =>
+      setTimeout(() => setImmediate(() => setImmediate(() => isLost() && socket.destroy())), ms)
+    let isConnected = false
+    const timers = [startTimer(TIMEOUT_MS, () => !isConnected), startTimer(BULK_TIMEOUT_MS, () => true)]
+    socket.once('connect', () => {
+      isConnected = true
+    })
     socket.on('error', () => {})
     // The last segment would otherwise wait for a delayed ACK, which takes most of the timeout.
     socket.setNoDelay()
@@ -92,7 +100,7 @@ async function canConnect(
       socket.resetAndDestroy()
     })
     socket.once('close', () => {
-      clearTimeout(timer)
+      for (const timer of timers) clearTimeout(timer)
       resolve(false)
     })
   })
