@@ -173,7 +173,7 @@ export class CheckMonitor {
     const hostnames = this.context!.agents.map(({ hostname }) => hostname)
     if (reports.length === 0 || hostnames.length <= MAX_UNDEFERRED_AGENTS)
       await this.baseline.takeCensus(getSnapshot, selector, hostnames, now)
-    // After a start, learning takes a fifth of the time until the first verdict, which does not need it.
+    // After a start, the first verdict does not need what the learner finds.
     const hasAllOutcomes = this.outcomes.size === this.tests.size
     const wantsLearning = !hasQuick && hasAllOutcomes && this.baseline.isDue(now, this.context!.agents.length)
     const mayDelayReports = reports.length > 0 && this.context!.agents.length > MAX_UNDEFERRED_AGENTS
