@@ -147,10 +147,11 @@ function isSwitchedOff(
       return single.has(formatPort(port)) && link?.state === 'down' && link.adminState === 'up'
     })
   }
+  if (isOff(prefix)) return true
+  const subnets = parts.filter((part) => !part.isHost)
   // The router's own address in a subnet has a route too.
-  const isOutermost = (part: RoutePrefix) =>
-    !parts.some((other) => other !== part && containsSubnet(other, part))
-  return isOff(prefix) || (parts.length > 0 && parts.every((part) => !isOutermost(part) || isOff(part)))
+  const isInSubnet = (part: RoutePrefix) => subnets.some((subnet) => containsSubnet(subnet, part))
+  return subnets.length > 0 && subnets.every(isOff) && parts.every(isInSubnet)
 }
 
 /** Returns the ports that have a subnet, if it is that of a link between two routers. */
