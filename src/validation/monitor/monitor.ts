@@ -83,7 +83,7 @@ interface TestOutcome {
   readonly unknownKeys: readonly string[]
   /** True if an unknown finding counts toward the verdict. */
   readonly isUndecided: boolean
-  readonly findings: ReadonlyMap<string, CheckFinding>
+  readonly findings: ReadonlyMap<string, readonly CheckFinding[]>
 }
 
 /** The state that the tests depend on apart from the tables. */

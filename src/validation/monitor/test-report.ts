@@ -37,7 +37,7 @@ interface Item {
   readonly subject: string
 }
 
-/** Converts the result of one test. Also returns the finding behind each condition, by key. */
+/** Converts the result of one test. Also returns the findings behind each condition, by key. */
 export function buildTestReport(
   check: string,
   test: string,
@@ -45,10 +45,10 @@ export function buildTestReport(
   snapshot: NetworkState,
   peers: FindingLocator,
   isSuppressed: (finding: CheckFinding) => boolean = () => false,
-): { report: TestReport; findings: ReadonlyMap<string, CheckFinding> } {
+): { report: TestReport; findings: ReadonlyMap<string, readonly CheckFinding[]> } {
   const id = formatTestId(check, test)
   const toItem = (finding: CheckFinding) => identifyItem(check, finding)
-  const findings = new Map<string, CheckFinding>()
+  const findings = new Map<string, CheckFinding[]>()
   const conditions = new Map<string, AlertCondition>()
   const undecided: Item[] = doubtful.map(toItem)
   const limits = unknownByTest.filter(isCutShort)
@@ -77,12 +77,15 @@ export function buildTestReport(
       const item = { testId: id, hostname, subject }
       const key = formatConditionKey(item)
       const known = conditions.get(key)
-      if (known) conditions.set(key, { ...known, diagnosis: mergeLosses(known.diagnosis!, part.diagnosis) })
-      else if (conditions.size === MAX_CONDITIONS_PER_TEST) {
+      if (known) {
+        // A second fault that takes the same route from other nodes has a cause of its own.
+        findings.get(key)!.push(finding)
+        conditions.set(key, { ...known, diagnosis: mergeLosses(known.diagnosis!, part.diagnosis) })
+      } else if (conditions.size === MAX_CONDITIONS_PER_TEST) {
         undecided.push({ hostname, subject })
         if (mayHide) omitted ??= finding
       } else {
-        findings.set(key, finding)
+        findings.set(key, [finding])
         conditions.set(key, {
           key,
           item,
