@@ -1,7 +1,6 @@
 import { setFlagsFromString } from 'node:v8'
 import { QueryDaemon } from '../app/netqd.ts'
 import { runDaemon } from '../platform/daemon/daemon.ts'
-import { optimizeOnlyHotCode } from '../platform/daemon/optimization.ts'
 import { createLog } from '../platform/log.ts'
 import { startMemoryControl } from '../query/service/memory.ts'
 
@@ -15,7 +14,6 @@ setFlagsFromString('--no-allocation-site-pretenuring')
 // The young generation of a worker keeps this size while the process is small.
 setFlagsFromString('--min-semi-space-size=2')
 
-optimizeOnlyHotCode()
 void startMemoryControl()
 
 runDaemon(createLog('netqd'), (deps) => new QueryDaemon({ ...deps, env: process.env }))

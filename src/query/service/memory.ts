@@ -2,6 +2,7 @@
 
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 import { collectGarbage } from '../../platform/daemon/idle-memory.ts'
+import { optimizeOnlyHotCode } from '../../platform/daemon/optimization.ts'
 import { loadMallocControl } from '../../platform/native/malloc.ts'
 
 const MIB = 2 ** 20
@@ -114,6 +115,7 @@ export async function startMemoryControl(): Promise<void> {
     if (isSmall === wasSmall) return
     wasSmall = isSmall
     setYoungGrowth(isSmall ? 1 : 2)
+    optimizeOnlyHotCode(isSmall)
     // A small young generation is collected sooner than other threads can be woken to help.
     setFlagsFromString(isSmall ? '--no-parallel-scavenge' : '--parallel-scavenge')
     malloc.setThreshold(isSmall ? MIB / 4 : 8 * MIB)
