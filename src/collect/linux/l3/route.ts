@@ -83,7 +83,16 @@ function findShadowedRoutes(
   const isAlive = (item: JsonObject) =>
     getHops(item, objects).some((hop) => !getStringList(hop, 'flags').includes('dead'))
   const groups = Map.groupBy(items, (item) => `${getRouteIdentity(item)} ${getRouteType(item)}`)
-  return new Set(groups.values().flatMap((group) => group.filter(isAlive).slice(1)))
+  const formatHops = (item: JsonObject) =>
+    getHops(item, objects)
+      .map((hop) => formatHop(hop, formatRouteNotes(item)))
+      .join()
+  const listShadowed = (group: readonly JsonObject[]) => {
+    const [used, ...others] = group.filter(isAlive)
+    // A route that only repeats the first one is not listed at all.
+    return others.filter((item) => formatHops(item) !== formatHops(used!))
+  }
+  return new Set(groups.values().flatMap(listShadowed))
 }
 
 function toRouteRow(item: JsonObject, { prefix, vrf, objects, shadowed }: RouteContext): Row {
