@@ -9,6 +9,8 @@ import { BUNDLE_DIR } from '../../../src/platform/install-location.ts'
 /** Makes the loader save its cache without the time for a warm-up. */
 const WITHOUT_WAIT =
   'data:text/javascript,globalThis.setTimeout = (run) => (setImmediate(run), { unref() {} })'
+/** As in scripts/loaders/daemon.mjs. */
+const CACHED_RUNS = 12
 
 test('a daemon that sets V8 flags reuses its code cache, but not that of another build', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'cc-'))
@@ -24,7 +26,8 @@ test('a daemon that sets V8 flags reuses its code cache, but not that of another
   }
   const listCaches = () => globSync(join(directory, 'fake.bundle.js-*')).map((path) => statSync(path).ino)
 
-  expect(await runFakeDaemon('old')).toBe('old')
+  // Each of the first runs adds to the cache. One that V8 rejected would start the count again.
+  for (let run = 0; run < CACHED_RUNS; run++) expect(await runFakeDaemon('old')).toBe('old')
   const caches = listCaches()
   expect(caches).toHaveLength(1)
   expect([await runFakeDaemon('old'), listCaches()]).toEqual(['old', caches])
