@@ -7,8 +7,6 @@ export const KNOWN_FAILURES: ReadonlySet<FailureKind> = new Set([
   'missed-outage',
   'missed-partial-loss',
   'missed-victim',
-  'missing-cause',
-  'wrong-cause',
   'false-check',
   'false-page',
   'false-outage',

@@ -34,5 +34,5 @@ test('the known kinds of failure are exactly those that the known cases show', a
 
 test('the list of known failures has not grown', () => {
   // Lower this number with the list, and never raise it.
-  expect(KNOWN_FAILURES.size).toBe(17)
+  expect(KNOWN_FAILURES.size).toBe(15)
 })
