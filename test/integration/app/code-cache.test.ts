@@ -1,4 +1,4 @@
-import { execFile } from 'node:child_process'
+import { execFile, execFileSync } from 'node:child_process'
 import { copyFileSync, globSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -34,6 +34,24 @@ test('a daemon that sets V8 flags reuses its code cache, but not that of another
   expect(await runFakeDaemon('new')).toBe('new')
   expect(listCaches()).not.toEqual(caches)
   expect(await runFakeDaemon('new', join(program, 'not a directory'))).toBe('new')
+})
+
+test("a daemon's code cache collects the functions of its first runs, and then stays as it is", () => {
+  const directory = mkdtempSync(join(tmpdir(), 'cc-'))
+  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const loader = join(BUNDLE_DIR, '../scripts/loaders/code-cache.mjs')
+  const script = `const { compileBundle } = require(${JSON.stringify(loader)})
+    const source = '(function (name) { ({ a() { return [1] }, b() { return [2] }, c() {} })[name]() })'
+    const options = { filename: 'x', digest: 'd', directory: process.argv[1], key: 'x', runCount: 2 }
+    const { run, saveCache } = compileBundle(source, options)
+    run(process.argv[2])
+    saveCache?.()`
+  const [first, second, third] = ['a', 'b', 'c'].map((name) => {
+    execFileSync(process.execPath, ['-e', script, directory, name])
+    return statSync(globSync(join(directory, 'x-*'))[0]!)
+  })
+  expect(second!.size).toBeGreaterThan(first!.size)
+  expect(third!.ino).toBe(second!.ino)
 })
 
 test("a daemon's bundle ends with its digest", () => {

@@ -34,24 +34,6 @@ it('the CLI reuses its code cache, and replaces one of another build', () => {
   expect(run(join(path, 'not a directory'))).toBe(version)
 })
 
-it("a daemon's code cache collects the functions of its first runs, and then stays as it is", () => {
-  const directory = mkdtempSync(join(tmpdir(), 'cc-'))
-  onTestFinished(() => rmSync(directory, { recursive: true }))
-  const loader = join(program, '../../scripts/loaders/code-cache.mjs')
-  const script = `const { compileBundle } = require(${JSON.stringify(loader)})
-    const source = '(function (name) { ({ a() { return [1] }, b() { return [2] }, c() {} })[name]() })'
-    const options = { filename: 'x', digest: 'd', directory: process.argv[1], key: 'x', runCount: 2 }
-    const { run, saveCache } = compileBundle(source, options)
-    run(process.argv[2])
-    saveCache?.()`
-  const [first, second, third] = ['a', 'b', 'c'].map((name) => {
-    execFileSync(process.execPath, ['-e', script, directory, name])
-    return statSync(join(directory, readdirSync(directory)[0]!))
-  })
-  expect(second!.size).toBeGreaterThan(first!.size)
-  expect(third!.ino).toBe(second!.ino)
-})
-
 /** Each of these costs milliseconds, in a command that takes twenty more than an empty program. */
 it('the CLI does no expensive work before it knows the command', () => {
   const script = `const net = require('node:net')
