@@ -5,7 +5,6 @@ import type { RoutingTables } from '../forwarding/route-lookup.ts'
 import type { RouteAction, RoutePrefix } from '../forwarding/route-registry.ts'
 import { IdentityCache } from '../memo/identity-cache.ts'
 import { Input } from '../memo/memo.ts'
-import type { InputRecorder } from '../memo/tracked-cache.ts'
 import { AddressIndex, toBits } from './address-index.ts'
 import { Decider } from './decider.ts'
 import type { Decision, Destination, GraphNode, State } from './elements.ts'
@@ -20,9 +19,6 @@ import { PING, PING_REPLY } from './packet-kinds.ts'
 import type { SourceList } from './source-list.ts'
 import type { SortingContext } from './source-sorter.ts'
 import { TunnelUnderlay } from './tunnel-underlay.ts'
-
-/** The input of a hop that has traced a packet to an address. */
-export const toRouteInput = (ip: string): string => `>${ip}`
 
 /** A graph or a solver that nothing has asked for in this many updates is dropped. */
 const MAX_IDLE_GRAPH_UPDATES = 1000
@@ -55,7 +51,6 @@ export class GraphStore implements SortingContext {
   readonly hops: HopCache
   readonly decider: Decider
   readonly guards: FilterGuards
-  readonly recorder: InputRecorder
   hasFilters = false
   private vteps: readonly FlowEndpoint[] = []
   /** Counts the changes that may make a node forward a packet in another way. */
@@ -72,11 +67,10 @@ export class GraphStore implements SortingContext {
   private vtepSolvers: Partial<Record<4 | 6, FlowSolver>> = {}
   private updateCount = 0
 
-  constructor(network: ForwardingView, recorder: InputRecorder) {
-    this.recorder = recorder
+  constructor(network: ForwardingView) {
     this.nodes = new NodeIndex(network)
     this.underlay = new TunnelUnderlay(this)
-    this.hops = new HopCache(this.nodes, this.underlay.route.bind(this.underlay), recorder)
+    this.hops = new HopCache(this.nodes, this.underlay.route.bind(this.underlay))
     this.decider = new Decider(this.nodes, this.hops)
     this.guards = new FilterGuards(this.nodes)
   }
@@ -132,7 +126,7 @@ export class GraphStore implements SortingContext {
   }
 
   /** Makes sure that a change of the routes to an address or a subnet is noticed. */
-  watch(key: string, subnet?: RoutePrefix): AddressGraphs {
+  private watch(key: string, subnet?: RoutePrefix): AddressGraphs {
     let entry = this.addresses.get(key)
     if (!entry) {
       const ip = subnet ? formatIp({ ...subnet, bits: toNetworkAddress(subnet) }) : key
@@ -214,10 +208,8 @@ export class GraphStore implements SortingContext {
         graph?.invalidate(byVersion.get(version) ?? [], this.nodes.round, isOutdated)
   }
 
-  /**
-   * Drops the decisions that another route may change, and adds the inputs of the addresses in each prefix.
-   */
-  changeRoutes({ nodesByPrefix, before }: RouteChanges, inputs: Set<string>): void {
+  /** Drops the decisions that another route may change. */
+  changeRoutes({ nodesByPrefix, before }: RouteChanges): void {
     const tests = new Map<State, (destination: Destination) => boolean>()
     const isRerouted = (state: State, destination: Destination) => {
       const tables = before.get(state.node)
@@ -247,7 +239,6 @@ export class GraphStore implements SortingContext {
       for (const entry of this.indexes[version].listWithin(prefix)) {
         const isReclassified = entry.subnet !== undefined && entry.subnet !== this.findSubnet(entry.ip)
         if (isReclassified) delete entry.subnet
-        inputs.add(toRouteInput(entry.ip))
         entry.routes?.markChanged()
         this.changeCount++
         for (const graph of entry.graphs) {
@@ -270,14 +261,14 @@ export class GraphStore implements SortingContext {
   /**
    * Resolves the hops that read a changed input again. A tunnel's hop follows its underlay in a later round.
    */
-  changeInputs(inputs: Iterable<string>): void {
-    let changed = [...inputs, ...this.dropIdleGraphs()]
+  refreshHops(): void {
+    this.dropIdleGraphs()
     do {
-      const hops = this.hops.refresh(changed)
+      const hops = this.hops.refresh()
       this.nodes.round++
       this.changeHops(hops)
-      changed = this.underlay.listChanged()
-    } while (changed.length > 0)
+      this.underlay.markChangedTunnels()
+    } while (this.hops.hasOutdatedHops)
   }
 
   private changeHops(hops: readonly HopQuery[]): void {
@@ -310,18 +301,18 @@ export class GraphStore implements SortingContext {
     this.changeCount++
   }
 
-  /** Returns the inputs that stood for their routes, which are no longer watched. */
-  private dropIdleGraphs(): string[] {
-    if (this.updateCount % MAX_IDLE_GRAPH_UPDATES !== 0) return []
-    return [...this.addresses].flatMap(([key, { ip, graphs, routes, lastUpdate }]) => {
+  private dropIdleGraphs(): void {
+    if (this.updateCount % MAX_IDLE_GRAPH_UPDATES !== 0) return
+    const dropped = new Set<string>()
+    for (const [key, { ip, graphs, routes, lastUpdate }] of this.addresses) {
       // The addresses of a subnet use its graph without asking for it.
-      if (this.updateCount - lastUpdate < MAX_IDLE_GRAPH_UPDATES || key !== ip) return []
+      if (this.updateCount - lastUpdate < MAX_IDLE_GRAPH_UPDATES || key !== ip) continue
       this.addresses.delete(key)
       this.indexes = {}
-      this.hops.forget(key)
+      dropped.add(ip)
       for (const input of [...graphs, routes]) input?.markChanged()
-      return toRouteInput(ip)
-    })
+    }
+    this.hops.forget(dropped)
   }
 }
 

@@ -10,8 +10,7 @@ import { listFilteredPorts, markTunneledCables } from '../forwarding/port-filter
 import { getFact, getTraits, identifyStop } from '../forwarding/stop-traits.ts'
 import type { Underlay } from '../forwarding/vxlan-tunnel.ts'
 import { IdentityCache } from '../memo/identity-cache.ts'
-import type { InputRecorder } from '../memo/tracked-cache.ts'
-import { TrackedCache } from '../memo/tracked-cache.ts'
+import { Subscription } from '../memo/memo.ts'
 import {
   type Edge,
   type FlowEnd,
@@ -27,9 +26,6 @@ import { listVniExits } from './routed-vnis.ts'
 
 /** A node can report bridges and tunnels that multiply the paths of one hop without bound. */
 const MAX_STEPS_PER_HOP = 20_000
-
-/** The input of the hops that are resolved for one address only. */
-const toDirectInput = (ip: string): string => `=${ip}`
 
 export interface HopQuery {
   /** Undefined for the hop through an L3 VNI that all VTEPs share. */
@@ -57,15 +53,14 @@ const formatKey = ({ node, nextHop, version, ip, vni, isFromHost }: HopQuery) =>
 export class HopCache {
   private readonly nodes: NodeIndex
   private readonly underlay: Underlay
-  private readonly hops: TrackedCache<Hop>
-  private readonly recorder: InputRecorder
+  private readonly hops = new Map<string, Subscription<Hop>>()
+  /** The hops of which an input has changed. They stay in use until `refresh`. */
+  private readonly outdated: Hop[] = []
   private readonly senders = new IdentityCache<object, NextHopSender>()
 
-  constructor(nodes: NodeIndex, underlay: Underlay, recorder: InputRecorder) {
+  constructor(nodes: NodeIndex, underlay: Underlay) {
     this.nodes = nodes
     this.underlay = markTunneledCables(underlay)
-    this.recorder = recorder
-    this.hops = new TrackedCache(recorder)
   }
 
   /** True if a next hop leads to the same place for all destinations. WireGuard ignores the gateway. */
@@ -111,11 +106,17 @@ export class HopCache {
     return ends.every(isDrop) ? ends[0] : undefined
   }
 
-  /** Resolves the hops that read these inputs again, and returns those that now lead elsewhere. */
-  refresh(changed: Iterable<string>): HopQuery[] {
-    return this.hops.invalidate(changed).flatMap((before) => {
+  get hasOutdatedHops(): boolean {
+    return this.outdated.length > 0
+  }
+
+  /** Resolves the outdated hops again, and returns those that now lead elsewhere. */
+  refresh(): HopQuery[] {
+    // All go first, because a tunnel's hop is resolved over others.
+    const outdated = this.outdated.splice(0).filter(({ query }) => this.delete(formatKey(query)))
+    return outdated.flatMap((before) => {
       const key = formatKey(before.query)
-      const after = this.hops.get(key, () => {
+      const after = this.keep(key, () => {
         const hop = this.follow(before.query)
         // Decisions keep their edges. What a tunnel accepts is a function, which cannot be compared.
         const isGated = hop.edges.some(({ arrival }) => arrival?.checkSource)
@@ -123,21 +124,37 @@ export class HopCache {
       })
       if (after === before) return []
       // No route may need it any more.
-      this.hops.delete(key)
+      this.delete(key)
       return before.query
     })
   }
 
-  forget(ip: string): void {
-    this.hops.invalidate([toDirectInput(ip)])
+  /** Drops the hops that were resolved for just one of these addresses. */
+  forget(ips: ReadonlySet<string>): void {
+    for (const [key, { value }] of this.hops)
+      if (value.query.ip !== undefined && ips.has(value.query.ip)) this.delete(key)
   }
 
   private get(query: HopQuery): readonly Edge[] {
-    return this.hops.get(formatKey(query), () => this.follow(query)).edges
+    return this.keep(formatKey(query), () => this.follow(query)).edges
+  }
+
+  private keep(key: string, follow: () => Hop): Hop {
+    const known = this.hops.get(key)
+    if (known) return known.value
+    const subscription = new Subscription(follow, this.outdated)
+    // A tunnel whose underlay leads back into it has resolved the same hop meanwhile.
+    this.delete(key)
+    this.hops.set(key, subscription)
+    return subscription.value
+  }
+
+  private delete(key: string): boolean {
+    this.hops.get(key)?.cancel()
+    return this.hops.delete(key)
   }
 
   private follow(query: HopQuery): Hop {
-    if (query.ip !== undefined) this.recorder.record(toDirectInput(query.ip))
     const found = query.node ? this.send(query.node.hostname, query) : this.crossVni(query)
     // The order of an agent's rows must not show in the results.
     const edges =

@@ -10,7 +10,8 @@ import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import { PER_NODE_TABLES } from '../forwarding/network-tables.ts'
 import type { RoutingTables } from '../forwarding/route-lookup.ts'
 import type { RoutePrefix, RouteRegistry } from '../forwarding/route-registry.ts'
-import { InputRecorder } from '../memo/tracked-cache.ts'
+import { isSubscribing } from '../memo/memo.ts'
+import { NamedInputs } from '../memo/named-inputs.ts'
 import { ChangeTracker } from '../state/change-tracker.ts'
 import type { EdgeMemory } from '../state/edge-memory.ts'
 import { toStoredRows } from '../state/host-tables.ts'
@@ -21,16 +22,13 @@ import { POLLED_LINK_TABLES } from '../state/polled-tables.ts'
 import type { GraphNode } from './elements.ts'
 import { type Endpoints, findEndpoints } from './endpoints.ts'
 import type { RouteChanges } from './graph-store.ts'
-import { GraphStore, toRouteInput } from './graph-store.ts'
+import { GraphStore } from './graph-store.ts'
 import type { HopCache } from './hop-cache.ts'
 import { viewLoadedNetwork } from './loaded-network.ts'
 import { type NodeFacts, readNodeFacts } from './node-index.ts'
 
-/** A host's name, as an input, stands for these tables of it. Its routes are tracked by prefix. */
+/** `GraphNode.rows` stands for these tables. Routes are tracked by prefix. */
 const HOST_TABLES = [...PER_NODE_TABLES.filter((table) => table !== probeTable), neighborTable, macTable]
-/** The input of a search for a value through the tables of all hosts. */
-const toSearchInput = (value: unknown) => `*${value}`
-const toOwnerInput = (address: string) => `@${address}`
 
 interface SeenNode {
   readonly agent: string
@@ -59,7 +57,10 @@ export const findPaths = (snapshot: NetworkState): NetworkPaths => snapshot.keep
 class PathModel {
   private readonly tracker = new ChangeTracker(HOST_TABLES)
   private readonly polledTracker = new ChangeTracker(POLLED_LINK_TABLES)
-  private readonly recorder = new InputRecorder()
+  /** By value, the searches through the tables of all hosts. */
+  private searches = new NamedInputs()
+  /** By IP or MAC address, who has it. */
+  private owners = new NamedInputs()
   private readonly seen = new Map<string, SeenNode>()
   private readonly routes = new Map<string, RoutingTables | undefined>()
   /** The fields in which the tables of all hosts have been searched. */
@@ -93,18 +94,18 @@ class PathModel {
     const { changeCount } = graphs
     graphs.begin(network)
     if (endpoints !== this.last?.paths.endpoints || isReset) graphs.setEndpoints(endpoints)
-    const [inputs, nodes] = [new Set<string>(), new Set<GraphNode>()]
+    const nodes = new Set<GraphNode>()
     for (const hostname of snapshot.hostnames)
       if (isReset || changes.has(hostname) || isDetailChanged(hostname))
-        this.compareNode(snapshot, hostname, isReset ? undefined : inputs, nodes)
+        this.compareNode(snapshot, hostname, isReset, nodes)
     const memory = network.recall()
-    for (const address of memory.listDifferences(this.memory ?? memory)) inputs.add(toOwnerInput(address))
+    for (const address of memory.listDifferences(this.memory ?? memory)) this.owners.markChanged(address)
     this.memory = memory
-    const routes = this.compareRoutes(snapshot, isReset, inputs, nodes)
+    const routes = this.compareRoutes(snapshot, isReset, nodes)
     if (!isReset) {
       graphs.changeNodes(nodes)
-      graphs.changeRoutes(routes, inputs)
-      graphs.changeInputs(inputs)
+      graphs.changeRoutes(routes)
+      graphs.refreshHops()
     }
     if (nodes.size > 0) graphs.hasFilters = graphs.nodes.facts.values().some(({ ruleset }) => ruleset)
     if (isReset || graphs.changeCount !== changeCount || endpoints !== this.last?.paths.endpoints)
@@ -125,36 +126,38 @@ class PathModel {
   private reset(network: ForwardingView): GraphStore {
     this.seen.clear()
     this.routes.clear()
-    this.graphs = new GraphStore(network, this.recorder)
+    this.searches = new NamedInputs()
+    this.owners = new NamedInputs()
+    this.graphs = new GraphStore(network)
     return this.graphs
   }
 
+  /** Only hops subscribe to the rows that they read. All other results depend on nodes and graphs. */
   private viewNetwork(snapshot: NetworkState): ForwardingView {
-    const { recorder } = this
-    return viewLoadedNetwork(snapshot.with({ onRead: (_, hostname) => recorder.record(hostname) }), {
-      onNode: recorder.record,
+    const onNode = (hostname: string) => {
+      if (isSubscribing()) this.graphs!.nodes.getNode(hostname).rows.markRead()
+    }
+    return viewLoadedNetwork(snapshot.with({ onRead: (_, hostname) => onNode(hostname) }), {
+      onNode,
       onRoutes: (ip) => {
-        if (ip === '' || !recorder.isRecording) return
-        this.graphs!.watch(ip)
-        recorder.record(toRouteInput(ip))
+        if (ip !== '' && isSubscribing()) this.graphs!.watchRoutes(ip).markRead()
       },
       onSearch: (table, field, value) => {
-        if (!recorder.isRecording) return
+        if (!isSubscribing()) return
         this.searched.set(table, (this.searched.get(table) ?? new Set<string>()).add(field))
-        recorder.record(toSearchInput(value))
+        this.searches.markRead(value)
       },
-      onOwnerLookup: (address) => recorder.record(toOwnerInput(address)),
+      onOwnerLookup: (address) => {
+        if (isSubscribing()) this.owners.markRead(address)
+      },
     })
   }
 
-  /**
-   * Adds the inputs of a changed node: its name, and the values for which a search found or finds it.
-   * @param inputs undefined if nothing has been computed yet
-   */
+  /** Marks the inputs of a changed node: its rows, and the values for which a search found or finds it. */
   private compareNode(
     snapshot: NetworkState,
     hostname: string,
-    inputs: Set<string> | undefined,
+    isReset: boolean,
     changed: Set<GraphNode>,
   ): void {
     const { nodes } = this.graphs!
@@ -176,27 +179,21 @@ class PathModel {
       nodes.setFacts(node, facts)
       changed.add(node)
     }
-    if (!inputs) return
+    if (isReset) return
     node.rows.markChanged()
-    inputs.add(hostname)
     for (const [table, fields] of this.searched) {
       const [old = [], current = []] = [before, seen].map(({ pages }) => pages[HOST_TABLES.indexOf(table)])
       for (const { row } of old === current ? [] : toStoredRows([...old, ...current]))
-        for (const field of fields) inputs.add(toSearchInput(row[field]))
+        for (const field of fields) this.searches.markChanged(String(row[field]))
     }
-    if (seen.addresses !== before.addresses) inputs.add(toOwnerInput(ANY_ADDRESS))
+    if (seen.addresses !== before.addresses) this.owners.markChanged(ANY_ADDRESS)
     for (const { addresses, links } of [before, seen]) {
-      for (const { row } of addresses) inputs.add(toOwnerInput(String(row.address).split('/')[0]!))
-      for (const { row } of links) inputs.add(toOwnerInput(String(row.macAddress)))
+      for (const { row } of addresses) this.owners.markChanged(String(row.address).split('/')[0]!)
+      for (const { row } of links) this.owners.markChanged(String(row.macAddress))
     }
   }
 
-  private compareRoutes(
-    snapshot: NetworkState,
-    isReset: boolean,
-    inputs: Set<string>,
-    changed: Set<GraphNode>,
-  ): RouteChanges {
+  private compareRoutes(snapshot: NetworkState, isReset: boolean, changed: Set<GraphNode>): RouteChanges {
     const { nodes } = this.graphs!
     const nodesByPrefix = new Map<RoutePrefix, GraphNode[]>()
     const earlierRoutes = new Map<GraphNode, RoutingTables>()
@@ -214,7 +211,7 @@ class PathModel {
       else if (!isReset) {
         nodes.setFacts(node, readNodeFacts(nodes.network, hostname))
         changed.add(node)
-        inputs.add(hostname)
+        node.rows.markChanged()
       }
     }
     return { nodesByPrefix, before: earlierRoutes }

@@ -5,8 +5,7 @@ import { getIpVersion, type Packet } from '../forwarding/packet.ts'
 import { appendHop, getLastHop, type PartialPath, type PathStream } from '../forwarding/path.ts'
 import { markDelivered } from '../forwarding/path-outcomes.ts'
 import { IdentityCache } from '../memo/identity-cache.ts'
-import { ignoreReads } from '../memo/memo.ts'
-import type { InputRecorder } from '../memo/tracked-cache.ts'
+import { Input, ignoreReads } from '../memo/memo.ts'
 import type { FlowEnd } from './elements.ts'
 import type { FlowContext } from './flow.ts'
 import type { FlowOutcome } from './flow-outcome.ts'
@@ -19,17 +18,24 @@ import { PING, toUdpKind } from './packet-kinds.ts'
 const AMPLE_TTL = 16
 
 interface UnderlayContext extends FlowContext {
-  readonly recorder: InputRecorder
   /** Returns the solver whose sources are the VTEPs. */
   getVtepSolver(version: 4 | 6): FlowSolver
 }
 
-/** The tunnels to one address and port that hops have used, by the input that stands for each. */
+interface UsedTunnel {
+  readonly hostname: string
+  readonly source: string
+  /** How its outer packets end, and the input that stands for that. */
+  readonly text: string
+  readonly input: Input
+}
+
+/** The tunnels to one address and port that hops have used. */
 interface UsedTunnels {
   readonly destination: string
   readonly udpPort: number | undefined
   outcome: FlowOutcome
-  readonly tunnels: Map<string, { readonly hostname: string; readonly source: string; readonly text: string }>
+  readonly tunnels: Map<string, UsedTunnel>
 }
 
 /** Routes the outer packets of all tunnels to a VTEP once, instead of once per frame and ECMP path. */
@@ -54,13 +60,16 @@ export class TunnelUnderlay {
       : undefined
     if (index === undefined || context.getGraph(destination).isBusy)
       return yield* new L3Forwarder(context.nodes.network, true).route(vrf, packet, path)
-    const [key, outcome] = [`${destination} ${udpPort}`, this.solve(destination, udpPort)]
-    const used = this.used.get(key) ?? { destination, udpPort, outcome, tunnels: new Map() }
-    const [input, ends] = [`~${key} ${hostname} ${source}`, listEnds(outcome, index)]
-    // `listChanged` has yet to compare the others with a newer outcome.
-    if (!used.tunnels.has(input)) used.tunnels.set(input, { hostname, source, text: describeEnds(ends) })
+    const key = `${destination} ${udpPort}`
+    const outcome = this.solve(destination, udpPort)
+    const used: UsedTunnels = this.used.get(key) ?? { destination, udpPort, outcome, tunnels: new Map() }
+    const sender = `${hostname} ${source}`
+    const ends = listEnds(outcome, index)
+    // `markChangedTunnels` has yet to compare the others with a newer outcome.
+    if (!used.tunnels.has(sender))
+      used.tunnels.set(sender, { hostname, source, text: describeEnds(ends), input: new Input() })
     this.used.set(key, used)
-    context.recorder.record(input)
+    used.tunnels.get(sender)!.input.markRead()
     if (ends.some(({ stop }) => isHandedOver(stop)))
       return yield* new L3Forwarder(context.nodes.network, true).route(vrf, packet, path)
     for (const { hostname: last, stop } of ends) {
@@ -69,21 +78,21 @@ export class TunnelUnderlay {
     }
   }
 
-  /** Returns the inputs of the tunnels that now end in another way. */
-  listChanged(): string[] {
-    return [...this.used].flatMap(([key, used]) => {
+  /** Outdates the hops through the tunnels that now end in another way. */
+  markChangedTunnels(): void {
+    for (const [key, used] of [...this.used]) {
       const outcome = this.solve(used.destination, used.udpPort)
-      if (outcome === used.outcome) return []
+      if (outcome === used.outcome) continue
       used.outcome = outcome
       const solver = this.context.getVtepSolver(getIpVersion(used.destination))
-      const changed = [...used.tunnels].flatMap(([input, { hostname, source, text }]) => {
+      for (const [sender, { hostname, source, text, input }] of used.tunnels) {
         const index = solver.list.findSource(hostname, source)
-        return index === undefined || describeEnds(listEnds(outcome, index)) !== text ? input : []
-      })
-      for (const input of changed) used.tunnels.delete(input)
+        if (index !== undefined && describeEnds(listEnds(outcome, index)) === text) continue
+        used.tunnels.delete(sender)
+        input.markChanged()
+      }
       if (used.tunnels.size === 0) this.used.delete(key)
-      return changed
-    })
+    }
   }
 
   /** True if the far end may mark the outer packet. The graph does not keep that mark for the inner one. */
@@ -92,7 +101,7 @@ export class TunnelUnderlay {
     return nodes.listOwners(destination).some((node) => {
       const [facts, { hostname }, key] = [nodes.getFacts(node), node, `${destination} ${udpPort}`]
       if (!facts.ruleset?.setsMarks) return false
-      this.context.recorder.record(hostname)
+      node.rows.markRead()
       const known = this.marking.get(facts, () => new Map())
       const isMarkedOn = ({ name, vrf }: TraceInterface) => {
         const place = { at: { hostname, vrf, ingress: name } }
@@ -110,9 +119,7 @@ export class TunnelUnderlay {
     this.isBusy = true
     try {
       const kind = udpPort === undefined ? PING : toUdpKind(udpPort)
-      return this.context.recorder.isolate(() =>
-        ignoreReads(() => solver.solve(destination, undefined, kind)),
-      )
+      return ignoreReads(() => solver.solve(destination, undefined, kind))
     } finally {
       this.isBusy = false
     }

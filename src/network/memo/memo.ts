@@ -4,16 +4,25 @@
  * Example: the outcome for 10.1.2.0/24 reads that subnet's graph, and the last hop to 10.1.2.7 reads which
  * sources arrive at its gateway. When a distant leaf dies, the outcome is computed again. No new source
  * arrives, so that value stays the same, and the last hop is kept.
+ *
+ * A `Memo` checks its inputs when it is asked, so one that nobody asks for costs nothing and is collected. A
+ * `Subscription` is told of a change, so its owner finds the few outdated results without visiting the others.
  */
 
 /** Advances with each change. */
 let now = 0
 /** What the running computation has read so far. */
 let currentReads: Set<Input> | undefined
+let isSubscriptionRunning = false
+
+export interface Subscriber {
+  notify(): void
+}
 
 /** Something that a result may depend on. Its owner reports each read and each change. */
 export class Input {
   protected changedAt = 0
+  protected subscribers: Set<Subscriber> | undefined
 
   markRead(): void {
     currentReads?.add(this)
@@ -21,6 +30,16 @@ export class Input {
 
   markChanged(): void {
     this.changedAt = ++now
+    if (this.subscribers) for (const subscriber of this.subscribers) subscriber.notify()
+  }
+
+  subscribe(subscriber: Subscriber): void {
+    this.subscribers ??= new Set()
+    this.subscribers.add(subscriber)
+  }
+
+  unsubscribe(subscriber: Subscriber): void {
+    this.subscribers?.delete(subscriber)
   }
 
   hasChangedSince(time: number): boolean {
@@ -57,15 +76,21 @@ export class ReadSet {
   }
 }
 
-function collectReads<T>(reads: Set<Input> | undefined, compute: () => T): T {
-  const outer = currentReads
+function collectReads<T>(reads: Set<Input> | undefined, compute: () => T, isSubscription = false): T {
+  const outerReads = currentReads
+  const isOuterSubscription = isSubscriptionRunning
   currentReads = reads
+  isSubscriptionRunning = isSubscription
   try {
     return compute()
   } finally {
-    currentReads = outer
+    currentReads = outerReads
+    isSubscriptionRunning = isOuterSubscription
   }
 }
+
+/** True if the innermost running computation is that of a `Subscription`. */
+export const isSubscribing = (): boolean => isSubscriptionRunning
 
 /** Runs a computation whose reads do not count for the enclosing one. */
 export const ignoreReads = <T>(compute: () => T): T => collectReads(undefined, compute)
@@ -100,11 +125,39 @@ export class Memo<T> extends Input {
     return super.hasChangedSince(time)
   }
 
+  override subscribe(): never {
+    throw new Error('a subscription cannot read a memo, which notices a change only when it is asked')
+  }
+
   private refresh(): void {
     if (this.reads?.isCurrent()) return
     const { value, reads } = recordReads(() => this.compute(this.value))
     if (value !== this.value) this.changedAt = now
     this.value = value
     this.reads = reads
+  }
+}
+
+/** A result that is computed once. The first change of something that it has read pushes it to a queue. */
+export class Subscription<T> implements Subscriber {
+  readonly value: T
+  private readonly inputs: readonly Input[]
+  private readonly outdated: T[]
+
+  constructor(compute: () => T, outdated: T[]) {
+    const inputs = new Set<Input>()
+    this.value = collectReads(inputs, compute, true)
+    this.inputs = [...inputs]
+    this.outdated = outdated
+    for (const input of inputs) input.subscribe(this)
+  }
+
+  notify(): void {
+    this.cancel()
+    this.outdated.push(this.value)
+  }
+
+  cancel(): void {
+    for (const input of this.inputs) input.unsubscribe(this)
   }
 }

@@ -1,5 +1,6 @@
 import { expect, test, vi } from 'vitest'
-import { Input, ignoreReads, Memo } from '../../../src/network/memo/memo.ts'
+import { Input, ignoreReads, Memo, Subscription } from '../../../src/network/memo/memo.ts'
+import { NamedInputs } from '../../../src/network/memo/named-inputs.ts'
 
 function createValue(value) {
   const input = new Input()
@@ -59,4 +60,35 @@ test('a computation that has thrown is tried again', () => {
   const memo = new Memo(compute)
   expect(() => memo.get()).toThrow('out of time')
   expect(memo.get()).toBe(1)
+})
+
+test('a change pushes the subscriptions that have read it, once', () => {
+  const mtu = createValue(1500)
+  const ttl = createValue(64)
+  const outdated = []
+  new Subscription(() => `mtu ${mtu.get()}, ttl ${ttl.get()}`, outdated)
+  new Subscription(() => `ttl ${ttl.get()}`, outdated)
+  new Subscription(() => `mtu ${mtu.get()}`, outdated).cancel()
+  mtu.set(9000)
+  expect(outdated.splice(0)).toEqual(['mtu 1500, ttl 64'])
+  ttl.set(3)
+  expect(outdated).toEqual(['ttl 64'])
+})
+
+test('a subscription cannot read a memo, whose change it would miss', () => {
+  const memo = new Memo(() => 1)
+  expect(() => new Subscription(() => memo.get(), [])).toThrow('cannot read a memo')
+})
+
+test('a named input lasts as long as its last subscriber', () => {
+  const owners = new NamedInputs()
+  const outdated = []
+  const subscribe = () => new Subscription(() => owners.markRead('10.1.2.7'), outdated)
+  subscribe()
+  subscribe().cancel()
+  owners.markChanged('10.1.2.8')
+  expect(outdated).toHaveLength(0)
+  owners.markChanged('10.1.2.7')
+  expect(outdated).toHaveLength(1)
+  expect(owners).toEqual(new NamedInputs())
 })
