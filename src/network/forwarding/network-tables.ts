@@ -102,7 +102,10 @@ export class NetworkTables {
 
   /** Returns why these tables of a node cannot be used, if so. Call it before reading them. */
   findBlocker(hostname: string, ...tables: readonly Table[]): UntraceableReason | undefined {
-    if (!this.snapshot.hasAgent(hostname)) return untraceableReasons.create('no-agent', { hostname })
+    if (!this.snapshot.hasAgent(hostname)) {
+      this.loadState.onOwnerLookup?.(hostname)
+      return untraceableReasons.create('no-agent', { hostname })
+    }
     if (!this.loadState.hasNode(hostname)) return untraceableReasons.create('not-read', { hostname })
     const why = this.snapshot.explainStale(tables, hostname)
     if (why !== undefined) return untraceableReasons.create('not-current', { hostname, why })

@@ -29,16 +29,20 @@ import { type NodeFacts, readNodeFacts } from './node-index.ts'
 
 /** `GraphNode.rows` stands for these tables. Routes are tracked by prefix. */
 const HOST_TABLES = [...PER_NODE_TABLES.filter((table) => table !== probeTable), neighborTable, macTable]
+/** The graphs keep the states of a node that has left, so they start over once this share of nodes has. */
+const MAX_DEPARTED_SHARE = 0.25
 
 interface SeenNode {
   readonly agent: string
   readonly addresses: readonly StoredRow[]
   readonly links: readonly StoredRow[]
+  /** Its addresses and links, even if they are stale. No host without an agent is taken to have them. */
+  readonly lastKnown: readonly (readonly StoredRow[])[]
   /** In the order of `HOST_TABLES`. */
   readonly pages: readonly (readonly HeldRows[] | undefined)[]
 }
 
-const UNSEEN_NODE: SeenNode = { agent: '', addresses: [], links: [], pages: [] }
+const UNSEEN_NODE: SeenNode = { agent: '', addresses: [], links: [], lastKnown: [], pages: [] }
 
 /** The paths through the network of one snapshot. It is valid until the model sees another. */
 export interface NetworkPaths {
@@ -59,7 +63,7 @@ class PathModel {
   private readonly polledTracker = new ChangeTracker(POLLED_LINK_TABLES)
   /** By value, the searches through the tables of all hosts. */
   private searches = new NamedInputs()
-  /** By IP or MAC address, who has it. */
+  /** By IP address, MAC address or hostname, which node has it. */
   private owners = new NamedInputs()
   private readonly seen = new Map<string, SeenNode>()
   private readonly routes = new Map<string, RoutingTables | undefined>()
@@ -83,11 +87,14 @@ class PathModel {
 
   private update(snapshot: NetworkState): NetworkPaths {
     const [network, endpoints] = [this.viewNetwork(snapshot), findEndpoints(snapshot)]
-    const changes = this.tracker.update(snapshot, true)
+    const changes = this.tracker.update(snapshot, true)!
+    const departed = [...changes.keys()].filter((name) => !snapshot.hasAgent(name))
     const polledChanges = snapshot.polledHostnames.length > 0 && this.polledTracker.update(snapshot, true)
     const isDetailChanged = (name: string) =>
       polledChanges !== false && snapshot.isPolled(name) && polledChanges?.has(name) !== false
-    const isReset = !this.graphs || !changes || network.routes.registry !== this.registry
+    const hasManyDeparted = snapshot.hostCount < (1 - MAX_DEPARTED_SHARE) * this.seen.size
+    const isReset = !this.graphs || hasManyDeparted || network.routes.registry !== this.registry
+    const hostnames = isReset ? snapshot.hostnames : [...snapshot.hostnames, ...departed]
     const graphs = isReset ? this.reset(network) : this.graphs!
     // If the update fails halfway, the next one starts over.
     this.registry = undefined
@@ -95,13 +102,13 @@ class PathModel {
     graphs.begin(network)
     if (endpoints !== this.last?.paths.endpoints || isReset) graphs.setEndpoints(endpoints)
     const nodes = new Set<GraphNode>()
-    for (const hostname of snapshot.hostnames)
+    for (const hostname of hostnames)
       if (isReset || changes.has(hostname) || isDetailChanged(hostname))
         this.compareNode(snapshot, hostname, isReset, nodes)
     const memory = network.recall()
     for (const address of memory.listDifferences(this.memory ?? memory)) this.owners.markChanged(address)
     this.memory = memory
-    const routes = this.compareRoutes(snapshot, isReset, nodes)
+    const routes = this.compareRoutes(hostnames, isReset, nodes)
     if (!isReset) {
       graphs.changeNodes(nodes)
       graphs.changeRoutes(routes)
@@ -164,9 +171,10 @@ class PathModel {
     const readRows = (table: Table) => snapshot.rows(table, hostname) ?? []
     const before = this.seen.get(hostname) ?? UNSEEN_NODE
     const seen = {
-      agent: snapshot.identifyAgent(hostname),
+      agent: snapshot.hasAgent(hostname) ? snapshot.identifyAgent(hostname) : '',
       addresses: readRows(addressTable),
       links: readRows(linkTable),
+      lastKnown: [addressTable, linkTable].map((table) => snapshot.getLastKnownRows(table, hostname)),
       pages: HOST_TABLES.map((table) => snapshot.identifyRows(table, hostname)),
     }
     const node = nodes.getNode(hostname)
@@ -187,17 +195,23 @@ class PathModel {
         for (const field of fields) this.searches.markChanged(String(row[field]))
     }
     if (seen.addresses !== before.addresses) this.owners.markChanged(ANY_ADDRESS)
-    for (const { addresses, links } of [before, seen]) {
+    this.owners.markChanged(hostname)
+    for (const { lastKnown } of [before, seen]) {
+      const [addresses = [], links = []] = lastKnown
       for (const { row } of addresses) this.owners.markChanged(String(row.address).split('/')[0]!)
       for (const { row } of links) this.owners.markChanged(String(row.macAddress))
     }
   }
 
-  private compareRoutes(snapshot: NetworkState, isReset: boolean, changed: Set<GraphNode>): RouteChanges {
+  private compareRoutes(
+    hostnames: readonly string[],
+    isReset: boolean,
+    changed: Set<GraphNode>,
+  ): RouteChanges {
     const { nodes } = this.graphs!
     const nodesByPrefix = new Map<RoutePrefix, GraphNode[]>()
     const earlierRoutes = new Map<GraphNode, RoutingTables>()
-    for (const hostname of snapshot.hostnames) {
+    for (const hostname of hostnames) {
       const before = this.routes.get(hostname)
       const tables = nodes.network.getRoutes(hostname)
       if (tables === before) continue

@@ -29,16 +29,16 @@ export class ChangeTracker {
 
   /**
    * Returns undefined if anything may have changed, because the nodes are not the same.
-   * @param followsJoins true to report a new node as a change of all its tables instead
+   * @param followsNodes true to report a node that joins or leaves as a change of all its tables instead
    */
-  update(snapshot: NetworkState, followsJoins = false): HostChanges | undefined {
+  update(snapshot: NetworkState, followsNodes = false): HostChanges | undefined {
     const { tables, seen } = this
     const { hostnames } = snapshot
-    const knownCount = hostnames.reduce((count, name) => count + Number(seen.has(name)), 0)
-    const isSameNetwork = knownCount === seen.size && (followsJoins || knownCount === hostnames.length)
+    const departed = [...seen.keys()].filter((name) => !snapshot.hasAgent(name))
+    const isSameNetwork = followsNodes || (departed.length === 0 && seen.size === hostnames.length)
     if (!isSameNetwork) seen.clear()
-    const changes = new Map<string, Set<Table>>()
-    const restated = new Set<string>()
+    const changes = new Map(departed.map((hostname) => [hostname, new Set(tables)]))
+    const restated = new Set(departed)
     const held = tables.map((table) => snapshot.identifyHeldTable(table))
     for (const hostname of hostnames) {
       const host =
@@ -60,6 +60,7 @@ export class ChangeTracker {
     }
     if (changes.values().some((changed) => changed.has(lldpTable) || changed.has(linkTable)))
       this.addCablingChanges(snapshot, changes, restated)
+    for (const hostname of departed) seen.delete(hostname)
     return isSameNetwork ? changes : undefined
   }
 

@@ -17,6 +17,6 @@ export interface SnapshotLoadState {
   hasTables(...tables: readonly Table[]): boolean
   /** True if the snapshot has the baseline. */
   hasBaseline(): boolean
-  /** Called for each search for the nodes that have an IP or MAC address. */
+  /** Called for each search for the nodes that have an IP address, a MAC address or a name. */
   onOwnerLookup?(address: string): void
 }

@@ -64,7 +64,7 @@ const CHECKS = ALL_CHECKS.filter(({ line }) => !/cluster|own|topology/.test(line
   tests: check.tests.filter(({ load, keyword }) => !load && !keyword),
 }))
 
-function createNetwork(isOverlay: boolean): FakeNetwork {
+export function createNetwork(isOverlay: boolean): FakeNetwork {
   const network = isOverlay ? centralGateway() : leafSpine()
   for (const { hostname, row } of network.rows('link'))
     network.settings(hostname, `${row.interface}`, {
@@ -108,6 +108,8 @@ export function compareAfterRandomChanges(
 interface ChangeOptions {
   readonly hasTunnels?: boolean
   readonly polledHosts?: readonly string[]
+  /** True if a third of the changes take a node out of the network, to which it later returns. */
+  readonly hasDepartures?: boolean
   /** Supplies half of the changes, and all rules and chains, which name the parts of a network. */
   readonly pickChange?: () => readonly RowChange[]
 }
@@ -121,7 +123,7 @@ export async function compareOnNetwork(
   network: FakeNetwork,
   seed: number,
   count: number,
-  { hasTunnels = false, polledHosts = [], pickChange }: ChangeOptions,
+  { hasTunnels = false, polledHosts = [], hasDepartures = false, pickChange }: ChangeOptions,
 ): Promise<Set<string>> {
   const random = new Random(seed)
   await network.learn()
@@ -170,8 +172,23 @@ export async function compareOnNetwork(
   }
   const hostnames = [...network.agents.keys()]
   const pickRow = (table: string): StoredRow | undefined => random.pick([...state.get(table)!.values()])
+  const removeNode = (node: string): (() => unknown) => {
+    const before = network.agents.get(node)!
+    const undos = tables.flatMap((table) =>
+      listRows(table).flatMap(({ hostname, row }) =>
+        hostname === node ? write(table, node, row, undefined) : [],
+      ),
+    )
+    network.agents.delete(node)
+    return () => {
+      network.agents.set(node, before)
+      for (const undo of undos) undo()
+    }
+  }
   const injectFault = (): (() => unknown) => {
     const [kind, node] = [random.between(0, 19), random.pick(hostnames)]
+    if (!network.agents.has(node)) return () => {}
+    if (hasDepartures && random.next() < 1 / 3) return removeNode(node)
     if (pickChange && (kind === 2 || kind >= 11)) {
       const undos = pickChange().map(([table, host, row, isDeleted]) =>
         write(table, host, row, isDeleted ? undefined : row),
@@ -219,9 +236,15 @@ export async function compareOnNetwork(
     JSON.stringify({ ...about, ...(pickChange && { example: undefined }) })
   const evaluate = async (model?: QueryDataSources['model']) => {
     const rows = Object.fromEntries(tables.map((table) => [table, listRows(table)]))
-    const store = Object.assign(new FakeReader([...network.agents.values()], rows), {
-      baselineRows: network.baseline,
-    })
+    const store = Object.assign(
+      new FakeReader(
+        hostnames.flatMap((name) => network.agents.get(name) ?? []),
+        rows,
+      ),
+      {
+        baselineRows: network.baseline,
+      },
+    )
     const sources = {
       store,
       suppressions: async () => [],

@@ -1,6 +1,7 @@
 import { describe, expect, test, vi } from 'vitest'
 import { Clos } from '../../../bench/clos.ts'
 import { RoutedClos } from '../../../bench/routed-clos.ts'
+import { NextHopSender } from '../../../src/network/forwarding/next-hop.ts'
 import { Flow } from '../../../src/network/graph/flow.ts'
 import { loadReachability } from '../../../src/query/checks/baseline-handler.ts'
 import { expectedRoutesTest } from '../../../src/validation/reachability/expected-routes.ts'
@@ -44,6 +45,7 @@ function createNetwork(hostnames = clos.hostnames, findRows = listRows) {
 async function evaluate(model, checkTest = forwardingTest) {
   suspendDeadlines()
   using run = vi.spyOn(Flow.prototype, 'run')
+  using send = vi.spyOn(NextHopSender.prototype, 'send')
   const outcomes = await model.run(async (sources) => {
     const snapshot = await loadReachability(sources, NOW)
     const evaluateHost = checkTest.createEvaluator(snapshot)
@@ -51,6 +53,7 @@ async function evaluate(model, checkTest = forwardingTest) {
   })
   return {
     walks: run.mock.calls.length,
+    hops: send.mock.calls.length,
     pairs: outcomes.reduce((sum, { checked }) => sum + checked, 0),
     reasons: outcomes.flatMap(({ findings }) => findings.map(({ reason }) => reason)),
   }
@@ -93,11 +96,26 @@ describe('the walks of an evaluation', () => {
     expect(reasons).toEqual((await evaluate(new SharedModel(network))).reasons)
   })
 
-  test('are none after an empty node has joined', async () => {
+  test('are none after an empty node has joined or left', async () => {
     const { network, model } = await start()
     network.agents.set('new', agent('new'))
     expect((await evaluate(model)).walks).toBe(0)
+    network.agents.delete('new')
+    expect((await evaluate(model)).walks).toBe(0)
   })
+})
+
+test('a host that leaves or joins renews only the hops of its own leaf', async () => {
+  const { network, model, first } = await start()
+  const hostname = 'host1-3-4'
+  network.agents.delete(hostname)
+  model.write(listRows(hostname).map((change) => [...change, true]))
+  expect((await evaluate(model)).hops).toBeLessThan((1.5 * first.hops) / LEAF_COUNT)
+  network.agents.set(hostname, agent(hostname))
+  model.write(listRows(hostname))
+  const { hops, pairs } = await evaluate(model)
+  expect(hops).toBeLessThan((1.5 * first.hops) / LEAF_COUNT)
+  expect(pairs).toBe(first.pairs)
 })
 
 test('a host that joins gets the results of a full evaluation', async () => {

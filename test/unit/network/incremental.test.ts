@@ -6,7 +6,11 @@ import { createEdgeNetwork, PROVIDER } from '../../support/query/edge-network.ts
 import { NOW } from '../../support/query/fake-reader.ts'
 import { pickChange } from '../../support/query/generated-faults.ts'
 import { GeneratedNetwork, listSeeds } from '../../support/query/generated-network.ts'
-import { compareAfterRandomChanges, compareOnNetwork } from '../../support/query/random-changes.ts'
+import {
+  compareAfterRandomChanges,
+  compareOnNetwork,
+  createNetwork,
+} from '../../support/query/random-changes.ts'
 import { SharedModel } from '../../support/query/shared-model.ts'
 import { selectCases } from '../../support/thorough.ts'
 
@@ -31,6 +35,11 @@ test.for(listSeeds(4))('they also agree on a generated network, with seed %i', a
   const network = new GeneratedNetwork(seed)
   const reasons = await compareOnNetwork(network, seed, 20, { pickChange: () => pickChange(network) })
   expect(reasons.size).toBeGreaterThan(0)
+})
+
+test.for(listSeeds(6))('they also agree while nodes leave and join, with seed %i', async (seed) => {
+  const network = seed % 3 === 2 ? createEdgeNetwork() : createNetwork(seed % 3 === 0)
+  expect((await compareOnNetwork(network, seed, 40, { hasDepartures: true })).size).toBeGreaterThan(0)
 })
 
 test('a hop that has searched all MAC tables is resolved again only if its address comes or goes', async () => {
