@@ -137,7 +137,7 @@ async function runSeeds(options: RandomLabOptions): Promise<number> {
 
 /** Prints the score. Returns true if all its kinds of failure are known. */
 function report(tally: RunTally, out: string): boolean {
-  print(`\n${tally.formatChanges()}\n${tally.formatScore()}`)
+  print(`\n${tally.formatChanges()}\n${tally.formatScore()}\n${tally.formatPaging()}`)
   saveExamples(tally, out)
   const kinds = new Set([...tally.examples.values()].map(({ failure }) => failure.kind))
   const unlisted = [...kinds.difference(KNOWN_FAILURES)]

@@ -49,6 +49,8 @@ export interface TrialScore {
     readonly class: ChangeClass
     readonly isLoss: boolean
     readonly isPaged: boolean
+    /** True if it happens behind a router without an agent. */
+    readonly isHidden: boolean
   }[]
 }
 

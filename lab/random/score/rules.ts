@@ -2,8 +2,7 @@
 
 import type { OutageJson } from '../../../src/contracts/outages/outage-json.ts'
 import { containsSubnet, parsePrefix } from '../../../src/text/net/ip.ts'
-import { toHostName, toRouterName } from '../network/plan.ts'
-import type { Change, NetworkFacts, Probe, Trial } from '../recording.ts'
+import type { Change, NetworkFacts, Probe } from '../recording.ts'
 import type { AlertAnswer, ChecksAnswer, GateAnswer, ImpactAnswer, TraceAnswer } from './answers.ts'
 import { type Failure, HIDDEN_ROUTER } from './outcome.ts'
 import { isEndpointPing, listEndpointProbes, listEnds } from './packets.ts'
@@ -121,17 +120,6 @@ export function scoreHarmlessGate({ findings }: GateAnswer): Failure<'harmless g
   )
   const detail = `${finding?.kind} ${finding?.status}`
   return finding && { kind: 'gate-blocks-harmless', detail, text: `${detail}: ${finding.what}` }
-}
-
-/** True if the sender of a probe or of its reply has no agent, and is or uses a router without one. */
-export function hasHiddenEnd({ plan, facts }: Pick<Trial, 'plan' | 'facts'>, probe: Probe): boolean {
-  const findRouter = (name: string) => plan.hosts.find(({ id }) => toHostName(id) === name)?.router
-  return listEnds(facts, probe).some((name) => {
-    const router = findRouter(name)
-    return [name, router === undefined ? name : toRouterName(router)].every((one) =>
-      plan.withoutAgent.includes(one),
-    )
-  })
 }
 
 export function scoreTrace(

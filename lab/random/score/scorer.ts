@@ -16,6 +16,7 @@ import {
   readTrace,
   type ScoredServer,
 } from './answers.ts'
+import { hasHiddenEnd, isBehindHiddenRouter } from './hidden-router.ts'
 import type { Aspect, Failure, Outcome, TrialScore } from './outcome.ts'
 import {
   classifyChange,
@@ -27,7 +28,6 @@ import {
 } from './packets.ts'
 import {
   describeTrace,
-  hasHiddenEnd,
   listPages,
   listWorseChecks,
   scoreCause,
@@ -100,7 +100,12 @@ export class TrialScorer {
     const packets = classifyChange(facts, before.state, change, effect)
     const pages = this.listOpenPages(overview)
     this.changes.push(change)
-    this.classified.push({ class: packets.class, isLoss: packets.lost.length > 0, isPaged: pages.length > 0 })
+    this.classified.push({
+      class: packets.class,
+      isLoss: packets.lost.length > 0,
+      isPaged: pages.length > 0,
+      isHidden: isBehindHiddenRouter(this.trial, change, packets.lost),
+    })
     if (impact) {
       // The traffic of a node that fails is no part of its impact.
       const isOwn = (probe: Probe) => impactArguments.length === 0 && listEnds(facts, probe).includes(node)

@@ -16,17 +16,31 @@ import { CHANGE_CLASSES } from './packets.ts'
 const formatShare = (count: number, total: number) =>
   total > 0 ? `${((100 * count) / total).toFixed(1)} %` : '-'
 
+/** The questions by which paging is rated. */
+const PAGING_ASPECTS: Readonly<Record<string, readonly Aspect[]>> = {
+  'a loss of small or large packets alerts': ['alert', 'large packets only'],
+  'the cause is on the changed node': ['cause'],
+  'a harmless change sends no page': ['harmless alerts'],
+}
+
+function formatRight(outcomes: readonly Outcome[]): string {
+  const right = outcomes.filter(({ failure }) => !failure).length
+  return `${right} of ${outcomes.length} (${formatShare(right, outcomes.length)})`
+}
+
 /** Adds up the scores of a run, and keeps the smallest example of each failure. */
 export class RunTally {
   readonly outcomes: Outcome[] = []
   readonly changes: TrialScore['changes'][number][] = []
   /** By signature. */
   readonly examples = new Map<string, SavedCase>()
+  private readonly hidden = new Set<Outcome>()
   private overlapCount = 0
 
   add(trial: Trial, { outcomes, changes }: TrialScore): void {
     this.outcomes.push(...outcomes)
     this.changes.push(...changes)
+    for (const outcome of outcomes) if (changes[outcome.step - 1]?.isHidden) this.hidden.add(outcome)
     this.overlapCount += Math.max(0, changes.length - 1)
     const measure = ({ trial: { steps, facts } }: SavedCase) => 100 * steps.length + facts.nodes.length
     for (const outcome of outcomes.filter(({ failure }) => failure)) {
@@ -65,6 +79,17 @@ export class RunTally {
     const table = formatTable(['Question', 'Asked', 'Right', 'Share', 'Wrong, by kind'], rows)
     const hidden = this.outcomes.filter(({ failure }) => failure?.detail === HIDDEN_ROUTER).length
     return `${table}${hidden} of the unknown traces depend on a ${HIDDEN_ROUTER}.\n`
+  }
+
+  formatPaging(): string {
+    const rows = Object.entries(PAGING_ASPECTS).map(([question, aspects]) => {
+      const { seen = [], hidden = [] } = Object.groupBy(
+        this.outcomes.filter(({ aspect }) => aspects.includes(aspect)),
+        (outcome) => (this.hidden.has(outcome) ? 'hidden' : 'seen'),
+      )
+      return [question, formatRight(seen), formatRight(hidden)]
+    })
+    return formatTable(['Paging', 'Among monitored routers', `Behind a ${HIDDEN_ROUTER}`], rows)
   }
 
   /** Returns the number of failures of each signature. */

@@ -2,6 +2,8 @@ import { getVersion, toDefaultPrefix } from '../draft.ts'
 import { formatKernelRoute } from '../next-hops.ts'
 import type { Feature } from './feature.ts'
 
+export const UPLINK_PREFIXES = ['192.0.2.0/23', '2001:db8::/56'] as const
+
 /** A router of another operator, without an agent. Its loopback stands for the Internet. */
 export const provider: Feature = {
   name: 'provider',
@@ -10,15 +12,10 @@ export const provider: Feature = {
   apply(draft) {
     const [router] = draft.shuffle('exit', draft.routers)
     const node = draft.addNode('isp', 99, 'provider', ['198.51.100.1', '2001:db8:1::1'])
-    const { members } = draft.addSubnet(
-      'uplink',
-      'uplink',
-      ['192.0.2.0/23', '2001:db8::/56'],
-      [
-        [router!, 'swp50'],
-        [node, 'eth1'],
-      ],
-    )
+    const { members } = draft.addSubnet('uplink', 'uplink', UPLINK_PREFIXES, [
+      [router!, 'swp50'],
+      [node, 'eth1'],
+    ])
     const [inner, outer] = [members[0]!, members[1]!]
     for (const prefix of draft.selectVersions(['10.0.0.0/10', 'fd00::/16'])) {
       const version = getVersion(prefix)

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { parseOptions } from '../../../../lab/random/options.ts'
 import { readTrace } from '../../../../lab/random/score/answers.ts'
+import { isBehindHiddenRouter } from '../../../../lab/random/score/hidden-router.ts'
 import { classifyChange, isLargePacketLoss } from '../../../../lab/random/score/packets.ts'
 import {
   listPages,
@@ -11,6 +12,7 @@ import {
   scoreTrace,
   scoreVictims,
 } from '../../../../lab/random/score/rules.ts'
+import { RunTally } from '../../../../lab/random/score/tally.ts'
 
 const [R1, H1, H2, GATEWAY] = ['10.1.0.1', '10.8.0.2', '10.8.0.3', '10.8.0.1']
 const facts = {
@@ -107,4 +109,36 @@ test.each([
   ['--fast', "Unknown option '--fast'"],
 ])('the options %s are refused', (line, problem) => {
   expect(parseOptions(line.split(' '))).toBe(problem)
+})
+
+test.for([
+  [5, 'r1', ['r1 r3'], true],
+  [4, 'r1', ['r1 r3'], false],
+  [4, 'r1', ['h1 r1', 'r1 r2'], true],
+  [4, 'r1', ['h1 r1', 'r1 r4'], false],
+  [4, 'h1', [], true],
+  [4, 'r1', [], false],
+])('in a ring of %i, a change on %s that loses %j is behind r2: %s', ([size, node, pairs, isHidden]) => {
+  const routers = Array.from({ length: size }, (_, i) => i + 1)
+  const plan = {
+    links: routers.map((id) => [id, (id % size) + 1]),
+    hosts: [{ id: 1, router: 2 }],
+    withoutAgent: ['r2', 'h1'],
+  }
+  const names = ['h1', ...routers.map((id) => `r${id}`)]
+  const nodes = names.map((name) => ({ name, endpoints: [name], otherAddresses: [] }))
+  const lost = pairs.map((pair) => `ping ${pair}`)
+  expect(isBehindHiddenRouter({ plan, facts: { nodes } }, { node }, lost)).toBe(isHidden)
+})
+
+test('the right answers behind a router without an agent are counted apart like the wrong ones', () => {
+  const tally = new RunTally()
+  const outcomes = [
+    { aspect: 'alert', step: 1 },
+    { aspect: 'large packets only', step: 2 },
+    { aspect: 'alert', step: 3, failure: { kind: 'missed-alert' } },
+  ]
+  const changes = [false, true, true].map((isHidden) => ({ isHidden }))
+  tally.add({ facts, steps: [] }, { outcomes, changes })
+  expect(tally.formatPaging()).toMatch(/packets alerts +1 of 1 \(100.0 %\) +1 of 2 \(50.0 %\)/)
 })
