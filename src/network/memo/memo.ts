@@ -6,7 +6,7 @@
  * arrives, so that value stays the same, and the last hop is kept.
  *
  * A `Memo` checks its inputs when it is asked, so one that nobody asks for costs nothing and is collected. A
- * `Subscription` is told of a change, so its owner finds the few outdated results without visiting the others.
+ * `Subscription` is told of a change, so its owner finds the outdated results without visiting the rest.
  */
 
 /** Advances with each change. */

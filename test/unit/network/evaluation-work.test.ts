@@ -7,6 +7,7 @@ import { loadReachability } from '../../../src/query/checks/baseline-handler.ts'
 import { expectedRoutesTest } from '../../../src/validation/reachability/expected-routes.ts'
 import { countPairs, listDestinations } from '../../../src/validation/reachability/failed-pairs.ts'
 import { evaluatePairs, forwardingTest } from '../../../src/validation/reachability/forwarding-paths.ts'
+import { readLimit } from '../../support/limits.ts'
 import { FakeNetwork, linkLocal } from '../../support/query/fake-network.ts'
 import { agent, NOW } from '../../support/query/fake-reader.ts'
 import { SharedModel } from '../../support/query/shared-model.ts'
@@ -103,6 +104,19 @@ describe('the walks of an evaluation', () => {
     network.agents.delete('new')
     expect((await evaluate(model)).walks).toBe(0)
   })
+})
+
+test('the graphs start over once more than MAX_DEPARTED_SHARE of the nodes have left', async () => {
+  const { network, model, first } = await start()
+  const share = readLimit('MAX_DEPARTED_SHARE')
+  const limit = Math.floor((clos.hostnames.length * share) / (1 - share))
+  const names = Array.from({ length: limit + 1 }, (_, i) => `empty${i}`)
+  for (const name of names) network.agents.set(name, agent(name))
+  await evaluate(model)
+  for (const name of names.slice(1)) network.agents.delete(name)
+  expect((await evaluate(model)).walks).toBe(0)
+  network.agents.delete(names[0])
+  expect((await evaluate(model)).walks).toBe(first.walks)
 })
 
 test('a host that leaves or joins renews only the hops of its own leaf', async () => {

@@ -113,7 +113,7 @@ describe('a limit of the graph', () => {
       const first = get(graphs)
       for (const _ of listNumbers(count)) {
         graphs.begin(network)
-        graphs.changeInputs([])
+        graphs.refreshHops()
       }
       const isSame = get(graphs) === first
       const { ends } = graphs
