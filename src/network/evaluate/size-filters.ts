@@ -11,6 +11,7 @@ import { type FlowEndpoint, getEndpointName, type HostEndpoint } from '../graph/
 import { toPacketKind } from '../graph/packet-kinds.ts'
 import { SourceSet } from '../graph/source-set.ts'
 import type { EvaluationContext } from './context.ts'
+import type { Sender } from './expectation.ts'
 import { classifyAddresses, evaluatePaths, uniteSources } from './one-way.ts'
 import { getEndpointMtu, SegmentTracer, type SizeGap } from './tcp-segments.ts'
 
@@ -30,7 +31,7 @@ export interface SizeFilterResult {
 /** @param endpoints are the sources and the targets */
 export function evaluateSizeFilters(
   context: EvaluationContext,
-  endpoints: readonly FlowEndpoint[],
+  endpoints: readonly Sender[],
   version: 4 | 6,
 ): SizeFilterResult {
   const own = endpoints.filter(({ ip }) => getIpVersion(ip) === version)
@@ -91,7 +92,7 @@ function findPair(
 /** @param sources the endpoints that send and receive packets of this size */
 function compareSizes(
   context: EvaluationContext,
-  own: readonly FlowEndpoint[],
+  own: readonly Sender[],
   version: 4 | 6,
   size: number,
   sources: SourceSet,
@@ -106,7 +107,9 @@ function compareSizes(
       endpoint,
       ip: endpoint.ip,
       owners: [getEndpointName(endpoint)],
+      isOutside: endpoint.isOutside,
     }))
+  const outside = SourceSet.of(own, ({ isOutside }) => isOutside === true)
   return classifyAddresses(context, full, addresses).flatMap((alike) => {
     const drops = evaluatePaths(context, full, alike).filter(
       ({ end }) => end.stop && isFilterDrop(end.stop) && !end.needsRequest,
@@ -115,6 +118,8 @@ function compareSizes(
     return classifyAddresses(context, small, alike.members).flatMap((part) => {
       const paths = evaluatePaths(context, small, part).filter(({ end }) => !end.needsRequest)
       const working = uniteSources(paths, 'delivered').subtract(uniteSources(paths, 'dropped'))
+      // The packets between two outside ends need not enter the network.
+      if (part.members[0]!.isOutside) working.removeAll(outside)
       const targets = part.members.map(({ endpoint }) => endpoint)
       return drops.flatMap(({ end, sources: dropped }) => {
         const lost = dropped.intersect(working).list()

@@ -25,8 +25,10 @@ export interface SizeGap {
   readonly why: 'too-many-hosts' | 'too-many-paths' | 'unverified' | 'assumed-mtu'
 }
 
+const isDelivered = ({ end }: TracePath): boolean => end.verdict === 'delivered'
+
 /** A device without an agent may clamp, so a path across one is not certain. */
-export const isCertain = (path: TracePath): boolean => path.end.verdict === 'delivered' && isWayVerified(path)
+export const isCertain = (path: TracePath): boolean => isDelivered(path) && isWayVerified(path)
 
 export const isAgentless = ({ ingress }: FlowEndpoint): boolean => ingress !== undefined
 
@@ -96,25 +98,30 @@ export class SegmentTracer {
 
   /**
    * Returns the largest packet that TCP sends on a path before any ICMP error: what the sender's route takes,
-   * and what the receiver's SYN asks for. It is undefined if the way of that SYN is not certain.
+   * and what the receiver's SYN asks for. It is undefined if no way of that SYN counts.
    */
-  findSegmentSize(path: TracePath, sender: FlowEndpoint, receiver: FlowEndpoint): number | undefined {
+  findSegmentSize(
+    path: TracePath,
+    sender: FlowEndpoint,
+    receiver: FlowEndpoint,
+    isCounted = isCertain,
+  ): number | undefined {
     const { network } = this.context
     const announced = this.traceData(receiver, sender)
-      .filter(isCertain)
+      .filter(isCounted)
       .map((back) => getAnnouncedSize(network, back, receiver, sender))
     if (announced.length === 0) return undefined
     // A clamp that only some handshakes meet leaves the other connections without one.
     return Math.min(getSendingMtu(network, path, sender), Math.max(...announced))
   }
 
-  /** True if the largest segments that TCP comes to send between two ends are certain to arrive. */
+  /** True if no monitored node drops the largest segments that TCP comes to send between two ends. */
   carriesFullSegments(sender: FlowEndpoint, receiver: FlowEndpoint): boolean {
-    const paths = this.traceData(sender, receiver).filter(isCertain)
-    const size = paths[0] && this.findSegmentSize(paths[0], sender, receiver)
+    const paths = this.traceData(sender, receiver).filter(isDelivered)
+    const size = paths[0] && this.findSegmentSize(paths[0], sender, receiver, isDelivered)
     if (!size) return false
     const fitting = Math.min(size, Math.max(...paths.map((path) => getPathMtu(path) ?? size)))
-    return this.traceData(sender, receiver, fitting).filter(isCertain).length === paths.length
+    return this.traceData(sender, receiver, fitting).filter(isDelivered).length === paths.length
   }
 
   private trace(from: FlowEndpoint, packet: Packet): TracePath[] {

@@ -40,6 +40,8 @@ export interface Ruleset {
   /** True if a rule looks up the route back to the source. */
   readonly readsRoutes: boolean
   readonly readsSizes: boolean
+  /** The addresses and prefixes in the rules that read a packet's size. */
+  readonly sizedAddresses: readonly string[]
   readonly ttlSetters: readonly SideEffect[]
   readonly clamps: readonly MssClamp[]
   /** No rule tells apart two ports that lie between the same bounds. */
@@ -126,6 +128,7 @@ export function compileRuleset(rows: readonly Row[], digest = ''): Ruleset {
   const texts = rows.flatMap(({ entries }) => toListItems(entries))
   const mentions = (pattern: RegExp) => texts.some((text) => pattern.test(text))
   const addressBounds = listAddressBounds(texts)
+  const sized = texts.filter((text) => SIZE_MATCH.test(text))
   return {
     addressBounds,
     listAllowedBounds: () => listAllowedBounds(rows),
@@ -138,7 +141,8 @@ export function compileRuleset(rows: readonly Row[], digest = ''): Ruleset {
     setsMarks: mentions(/mark/i) || rows.some((row) => isChain(row) && row.entries === null),
     altersConnections: mentions(/notrack|ct mark set|-j CONNMARK/i),
     readsRoutes: mentions(/fib saddr .*oif|-m rpfilter/),
-    readsSizes: mentions(SIZE_MATCH),
+    readsSizes: sized.length > 0,
+    sizedAddresses: [...listMatchedAddresses(sized, 's'), ...listMatchedAddresses(sized, 'd')],
     ttlSetters,
     clamps,
     listPortBounds: () => listPortBounds(texts),
@@ -170,15 +174,19 @@ const isDrop = ({ action }: Rule, chains: Chain['siblings']): boolean =>
     chains.get(action.chain)!.rules.length > 0)
 
 function listDropped(bases: readonly BaseChain[]): ReturnType<Ruleset['listDropped']> {
-  const matches = [...new Set(bases.map(({ siblings }) => siblings))]
+  const texts = [...new Set(bases.map(({ siblings }) => siblings))]
     .flatMap((chains) =>
       [...chains.values()].flatMap(({ rules }) => rules.filter((rule) => isDrop(rule, chains))),
     )
     .filter(({ text }) => !/\b(?:tcp|udp|sctp|[sd]ports?) /.test(text))
-    .flatMap(({ text }) => [...text.matchAll(ADDRESS_MATCH)])
-  const listSide = (side: string) =>
-    matches.flatMap(([, nft, iptables, value]) => ((nft ?? iptables) === side ? value!.split(/[{,\s]+/) : []))
-  return { sources: listSide('s'), destinations: listSide('d') }
+    .map(({ text }) => text)
+  return { sources: listMatchedAddresses(texts, 's'), destinations: listMatchedAddresses(texts, 'd') }
+}
+
+function listMatchedAddresses(rules: readonly string[], side: 's' | 'd'): string[] {
+  return rules
+    .flatMap((text) => [...text.matchAll(ADDRESS_MATCH)])
+    .flatMap(([, nft, iptables, value]) => ((nft ?? iptables) === side ? value!.split(/[{,\s]+/) : []))
 }
 
 function listAddressBounds(texts: readonly string[]): bigint[] {

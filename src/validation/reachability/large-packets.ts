@@ -28,6 +28,7 @@ import { toFinding, toUnknownOutcome } from '../engine/row-tests.ts'
 import type { CheckTest, TestFinding } from '../engine/types.ts'
 import { findLoweredMtus } from './lowered-mtus.ts'
 import { CONVERGENCE_TIME_MS } from './required-pairs.ts'
+import { listTransferEnds } from './transfer-ends.ts'
 
 const MAX_DURATION_MS = 5000
 const IP_VERSIONS = [4, 6] as const
@@ -94,15 +95,10 @@ function evaluateSizes(
   const baseline = Baseline.of(snapshot.baseline)
   const agentless = recallAgentless(paths, baseline)
   const context = new EvaluationContext(snapshot, paths, agentless.gateways, hasTime)
-  const listEnds = () => [
-    ...endpoints.routers.filter(({ isPrimary }) => isPrimary),
-    ...endpoints.hosts,
-    ...listAgentlessEndpoints(snapshot, paths, agentless).flatMap((one) =>
-      one.isAttached ? one.entries : [],
-    ),
-  ]
   const readsSizes = graphs.nodes.facts.values().some(({ ruleset }) => ruleset?.readsSizes)
-  const ends = readsSizes ? listEnds() : undefined
+  const ends = readsSizes
+    ? listTransferEnds(paths, listAgentlessEndpoints(snapshot, paths, agentless))
+    : undefined
   const filters = ends ? IP_VERSIONS.map((version) => evaluateSizeFilters(context, ends, version)) : []
   const drops = filters.flatMap((result) => result.drops)
   const pathMtus = evaluateBlackHoles(context, endpoints.hosts, baseline.edges)

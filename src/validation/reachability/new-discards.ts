@@ -6,10 +6,11 @@
 import type { Expectation } from '../../network/expectations/baseline.ts'
 import { type DestinationKey, toDiscardKey } from '../../network/expectations/baseline-keys.ts'
 import { hasRuleFeed, listRuleDiscards, RULES_TABLE } from '../../network/expectations/discarding-rules.ts'
+import { findOutsidePrefix } from '../../network/expectations/outside-prefixes.ts'
 import { getExampleAddress } from '../../network/expectations/route-paths.ts'
 import { getIpVersion } from '../../network/forwarding/packet.ts'
 import { getFact, getTraits } from '../../network/forwarding/stop-traits.ts'
-import { containsSubnet, type IpPrefix, isInSubnet, isPrivate, parsePrefix } from '../../text/net/ip.ts'
+import { containsSubnet, type IpPrefix, isInSubnet, parsePrefix } from '../../text/net/ip.ts'
 import { CulpritTally } from './culprits.ts'
 import type { FailedFlow } from './failed-pairs.ts'
 import type { PairContext } from './pair-context.ts'
@@ -100,14 +101,10 @@ function findWhole(
   outside: readonly PairTarget[],
   text: string,
 ): PairTarget | undefined {
-  const [part, toPrefix] = [parsePrefix(text)!, ({ end }: PairTarget) => parsePrefix(end.name!)!]
-  const [whole] = outside
-    .filter((target) => containsSubnet(toPrefix(target), part))
-    .sort((a, b) => toPrefix(b).length - toPrefix(a).length)
-  if (!whole || baseline.getSources(whole.key).size === 0 || isInSubnet(text, whole.end.ip)) return undefined
-  // The Internet has no private address, and an exit may well filter those.
-  const isBogon = isPrivate(text) && !isPrivate(whole.end.ip)
-  return isBogon || network.listSubnetPorts(getExampleAddress(part))?.length ? undefined : whole
+  const prefixes = outside.map(({ agentless }) => agentless!)
+  const around = findOutsidePrefix(network, prefixes, text)
+  if (!around || baseline.getSources(around.key).size === 0 || isInSubnet(text, around.ip)) return undefined
+  return outside.find(({ agentless }) => agentless === around)
 }
 
 /** Returns the round trips that are expected for a whole prefix, and that fail for a part of it. */

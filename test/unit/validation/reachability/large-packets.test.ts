@@ -320,6 +320,27 @@ describe('a filter that reads the size', () => {
     })
   })
 
+  it('is found in front of the second address of a host', async () => {
+    const network = leafSpine().address('server02', 'eth1', '10.1.2.102/24')
+    expect(await listReasons(filter(network, 'ip daddr 10.1.2.102 meta length > 1000 drop'))).toHaveLength(1)
+  })
+
+  describe.for([false, true])('toward the Internet, with NAT: %s', (hasNat) => {
+    it.for([
+      [['oifname "swp9" meta length > 1000 drop'], 1],
+      [['iifname "swp9" meta length > 1000 drop'], 1],
+      [['ip daddr 198.51.100.7 meta length > 1000 drop'], 1],
+      [['ip saddr 198.51.100.0/24 meta length > 1000 drop'], 1],
+      [['ip daddr 192.168.77.7 meta length > 1000 drop'], 0],
+      [['oifname "swp9" meta length > 1500 drop'], 0],
+      [['tcp flags syn tcp option maxseg size set 1452', 'oifname "swp9" meta length > 1492 drop'], 0],
+      [['tcp flags syn tcp option maxseg size set 1452', 'iifname "swp9" meta length > 1492 drop'], 0],
+    ])('as %j has %i faults', async ([rules, count]) => {
+      const network = await createEdgeNetwork({ hasNat }).learn()
+      expect(await listReasons(filter(network, ...rules))).toHaveLength(count)
+    })
+  })
+
   it('is found in front of a host without an agent', async () => {
     const network = filter(await createEdgeNetwork().learn(), `ip saddr ${DB.ip} meta length > 1000 drop`)
     expect(await listReasons(network)).toEqual([expect.stringContaining(`packets from ${DB.ip} are lost`)])
