@@ -4,6 +4,8 @@ import { HistoryDb } from '../../../src/history/storage/history-db.ts'
 import { parseNotifierSections } from '../../../src/notifier/config/parse.ts'
 import { routeEvent } from '../../../src/notifier/dispatch/routing.ts'
 import { simulateCluster } from '../../support/notifier/simulated-cluster.ts'
+import { createEdgeNetwork } from '../../support/query/edge-network.ts'
+import { linkLocal } from '../../support/query/fake-network.ts'
 import { putChain } from '../../support/query/fake-rulesets.ts'
 import { leafSpine } from '../query/trace/helpers.ts'
 
@@ -104,4 +106,33 @@ test('an event from a row that the servers wrote has no cause', async () => {
   server.store.append('leaf01', 0, [`P\tagent\t${event.key}\t{"why":"timed out"}`])
   const args = { causeOf: '', events: JSON.stringify([event]) }
   expect(await server.query({ question: CONTINUOUS_CHECKS_QUERY, args })).toEqual({})
+})
+
+test.for([
+  ['0.0.0.0/0', 'replaces'],
+  ['0.0.0.0/0', 'hides'],
+  [LAN, 'replaces'],
+  [LAN, 'hides'],
+])('a blackhole for %s that %s the route of a policy table is the cause', async ([prefix, effect]) => {
+  const inTable = { vrf: 'table-100', protocol: 'boot' }
+  const create = () =>
+    leafSpine()
+      .rules('leaf01', ['from 10.1.1.0/24 to 10.1.2.0/24', 'lookup 100'])
+      .route('leaf01', prefix, [`${linkLocal('spine01', 'swp1')}: swp51`], { ...inTable, metric: 20 })
+  const { change, pages } = await simulateCluster(create())
+  const broken = create().drop('route', ({ row }) => effect === 'replaces' && row.vrf === inTable.vrf)
+  await change(broken.route('leaf01', prefix, [], { ...inTable, type: 'blackhole' }), 30)
+  expect(pages.map(({ alert }) => [alert.summary, alert.cause])).toEqual([
+    [expect.stringMatching(/^leaf01 drops .*blackhole/), expect.stringMatching(/^leaf01 route .*blackhole/)],
+  ])
+})
+
+test('a default route is missing if it leaves only the discard route that stood behind it', async () => {
+  const create = () =>
+    createEdgeNetwork().route('leaf01', '0.0.0.0/0', [], { type: 'unreachable', metric: 8192 })
+  const { change, pages } = await simulateCluster(create())
+  const isDefault = ({ hostname, row }) =>
+    hostname === 'leaf01' && row.prefix === '0.0.0.0/0' && row.type === 'unicast'
+  await change(create().drop('route', isDefault), 30)
+  expect(pages.map(({ alert }) => alert.summary)).toEqual([expect.stringContaining('is missing on leaf01')])
 })
