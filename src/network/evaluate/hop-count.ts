@@ -5,6 +5,9 @@
  * take one, so leaf02 drops them. They do get to 10.0.0.21 on the spine.
  */
 
+import { isPrivate } from '../../text/net/ip.ts'
+import type { ForwardingView } from '../forwarding/forwarding-view.ts'
+import { findExitRoute } from '../forwarding/gaps.ts'
 import { toDrop } from '../forwarding/path-outcomes.ts'
 import { type FlowEnd, type FlowStop, State } from '../graph/elements.ts'
 import type { ForwardingGraph } from '../graph/forwarding-graph.ts'
@@ -31,7 +34,7 @@ export function listExpiredSources(
   arriving: SourceSet,
 ): ExpiredSource[] {
   const expired: ExpiredSource[] = []
-  const counter = new RouterCounter(nodes, graph, (to) => countAtEnd(to, graph.destination.ip))
+  const counter = new RouterCounter(nodes, graph, (to) => countAtEnd(nodes.network, to, graph.destination.ip))
   for (const { hostname } of nodes.listLowTtlNodes())
     for (const index of list.listOwnIndexes(hostname)) {
       if (!arriving.has(index)) continue
@@ -72,7 +75,9 @@ export function traceExpiredSources(
 }
 
 /** A gateway without an agent is one more router. Those behind it are not known. */
-function countAtEnd(to: State | FlowEnd, ip: string): number | undefined {
+function countAtEnd(network: ForwardingView, to: State | FlowEnd, ip: string): number | undefined {
   if (to instanceof State || to.stop?.verdict === 'dropped') return undefined
-  return to.stop?.exit && !isAtHost(to.stop, ip) ? 1 : 0
+  if (!to.stop?.exit || isAtHost(to.stop, ip)) return 0
+  const mayBeItsLoopback = isPrivate(ip) && findExitRoute(network, to.stop.exit, ip)?.prefix.isHost
+  return mayBeItsLoopback ? 0 : 1
 }

@@ -59,12 +59,13 @@ export function evaluatePathMtus(
   version: 4 | 6,
 ): PathMtuResult {
   const { network } = context
+  const { nodes } = context.graphs
   const hosts = allHosts.filter(({ subnet }) => subnet.version === version)
   const groups = groupHosts(network, hosts)
   const largestMtu = groups.reduce((largest, [host]) => Math.max(largest, getEndpointMtu(network, host!)), 0)
   const narrow = context.hostnames
     // `Forwarding Paths` is unknown for the paths through a node without current data.
-    .filter((hostname) => !network.findRoutingBlocker('', hostname))
+    .filter((hostname) => !nodes.getFacts(nodes.getNode(hostname)).blocker)
     .filter((hostname) => mayBeNarrow(network, hostname, largestMtu) && context.hasTime())
     .flatMap((hostname) => listNarrowRouters(network, hostname, groups, version))
   const result: PathMtuResult = { blackHoles: [], gaps: [] }

@@ -305,6 +305,11 @@ export const untraceableReasons = defineCatalog({
     (f) =>
       `the packet filter on ${f.hostname} is too large or too deeply nested to evaluate (${formatFilterRule(f)})`,
   ),
+  'ttl-unknown': defineMessage(
+    { ...filterRule, ttl: numberFactSchema },
+    (f) =>
+      `a packet filter on ${f.hostname} drops it if its sender, which has no agent, uses a TTL of ${f.ttl} (${formatFilterRule(f)})`,
+  ),
   'not-modeled': defineMessage(
     { ...port, kind: safeNameSchema },
     (f) => `${f.hostname} ${f.interface} belongs to a device of type ${f.kind}, which cannot be traced`,

@@ -23,8 +23,6 @@ interface DropTraits {
   readonly lacksMacEntry?: true
   /** The frame has found no interface with its destination MAC address. */
   readonly isUnclaimed?: true
-  /** It concerns one direction of a port, so the packets in the other do not show it. */
-  readonly isOneWay?: true
   /** The peer of a tunnel has not connected, which need not be the network's fault. */
   readonly isPeerAbsent?: true
 }
@@ -57,7 +55,7 @@ const DROP_TRAITS: Readonly<Record<DropReason['code'], DropTraits>> = {
   'vni-missing': {},
   'mac-elsewhere': { isUnclaimed: true },
   blocked: {},
-  'sent-back': { lacksMacEntry: true, isOneWay: true },
+  'sent-back': { lacksMacEntry: true },
   'mac-nowhere': { isSymptom: true, lacksMacEntry: true, isUnclaimed: true },
   'forwarding-off': { mayIsolate: true },
   'rule-discards': { isRule: true, mayIsolate: true, coversPrefix: true },
@@ -79,8 +77,8 @@ const DROP_TRAITS: Readonly<Record<DropReason['code'], DropTraits>> = {
   untranslated: {},
   'port-state': {},
   'ports-isolated': { mayIsolate: true },
-  'port-locked': { isOneWay: true },
-  'flooding-off': { isOneWay: true },
+  'port-locked': {},
+  'flooding-off': {},
   'queue-drops': {},
   'vxlan-port': {},
   'vtep-address-missing': {},
@@ -123,6 +121,7 @@ const UNKNOWN_TRAITS: Readonly<Record<UntraceableReason['code'], UnknownTraits>>
   'rule-unknown': { isUndecided: true },
   'nat-unknown': { isUndecided: true },
   'filter-limit': { isUndecided: true },
+  'ttl-unknown': {},
   'not-modeled': { isBlindSpot: true },
   'mac-unmonitored': { isLeaving: true },
   'tunnel-unmonitored': {},

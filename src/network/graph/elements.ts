@@ -21,13 +21,15 @@ export interface FlowEnd {
   readonly loop?: readonly string[]
   /** Set for replies that go on, and stop here only if this node has not seen their request. */
   readonly needsRequest?: true
+  /** Set if the frames of a host without an agent do not get to its gateway, whatever their destination. */
+  readonly isBeforeGateway?: true
   /** An analysis tells its own ends apart by this. */
   readonly mark?: number
   /** Set with a mark if the packets are not lost, and take one of the other paths. */
   readonly isDetour?: true
 }
 
-export type FlowStop = Required<Pick<FlowEnd, 'hostname' | 'stop'>>
+export type FlowStop = Required<Pick<FlowEnd, 'hostname' | 'stop'>> & Pick<FlowEnd, 'isBeforeGateway'>
 
 /** The ends that a state leads to, and the junctions at which a packet's own headers decide the rest. */
 export type Fate = readonly (FlowEnd | State)[]

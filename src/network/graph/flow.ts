@@ -2,11 +2,10 @@ import { isEveryPacket, type NodeRule, type Packet, VXLAN_UDP_PORT } from '../fo
 import type { PathStop } from '../forwarding/path.ts'
 import { toDrop, toUnknown, untraceableReasons } from '../forwarding/path-outcomes.ts'
 import { crossPort } from '../forwarding/port-filters.ts'
-import { findSentTtl } from '../forwarding/ttl.ts'
+import { getFact } from '../forwarding/stop-traits.ts'
 import type { Input } from '../memo/memo.ts'
 import type { Decision, Edge, Fate, FlowEnd } from './elements.ts'
 import { State, toEndDecision } from './elements.ts'
-import type { FlowEndpoint } from './endpoints.ts'
 import {
   type FilterGuards,
   type FilterStage,
@@ -19,9 +18,9 @@ import {
 import { type ForwardingGraph, toLoopEnd } from './forwarding-graph.ts'
 import type { NodeIndex } from './node-index.ts'
 import type { PacketKind } from './packet-kinds.ts'
-import { RouterCounter } from './router-counter.ts'
 import { listRuleBounds, SourceList } from './source-list.ts'
 import { partition, SourceSet } from './source-set.ts'
+import { type FilterPlace, groupByTtl, USUAL_TTL } from './ttl-groups.ts'
 
 export interface FlowContext {
   readonly nodes: NodeIndex
@@ -225,61 +224,33 @@ export class Flow {
       if (!results) continue
       const members = sources.intersect(all)
       passing = passing.subtract(members)
-      if (!results[0]!.needsTtl) {
-        this.applyAll(state, results, rest, members)
-        continue
-      }
-      for (const [ttl, some] of this.groupByTtl(state, stage, edge, members)) {
-        const decided = guards.run(
-          state,
-          stage,
-          edge,
-          this.kind,
-          this.toAddress(first!),
-          this.destination,
-          mark,
-          ttl,
-        )
-        if (decided) this.applyAll(state, decided, rest, some)
-        else this.resume(state, rest, some, mark)
-      }
+      if (results[0]!.needsTtl && this.followsSenders)
+        this.filterByTtl({ state, stage, edge }, members, mark, rest)
+      else this.applyAll(state, results, rest, members)
     }
     this.resume(state, rest, passing, mark)
   }
 
-  /**
-   * Groups sources by the TTL with which their packets meet a node's rules, or under undefined if that is not
-   * known. With paths of unequal length, a source has several.
-   */
-  private groupByTtl(
-    state: State,
-    stage: FilterStage,
-    edge: Edge | undefined,
-    sources: SourceSet,
-  ): Map<number | undefined, SourceSet> {
-    if (!this.followsSenders) return new Map([[undefined, sources]])
-    const { nodes } = this.context
-    const { items, version } = this.sources
-    // A router has taken one before its `forward` chain.
-    const ownRouters = Number(stage === 'transmit')
-    const counter = new RouterCounter(nodes, this.graph, (to) => (to === state ? ownRouters : undefined))
-    const filter = nodes.network.getFilter(state.node.hostname)!
-    const listTtls = (source: FlowEndpoint): (number | undefined)[] => {
-      if (filter.maySetTtl(source.ip, this.destination.ip)) return [undefined]
-      if (source.name === undefined && nodes.getState(source, version) === state) {
-        state.node.rows.markRead()
-        return [edge?.nextHop && findSentTtl(nodes.network, source.hostname, edge.nextHop, version)]
-      }
-      const paths = counter.listPaths(source, version)
-      return paths.length > 0
-        ? paths.flatMap(({ ttl, fewest, most }) => [ttl - fewest, ttl - most])
-        : [undefined]
+  /** @param sources alike to the rules, apart from their TTL */
+  private filterByTtl(place: FilterPlace, sources: SourceSet, mark: NodeMark, rest: Resumption): void {
+    const { nodes, guards } = this.context
+    const { state, stage, edge } = place
+    const source = this.toAddress(sources.findFirst()!)
+    const runRules = (ttl: number | undefined) =>
+      guards.run(state, stage, edge, this.kind, source, this.destination, mark, ttl)
+    const { known, assumed } = groupByTtl(nodes, this.graph, place, this.sources, sources)
+    for (const [ttl, some] of known) {
+      const results = runRules(ttl)
+      if (results) this.applyAll(state, results, rest, some)
+      else this.resume(state, rest, some, mark)
     }
-    const groups = new Map<number | undefined, SourceSet>()
-    for (const index of sources.list())
-      for (const ttl of listTtls(items[index]!))
-        groups.set(ttl, (groups.get(ttl) ?? new SourceSet()).add(index))
-    return groups
+    for (const [ttl, some] of assumed) {
+      const stop = runRules(ttl)?.[0]?.stop
+      if (stop?.verdict !== 'dropped' || runRules(undefined)?.[0]?.stop) continue
+      const { hostname } = state.node
+      const facts = { hostname, chain: getFact(stop, 'chain'), rule: getFact(stop, 'rule'), ttl: USUAL_TTL }
+      this.send([{ hostname, stop: toUnknown(untraceableReasons.create('ttl-unknown', facts)) }], some)
+    }
   }
 
   /** False after NAT, from where this graph no longer shows how the packets have come. */

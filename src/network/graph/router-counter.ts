@@ -45,6 +45,7 @@ export class RouterCounter {
   listPaths(source: FlowEndpoint, version: 4 | 6): CountedPaths[] {
     if (source.name !== undefined) return []
     const start = this.nodes.getState(source, version)
+    this.selectSource(source.ip)
     start.node.rows.markRead()
     return this.listEdges(start, source.ip).flatMap((edge) => {
       const { nextHop } = edge
@@ -54,11 +55,19 @@ export class RouterCounter {
     })
   }
 
+  /** Counts for a source without an agent, from the node at which its packets enter. */
+  countFromEntry(source: FlowEndpoint, version: 4 | 6): RouterCount | undefined {
+    this.selectSource(source.ip)
+    return this.countBeyond({ to: this.nodes.getState(source, version) }, source.ip)
+  }
+
+  private selectSource(source: string): void {
+    if (this.boundSource === undefined || this.boundSource === source) return
+    this.counts = new Map()
+    this.boundSource = undefined
+  }
+
   private listEdges(state: State, source: string): readonly Edge[] {
-    if (this.boundSource !== undefined && this.boundSource !== source) {
-      this.counts = new Map()
-      this.boundSource = undefined
-    }
     state.node.markRead()
     if (this.nodes.getFacts(state.node).ruleset?.ttlSetters.length) {
       const filter = this.nodes.network.getFilter(state.node.hostname)!
@@ -72,7 +81,7 @@ export class RouterCounter {
   }
 
   /** Returns undefined if no path past an edge gets to the goal. A tunnel counts as one link. */
-  private countBeyond({ to }: Edge, source: string): RouterCount | undefined {
+  private countBeyond({ to }: Pick<Edge, 'to'>, source: string): RouterCount | undefined {
     const routers = this.goal(to)
     if (routers !== undefined) return { fewest: routers, most: routers }
     if (!(to instanceof State)) return undefined

@@ -31,6 +31,7 @@ import {
   listLosses,
   listPairs,
 } from './failed-pairs.ts'
+import { isLinkAddressLoss } from './link-addresses.ts'
 import {
   diagnoseDrop,
   findExpectedPrefix,
@@ -199,12 +200,15 @@ export class CulpritTally {
   private diagnose(flows: readonly FailedFlow[]): Pick<FindingPart, 'interface' | 'diagnosis'> {
     const first = flows[0]!
     const { stop } = first.end
+    const endpoints = findEndpoints(this.snapshot)
+    const unused = flows.every((flow) => isLinkAddressLoss(endpoints, flow)) && { receivers: [] }
     if (!isGap(stop, this.snapshot)) {
       const drop = diagnoseDrop(stop)
-      return { ...drop, diagnosis: { ...drop.diagnosis, loss: separateEnds(flows, this.snapshot) } }
+      const loss = { ...separateEnds(flows, this.snapshot), ...unused }
+      return { ...drop, diagnosis: { ...drop.diagnosis, loss } }
     }
     const targets = flows.map((flow) => this.findUnrouted(flow))
-    const anycast = findEndpoints(this.snapshot).routers.filter(({ ip }) => ip === targets[0]!.ip)
+    const anycast = endpoints.routers.filter(({ ip }) => ip === targets[0]!.ip)
     const starts = flows.map(({ end }) => ({ hostname: end.hostname, vrf: getFact(end.stop, 'vrf') }))
     const within = findExpectedPrefix(this.snapshot, starts[0]!, targets[0]!.ip)
     // A frame that no port takes says nothing about the route to its destination.
@@ -222,7 +226,7 @@ export class CulpritTally {
     return {
       diagnosis: {
         kind,
-        loss: separateScopes(flows),
+        loss: { ...separateScopes(flows), ...unused },
         gap,
         ...(isLoop && { title: `${stop.reason.sentence} for ${gap.target}` }),
       },
@@ -230,8 +234,12 @@ export class CulpritTally {
   }
 
   /** Returns the address that has no route: the destination, the source for a reply, or a tunnel's VTEP. */
-  private findUnrouted({ end, destination, sources, members, isReply }: FailedFlow): FlowEndpoint {
-    return this.vteps.get(getFact(end.stop, 'ip')) ?? (isReply ? sources[members.findFirst()!]! : destination)
+  private findUnrouted(flow: FailedFlow): FlowEndpoint {
+    const { end, destination, sources, members } = flow
+    return (
+      this.vteps.get(getFact(end.stop, 'ip')) ??
+      (isSourceLost(flow) ? sources[members.findFirst()!]! : destination)
+    )
   }
 
   private describeWithdrawal(flows: readonly FailedFlow[]): string {
@@ -261,6 +269,9 @@ export class CulpritTally {
   }
 }
 
+/** A lost reply shows that its addressee is out of reach, unless the replier cannot reach its gateway. */
+const isSourceLost = ({ isReply, end }: FailedFlow): boolean => isReply === true && !end.isBeforeGateway
+
 function labelFlows(flows: readonly FailedFlow[]): string {
   const others = new Set(flows.map(({ flow }) => flow!.name)).size - 1
   return `${flows[0]!.flow!.label}${others > 0 ? ` and ${pluralize(others, 'other flow')}` : ''}`
@@ -273,8 +284,8 @@ const listEnds = (flows: readonly FailedFlow[]) => ({
 
 /** Lists the ends in the direction of the packets that stop, which for a reply is the opposite one. */
 function listPacketEnds(flows: readonly FailedFlow[]): TrafficLoss {
-  const [requests, replies] = [undefined, true].map((wanted) =>
-    listEnds(flows.filter(({ isReply }) => isReply === wanted)),
+  const [requests, replies] = [false, true].map((wanted) =>
+    listEnds(flows.filter((flow) => isSourceLost(flow) === wanted)),
   )
   return {
     from: listDistinct([...requests!.from, ...replies!.to]),

@@ -128,13 +128,15 @@ export class RequiredPairEvaluator {
     const { ip, isLearned } = targets[0]!
     const certain = this.followsTunnels ? none : peers
     const isWithdrawal = end.loop?.some((hostname) => this.isConverging(hostname, ip))
-    // Only the main loopback of a node is followed across a gap.
+    // Only the main loopback of a node is followed across a gap, as a target and as a source.
     const isBeyondGap = isHandedOver(stop) && !isLearned
     // Servers may all answer for one subnet.
     const isShared = stop.reason.code === 'taken-locally'
     const mayBeIntended =
       isMissingRoute(stop) || isFilterDrop(stop) || isWithdrawal || isBeyondGap || isShared
-    return mayBeIntended || !hostRouted ? certain : hostRouted.clone().addAll(certain)
+    if (mayBeIntended || !hostRouted) return certain
+    const followed = isHandedOver(stop) ? this.group.select('all', () => true) : hostRouted
+    return hostRouted.intersect(followed).addAll(certain)
   }
 
   /** A pair works only if its reply passes too. Returns the sources whose replies do not. */

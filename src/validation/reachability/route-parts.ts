@@ -16,7 +16,7 @@ import { findPaths } from '../../network/graph/path-model.ts'
 import { memoizeByIdentity } from '../../network/memo/identity-cache.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { formatVrfSuffix } from '../../tables/core/event-builder.ts'
-import { containsSubnet, parsePrefix } from '../../text/net/ip.ts'
+import { containsSubnet, isInSubnet, parsePrefix } from '../../text/net/ip.ts'
 import type { FindingPart, TestFinding } from '../engine/types.ts'
 import { createTally } from './forwarding-paths.ts'
 import { type AttachedHost, evaluateGateways } from './gateways.ts'
@@ -97,9 +97,10 @@ function toLoss(problems: readonly RouteProblem[], snapshot: NetworkState): Traf
   const loss = { from, to: listDistinct(problems.flatMap((problem) => problem.origins)) }
   if (prefix.isHost && origins.length > 0) return loss
   const hosts = listHosts(snapshot).filter(({ ip }) => getIpVersion(ip) === prefix.version)
+  // A host needs no route of its gateway for a part of its own subnet.
   const pairs = hosts.flatMap(({ hostname, gateways, subnetText }) =>
     gateways.flatMap((one) =>
-      one.vrf === vrf && subnetText !== prefix.text ? { ...one, sender: hostname } : [],
+      one.vrf === vrf && !isInSubnet(subnetText, prefix.text) ? { ...one, sender: hostname } : [],
     ),
   )
   const byGateway = Map.groupBy(pairs, ({ hostname }) => hostname)

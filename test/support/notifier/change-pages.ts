@@ -4,7 +4,7 @@ import { AlertPipeline } from './alert-pipeline.ts'
 /** A pipeline that also follows the tables that hosts without an agent and packet filters are read from. */
 export function createPipeline(network: FakeNetwork): AlertPipeline {
   const pipeline = new AlertPipeline(network)
-  pipeline.tables = [...pipeline.tables, 'neighbor', 'neighbor-state', 'mac', 'rule', 'ruleset']
+  pipeline.tables = [...pipeline.tables, 'neighbor', 'neighbor-state', 'mac', 'rule', 'ruleset', 'vxlan']
   return pipeline
 }
 

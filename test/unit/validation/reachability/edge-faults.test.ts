@@ -1,0 +1,119 @@
+import { describe, expect, it } from 'vitest'
+import { loadReachability } from '../../../../src/query/checks/baseline-handler.ts'
+import { expectedRoutesTest } from '../../../../src/validation/reachability/expected-routes.ts'
+import { listNumbers, listSides, runCheck } from '../../../support/limits.ts'
+import { listPages } from '../../../support/notifier/change-pages.ts'
+import { attachHost, createEdgeNetwork, createSites, DB } from '../../../support/query/edge-network.ts'
+import { linkLocal } from '../../../support/query/fake-network.ts'
+import { NOW } from '../../../support/query/fake-reader.ts'
+import { putChain } from '../../../support/query/fake-rulesets.ts'
+import { centralGateway, getMac } from '../../query/trace/helpers.ts'
+
+const STATIC = { protocol: 'static' }
+
+const evaluate = async (network) => (await runCheck(network, 'reachability')).outcome
+
+describe('a TTL filter for a sender without an agent', () => {
+  // With the usual TTL, its packets have 61 left in that chain.
+  const filter = (network, ttl) =>
+    putChain(network, 'leaf01', 'forward', [`ip saddr ${DB.ip} ip ttl < ${ttl} drop`])
+
+  it('warns if it drops the usual TTL', async () => {
+    expect(await listPages(createEdgeNetwork, (network) => filter(network, 62))).toEqual([
+      expect.stringMatching(/^WARNING cannot verify 172.16.10.50 to server01/),
+    ])
+  })
+
+  it('is no fault if it passes the usual TTL, or has always been there', async () => {
+    expect(await evaluate(filter(await createEdgeNetwork().learn(), 61))).toBe('passed')
+    expect(await evaluate(await filter(createEdgeNetwork(), 62).learn())).toBe('passed')
+  })
+})
+
+it.for([
+  ['10.77.0.1/32', 'passed'],
+  ['10.77.0.0/24', 'failed'],
+])(
+  'a TTL that only lasts to the router without an agent makes its prefix %s %s',
+  async ([prefix, outcome]) => {
+    const network = createSites(1).drop(
+      'route',
+      ({ hostname, row }) => hostname === 'r1' && row.prefix === '0.0.0.0/0',
+    )
+    await network.route('r1', prefix, ['10.0.1.1: swp1'], STATIC).learn()
+    expect(await evaluate(network.settings('h1', 'eth1', { ipv4Ttl: 2 }))).toBe(outcome)
+  },
+)
+
+describe('a host without an agent whose frames no longer cross VXLAN to its gateway', () => {
+  function createNetwork() {
+    const network = centralGateway()
+    // The other hosts in that VLAN have an agent, and would show the fault by themselves.
+    network.drop('address', ({ hostname }) => hostname === 'server01')
+    network.link('leaf01', 'swp7', { master: 'bridge', vlans: ['10'], pvid: 10 })
+    return network
+      .learned('leaf01', DB.mac, 'swp7')
+      .learned('leaf02', DB.mac, 'vni10', { vtep: '10.0.0.11', remote: true })
+      .neighbor('leaf02', 'vlan10', DB.ip, DB.mac)
+  }
+
+  function forgetGateway(network) {
+    const mac = getMac(network, 'leaf02', 'vlan10')
+    const isVni = ({ hostname, row }) => hostname === 'leaf01' && row.vni === 10
+    const { row } = network.rows('vxlan').find(isVni)
+    return network
+      .drop('mac', (entry) => entry.hostname === 'leaf01' && entry.row.macAddress === mac)
+      .drop('vxlan', isVni)
+      .put('vxlan', 'leaf01', { ...row, replicationList: [] })
+  }
+
+  it('is cut off, although the frames of the gateway arrive', async () => {
+    const { reasons } = await runCheck(forgetGateway(await createNetwork().learn()), 'reachability')
+    expect(reasons).toContainEqual(expect.stringMatching(/^on the return path, leaf01 bridge: unknown MAC/))
+  })
+
+  it('is in the one page of that fault', async () => {
+    expect(await listPages(createNetwork, forgetGateway)).toEqual([
+      expect.stringMatching(/^CRITICAL 172.16.10.50 .* is unreachable/),
+    ])
+  })
+})
+
+describe('a subnet that is withdrawn when its only port loses the carrier', () => {
+  const SUBNET = '172.16.10.0/24'
+
+  /** @param macs of the hosts behind the port, besides one with a local address */
+  async function switchOff(macs) {
+    const network = createEdgeNetwork()
+    for (const [i, mac] of macs.entries()) attachHost(network, { ip: `172.16.10.${60 + i}`, mac })
+    await network.route('spine01', SUBNET, [`${linkLocal('leaf02', 'swp51')}: swp2`]).learn()
+    network.drop('route', ({ row }) => row.prefix === SUBNET)
+    return evaluate(network.change('leaf02', 'swp7', { state: 'down' }))
+  }
+
+  it('goes with a machine and its few guests, and is lost with more', async () => {
+    const listMacs = (count) => listNumbers(count).map((n) => `02:42:00:00:00:0${n}`)
+    const outcomes = listSides('MAX_GUESTS').map((count) => switchOff(listMacs(count)))
+    expect(await Promise.all(outcomes)).toEqual(['passed', 'failed'])
+  })
+
+  it('is lost with two machines behind a switch', async () => {
+    expect(await switchOff(['00:1b:21:00:00:01', '00:1b:21:00:00:02'])).toBe('failed')
+  })
+})
+
+it('a blackhole for one host on its gateway does not cut off the others in its subnet', async () => {
+  const create = () =>
+    attachHost(createEdgeNetwork(), { ip: '172.16.10.60', mac: '02:99:00:00:00:60' }, 'swp8').route(
+      'spine01',
+      '172.16.10.0/24',
+      [`${linkLocal('leaf02', 'swp51')}: swp2`],
+    )
+  const network = (await create().learn()).route('leaf02', `${DB.ip}/32`, [], {
+    ...STATIC,
+    type: 'blackhole',
+  })
+  const snapshot = await loadReachability({ store: network.reader() }, NOW)
+  const [finding] = expectedRoutesTest.createEvaluator(snapshot)('leaf02').findings
+  expect(finding.listParts()[0].diagnosis.loss.senders).toEqual({ leaf02: ['server02'] })
+})
