@@ -20,7 +20,6 @@ import {
 } from '../../text/net/ip.ts'
 import { memoizeText } from '../../text/text-cache.ts'
 import { getIpVersion } from '../forwarding/packet.ts'
-import { memoizeByIdentity } from '../memo/identity-cache.ts'
 import { memoizeByHost } from '../state/host-memo.ts'
 import type { NetworkState } from '../state/network-state.ts'
 import { isNodeLoopback } from '../state/polled-nodes.ts'
@@ -103,15 +102,6 @@ export function findSubnetOwners(snapshot: NetworkState): ReadonlyMap<string, re
 /** Returns the addresses from which routers send. */
 export const listRouterSources = ({ routers }: Endpoints, version: 4 | 6): RouterEndpoint[] =>
   routers.filter(({ ip, isPrimary, vnis }) => getIpVersion(ip) === version && (isPrimary || vnis.length > 0))
-
-/** Returns `<hostname> <IP version>` for each main loopback. */
-const listLoopbackOwners = memoizeByIdentity(({ routers }: Endpoints): ReadonlySet<string> => {
-  const primaries = routers.filter(({ isPrimary }) => isPrimary)
-  return new Set(primaries.map(({ hostname, ip }) => `${hostname} ${getIpVersion(ip)}`))
-})
-
-export const hasLoopback = (endpoints: Endpoints, { hostname, subnet }: HostEndpoint): boolean =>
-  listLoopbackOwners(endpoints).has(`${hostname} ${subnet.version}`)
 
 export const listInterfaceSubnets = (snapshot: NetworkState, hostname: string, name: string): string[] =>
   snapshot

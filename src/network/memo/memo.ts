@@ -141,7 +141,7 @@ export class Memo<T> extends Input {
 /** A result that is computed once. The first change of something that it has read pushes it to a queue. */
 export class Subscription<T> implements Subscriber {
   readonly value: T
-  private readonly inputs: readonly Input[]
+  private readonly inputs: Input[]
   private readonly outdated: T[]
 
   constructor(compute: () => T, outdated: T[]) {
@@ -158,6 +158,6 @@ export class Subscription<T> implements Subscriber {
   }
 
   cancel(): void {
-    for (const input of this.inputs) input.unsubscribe(this)
+    for (const input of this.inputs.splice(0)) input.unsubscribe(this)
   }
 }

@@ -1,9 +1,9 @@
 import { type DestinationKey, toHostKey } from '../../network/expectations/baseline-keys.ts'
 import { getIpVersion } from '../../network/forwarding/packet.ts'
 import { toDrop } from '../../network/forwarding/path-outcomes.ts'
-import { type FlowEndpoint, type HostEndpoint, hasLoopback } from '../../network/graph/endpoints.ts'
+import type { Endpoints, FlowEndpoint, HostEndpoint } from '../../network/graph/endpoints.ts'
 import type { NetworkPaths } from '../../network/graph/path-model.ts'
-import { IdentityCache } from '../../network/memo/identity-cache.ts'
+import { IdentityCache, memoizeByIdentity } from '../../network/memo/identity-cache.ts'
 import { memoizeByHost } from '../../network/state/host-memo.ts'
 import { toListItems } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'
@@ -27,13 +27,19 @@ type GatewayContext = NetworkPaths & Pick<PairContext, 'snapshot' | 'baseline' |
 export const toEndpointKey = (host: HostEndpoint): DestinationKey<'host'> =>
   toHostKey(host.hostname, host.interface, host.subnetText)
 
+/** Returns `<hostname> <IP version>` for each main loopback. */
+const listLoopbackOwners = memoizeByIdentity(({ routers }: Endpoints): ReadonlySet<string> => {
+  const primaries = routers.filter(({ isPrimary }) => isPrimary)
+  return new Set(primaries.map(({ hostname, ip }) => `${hostname} ${getIpVersion(ip)}`))
+})
+
 /** False for a management port, and for the links of a router that has a loopback. */
 export function standsForNode(
   { endpoints }: GatewayContext,
   host: HostEndpoint & Partial<AttachedHost>,
 ): boolean {
   const isManagement = isManagementPort(host.interface) && host.tenant === undefined
-  return !isManagement && !hasLoopback(endpoints, host)
+  return !isManagement && !listLoopbackOwners(endpoints).has(`${host.hostname} ${host.subnet.version}`)
 }
 
 /**

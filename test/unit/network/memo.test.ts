@@ -92,3 +92,15 @@ test('a named input lasts as long as its last subscriber', () => {
   expect(outdated).toHaveLength(1)
   expect(owners).toEqual(new NamedInputs())
 })
+
+test('canceling an outdated subscription leaves a newer one of the same name alone', () => {
+  const owners = new NamedInputs()
+  const outdated = []
+  const subscribe = () => new Subscription(() => owners.markRead('10.1.2.7'), outdated)
+  const first = subscribe()
+  owners.markChanged('10.1.2.7')
+  subscribe()
+  first.cancel()
+  owners.markChanged('10.1.2.7')
+  expect(outdated).toHaveLength(2)
+})
