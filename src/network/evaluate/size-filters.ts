@@ -11,7 +11,7 @@ import { type FlowEndpoint, getEndpointName, type HostEndpoint } from '../graph/
 import { toPacketKind } from '../graph/packet-kinds.ts'
 import { SourceSet } from '../graph/source-set.ts'
 import type { EvaluationContext } from './context.ts'
-import type { Sender } from './expectation.ts'
+import type { Sender, SenderList } from './expectation.ts'
 import { classifyAddresses, evaluatePaths, uniteSources } from './one-way.ts'
 import { getEndpointMtu, SegmentTracer, type SizeGap } from './tcp-segments.ts'
 
@@ -36,10 +36,18 @@ export function evaluateSizeFilters(
 ): SizeFilterResult {
   const own = endpoints.filter(({ ip }) => getIpVersion(ip) === version)
   const mtus = own.map((endpoint) => getEndpointMtu(context.network, endpoint))
+  const senders = { list: context.graphs.getSourceList(own, version), endpoints: own }
+  const outside = SourceSet.of(own, ({ isOutside }) => isOutside === true)
   const result: SizeFilterResult = { drops: [], gaps: [] }
   for (const size of new Set(mtus)) {
-    const sources = SourceSet.of(mtus, (mtu) => mtu >= size)
-    for (const drop of compareSizes(context, own, version, size, sources)) confirmDrop(context, drop, result)
+    const capable = SourceSet.of(mtus, (mtu) => mtu >= size)
+    const inside = capable.subtract(outside)
+    // The packets between two outside ends need not enter the network.
+    const drops = [
+      ...compareSizes(context, senders, size, capable, inside),
+      ...compareSizes(context, senders, size, inside, capable.intersect(outside)),
+    ]
+    for (const drop of drops) confirmDrop(context, drop, result)
   }
   return result
 }
@@ -89,27 +97,24 @@ function findPair(
   return undefined
 }
 
-/** @param sources the endpoints that send and receive packets of this size */
 function compareSizes(
   context: EvaluationContext,
-  own: readonly Sender[],
-  version: 4 | 6,
+  senders: SenderList & { readonly endpoints: readonly Sender[] },
   size: number,
   sources: SourceSet,
+  receivers: SourceSet,
 ): SizeDrop[] {
-  const list = context.graphs.getSourceList(own, version)
-  const senders = { list, endpoints: own }
+  const own: readonly Sender[] = senders.endpoints
   const small = { senders, sources, kind: SMALL_SEGMENT }
   const full = { senders, sources, kind: toPacketKind({ protocol: 'tcp', message: 'data', size }, true) }
   const addresses = own
-    .filter((_, i) => sources.has(i))
+    .filter((_, i) => receivers.has(i))
     .map((endpoint) => ({
       endpoint,
       ip: endpoint.ip,
       owners: [getEndpointName(endpoint)],
       isOutside: endpoint.isOutside,
     }))
-  const outside = SourceSet.of(own, ({ isOutside }) => isOutside === true)
   return classifyAddresses(context, full, addresses).flatMap((alike) => {
     const drops = evaluatePaths(context, full, alike).filter(
       ({ end }) => end.stop && isFilterDrop(end.stop) && !end.needsRequest,
@@ -118,8 +123,6 @@ function compareSizes(
     return classifyAddresses(context, small, alike.members).flatMap((part) => {
       const paths = evaluatePaths(context, small, part).filter(({ end }) => !end.needsRequest)
       const working = uniteSources(paths, 'delivered').subtract(uniteSources(paths, 'dropped'))
-      // The packets between two outside ends need not enter the network.
-      if (part.members[0]!.isOutside) working.removeAll(outside)
       const targets = part.members.map(({ endpoint }) => endpoint)
       return drops.flatMap(({ end, sources: dropped }) => {
         const lost = dropped.intersect(working).list()

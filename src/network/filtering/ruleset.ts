@@ -39,9 +39,8 @@ export interface Ruleset {
   readonly altersConnections: boolean
   /** True if a rule looks up the route back to the source. */
   readonly readsRoutes: boolean
-  readonly readsSizes: boolean
-  /** The addresses and prefixes in the rules that read a packet's size. */
-  readonly sizedAddresses: readonly string[]
+  /** For each rule that may read the size of a TCP segment, the addresses and prefixes that it names. */
+  readonly sizeRules: readonly (readonly string[])[]
   readonly ttlSetters: readonly SideEffect[]
   readonly clamps: readonly MssClamp[]
   /** No rule tells apart two ports that lie between the same bounds. */
@@ -128,7 +127,7 @@ export function compileRuleset(rows: readonly Row[], digest = ''): Ruleset {
   const texts = rows.flatMap(({ entries }) => toListItems(entries))
   const mentions = (pattern: RegExp) => texts.some((text) => pattern.test(text))
   const addressBounds = listAddressBounds(texts)
-  const sized = texts.filter((text) => SIZE_MATCH.test(text))
+  const sized = texts.filter((text) => SIZE_MATCH.test(text) && !OTHER_PROTOCOL_MATCH.test(text))
   return {
     addressBounds,
     listAllowedBounds: () => listAllowedBounds(rows),
@@ -141,8 +140,10 @@ export function compileRuleset(rows: readonly Row[], digest = ''): Ruleset {
     setsMarks: mentions(/mark/i) || rows.some((row) => isChain(row) && row.entries === null),
     altersConnections: mentions(/notrack|ct mark set|-j CONNMARK/i),
     readsRoutes: mentions(/fib saddr .*oif|-m rpfilter/),
-    readsSizes: sized.length > 0,
-    sizedAddresses: [...listMatchedAddresses(sized, 's'), ...listMatchedAddresses(sized, 'd')],
+    sizeRules: sized.map((text) => [
+      ...listMatchedAddresses([text], 's'),
+      ...listMatchedAddresses([text], 'd'),
+    ]),
     ttlSetters,
     clamps,
     listPortBounds: () => listPortBounds(texts),
@@ -152,6 +153,10 @@ export function compileRuleset(rows: readonly Row[], digest = ''): Ruleset {
 }
 
 export const SIZE_MATCH = /\blength /
+
+/** A match that only UDP or ICMP meets. `reject with icmp type` is none. */
+const OTHER_PROTOCOL_MATCH =
+  /\budp (?:[sd]port|length) |(?<!with )\bicmp(?:v6)? type |(?<!! )-p (?:udp|icmp|ipv6-icmp) /
 
 /** Takes every number that is no part of a name or of an IPv4 prefix for a port. */
 export function listPortBounds(texts: readonly string[]): number[] {

@@ -95,7 +95,7 @@ function evaluateSizes(
   const baseline = Baseline.of(snapshot.baseline)
   const agentless = recallAgentless(paths, baseline)
   const context = new EvaluationContext(snapshot, paths, agentless.gateways, hasTime)
-  const readsSizes = graphs.nodes.facts.values().some(({ ruleset }) => ruleset?.readsSizes)
+  const readsSizes = graphs.nodes.facts.values().some(({ ruleset }) => ruleset?.sizeRules.length)
   const ends = readsSizes
     ? listTransferEnds(paths, listAgentlessEndpoints(snapshot, paths, agentless))
     : undefined

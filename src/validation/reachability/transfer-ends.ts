@@ -3,7 +3,7 @@ import type { AgentlessEndpoint } from '../../network/expectations/agentless-end
 import { findOutsidePrefix } from '../../network/expectations/outside-prefixes.ts'
 import { getExampleAddress } from '../../network/expectations/route-paths.ts'
 import type { NetworkPaths } from '../../network/graph/path-model.ts'
-import { parsePrefix } from '../../text/net/ip.ts'
+import { isLinkLocal, isRoutable, parsePrefix } from '../../text/net/ip.ts'
 
 /** Lists the addresses between which a filter by length must pass TCP transfers. */
 export function listTransferEnds(paths: NetworkPaths, agentless: readonly AgentlessEndpoint[]): Sender[] {
@@ -24,11 +24,16 @@ function listFilteredParts(
   { network, graphs }: NetworkPaths,
   agentless: readonly AgentlessEndpoint[],
 ): Sender[] {
-  const names = new Set(graphs.nodes.facts.values().flatMap(({ ruleset }) => ruleset?.sizedAddresses ?? []))
-  return [...names].sort().flatMap((name) => {
+  const listEntries = (name: string): Sender[] => {
     const part = parsePrefix(name)
-    const whole = part && findOutsidePrefix(network, agentless, name)
-    if (!whole) return []
-    return whole.entries.map((entry) => ({ ...entry, ip: getExampleAddress(part), name, isOutside: true }))
-  })
+    if (!part || !isRoutable(part) || isLinkLocal(name)) return []
+    const entries = findOutsidePrefix(network, agentless, name)?.entries ?? []
+    return entries.map((entry) => ({ ...entry, ip: getExampleAddress(part), name, isOutside: true }))
+  }
+  const rulesets = new Set(graphs.nodes.facts.values().map(({ ruleset }) => ruleset))
+  // A rule treats all the addresses of its list alike, so the first outside stands for them.
+  const names = [...rulesets]
+    .flatMap((ruleset) => ruleset?.sizeRules ?? [])
+    .flatMap((listed) => listed.find((name) => listEntries(name).length > 0) ?? [])
+  return [...new Set(names)].sort().flatMap(listEntries)
 }

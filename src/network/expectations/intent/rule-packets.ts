@@ -44,7 +44,7 @@ export class PacketSampler {
     this.policyTexts = [...texts].filter((text) => /ipproto|port/.test(text))
     this.routesByPacket = this.policyTexts.length > 0
     this.rulesets = [...new Set([...graphs.nodes.facts.values()].flatMap(({ ruleset }) => ruleset ?? []))]
-    this.readsSizes = this.rulesets.some(({ readsSizes }) => readsSizes)
+    this.readsSizes = this.rulesets.some(({ sizeRules }) => sizeRules.length > 0)
   }
 
   /** The caller must stop at `MAX_PORT_SAMPLES`. */

@@ -1,6 +1,7 @@
 import { describe, expect, it, vi } from 'vitest'
 import { SegmentTracer } from '../../../../src/network/evaluate/tcp-segments.ts'
 import { BaselineLearner } from '../../../../src/network/expectations/baseline-learner.ts'
+import { Flow } from '../../../../src/network/graph/flow.ts'
 import { loadReachability } from '../../../../src/query/checks/baseline-handler.ts'
 import { planLearning } from '../../../../src/validation/monitor/baseline-edits.ts'
 import { largePacketsTest } from '../../../../src/validation/reachability/large-packets.ts'
@@ -331,6 +332,11 @@ describe('a filter that reads the size', () => {
       [['iifname "swp9" meta length > 1000 drop'], 1],
       [['ip daddr 198.51.100.7 meta length > 1000 drop'], 1],
       [['ip saddr 198.51.100.0/24 meta length > 1000 drop'], 1],
+      [
+        ['ip daddr { 192.168.77.7, 198.51.100.7 } meta length > 1000 reject with icmp type host-unreachable'],
+        1,
+      ],
+      [['ip daddr 224.0.0.0/4 meta length > 1000 drop'], 0],
       [['ip daddr 192.168.77.7 meta length > 1000 drop'], 0],
       [['oifname "swp9" meta length > 1500 drop'], 0],
       [['tcp flags syn tcp option maxseg size set 1452', 'oifname "swp9" meta length > 1492 drop'], 0],
@@ -339,6 +345,21 @@ describe('a filter that reads the size', () => {
       const network = await createEdgeNetwork({ hasNat }).learn()
       expect(await listReasons(filter(network, ...rules))).toHaveLength(count)
     })
+  })
+
+  it('with a long list of outside addresses costs no more than with one', async () => {
+    const countWalks = async (count) => {
+      const list = listNumbers(count).map((n) => `198.51.100.${2 * n}`)
+      const network = filter(
+        await createEdgeNetwork().learn(),
+        `ip daddr { ${list.join(', ')} } meta length > 1000 drop`,
+      )
+      const snapshot = await loadReachability({ store: network.reader() }, NOW)
+      using run = vi.spyOn(Flow.prototype, 'run')
+      expect(largePacketsTest.createEvaluator(snapshot)('leaf02').findings).toHaveLength(1)
+      return run.mock.calls.length
+    }
+    expect(await countWalks(100)).toBe(await countWalks(1))
   })
 
   it('is found in front of a host without an agent', async () => {
