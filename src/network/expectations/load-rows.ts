@@ -6,7 +6,7 @@ import { wireguardTable } from '../../tables/l3/wireguard.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { containsSubnet, parsePrefix } from '../../text/net/ip.ts'
 import { memoizeText } from '../../text/text-cache.ts'
-import { findAnsweringMac } from '../forwarding/polled-switch.ts'
+import { listGatewayMacs } from '../forwarding/host-access.ts'
 import { findEndpoints, findSubnetOwners } from '../graph/endpoints.ts'
 import { viewLoadedNetwork } from '../graph/loaded-network.ts'
 import { BridgedMacLister, NextHopLister } from '../graph/next-hop-terms.ts'
@@ -141,7 +141,7 @@ async function loadSelection(
     .flatMap(({ gateways, ports }) =>
       gateways.filter((one) => ports.some(({ hostname }) => hostname !== one.hostname)),
     )
-    .flatMap((gateway) => findAnsweringMac(network, gateway) ?? [])
+    .flatMap((gateway) => listGatewayMacs(network, gateway))
   const further = new Set([...routerMacs, ...gatewayMacs, ...remembered.map(({ mac }) => mac!)])
   const macs = further.size > 0 ? bridged.union(further) : bridged
   const bridges = hostnames.filter((name) => small.findRows(linkTable, name, 'type', 'bridge').length > 0)

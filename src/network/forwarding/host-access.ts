@@ -1,6 +1,7 @@
 /** The way from a remembered host's port to its gateway, which may fail while the way back works. */
 
 import { macTable } from '../../tables/l2/mac.ts'
+import { linkTable } from '../../tables/link/link.ts'
 import { formatPort, type PortRef } from '../cabling/ports.ts'
 import { findIngressPoints } from './agentless-source.ts'
 import type { ForwardingView } from './forwarding-view.ts'
@@ -30,6 +31,15 @@ export function* sendToGateway(
   const entry = entries.find(({ egressPort }) => egressPort === link.name)
   if (!entry || host.gateways.some((gateway) => gateway.hostname === hostname)) return
   const tag = typeof entry.vlan === 'number' && entry.vlan !== link.pvid ? entry.vlan : null
-  for (const mac of new Set(host.gateways.flatMap((gateway) => findAnsweringMac(network, gateway) ?? [])))
+  for (const mac of new Set(host.gateways.flatMap((gateway) => listGatewayMacs(network, gateway))))
     yield* sender.inject(link, tag, { mac, source: host.mac }, startPath(hostname))
+}
+
+/** A host may send to the interface itself, or to a virtual gateway on top of it. */
+export function listGatewayMacs(network: ForwardingView, gateway: PortRef): string[] {
+  const virtual = network
+    .findRows(linkTable, gateway.hostname, 'parent', gateway.interface)
+    .filter(({ type }) => type === 'macvlan')
+    .map((row) => ({ ...gateway, interface: String(row.interface) }))
+  return [gateway, ...virtual].flatMap((port) => findAnsweringMac(network, port) ?? [])
 }

@@ -200,15 +200,14 @@ export class CulpritTally {
   private diagnose(flows: readonly FailedFlow[]): Pick<FindingPart, 'interface' | 'diagnosis'> {
     const first = flows[0]!
     const { stop } = first.end
-    const endpoints = findEndpoints(this.snapshot)
-    const unused = flows.every((flow) => isLinkAddressLoss(endpoints, flow)) && { receivers: [] }
+    const unused = flows.every((flow) => isLinkAddressLoss(this.snapshot, flow)) && { receivers: [] }
     if (!isGap(stop, this.snapshot)) {
       const drop = diagnoseDrop(stop)
       const loss = { ...separateEnds(flows, this.snapshot), ...unused }
       return { ...drop, diagnosis: { ...drop.diagnosis, loss } }
     }
     const targets = flows.map((flow) => this.findUnrouted(flow))
-    const anycast = endpoints.routers.filter(({ ip }) => ip === targets[0]!.ip)
+    const anycast = findEndpoints(this.snapshot).routers.filter(({ ip }) => ip === targets[0]!.ip)
     const starts = flows.map(({ end }) => ({ hostname: end.hostname, vrf: getFact(end.stop, 'vrf') }))
     const within = findExpectedPrefix(this.snapshot, starts[0]!, targets[0]!.ip)
     // A frame that no port takes says nothing about the route to its destination.

@@ -4,7 +4,7 @@ import { expectedRoutesTest } from '../../../../src/validation/reachability/expe
 import { listNumbers, listSides, runCheck } from '../../../support/limits.ts'
 import { listPages } from '../../../support/notifier/change-pages.ts'
 import { attachHost, createEdgeNetwork, createSites, DB } from '../../../support/query/edge-network.ts'
-import { linkLocal } from '../../../support/query/fake-network.ts'
+import { FakeNetwork, linkLocal } from '../../../support/query/fake-network.ts'
 import { NOW } from '../../../support/query/fake-reader.ts'
 import { putChain } from '../../../support/query/fake-rulesets.ts'
 import { centralGateway, getMac } from '../../query/trace/helpers.ts'
@@ -72,6 +72,14 @@ describe('a host without an agent whose frames no longer cross VXLAN to its gate
     expect(reasons).toContainEqual(expect.stringMatching(/^on the return path, leaf01 bridge: unknown MAC/))
   })
 
+  it('still reaches a virtual gateway whose MAC address is known', async () => {
+    const network = createNetwork()
+    const mac = network.link('leaf02', 'vlan10-v0', { type: 'macvlan', parent: 'vlan10' })
+    network.put('address', 'leaf02', { address: '172.16.10.254/24', interface: 'vlan10-v0', vrf: 'default' })
+    await network.learned('leaf01', mac, 'vni10', { vtep: '10.0.0.12', remote: true }).learn()
+    expect((await runCheck(forgetGateway(network), 'reachability')).reasons).toEqual([])
+  })
+
   it('is in the one page of that fault', async () => {
     expect(await listPages(createNetwork, forgetGateway)).toEqual([
       expect.stringMatching(/^CRITICAL 172.16.10.50 .* is unreachable/),
@@ -116,4 +124,21 @@ it('a blackhole for one host on its gateway does not cut off the others in its s
   const snapshot = await loadReachability({ store: network.reader() }, NOW)
   const [finding] = expectedRoutesTest.createEvaluator(snapshot)('leaf02').findings
   expect(finding.listParts()[0].diagnosis.loss.senders).toEqual({ leaf02: ['server02'] })
+})
+
+it('a server on a /30 is no router for having an address on its loopback', async () => {
+  const create = () => {
+    const network = new FakeNetwork().node('r1', '10.0.0.1').node('web1', '10.99.0.1').node('web2')
+    for (const n of [1, 2]) {
+      const server = `web${n}`
+      const port = `swp${n}`
+      network.neighbor('r1', port, `10.1.${n}.2`, network.link(server, 'eth1'))
+      network.neighbor(server, 'eth1', `10.1.${n}.1`, network.link('r1', port))
+      network.address('r1', port, `10.1.${n}.1/30`).address(server, 'eth1', `10.1.${n}.2/30`)
+      network.cable('r1', port, server, 'eth1').route(server, '0.0.0.0/0', [`10.1.${n}.1: eth1`], STATIC)
+    }
+    return network
+  }
+  const pages = await listPages(create, (network) => putChain(network, 'r1', 'forward', ['drop']))
+  expect(pages).toEqual([expect.stringMatching(/^CRITICAL .* affects web1/)])
 })
