@@ -20,7 +20,8 @@ export interface NodeFacts {
   /** The addresses on links, of gateways and of containers. They are only pinged. */
   readonly otherAddresses: readonly string[]
   /**
-   * Set for the hosts of a network with an MSS clamp. Those with an agent send `bulk` probes to the others.
+   * Set for the hosts of a network with an MSS clamp. Those with an agent send `bulk` probes to the others,
+   * and to the routers.
    */
   readonly takesBulkProbes?: true
 }

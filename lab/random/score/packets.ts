@@ -16,7 +16,7 @@ import {
 export function listProbes({ nodes }: NetworkFacts, source: NodeFacts): Probe[] {
   const others = source.isOutside ? [] : nodes.filter((node) => node !== source)
   const sendsBulk = source.takesBulkProbes && source.hasAgent
-  const bulkTargets = others.flatMap((node) => (sendsBulk && node.takesBulkProbes ? node.endpoints : []))
+  const bulkTargets = sendsBulk ? others.flatMap(listBulkTargets) : []
   return source.endpoints.flatMap((from) => {
     const toProbes = (kind: string, targets: readonly string[]) =>
       targets.filter((to) => getVersion(to) === getVersion(from)).map((to) => `${kind} ${from} ${to}`)
@@ -27,6 +27,12 @@ export function listProbes({ nodes }: NetworkFacts, source: NodeFacts): Probe[] 
       ...PROBE_KINDS.flatMap((kind) => toProbes(kind, kind === 'bulk' ? bulkTargets : endpoints)),
     ]
   })
+}
+
+/** Of a router, one address on a link in each IP version. */
+function listBulkTargets({ isHost, isOutside, endpoints, otherAddresses }: NodeFacts): readonly string[] {
+  if (isHost) return endpoints
+  return isOutside ? [] : [...Map.groupBy(otherAddresses, getVersion).values()].map(([first]) => first!)
 }
 
 /** Returns undefined if the address is no endpoint. */
@@ -70,7 +76,10 @@ export interface PacketVerdict {
   readonly class: ChangeClass
   /** The probes between endpoints that were answered before, and no longer are. Pings come first. */
   readonly lost: readonly Probe[]
-  /** True if a link's or gateway's address is lost for some, and still answers others. It may page or not. */
+  /**
+   * True if a link's or gateway's address is lost for some and still answers others, or if a container on
+   * another node is cut off. It may page or not.
+   */
   readonly hasSideLoss: boolean
 }
 
@@ -89,8 +98,14 @@ export function classifyChange(
   const rank = (probe: Probe) => PROBE_KINDS.indexOf(parseProbe(probe).kind)
   const lost = all.filter((probe) => findOwner(facts, parseProbe(probe).to)).sort((a, b) => rank(a) - rank(b))
   const answered = facts.nodes.flatMap((node) => listProbes(facts, node)).filter((probe) => !now.has(probe))
-  const alive = new Set(answered.map((probe) => parseProbe(probe).to))
-  const hasSideLoss = all.some((probe) => !lost.includes(probe) && alive.has(parseProbe(probe).to))
+  const alive = new Set(answered.map(parseProbe).flatMap(({ kind, to }) => (kind === 'ping' ? to : [])))
+  const containers = facts.nodes.flatMap((node) =>
+    node.isHost && node.name !== change.node ? node.otherAddresses : [],
+  )
+  const hasSideLoss = all
+    .filter((probe) => !lost.includes(probe))
+    .map(parseProbe)
+    .some(({ to }) => alive.has(to) || containers.includes(to))
   const isWithdrawn = (probe: Probe) => probe.split(' ').some((word) => withdrawn.includes(word))
   const findClass = (): ChangeClass => {
     if (hasLeft && lost.length === 0) return 'harmless'

@@ -142,3 +142,14 @@ test('the right answers behind a router without an agent are counted apart like 
   tally.add({ facts, steps: [] }, { outcomes, changes })
   expect(tally.formatPaging()).toMatch(/packets alerts +1 of 1 \(100.0 %\) +1 of 2 \(50.0 %\)/)
 })
+
+test.for([
+  ['r1', true],
+  ['h1', false],
+])('a change on %s that cuts off the container of h1 is a side loss: %s', ([node, hasSideLoss]) => {
+  const container = '10.8.0.34'
+  const nodes = facts.nodes.with(1, { ...facts.nodes[1], isHost: true, otherAddresses: [container] })
+  const unanswered = [R1, H2].map((from) => `ping ${from} ${container}`)
+  const verdict = classifyChange({ nodes }, { unanswered: [] }, { node }, { unanswered, withdrawn: [] })
+  expect(verdict).toMatchObject({ class: 'harmless', hasSideLoss })
+})
