@@ -66,6 +66,7 @@ function confirmDrop(context: EvaluationContext, drop: SizeDrop, { drops, gaps }
     const [source, target] = pair
     // Without a way back there is no connection.
     if (tracer.traceData(target, source).length === 0) continue
+    if (!tracer.mayChooseAddress(source, target) && !tracer.mayChooseAddress(target, source)) continue
     if (tracer.carriesFullSegments(source, target)) isAnyCarried = true
     else if (tracer.limit !== 'too-many-paths') lost.push({ ...drop, sources, targets })
   }

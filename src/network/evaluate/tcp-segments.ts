@@ -82,6 +82,12 @@ export class SegmentTracer {
     return passing
   }
 
+  /** False if a host would connect from the address of another interface, as to a management port. */
+  mayChooseAddress(from: FlowEndpoint | HostEndpoint, to: FlowEndpoint): boolean {
+    if (isAgentless(from) || !('interface' in from)) return true
+    return this.traceData(from, to).some(({ hops }) => hops[0]!.outRouterIf === from.interface)
+  }
+
   /**
    * False if no port is open from one host to another, if NAT hides one from the other, or if the client
    * would send from the address of another interface.
