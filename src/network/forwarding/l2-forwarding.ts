@@ -124,16 +124,29 @@ export class L2Forwarder {
     else yield* this.transmitOnCable(device, vlan, frame, next)
   }
 
-  /** Without a known far end, the interface is like a port without LLDP. */
   private *transmitOnVxlan(port: TraceInterface, frame: Frame, path: PartialPath): L2Stream {
     const { hostname } = getLastHop(path)
     const vtep = this.tunnels.findFarEnd(hostname, port, frame.mac)
-    if (vtep === undefined) return yield* this.transmitOnCable(port, null, frame, path)
+    if (vtep === undefined) return yield* this.transmitToUnknownVtep(port, frame, path)
     const entered = markVisited(path, toTunnelVisit({ hostname, interface: port.name }))
     if (!entered) return yield markDropped(path, 'tunnel-loop', { hostname, interface: port.name, ip: vtep })
     // A packet that has left the tunnel may enter it again.
     for (const result of this.tunnel(port.name, null, vtep, frame, entered))
       yield result && { ...result, visited: path.visited }
+  }
+
+  /** The interface is like a port without LLDP, unless its outer packets are certain to be dropped. */
+  private *transmitToUnknownVtep(port: TraceInterface, frame: Frame, path: PartialPath): L2Stream {
+    const { hostname } = getLastHop(path)
+    const vtep = this.tunnels.findUnmonitoredEnd(hostname, port)
+    const entered = vtep && markVisited(path, toTunnelVisit({ hostname, interface: port.name }))
+    const drops: TracePath[] = []
+    for (const outer of entered ? this.tunnels.traverse(port.name, null, vtep, entered) : []) {
+      if (!outer) yield undefined
+      else if ('end' in outer && outer.end.verdict === 'dropped') drops.push(outer)
+      else return yield* this.transmitOnCable(port, null, frame, path)
+    }
+    yield* drops.length > 0 ? drops : this.transmitOnCable(port, null, frame, path)
   }
 
   /** Sends a routed packet to another VTEP through an L3 VNI of the current node, which is polled. */

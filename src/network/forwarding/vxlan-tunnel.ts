@@ -1,6 +1,7 @@
 import { vxlanTable } from '../../tables/l2/vxlan.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { linkTable } from '../../tables/link/link.ts'
+import { parsePrefix } from '../../text/net/ip.ts'
 import type { TraceInterface } from '../cabling/ports.ts'
 import type { ForwardingView } from './forwarding-view.ts'
 import type { VniMapping } from './network-tables.ts'
@@ -63,22 +64,32 @@ export class VxlanTunnels {
    */
   findFarEnd(hostname: string, port: TraceInterface, mac: string): string | undefined {
     const { network } = this
-    if (this.isBridged(hostname, port.name)) return undefined
-    if (network.isPolled(hostname) || network.findBlocker(hostname, vxlanTable)) return undefined
-    const mapping = this.findVni(hostname, port.name, null)
-    const [link] = network.findRows(linkTable, hostname, 'interface', port.name)
-    const remotes = mapping?.floodList.length
-      ? mapping.floodList
-      : typeof link?.remote === 'string'
-        ? [link.remote]
-        : []
-    if (!mapping?.listsAllVteps || remotes.length === 0) return undefined
+    const remotes = this.listRemotes(hostname, port)
+    if (remotes.length === 0) return undefined
     const owner = network.findPortsByMac(mac).find((one) => one.hostname !== hostname)
     if (!owner || network.findBlocker(owner.hostname, vxlanTable)) return undefined
     const far = network.vnis(owner.hostname).find((one) => one.interface === owner.interface)
     const isOwners = (ip: string) =>
       ip === far?.vtepIp || network.findPortsByIp(ip).some((one) => one.hostname === owner.hostname)
     return far && remotes.find(isOwners)
+  }
+
+  /** Returns the only remote of a routed VXLAN interface, if no monitored node has that address. */
+  findUnmonitoredEnd(hostname: string, port: TraceInterface): string | undefined {
+    const [remote, further] = this.listRemotes(hostname, port)
+    if (remote === undefined || further !== undefined || !parsePrefix(remote)) return undefined
+    return this.network.mayOwnAddress(remote) ? undefined : remote
+  }
+
+  private listRemotes(hostname: string, port: TraceInterface): readonly string[] {
+    const { network } = this
+    if (this.isBridged(hostname, port.name)) return []
+    if (network.isPolled(hostname) || network.findBlocker(hostname, vxlanTable)) return []
+    const mapping = this.findVni(hostname, port.name, null)
+    if (!mapping?.listsAllVteps) return []
+    if (mapping.floodList.length > 0) return mapping.floodList
+    const [link] = network.findRows(linkTable, hostname, 'interface', port.name)
+    return typeof link?.remote === 'string' ? [link.remote] : []
   }
 
   private isBridged(hostname: string, name: string): boolean {
