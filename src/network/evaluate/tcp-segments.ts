@@ -153,8 +153,11 @@ function getAnnouncedSize(
       .getFilter(hostname)
       ?.listClamps({ at, egress: { interface: outRouterIf ?? '' } }, syn)
     // The kernel takes the smaller MTU of the routes to both ends.
+    const [back] = network.getRoutes(hostname)?.lookUp(at.vrf, from.ip)?.action.nextHops ?? []
+    const backMtu = back?.mtu ?? network.findInterface({ hostname, interface: back?.interface ?? '' })?.mtu
+    const routeMtu = Math.min(mtu ?? 0, backMtu ?? Infinity)
     return (clamps ?? []).map(({ mss }) =>
-      mss === undefined ? (mtu ?? 0) : mss + HEADER_BYTES[getIpVersion(to.ip)],
+      mss === undefined ? routeMtu : mss + HEADER_BYTES[getIpVersion(to.ip)],
     )
   })
   return Math.min(getSendingMtu(network, path, from), ...limits)

@@ -73,6 +73,12 @@ describe('a path that is smaller than its hosts', () => {
     expect(await listReasons(createSites({ forward: [rule] }))).toHaveLength(count)
   })
 
+  it('is saved by a clamp on the end of the tunnel that has the smaller MTU', async () => {
+    const network = createSites().change('site1', 'tun0', { mtu: 1300 })
+    expect(await listReasons(putChain(network, 'site2', 'forward', [CLAMP]))).toHaveLength(1)
+    expect(await listReasons(putChain(network, 'site1', 'forward', [CLAMP]))).toEqual([])
+  })
+
   it('is saved by a clamp on the router whose link is small', async () => {
     const network = putChain(leafSpine(), 'server01', 'input', [NO_ERRORS])
     for (const n of [1, 2])
