@@ -101,7 +101,7 @@ export class ReplyTracer {
     const end = accessPorts && this.context.graphs.hops.findAccessDrop(ip, accessPorts)
     if (!end) return []
     const sources = uniteSources(requests, 'delivered')
-    return narrow({ verdict: 'dropped', end, sources, replier: 0 }, sources)
+    return narrow({ verdict: end.stop.verdict, end, sources, replier: 0 }, sources)
   }
 
   private trace(

@@ -12,6 +12,7 @@ import { BRIDGE_TYPES } from '../forwarding/bridge-ports.ts'
 import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import { MAX_REENTRIES } from '../forwarding/gaps.ts'
 import { getIpVersion } from '../forwarding/packet.ts'
+import { findRenumberedGateway, listGatewayIps } from '../forwarding/renumbered-gateway.ts'
 import type { RoutePrefix } from '../forwarding/route-registry.ts'
 import { findSubnetOwners, listInterfaceSubnets } from '../graph/endpoints.ts'
 import type { NetworkPaths } from '../graph/path-model.ts'
@@ -24,7 +25,7 @@ import {
   recallAgentless,
 } from './agentless-endpoints.ts'
 import type { Baseline } from './baseline.ts'
-import { toAgentlessKey, toGatewayKey, toOutsideKey, toTableKey } from './baseline-keys.ts'
+import { toAgentlessKey, toGatewayKey, toOutsideKey, toPlainSource, toTableKey } from './baseline-keys.ts'
 import type { Observations } from './baseline-learner.ts'
 import { HostCensus } from './host-census.ts'
 import { HostPortMemory } from './host-ports.ts'
@@ -62,10 +63,15 @@ export function observeAgentless(
         (place.isSticky ||
           place.attachment.gateways.some((port) => getEntryState(network, port, ip) === 'permanent')) &&
         !isAccepted(baseline, key, earlier)
+      const isStranded =
+        earlier && findRenumberedGateway(network, earlier) && hasRoutedSources(baseline, key, earlier)
       const isVague = earlier?.mac === place.attachment.mac && place.isVague
       // An authenticator pins the hosts that it lets in.
       const attachment = { ...earlier!, isLocked: place.attachment.isLocked ?? earlier?.isLocked }
-      places.set(key, isPinned || isVague ? { ...places.get(key)!, attachment, isAbsent: false } : place)
+      places.set(
+        key,
+        isPinned || isStranded || isVague ? { ...places.get(key)!, attachment, isAbsent: false } : place,
+      )
     }
   const used = new Set(
     network.routes.registry.actions.flatMap((action) => action?.nextHops.map((hop) => hop?.gateway)),
@@ -122,6 +128,19 @@ const isAccepted = (baseline: Baseline, key: AgentlessKey, { subnet = '' }: Atta
     .values()
     .every((one) => typeof one !== 'string' && one.kind === 'endpoint' && isInSubnet(subnet, one.ip))
 
+/** False once an operator has accepted the loss of all its paths through its gateway. */
+function hasRoutedSources(baseline: Baseline, key: AgentlessKey, { subnet = '' }: Attachment): boolean {
+  return baseline
+    .getSources(key)
+    .values()
+    .map(toPlainSource)
+    .some((one) => {
+      if (typeof one === 'string') return true
+      if (one.kind === 'endpoint') return !isInSubnet(subnet, one.ip)
+      return one.kind !== 'host' || one.subnet !== subnet
+    })
+}
+
 const getEntryState = (network: ForwardingView, { hostname, interface: name }: PortRef, ip: string) =>
   network.findRows(neighborStateTable, hostname, 'ipAddress', ip).find((row) => row.interface === name)?.state
 
@@ -160,7 +179,8 @@ function locateHost(snapshot: NetworkState, { network, endpoints }: NetworkPaths
     const locks = ports.map((port) => network.settings.get(port.hostname, port.interface).locked)
     const isLocked = locks.every((lock) => typeof lock === 'boolean') ? locks.includes(true) : undefined
     const isCabled = !ports.some((port) => isGuestPort(snapshot, port)) || undefined
-    const attachment = { mac, subnet, ports, gateways, isLocked, isCabled }
+    const gatewayIps = listGatewayIps(network, { gateways, subnet })
+    const attachment = { mac, subnet, ports, gateways, isLocked, isCabled, gatewayIps }
     return [[toAgentlessKey(vrf, ip), { attachment, origins, isVague, isSticky: edge?.isSticky }] as const]
   })
 }

@@ -76,6 +76,7 @@ const attachmentSchema = z.object({
   gateways: portsSchema,
   isLocked: z.boolean().optional(),
   isCabled: z.boolean().optional(),
+  gatewayIps: z.array(z.string()).optional(),
   exits: portsSchema.optional(),
   isLearned: z.boolean().optional(),
   isBounded: z.boolean().optional(),

@@ -18,6 +18,7 @@ import {
   pathWarnings,
   untraceableReasons,
 } from './path-outcomes.ts'
+import { findRenumberedGateway } from './renumbered-gateway.ts'
 
 /** @param path starts at the node of the ingress */
 export function* sendFromHost(
@@ -38,15 +39,16 @@ export function* sendFromHost(
   )
   const subnets = addresses.map(({ subnet }) => subnet)
   // A host keeps its subnet when its gateway loses that address.
-  const remembered = network
-    .recall(source)
-    .listHosts(source)
-    .flatMap(({ subnet }) => subnet ?? [])
+  const hosts = network.recall(source).listHosts(source)
+  const remembered = hosts.flatMap(({ subnet }) => subnet ?? [])
   const isLocal = [...subnets, ...remembered].some((subnet) => isInSubnet(subnet, ip))
   if (!isLocal && subnets.length === 0 && remembered.length > 0) {
     const facts = { hostname: ingress.hostname, interface: ingress.interface, ip: source }
     return yield markUntraceable(path, untraceableReasons.create('gateway-gone', facts))
   }
+  const host = hosts.find(({ vrf }) => vrf === ingress.vrf)
+  const renumbered = !isLocal && host && findRenumberedGateway(network, host)
+  if (renumbered) return yield markUntraceable(path, renumbered)
   const resolveGateway = () =>
     addresses.reduce((known, gateway) => filterGatewayResolution(network, gateway, source, known), path)
   if (!gateways && (!isLocal || owners.some(({ hostname }) => hostname === ingress.hostname))) {

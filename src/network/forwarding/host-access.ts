@@ -8,8 +8,9 @@ import type { ForwardingView } from './forwarding-view.ts'
 import type { L2Stream } from './l2-forwarding.ts'
 import type { NextHopSender } from './next-hop.ts'
 import { startPath } from './path.ts'
-import { markDropped } from './path-outcomes.ts'
+import { markDropped, markUntraceable } from './path-outcomes.ts'
 import { findAnsweringMac } from './polled-switch.ts'
+import { findRenumberedGateway } from './renumbered-gateway.ts'
 
 /** Follows a frame of a host without an agent. It yields nothing if the host may no longer be at the port. */
 export function* sendToGateway(
@@ -21,6 +22,8 @@ export function* sendToGateway(
   const { hostname } = port
   const hosts = network.recall(ip).listHosts(ip)
   const host = hosts.find(({ ports }) => ports.some((one) => formatPort(one) === formatPort(port)))
+  const renumbered = host && findRenumberedGateway(network, host)
+  if (renumbered) return yield markUntraceable(startPath(hostname), renumbered)
   const link = network.findInterface(port)
   if (!host?.mac || !link?.master || network.findBridgingBlocker(host.mac, hostname)) return
   const entries = network.findRows(macTable, hostname, 'macAddress', host.mac)

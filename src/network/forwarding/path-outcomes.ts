@@ -286,6 +286,11 @@ export const untraceableReasons = defineCatalog({
     (f) =>
       `${f.hostname} ${f.interface} no longer has an address in the subnet of ${f.ip}, whose gateway it was`,
   ),
+  'gateway-renumbered': defineMessage(
+    tunnelTo,
+    (f) =>
+      `${f.hostname} ${f.interface} no longer has ${f.ip}, which its hosts may still use as their gateway`,
+  ),
   'unseen-segment': defineMessage(
     tunnelTo,
     (f) =>

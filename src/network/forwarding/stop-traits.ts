@@ -38,6 +38,8 @@ interface UnknownTraits {
   readonly lacksData?: true
   /** A limit has ended the evaluation. */
   readonly isCutShort?: true
+  /** It is a drop, unless a host without an agent was changed as well. */
+  readonly isProbableLoss?: true
   /** It is a drop by rows that the next poll may outdate. */
   readonly awaitsPoll?: true
 }
@@ -117,6 +119,7 @@ const UNKNOWN_TRAITS: Readonly<Record<UntraceableReason['code'], UnknownTraits>>
   'no-source': {},
   'no-return-address': {},
   'gateway-gone': {},
+  'gateway-renumbered': { isProbableLoss: true },
   'unseen-segment': {},
   'rule-unknown': { isUndecided: true },
   'nat-unknown': { isUndecided: true },

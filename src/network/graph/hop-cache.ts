@@ -7,7 +7,7 @@ import { getIpVersion, type RoutingPoint } from '../forwarding/packet.ts'
 import { getLastHop, type PartialPath, startPath } from '../forwarding/path.ts'
 import { findGap, toUnknown, untraceableReasons } from '../forwarding/path-outcomes.ts'
 import { listFilteredPorts, markTunneledCables } from '../forwarding/port-filters.ts'
-import { getFact, identifyStop } from '../forwarding/stop-traits.ts'
+import { getFact, getTraits, identifyStop } from '../forwarding/stop-traits.ts'
 import type { Underlay } from '../forwarding/vxlan-tunnel.ts'
 import { IdentityCache } from '../memo/identity-cache.ts'
 import { Subscription } from '../memo/memo.ts'
@@ -102,7 +102,9 @@ export class HopCache {
       return this.get({ node, nextHop, version: getIpVersion(ip), ip, isFromHost: true }).map(({ to }) => to)
     })
     const isDrop = (end: Edge['to']): end is FlowStop =>
-      !(end instanceof State) && end.stop?.verdict === 'dropped'
+      !(end instanceof State) &&
+      end.stop !== undefined &&
+      (end.stop.verdict === 'dropped' || getTraits(end.stop).isProbableLoss === true)
     return ends.every(isDrop) && ends[0] ? { ...ends[0], isBeforeGateway: true } : undefined
   }
 

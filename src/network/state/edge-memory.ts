@@ -15,6 +15,8 @@ export interface Attachment {
   readonly isLocked?: boolean | undefined
   /** True for a host whose ports do not come and go with a container or a VM. */
   readonly isCabled?: boolean | undefined
+  /** The addresses of `gateways` in the subnet of a host. */
+  readonly gatewayIps?: readonly string[] | undefined
   /** The interfaces by which a default route leaves, unless they are too many. */
   readonly exits?: readonly PortRef[] | undefined
   /** True for a prefix that a routing protocol announces. */

@@ -1,13 +1,15 @@
 import { describe, expect, it } from 'vitest'
+import { BaselineLearner } from '../../../../src/network/expectations/baseline-learner.ts'
 import { loadReachability } from '../../../../src/query/checks/baseline-handler.ts'
+import { planLearning } from '../../../../src/validation/monitor/baseline-edits.ts'
 import { expectedRoutesTest } from '../../../../src/validation/reachability/expected-routes.ts'
 import { listNumbers, listSides, runCheck } from '../../../support/limits.ts'
 import { listPages } from '../../../support/notifier/change-pages.ts'
 import { attachHost, createEdgeNetwork, createSites, DB } from '../../../support/query/edge-network.ts'
 import { FakeNetwork, linkLocal } from '../../../support/query/fake-network.ts'
-import { NOW } from '../../../support/query/fake-reader.ts'
+import { HOUR, NOW } from '../../../support/query/fake-reader.ts'
 import { putChain } from '../../../support/query/fake-rulesets.ts'
-import { centralGateway, getMac } from '../../query/trace/helpers.ts'
+import { centralGateway, getMac, traceJson } from '../../query/trace/helpers.ts'
 
 const STATIC = { protocol: 'static' }
 
@@ -141,4 +143,41 @@ it('a server on a /30 is no router for having an address on its loopback', async
   }
   const pages = await listPages(create, (network) => putChain(network, 'r1', 'forward', ['drop']))
   expect(pages).toEqual([expect.stringMatching(/^CRITICAL .* affects web1/)])
+})
+
+describe('a gateway that gets another address in its subnet', () => {
+  const renumber = (network) =>
+    network
+      .drop('address', ({ row }) => row.address === '172.16.10.1/24')
+      .drop('route', ({ row }) => row.prefix.startsWith('172.16.10.'))
+      .address('leaf02', 'br10', '172.16.10.9/24')
+
+  it('warns, since its hosts without an agent may still use the old one', async () => {
+    expect(await listPages(createEdgeNetwork, renumber)).toEqual([
+      expect.stringMatching(/^WARNING cannot verify .*172.16.10.50/),
+    ])
+  })
+
+  it('leaves their paths unknown until that is accepted, and they are then expected again', async () => {
+    const network = renumber(await createEdgeNetwork().learn())
+    const learnForHours = async () => {
+      const learner = new BaselineLearner()
+      for (const hour of listNumbers(4)) {
+        const snapshot = await loadReachability({ store: network.reader() }, NOW)
+        network.save(planLearning(snapshot, learner, hour * HOUR))
+      }
+    }
+    await learnForHours()
+    const trace = async () => (await traceJson(network, '10.1.1.101', DB.ip)).verdict
+    expect([await evaluate(network), await trace()]).toEqual(['unknown', 'unknown'])
+    await network.editBaseline({ accept: 'all' })
+    await learnForHours()
+    expect([await evaluate(network), await trace()]).toEqual(['passed', 'delivered'])
+    expect(await evaluate(putChain(network, 'leaf02', 'forward', [`ip daddr ${DB.ip} drop`]))).toBe('failed')
+  })
+
+  it('is no fault if it keeps the old one', async () => {
+    const network = await createEdgeNetwork().learn()
+    expect(await evaluate(network.address('leaf02', 'br10', '172.16.10.9/24'))).toBe('passed')
+  })
 })
