@@ -20,6 +20,7 @@ import { containsSubnet, isInSubnet, parsePrefix } from '../../text/net/ip.ts'
 import type { FindingPart, TestFinding } from '../engine/types.ts'
 import { createTally } from './forwarding-paths.ts'
 import { type AttachedHost, evaluateGateways } from './gateways.ts'
+import { findOverriddenDefault } from './overridden-default.ts'
 import { diagnoseDrop, groupIntoParts, isGap, listDistinct } from './stop-diagnosis.ts'
 import { toUnverifiedPart } from './unverified-paths.ts'
 
@@ -82,7 +83,10 @@ export function toRouteParts(
       ...(isSubnet && { isSubnet }),
     }
     const kind = first.prefix.isHost ? 'loopback-gap' : 'prefix-gap'
-    const title = first.stop && `${first.stop.reason.sentence} for ${gap.target}`
+    const override = loss.from.length === 1 && findOverriddenDefault(snapshot, loss.from[0]!, first)
+    const title = override
+      ? diagnoseDrop(override).diagnosis.title
+      : first.stop && `${first.stop.reason.sentence} for ${gap.target}`
     parts.push({ subject, finding: toFinding(some), diagnosis: { kind, loss, gap, ...(title && { title }) } })
   }
   return parts

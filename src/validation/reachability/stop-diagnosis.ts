@@ -7,10 +7,8 @@ import type { PathStop } from '../../network/forwarding/path.ts'
 import { formatReasonWith } from '../../network/forwarding/path-outcomes.ts'
 import { getFact, getTraits, isFilterDrop } from '../../network/forwarding/stop-traits.ts'
 import { findPaths } from '../../network/graph/path-model.ts'
-import { memoizeByHost } from '../../network/state/host-memo.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { formatVrfSuffix } from '../../tables/core/event-builder.ts'
-import { routeTable } from '../../tables/l3/route.ts'
 import type { FindingPart } from '../engine/types.ts'
 
 /** Beyond this number, the rest of a finding is one part. A cut-off leaf lacks a route to every other. */
@@ -35,41 +33,14 @@ export const isMissingRoute = (stop: PathStop): boolean =>
   getTraits(stop).lacksRoute === true ||
   (stop.reason.code === 'route-to-nowhere' && getFact(stop, 'prefix').endsWith('/0'))
 
-/**
- * Lists a node's default routes, as `<vrf> <prefix>`, for which a discard route is no last resort: it has the
- * best metric that there is, or it wins against a route that forwards.
- */
-const listOverriddenDefaults = memoizeByHost([routeTable], (snapshot, hostname): ReadonlySet<string> => {
-  const pages = snapshot.identifyRows(routeTable, hostname) ?? []
-  const defaults = pages.flatMap((page) =>
-    ['0.0.0.0/0', '::/0'].flatMap((text) => page.findRows('prefix', text)),
-  )
-  const overridden = [...Map.groupBy(defaults, ({ row }) => `${row.vrf} ${row.prefix}`)].filter(
-    ([, rivals]) => {
-      const [best, ...others] = rivals
-        .map(({ row }) => row)
-        .sort((a, b) => Number(a.metric) - Number(b.metric))
-      return best!.type !== 'unicast' && (best!.metric === 0 || others.some(({ type }) => type === 'unicast'))
-    },
-  )
-  return new Set(overridden.map(([name]) => name))
-})
-
 /** The discard route of an aggregate is normal, and is matched only once a longer route is gone. */
-export function isGap(stop: PathStop, snapshot: NetworkState): boolean {
-  const { lacksRoute, isSymptom } = getTraits(stop)
-  if (lacksRoute || isSymptom) return true
-  const hostname = getFact(stop, 'hostname')
-  const vrf = getFact(stop, 'vrf')
+export function isGap(stop: PathStop, { baseline }: NetworkState): boolean {
+  if (isMissingRoute(stop) || getTraits(stop).isSymptom) return true
   const prefix = getFact(stop, 'prefix')
   const isLearnedAs = (toKey: typeof toRouteKey | typeof toDiscardKey) =>
-    Baseline.of(snapshot.baseline).getSources(toKey(vrf, prefix)).has(hostname)
-  if (prefix === '') return false
-  if (isMissingRoute(stop)) {
-    // A polled device reports only the route that it has selected, often without a metric.
-    if (snapshot.isPolled(hostname) || !isLearnedAs(toRouteKey)) return true
-    return !listOverriddenDefaults(snapshot, hostname).has(`${vrf} ${prefix}`)
-  }
+    Baseline.of(baseline)
+      .getSources(toKey(getFact(stop, 'vrf'), prefix))
+      .has(getFact(stop, 'hostname'))
   return (
     isLearnedAs(toDiscardKey) &&
     !isLearnedAs(toRouteKey) &&
