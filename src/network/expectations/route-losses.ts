@@ -6,8 +6,6 @@ import { formatPort } from '../cabling/ports.ts'
 import type { RoutePrefix } from '../forwarding/route-registry.ts'
 import { findSubnetOwners, listInterfaceSubnets } from '../graph/endpoints.ts'
 import type { NetworkPaths } from '../graph/path-model.ts'
-import { memoizeByIdentity } from '../memo/identity-cache.ts'
-import type { EdgeMemory } from '../state/edge-memory.ts'
 import type { NetworkState } from '../state/network-state.ts'
 import type { Baseline, Expectation, Loss } from './baseline.ts'
 import {
@@ -128,10 +126,8 @@ function listAggregateParts(
   return [...new Set([...expected, ...current])]
 }
 
-const listMachinePorts = memoizeByIdentity((edges: EdgeMemory) => new Set(edges.listSingleMachinePorts()))
-
 /**
- * A router withdraws a subnet whose machines, each on its own port and without an agent, are all off. An
+ * A router withdraws a subnet whose hosts, each on its own port and without an agent, are all off. An
  * aggregate goes with its last such subnet.
  */
 function isSwitchedOff(
@@ -145,11 +141,10 @@ function isSwitchedOff(
     const owners = findSubnetOwners(snapshot).get(text) ?? []
     if (ports.length === 0 || owners.length === 0 || owners.some((name) => !origins.includes(name)))
       return false
+    const single = new Set(edges.listSingleHostPorts())
     return ports.every((port) => {
       const link = snapshot.findLink(port.hostname, port.interface)
-      return (
-        listMachinePorts(edges).has(formatPort(port)) && link?.state === 'down' && link.adminState === 'up'
-      )
+      return single.has(formatPort(port)) && link?.state === 'down' && link.adminState === 'up'
     })
   }
   if (isOff(prefix)) return true

@@ -40,10 +40,6 @@ export interface AgentlessGateway extends PortRef {
 /** Stands for the address of every gateway. */
 export const ANY_GATEWAY = '*'
 
-/** With more, a port leads to a hypervisor or an access point, whose loss is an outage. */
-const MAX_GUESTS = 3
-const LOCAL_MAC = /^.[26ae]:/
-
 /** Where the devices without an agent were last seen. It outlasts their ARP, NDP and FDB entries. */
 export class EdgeMemory {
   readonly hosts: readonly RememberedHost[]
@@ -67,28 +63,12 @@ export class EdgeMemory {
 
   /** Lists the ports, as `<hostname> <port>`, behind which only one host was seen, and no gateway. */
   listSingleHostPorts(): string[] {
-    return this.selectPorts((macs) => macs.length === 1)
-  }
-
-  /**
-   * Like `listSingleHostPorts`, with the ports of one machine that has a few containers or VMs. Those have
-   * locally administered MAC addresses, whereas each machine behind a switch has its maker's.
-   */
-  listSingleMachinePorts(): string[] {
-    return this.selectPorts(
-      (macs) => macs.length <= 1 + MAX_GUESTS && macs.filter((mac) => !LOCAL_MAC.test(mac)).length <= 1,
-    )
-  }
-
-  private selectPorts(matches: (macs: readonly string[]) => boolean): string[] {
     const attached = this.hosts.flatMap((host) =>
       host.ports.map((port) => ({ port: `${port.hostname} ${port.interface}`, host })),
     )
-    return [...Map.groupBy(attached, ({ port }) => port)].flatMap(([port, all]) => {
-      const macs = new Set(all.map(({ host }) => host.mac ?? ''))
-      const hasGateway = all.some(({ host }) => this.gatewaysByIp.has(host.ip))
-      return !hasGateway && matches([...macs]) ? port : []
-    })
+    return [...Map.groupBy(attached, ({ port }) => port)].flatMap(([port, all]) =>
+      all.every(({ host }) => host.mac === all[0]!.host.mac && !this.gatewaysByIp.has(host.ip)) ? port : [],
+    )
   }
 
   listPorts(mac: string): readonly PortRef[] {

@@ -3,7 +3,7 @@ import { BaselineLearner } from '../../../../src/network/expectations/baseline-l
 import { loadReachability } from '../../../../src/query/checks/baseline-handler.ts'
 import { planLearning } from '../../../../src/validation/monitor/baseline-edits.ts'
 import { expectedRoutesTest } from '../../../../src/validation/reachability/expected-routes.ts'
-import { listNumbers, listSides, runCheck } from '../../../support/limits.ts'
+import { listNumbers, runCheck } from '../../../support/limits.ts'
 import { listPages } from '../../../support/notifier/change-pages.ts'
 import { attachHost, createEdgeNetwork, createSites, DB } from '../../../support/query/edge-network.ts'
 import { FakeNetwork, linkLocal } from '../../../support/query/fake-network.ts'
@@ -86,29 +86,6 @@ describe('a host without an agent whose frames no longer cross VXLAN to its gate
     expect(await listPages(createNetwork, forgetGateway)).toEqual([
       expect.stringMatching(/^CRITICAL 172.16.10.50 .* is unreachable/),
     ])
-  })
-})
-
-describe('a subnet that is withdrawn when its only port loses the carrier', () => {
-  const SUBNET = '172.16.10.0/24'
-
-  /** @param macs of the hosts behind the port, besides one with a local address */
-  async function switchOff(macs) {
-    const network = createEdgeNetwork()
-    for (const [i, mac] of macs.entries()) attachHost(network, { ip: `172.16.10.${60 + i}`, mac })
-    await network.route('spine01', SUBNET, [`${linkLocal('leaf02', 'swp51')}: swp2`]).learn()
-    network.drop('route', ({ row }) => row.prefix === SUBNET)
-    return evaluate(network.change('leaf02', 'swp7', { state: 'down' }))
-  }
-
-  it('goes with a machine and its few guests, and is lost with more', async () => {
-    const listMacs = (count) => listNumbers(count).map((n) => `02:42:00:00:00:0${n}`)
-    const outcomes = listSides('MAX_GUESTS').map((count) => switchOff(listMacs(count)))
-    expect(await Promise.all(outcomes)).toEqual(['passed', 'failed'])
-  })
-
-  it('is lost with two machines behind a switch', async () => {
-    expect(await switchOff(['00:1b:21:00:00:01', '00:1b:21:00:00:02'])).toBe('failed')
   })
 })
 
