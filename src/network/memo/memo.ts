@@ -5,7 +5,7 @@
  * sources arrive at its gateway. When a distant leaf dies, the outcome is computed again. No new source
  * arrives, so that value stays the same, and the last hop is kept.
  *
- * A `Memo` checks its inputs when it is asked, so one that nobody asks for costs nothing and is collected. A
+ * A `Memo` checks its inputs when it is asked, so an unused one costs nothing and is collected. A
  * `Subscription` is told of a change, so its owner finds the outdated results without visiting the rest.
  */
 

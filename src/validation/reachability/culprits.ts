@@ -283,12 +283,11 @@ const listEnds = (flows: readonly FailedFlow[]) => ({
 
 /** Lists the ends in the direction of the packets that stop, which for a reply is the opposite one. */
 function listPacketEnds(flows: readonly FailedFlow[]): TrafficLoss {
-  const [requests, replies] = [false, true].map((wanted) =>
-    listEnds(flows.filter((flow) => isSourceLost(flow) === wanted)),
-  )
+  const requests = listEnds(flows.filter((flow) => !isSourceLost(flow)))
+  const replies = listEnds(flows.filter(isSourceLost))
   return {
-    from: listDistinct([...requests!.from, ...replies!.to]),
-    to: listDistinct([...requests!.to, ...replies!.from]),
+    from: listDistinct([...requests.from, ...replies.to]),
+    to: listDistinct([...requests.to, ...replies.from]),
   }
 }
 
