@@ -1,7 +1,8 @@
-import { useEffect, useRef, useState } from 'preact/hooks'
+import { useEffect, useState } from 'preact/hooks'
 import type { AdminActionResult, AdminActionStep } from '../../src/contracts/protocol/console-api.ts'
 import { runAdminAction, useCompletions } from '../lib/command-client.ts'
 import { joinShellWords } from '../lib/shell-words.ts'
+import { useInitialFocus } from '../lib/use-initial-focus.ts'
 import { StatusBadge, type StatusLevel } from './common.tsx'
 
 interface ActionField {
@@ -60,7 +61,7 @@ interface ActionFormProps {
 /** The form for one action: its fields, an optional preview, the progress steps and the outcome. */
 export function AdminActionForm({ action, onClose, onDone }: ActionFormProps) {
   const { title, description, fields = {}, firstWords, hasPreview = false, isDestructive } = action
-  const heading = useRef<HTMLHeadingElement>(null)
+  const heading = useInitialFocus<HTMLHeadingElement>()
   const [values, setValues] = useState<FieldValues>(() =>
     Object.fromEntries(Object.entries(fields).map(([name, { value = '' }]) => [name, value])),
   )
@@ -84,7 +85,6 @@ export function AdminActionForm({ action, onClose, onDone }: ActionFormProps) {
     if (outcome === 'succeeded' && !isPreview) onDone?.()
   }
   useEffect(() => {
-    heading.current?.focus()
     // With no fields to fill in, start the preview immediately.
     if (hasPreview && Object.keys(fields).length === 0) start(true)
   }, [])

@@ -86,7 +86,15 @@ it('runs a change through the REST API, and shows its report in the console', as
 it('begins a change in a form, and asks for the outages of one host', async () => {
   const { page } = await consoles.openLoggedIn(await consoles.cluster.master())
   await page.goto('/changes')
-  await page.getByRole('button', { name: 'Begin a change' }).click()
+  // The form takes the focus before the next key can arrive, and so never from one of its own fields.
+  const focused = await page.getByRole('button', { name: 'Begin a change' }).evaluate(async (button) => {
+    await new Promise((resolve) => {
+      new MutationObserver(resolve).observe(button.parentNode, { childList: true })
+      button.click()
+    })
+    return document.activeElement.tagName
+  })
+  expect(focused).toBe('H2')
   await page.getByLabel('Name', { exact: true }).fill('form')
   await page.keyboard.press('Enter')
   await page.getByRole('link', { name: 'form', exact: true }).waitFor()

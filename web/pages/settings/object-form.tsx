@@ -1,4 +1,4 @@
-import { useEffect, useRef, useState } from 'preact/hooks'
+import { useState } from 'preact/hooks'
 import {
   type ApplyRequest,
   type ApplyResult,
@@ -8,6 +8,7 @@ import {
 } from '../../../src/contracts/settings/configuration.ts'
 import { WarningBanner } from '../../components/common.tsx'
 import { fetchConsoleJson } from '../../lib/api.ts'
+import { useInitialFocus } from '../../lib/use-initial-focus.ts'
 import {
   buildValue,
   type Draft,
@@ -37,7 +38,7 @@ const VERBS = { add: 'Add', set: 'Edit', delete: 'Delete' }
 
 /** Adds, edits or deletes an object of any section. */
 export function ObjectForm({ what, section, edit, onClose }: ObjectFormProps) {
-  const heading = useRef<HTMLHeadingElement>(null)
+  const heading = useInitialFocus<HTMLHeadingElement>()
   const [name, setName] = useState(edit.name)
   const schema = selectObjectSchema(section, name)
   const firstType = edit.do === 'add' && schema.oneOf?.[0]?.properties?.type?.const
@@ -45,7 +46,6 @@ export function ObjectForm({ what, section, edit, onClose }: ObjectFormProps) {
   const [error, setError] = useState<string>()
   const [preview, setPreview] = useState<ApplyResult>()
   const [isBusy, setBusy] = useState(false)
-  useEffect(() => heading.current?.focus(), [])
   const isDeletion = edit.do === 'delete'
   const fields = isDeletion ? [] : listFields(schema, draft.type ?? String(readField(edit.stored, 'type')))
   const send = (dryRun: boolean) => {
