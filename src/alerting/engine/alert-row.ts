@@ -11,7 +11,7 @@ import {
 import { formatAge } from '../../text/format/duration.ts'
 import type { AlertRouter } from './alert-router.ts'
 import { splitIntoFaults } from './grouping.ts'
-import { type Impact, measureExtent } from './impact.ts'
+import { countLostEnds, type Impact, measureExtent } from './impact.ts'
 import { type LagContext, listConfirmed } from './lagging-views.ts'
 import { listConditions } from './listing.ts'
 import { listObjects } from './relations.ts'
@@ -85,7 +85,8 @@ export function describeAlert(
   const { now, graph } = context
   const isNew = alert.state === 'pending' || alert.firedAt === now
   // A loss that passes while routing converges, or until the next poll, does not raise the severity.
-  const current = listConfirmed(members, context).filter(
+  const confirmed = listConfirmed(members, context)
+  const current = confirmed.filter(
     ({ detectedAt, clearedAt = now, condition }) =>
       now - clearedAt <= CONVERGENCE_MS &&
       (isNew ||
@@ -130,7 +131,8 @@ export function describeAlert(
     ...(labels && { labels }),
     since: members.reduce((since, member) => Math.min(since, getStartTime(member)), alert.since),
   }
-  return alert.state === 'firing' ? withNotification(described, members, impact, context) : described
+  if (alert.state !== 'firing') return described
+  return withNotification(described, members, impact, countLostEnds(current, confirmed, graph), context)
 }
 
 const listFilteredFlows = (members: readonly TrackedCondition[]): string[] =>
@@ -144,7 +146,8 @@ const listFilteredFlows = (members: readonly TrackedCondition[]): string[] =>
 function withNotification(
   alert: StoredAlert,
   members: readonly TrackedCondition[],
-  { endCount, affected, fixedSeverity }: Impact,
+  { affected, fixedSeverity }: Impact,
+  endCount: number,
   context: RowContext,
 ): StoredAlert {
   const { now, areNotificationsOn, router, isAcknowledged } = context

@@ -15,8 +15,6 @@ export interface Impact {
   readonly affected: readonly string[]
   /** True if they have lost the Internet, and still reach most of each other. */
   readonly isInternetOutage: boolean
-  /** The number of nodes at either end of a lost path. */
-  readonly endCount: number
 }
 
 /** A spine that loses a link also loses its own path to that leaf, which no user notices. */
@@ -45,9 +43,6 @@ export function measureExtent(members: readonly TrackedCondition[], graph: Netwo
     members.some(({ condition }) => condition.severity === level),
   )!
   const losses = members.flatMap((member) => findUserLoss(member, graph) ?? [])
-  const modeled = members.flatMap((member) =>
-    getKind(member) === 'probe' ? [] : (findUserLoss(member, graph) ?? []),
-  )
   const faulty = new Set(
     members.flatMap(({ isOriginal, condition }) => (isOriginal ? condition.hostname : [])),
   )
@@ -71,10 +66,24 @@ export function measureExtent(members: readonly TrackedCondition[], graph: Netwo
     affected: selectVictims(narrowToDeadNodes(losses, members, graph), isLocal).sort(
       (a, b) => Number(graph.endHosts.has(b)) - Number(graph.endHosts.has(a)) || naturalCompare(a, b),
     ),
-    // Probes repeat what the model shows, some seconds later, so they are counted only on their own.
-    endCount: new Set((modeled.length > 0 ? modeled : losses).flatMap(({ from, to }) => [...from, ...to]))
-      .size,
   }
+}
+
+/**
+ * Counts the nodes at either end of a lost path. Probes repeat what the model shows, in both directions and
+ * for up to a minute longer, so they count only in an alert that has had no other loss.
+ * @param current those of an alert's members that hold, or have only just ended
+ */
+export function countLostEnds(
+  current: readonly TrackedCondition[],
+  members: readonly TrackedCondition[],
+  graph: NetworkGraph,
+): number {
+  const isModeled = (member: TrackedCondition) => getKind(member) !== 'probe'
+  const hasModeledLoss = members.some((member) => isModeled(member) && findUserLoss(member, graph))
+  const counted = hasModeledLoss ? current.filter(isModeled) : current
+  const losses = counted.flatMap((member) => findUserLoss(member, graph) ?? [])
+  return new Set(losses.flatMap(({ from, to }) => [...from, ...to])).size
 }
 
 /**

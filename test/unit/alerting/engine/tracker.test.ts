@@ -330,6 +330,16 @@ describe('receivers', () => {
     ])
   })
 
+  test('probes that recover long after a repair do not send its alert again', () => {
+    const route = defaultRoute(['leaf01', 'leaf02'], ['exit01'])
+    const probes = [1, 2, 3, 4].map((n) => lostPath('probe', `server0${n}`, `server0${n}`, 'exit01'))
+    const simulation = new Simulation()
+    simulation.raise(route).run(10)
+    simulation.raise(...probes).run(5)
+    simulation.clear(route).run(45)
+    expect(simulation.clear().run(11).outline).toEqual(['firing 1', 'resolved 1'])
+  })
+
   test('a rule whose channels are gone follows the filters', async () => {
     const simulation = await run(withFilters('output: [pager]'), disk('leaf01', { channels: ['deleted'] }))
     expect(simulation.audiences).toEqual(['pager syslog'])
