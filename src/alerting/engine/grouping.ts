@@ -223,9 +223,12 @@ export class CauseGrouper {
     const mayBeLate =
       POLLED_KINDS.includes(fault.kind) || (fault.kind === 'drop' && getKind(member) === 'probe')
     if (!mayBeLate || (group.isQuiet && !fault.isSilenced)) return false
+    // A second fault can add a view of a route that was lost before, so the oldest view counts.
+    const views = this.find('objects', listObjects(member.condition)).filter((view) => isOpen(view.member))
+    const lostAt = Math.min(member.detectedAt, ...views.map((view) => view.member.detectedAt))
     // A fault that is only seen late has had its effects. One that takes further routes is a second fault.
     const isFurtherLoss = ({ detectedAt }: TrackedCondition) =>
-      Math.min(detectedAt, fault.detectedAt) - member.detectedAt > ONSET_MS
+      Math.min(detectedAt, fault.detectedAt) - lostAt > ONSET_MS
     if (this.looseGaps.some(isFurtherLoss)) return false
     return isOpen(member) && getCausalRank(member.condition) > fault.rank && this.beginsWith(fault, effect)
   }
