@@ -3,26 +3,25 @@ import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import { getIpVersion } from '../forwarding/packet.ts'
 import type { RoutingTables } from '../forwarding/route-lookup.ts'
 import type { RouteAction, RoutePrefix } from '../forwarding/route-registry.ts'
-import { IdentityCache } from '../memo/identity-cache.ts'
 import { Input } from '../memo/memo.ts'
 import { AddressIndex, toBits } from './address-index.ts'
 import { Decider } from './decider.ts'
 import type { Decision, Destination, GraphNode, State } from './elements.ts'
 import type { Endpoints, FlowEndpoint } from './endpoints.ts'
 import { FilterGuards } from './filter-guards.ts'
-import { FlowSolver } from './flow-solver.ts'
+import type { FlowSolver } from './flow-solver.ts'
 import { ForwardingGraph } from './forwarding-graph.ts'
 import { HopCache, type HopQuery } from './hop-cache.ts'
 import { NodeIndex } from './node-index.ts'
 import type { PacketKind } from './packet-kinds.ts'
 import { PING, PING_REPLY } from './packet-kinds.ts'
+import { SolverPool } from './solver-pool.ts'
 import type { SourceList } from './source-list.ts'
 import type { SortingContext } from './source-sorter.ts'
 import { TunnelUnderlay } from './tunnel-underlay.ts'
 
-/** A graph or a solver that nothing has asked for in this many updates is dropped. */
+/** A graph that nothing has asked for in this many updates is dropped. */
 const MAX_IDLE_GRAPH_UPDATES = 1000
-const MAX_IDLE_SOLVER_UPDATES = 100
 
 /** The graphs of an address: its own, and that of a prefix that it stands for. */
 interface AddressGraphs {
@@ -61,9 +60,7 @@ export class GraphStore implements SortingContext {
   /** The nodes that have had a whole subnet as local. Their decisions depend on who else has an address. */
   private readonly subnetTakers = new Set<GraphNode>()
   private indexes: Partial<Record<4 | 6, AddressIndex<AddressGraphs>>> = {}
-  /** By list of sources. */
-  private readonly solvers = new Map<string, { readonly solver: FlowSolver; lastUpdate: number }>()
-  private readonly solversByList = new IdentityCache<SourceList, FlowSolver>()
+  private readonly solvers = new SolverPool(this)
   private vtepSolvers: Partial<Record<4 | 6, FlowSolver>> = {}
   private updateCount = 0
 
@@ -138,13 +135,8 @@ export class GraphStore implements SortingContext {
     return entry
   }
 
-  /** @param sources all of this IP version. An equal list gets the same solver. */
   getSolver(sources: readonly FlowEndpoint[], version: 4 | 6): FlowSolver {
-    const text = `${version}\n${sources.map(({ hostname, vrf, ip, ingress = '' }) => `${hostname} ${vrf} ${ip} ${ingress}`).join('\n')}`
-    const solver = this.solvers.get(text)?.solver ?? new FlowSolver(this, sources, version)
-    this.solvers.set(text, { solver, lastUpdate: this.updateCount })
-    this.solversByList.set(solver.list, solver)
-    return solver
+    return this.solvers.get(sources, version)
   }
 
   /** @param sources all of this IP version. Equal ones get the same list, and share its results. */
@@ -153,7 +145,7 @@ export class GraphStore implements SortingContext {
   }
 
   findSolver(list: SourceList): FlowSolver {
-    return this.solversByList.find(list)!
+    return this.solvers.find(list)
   }
 
   /** Without a packet filter, a reply fares like a request, and the two share their results. */
@@ -179,8 +171,14 @@ export class GraphStore implements SortingContext {
     this.nodes.round++
     this.updateCount++
     this.vtepSolvers = {}
-    for (const [text, { lastUpdate }] of this.solvers)
-      if (this.updateCount - lastUpdate > MAX_IDLE_SOLVER_UPDATES) this.solvers.delete(text)
+    this.solvers.beginUpdate()
+  }
+
+  /** Frees the results for the lists of sources that other endpoints have replaced. */
+  dropSupersededLists(): void {
+    this.solvers.dropSuperseded()
+    // A result that is kept by revision must ask for its list again.
+    this.changeCount++
   }
 
   setEndpoints({ routers, routerNames }: Endpoints): void {
@@ -251,9 +249,7 @@ export class GraphStore implements SortingContext {
         }
       }
       const validators = nodes.flatMap(({ reverseRoutes }) => reverseRoutes ?? [])
-      const hasSource = ({ solver: { list } }: { solver: FlowSolver }) =>
-        list.version === version && list.byAddress.listWithin(prefix).length > 0
-      if (validators.length > 0 && this.solvers.values().some(hasSource))
+      if (validators.length > 0 && this.solvers.hasSourceWithin(prefix))
         for (const routes of validators) this.markChanged(routes)
     }
   }

@@ -100,13 +100,16 @@ class PathModel {
     this.registry = undefined
     const { changeCount } = graphs
     graphs.begin(network)
-    if (endpoints !== this.last?.paths.endpoints || isReset) graphs.setEndpoints(endpoints)
+    const hasNewEndpoints = endpoints !== this.last?.paths.endpoints
+    if (hasNewEndpoints || isReset) graphs.setEndpoints(endpoints)
     const nodes = new Set<GraphNode>()
     for (const hostname of hostnames)
       if (isReset || changes.has(hostname) || isDetailChanged(hostname))
         this.compareNode(snapshot, hostname, isReset, nodes)
     const memory = network.recall()
-    for (const address of memory.listDifferences(this.memory ?? memory)) this.owners.markChanged(address)
+    const moved = memory.listDifferences(this.memory ?? memory)
+    for (const address of moved) this.owners.markChanged(address)
+    if (hasNewEndpoints || moved.length > 0) graphs.dropSupersededLists()
     this.memory = memory
     const routes = this.compareRoutes(hostnames, isReset, nodes)
     if (!isReset) {
@@ -115,8 +118,7 @@ class PathModel {
       graphs.refreshHops()
     }
     if (nodes.size > 0) graphs.hasFilters = graphs.nodes.facts.values().some(({ ruleset }) => ruleset)
-    if (isReset || graphs.changeCount !== changeCount || endpoints !== this.last?.paths.endpoints)
-      this.revision++
+    if (isReset || graphs.changeCount !== changeCount) this.revision++
     this.registry = network.routes.registry
     const getRevision = () => this.revision
     return {

@@ -195,12 +195,14 @@ export function partition(sets: readonly SourceSet[]): SourceSet[] {
 /** Converts between the sets of one list and sets of names. Equal sets share one object. */
 export class SourceNames<T = string> {
   private readonly names: readonly (T | undefined)[]
+  private readonly named: SourceSet
   private readonly byKey = new Map<string, ReadonlySet<T>>()
   private readonly byNames = new IdentityCache<object, SourceSet>()
 
   /** @param names undefined for a source that has no lasting name */
   constructor(names: readonly (T | undefined)[]) {
     this.names = names
+    this.named = SourceSet.of(names, (name) => name !== undefined)
   }
 
   get size(): number {
@@ -212,7 +214,8 @@ export class SourceNames<T = string> {
   }
 
   toNames(sources: SourceSet): ReadonlySet<T> {
-    const { key } = sources
+    // The sources of each subnet differ only in its gateways, which have no name.
+    const { key } = sources.restrictTo(this.named)
     if (!this.byKey.has(key)) this.byKey.set(key, new Set(this.listNames(sources.list())))
     return this.byKey.get(key)!
   }

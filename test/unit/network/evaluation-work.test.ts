@@ -3,6 +3,7 @@ import { Clos } from '../../../bench/clos.ts'
 import { RoutedClos } from '../../../bench/routed-clos.ts'
 import { NextHopSender } from '../../../src/network/forwarding/next-hop.ts'
 import { Flow } from '../../../src/network/graph/flow.ts'
+import { findPaths } from '../../../src/network/graph/path-model.ts'
 import { loadReachability } from '../../../src/query/checks/baseline-handler.ts'
 import { expectedRoutesTest } from '../../../src/validation/reachability/expected-routes.ts'
 import { countPairs, listDestinations } from '../../../src/validation/reachability/failed-pairs.ts'
@@ -130,6 +131,32 @@ test('a host that leaves or joins renews only the hops of its own leaf', async (
   const { hops, pairs } = await evaluate(model)
   expect(hops).toBeLessThan((1.5 * first.hops) / LEAF_COUNT)
   expect(pairs).toBe(first.pairs)
+})
+
+test('hosts that join one by one leave no solver behind for each', async () => {
+  const newcomers = ['host1-3-4', 'host1-3-5']
+  const { network, model } = await start(
+    createNetwork(clos.hostnames.filter((name) => !newcomers.includes(name))),
+  )
+  const idle = { hostname: 'host1-1-1', vrf: 'default', ip: '192.0.2.1' }
+  const findList = () =>
+    model.run(async (sources) =>
+      findPaths(await loadReachability(sources, NOW)).graphs.getSourceList([idle], 4),
+    )
+  const first = await findList()
+  for (const hostname of newcomers) {
+    network.agents.set(hostname, agent(hostname))
+    model.write(listRows(hostname))
+    await evaluate(model)
+  }
+  expect((await findList()) === first).toBe(false)
+})
+
+test('the learner gets one set of sources for all hosts of an IP version', async () => {
+  const observations = new Map()
+  evaluatePairs(await loadReachability({ store: createNetwork().reader() }, NOW), { observations })
+  const sets = [...observations].filter(([{ kind }]) => kind === 'host').map(([, { working }]) => working)
+  expect(new Set(sets).size).toBe(2)
 })
 
 test('a host that joins gets the results of a full evaluation', async () => {
