@@ -57,7 +57,10 @@ export type Loss = readonly [key: DestinationKey, sources: Iterable<BaselineSour
 const FORMAT_VERSION = 1
 /** The bounds on what is remembered: the destinations, and the size of the stored rows. */
 export const BASELINE_LIMITS = { destinations: 50_000, chars: 8 * 2 ** 20 }
+/** It applies unless the sources of a row are so many that repeating them would fill the baseline. */
 const MAX_DESTINATIONS_PER_ROW = 1000
+/** Such a row is cut at this size. Redis accepts 4 MiB. */
+const LONG_ROW_CHARS = 3 * 2 ** 20
 /** A row without destinations, whose sources are `Baseline.oldAgents`. */
 const OLD_AGENTS_KEY = 'old-agents'
 /** A row without sources or destinations, which has `Baseline.accepted`. */
@@ -432,6 +435,22 @@ const formatEntry = ([key, { origins, address, size, attachment, since }]: reado
   ...(address ? [ADDRESS_MARK + address, ...origins].sort() : origins),
 ]
 
+/**
+ * Lets the destinations of a row take twice the space of its sources. The names of 20,000 hosts take 0.8 MiB,
+ * and would otherwise stand in 20 rows.
+ */
+function countDestinationsPerRow(
+  sourceChars: number,
+  destinations: readonly (readonly [DestinationKey, Expectation])[],
+): number {
+  if (destinations.length <= MAX_DESTINATIONS_PER_ROW) return MAX_DESTINATIONS_PER_ROW
+  const entryChars = JSON.stringify(destinations.map(formatEntry)).length / destinations.length
+  const roomChars = Math.min(2 * sourceChars, LONG_ROW_CHARS - sourceChars)
+  // With whole steps, one more destination seldom moves the bounds of all rows.
+  const steps = Math.floor(roomChars / entryChars / MAX_DESTINATIONS_PER_ROW)
+  return MAX_DESTINATIONS_PER_ROW * Math.max(1, steps)
+}
+
 /** The nodes of a fabric mostly reach the same destinations, so 1,000 of them need about 50 rows. */
 function formatRows(expectations: Expectations): Map<string, string> {
   const groups = new Map<string, [DestinationKey, Expectation][]>()
@@ -443,9 +462,10 @@ function formatRows(expectations: Expectations): Map<string, string> {
   const rows = new Map<string, string>()
   for (const [sources, destinations] of groups) {
     destinations.sort(([a], [b]) => (a.text < b.text ? -1 : 1))
-    for (let i = 0; i < destinations.length; i += MAX_DESTINATIONS_PER_ROW) {
+    const count = countDestinationsPerRow(sources.length, destinations)
+    for (let i = 0; i < destinations.length; i += count) {
       const part: Record<string, unknown[]> = { destinations: [] }
-      for (const entry of destinations.slice(i, i + MAX_DESTINATIONS_PER_ROW)) {
+      for (const entry of destinations.slice(i, i + count)) {
         const field = SEPARATE_LISTS[entry[0].kind] ?? 'destinations'
         part[field] ??= []
         part[field].push(formatEntry(entry))

@@ -806,6 +806,16 @@ describe('the stored baseline', () => {
     },
   )
 
+  it('holds 20,000 hosts that all reach each other, in rows that Redis accepts', () => {
+    const hosts = listNumbers(20_000).map((n) => toHostKey(`server-${n}`, 'eth1', '10.100.200.0/24'))
+    const sources = new Set(hosts)
+    const all = new Map(hosts.map((key) => [key, { sources, origins: [key.hostname] }]))
+    const { rows } = Baseline.of(new Map()).planEdit(all, true)!
+    const { isFull, expectations } = Baseline.of(new Map(rows))
+    expect([isFull, expectations.size]).toEqual([false, hosts.length])
+    expect(Math.max(...rows.map(([, text]) => text.length))).toBeLessThan(4 * 2 ** 20)
+  })
+
   it('includes replies once it has been learned, also after an edit by 0.3.0', async () => {
     const network = await createNetwork().learn()
     const includesReplies = () => Baseline.of(network.baseline).includesReplies
