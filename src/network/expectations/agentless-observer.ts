@@ -12,6 +12,7 @@ import { BRIDGE_TYPES } from '../forwarding/bridge-ports.ts'
 import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import { MAX_REENTRIES } from '../forwarding/gaps.ts'
 import { getIpVersion } from '../forwarding/packet.ts'
+import type { PathStop } from '../forwarding/path.ts'
 import { findRenumberedGateway, listGatewayIps } from '../forwarding/renumbered-gateway.ts'
 import type { RoutePrefix } from '../forwarding/route-registry.ts'
 import { findSubnetOwners, listInterfaceSubnets } from '../graph/endpoints.ts'
@@ -97,15 +98,42 @@ export function observeAgentless(
         attachment: toOutsideAttachment(exits),
         origins: [...new Set(exits.map(({ gateway }) => gateway.hostname))].sort(),
       })
-  for (const gateway of gateways) {
+  for (const [gateway, own] of Map.groupBy(routes, (route) => route.gateway)) {
     const { hostname, interface: name, ip, mac } = gateway
+    const subnet = findSharedSubnet(snapshot, baseline, own)
     observations.set(toGatewayKey(hostname, name, ip), {
       working: new Set([hostname]),
       findOrigins: () => [hostname],
-      attachment: { mac, ports: [], gateways: [], ...(bounded.has(gateway) && { isBounded: true }) },
+      attachment: {
+        mac,
+        ...(subnet && { subnet }),
+        ports: [],
+        gateways: [],
+        ...(bounded.has(gateway) && { isBounded: true }),
+      },
     })
   }
   return { places, gateways }
+}
+
+/**
+ * Returns the subnet of an interface that has its IPv6 gateway. One that the interface has left is kept until
+ * an operator accepts the loss of the paths through that gateway.
+ * @param routes those of one gateway
+ */
+function findSharedSubnet(
+  snapshot: NetworkState,
+  baseline: Baseline,
+  routes: readonly ExitRoute[],
+): string | undefined {
+  const { gateway } = routes[0]!
+  const { hostname, interface: name, ip } = gateway
+  if (getIpVersion(ip) === 4 || isLinkLocal(ip)) return undefined
+  const current = listInterfaceSubnets(snapshot, hostname, name).find((text) => isInSubnet(text, ip))
+  if (current) return current
+  const earlier = baseline.edges.findGateway(gateway)?.subnet
+  const isExpected = ({ prefix }: ExitRoute) => baseline.getSources(toOutsideKey(prefix.text)).size > 0
+  return earlier && routes.some(isExpected) ? earlier : undefined
 }
 
 function toOutsideAttachment(routes: readonly ExitRoute[]): Attachment {
@@ -237,13 +265,15 @@ function listExitRoutes(
       return network.mayOwnAddress(gateway.ip)
         ? undefined
         : { ...gateway, mac: state === 'failed' ? undefined : earlier.mac }
+    // A gateway that its interface has left is remembered, or that loss would be forgotten with it.
+    const leadsOut = (stop?: PathStop) => stop?.exit || (earlier && stop?.reason.code === 'no-return-address')
     const isExit =
       entry &&
       !isManagementPort(hop.interface) &&
       !network.mayOwnMac(String(entry.macAddress)) &&
       hops
         .listEdges(graphs.nodes.getNode(hostname), hop, gateway.ip)
-        .some(({ to }) => 'stop' in to && to.stop?.exit)
+        .some(({ to }) => 'stop' in to && leadsOut(to.stop))
     return isExit ? { ...gateway, mac: String(entry.macAddress) } : undefined
   }
   const routes: ExitRoute[] = []

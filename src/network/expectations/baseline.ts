@@ -160,7 +160,11 @@ export class Baseline {
     this.isUnreadable = revision?.version !== FORMAT_VERSION || groups.includes(undefined)
     this.edges = new EdgeMemory(
       this.list('endpoint').map(([{ vrf, ip }, { attachment }]) => ({ ...attachment!, vrf, ip })),
-      this.list('gateway').map(([key, { attachment }]) => ({ ...key, mac: attachment!.mac })),
+      this.list('gateway').map(([key, { attachment }]) => ({
+        ...key,
+        mac: attachment!.mac,
+        subnet: attachment!.subnet,
+      })),
     )
   }
 

@@ -218,8 +218,13 @@ export class NextHopSender {
     const isGlobal = (address: string) =>
       address.includes(':') && !address.includes('.') && !isLinkLocal(address)
     if (isHost || !isGlobal(ip) || this.network.isPolled(hostname) || this.isMonitored(neighbor)) return false
-    const own = this.network.findRows(addressTable, hostname, 'interface', name)
-    return !own.some(({ address }) => isGlobal(String(address)))
+    const own = this.network
+      .findRows(addressTable, hostname, 'interface', name)
+      .map(({ address }) => String(address).split('/')[0]!)
+    if (this.isOnSubnet(neighbor)) return false
+    // With `onlink`, a gateway has never shared a subnet with the interface, and any address may do.
+    const subnet = this.network.recall(ip).findGateway(neighbor)?.subnet
+    return !own.some((address) => (subnet ? isInSubnet(subnet, address) : isGlobal(address)))
   }
 
   /** To reply, a neighbor must resolve the sender, which it does from its link-local address. */

@@ -3,6 +3,10 @@ interface PortRef {
   readonly interface: string
 }
 
+interface Neighbor extends PortRef {
+  readonly ip: string
+}
+
 /** Where something without an agent was last seen. */
 export interface Attachment {
   readonly mac?: string | undefined
@@ -35,6 +39,8 @@ export interface AgentlessGateway extends PortRef {
   readonly ip: string
   /** Absent once it has stopped answering. */
   readonly mac?: string | undefined
+  /** For an IPv6 gateway, the subnet that it has shared with the interface. */
+  readonly subnet?: string | undefined
 }
 
 /** Stands for the address of every gateway. */
@@ -75,15 +81,14 @@ export class EdgeMemory {
     return this.hostsByMac.get(mac)?.[0]?.ports ?? []
   }
 
+  findGateway({ hostname, interface: name, ip }: Neighbor): AgentlessGateway | undefined {
+    return this.gatewaysByIp.get(ip)?.find((one) => one.hostname === hostname && one.interface === name)
+  }
+
   /** Returns the MAC address with which a neighbor last answered. */
-  findMac(
-    { hostname, interface: name, ip }: PortRef & { readonly ip: string },
-    vrf: string,
-  ): string | undefined {
-    const gateway = this.gatewaysByIp
-      .get(ip)
-      ?.find((one) => one.hostname === hostname && one.interface === name)
-    const hosts = this.listHosts(ip)
+  findMac(neighbor: Neighbor, vrf: string): string | undefined {
+    const gateway = this.findGateway(neighbor)
+    const hosts = this.listHosts(neighbor.ip)
     // A server in a tenant's VRF does not know of it.
     return (gateway ?? (hosts.length === 1 ? hosts[0] : hosts.find((host) => host.vrf === vrf)))?.mac
   }

@@ -5,13 +5,28 @@ import { planLearning } from '../../../../src/validation/monitor/baseline-edits.
 import { expectedRoutesTest } from '../../../../src/validation/reachability/expected-routes.ts'
 import { listNumbers, runCheck } from '../../../support/limits.ts'
 import { listPages } from '../../../support/notifier/change-pages.ts'
-import { attachHost, createEdgeNetwork, createSites, DB } from '../../../support/query/edge-network.ts'
+import {
+  attachHost,
+  createEdgeNetwork,
+  createSites,
+  DB,
+  PROVIDER,
+} from '../../../support/query/edge-network.ts'
 import { FakeNetwork, linkLocal } from '../../../support/query/fake-network.ts'
 import { HOUR, NOW } from '../../../support/query/fake-reader.ts'
 import { putChain } from '../../../support/query/fake-rulesets.ts'
 import { centralGateway, getMac, traceJson } from '../../query/trace/helpers.ts'
 
 const STATIC = { protocol: 'static' }
+
+async function learnForHours(network) {
+  const learner = new BaselineLearner()
+  for (const hour of listNumbers(4)) {
+    const snapshot = await loadReachability({ store: network.reader() }, NOW)
+    network.save(planLearning(snapshot, learner, hour * HOUR))
+  }
+  return network
+}
 
 const evaluate = async (network) => (await runCheck(network, 'reachability')).outcome
 
@@ -137,18 +152,11 @@ describe('a gateway that gets another address in its subnet', () => {
 
   it('leaves their paths unknown until that is accepted, and they are then expected again', async () => {
     const network = renumber(await createEdgeNetwork().learn())
-    const learnForHours = async () => {
-      const learner = new BaselineLearner()
-      for (const hour of listNumbers(4)) {
-        const snapshot = await loadReachability({ store: network.reader() }, NOW)
-        network.save(planLearning(snapshot, learner, hour * HOUR))
-      }
-    }
-    await learnForHours()
+    await learnForHours(network)
     const trace = async () => (await traceJson(network, '10.1.1.101', DB.ip)).verdict
     expect([await evaluate(network), await trace()]).toEqual(['unknown', 'unknown'])
     await network.editBaseline({ accept: 'all' })
-    await learnForHours()
+    await learnForHours(network)
     expect([await evaluate(network), await trace()]).toEqual(['passed', 'delivered'])
     expect(await evaluate(putChain(network, 'leaf02', 'forward', [`ip daddr ${DB.ip} drop`]))).toBe('failed')
   })
@@ -156,5 +164,31 @@ describe('a gateway that gets another address in its subnet', () => {
   it('is no fault if it keeps the old one', async () => {
     const network = await createEdgeNetwork().learn()
     expect(await evaluate(network.address('leaf02', 'br10', '172.16.10.9/24'))).toBe('passed')
+  })
+})
+
+describe('an IPv6 uplink whose gateway is outside its subnet', () => {
+  const createUplink = (address) =>
+    createEdgeNetwork()
+      .address('leaf02', 'lo', '2001:db8:f::2/128')
+      .address('leaf02', 'swp9', address)
+      .neighbor('leaf02', 'swp9', '2001:db8::2', PROVIDER.mac)
+      .route('leaf02', '::/0', ['2001:db8::2: swp9'], STATIC)
+
+  it('is healthy if it always was, as with onlink', async () => {
+    const network = await learnForHours(createUplink('2001:db8::9/126'))
+    expect(await evaluate(network)).toBe('passed')
+  })
+
+  it('is unknown after a renumbering, until that is accepted', async () => {
+    const network = await learnForHours(createUplink('2001:db8::1/126'))
+    network.drop('address', ({ row }) => row.address === '2001:db8::1/126')
+    network.drop('route', ({ row }) => row.prefix.startsWith('2001:db8::'))
+    await learnForHours(network.address('leaf02', 'swp9', '2001:db8::9/126'))
+    expect(await evaluate(network)).toBe('unknown')
+    await network.editBaseline({ accept: 'all' })
+    expect(await evaluate(await learnForHours(network))).toBe('passed')
+    const filtered = putChain(network, 'leaf02', 'output', ['ip6 saddr 2001:db8:f::2 drop'])
+    expect(await evaluate(filtered)).toBe('failed')
   })
 })
