@@ -10,6 +10,8 @@ const MIB = 2 ** 20
 export const HEAVY_HEAP_BYTES = 96 * MIB
 /** A thread is collected after this much growth. A heavy one takes longer, and so is collected less often. */
 const MAX_GROWTH_BYTES = { light: 8 * MIB, heavy: 128 * MIB }
+/** A collection stops the checks for 0.8 s per GB, so a very large model must also grow by this share. */
+const MIN_GROWTH_SHARE = 0.15
 /**
  * With the settings for a large process, even a small network takes up to 450 MiB. A lower limit would keep
  * those settings on after one peak.
@@ -89,7 +91,8 @@ export function releaseGarbage(isRecurring: boolean): void {
       heap.total_physical_size > compactedBytes + MIN_COMPACTED_BYTES)
   keptBytes = Math.min(keptBytes, measureHeap())
   const startedAt = performance.now()
-  const hasGrown = measureHeap() >= keptBytes + MAX_GROWTH_BYTES[isLight ? 'light' : 'heavy']
+  const growthBytes = Math.max(MAX_GROWTH_BYTES[isLight ? 'light' : 'heavy'], MIN_GROWTH_SHARE * keptBytes)
+  const hasGrown = measureHeap() >= keptBytes + growthBytes
   const mustWait = isLight && isRecurring && !pacer.allows(startedAt)
   if (!isBloated && (!hasGrown || mustWait)) return
   collectGarbage(isBloated)
