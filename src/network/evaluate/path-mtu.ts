@@ -216,7 +216,10 @@ class BlackHoleSearch {
     // A router may forward to a management address, which a host without an agent is not assumed to use.
     const isOtherPort = !isAgentless(sender) && paths[0]!.hops[0]!.outRouterIf !== sender.interface
     if (isOtherPort && isAgentless(receiver)) return undefined
-    if (path && !tracer.mayConnect(sender, receiver) && !tracer.mayConnect(receiver, sender)) return undefined
+    // The router sends its error before it, or a later node, translates the sender's address.
+    const onward = path?.hops.slice(path.hops.findIndex(isRouting)).map(({ hostname }) => hostname)
+    if (path && !tracer.mayConnect(sender, receiver, onward) && !tracer.mayConnect(receiver, sender))
+      return undefined
     const size = path && tracer.findSegmentSize(path, sender, receiver)
     if (!path || size === undefined) {
       if (tracer.traceData(receiver, sender).length > 0) this.gap = 'unverified'

@@ -7,6 +7,7 @@
 import type { ForwardingView } from '../forwarding/forwarding-view.ts'
 import { getIpVersion, type Packet, type Transport } from '../forwarding/packet.ts'
 import { getPathMtu, type TracePath } from '../forwarding/path.ts'
+import { listReplies } from '../forwarding/replies.ts'
 import { isWayVerified } from '../forwarding/stop-traits.ts'
 import type { FlowEndpoint, HostEndpoint } from '../graph/endpoints.ts'
 import type { EvaluationContext } from './context.ts'
@@ -18,6 +19,8 @@ const ETHERNET_MTU_BYTES = 1500
 const HEADER_BYTES = { 4: 40, 6: 60 }
 /** For one router or rule: the senders, and the receivers. */
 const MAX_TRACED_HOSTS = 16
+
+const SYN = { protocol: 'tcp', sourcePort: 'ephemeral' } as const
 
 /** Why the large packets through a node could not be evaluated. */
 export interface SizeGap {
@@ -91,14 +94,16 @@ export class SegmentTracer {
   /**
    * False if no port is open from one host to another, if NAT hides one from the other, or if the client
    * would send from the address of another interface.
+   * @param masqueraders the nodes that may translate the client's address
    */
-  mayConnect(from: HostEndpoint, to: FlowEndpoint): boolean {
-    const transport = { protocol: 'tcp', sourcePort: 'ephemeral' } as const
-    return this.trace(from, { source: from.ip, destination: to.ip, transport }).some(
+  mayConnect(from: HostEndpoint, to: FlowEndpoint, masqueraders: readonly string[] = []): boolean {
+    return this.trace(from, { source: from.ip, destination: to.ip, transport: SYN }).some(
       ({ end, packet, hops }) =>
         end.verdict === 'delivered' &&
         (isAgentless(from) || hops[0]!.outRouterIf === from.interface) &&
-        !packet?.translations?.length,
+        (packet?.translations ?? []).every(
+          ({ side, hostname }) => side === 'source' && masqueraders.includes(hostname),
+        ),
     )
   }
 
@@ -113,12 +118,22 @@ export class SegmentTracer {
     isCounted = isCertain,
   ): number | undefined {
     const { network } = this.context
-    const announced = this.traceData(receiver, sender)
+    const announced = this.traceAnswers(sender, receiver)
       .filter(isCounted)
       .map((back) => getAnnouncedSize(network, back, receiver, sender))
     if (announced.length === 0) return undefined
     // A clamp that only some handshakes meet leaves the other connections without one.
     return Math.min(getSendingMtu(network, path, sender), Math.max(...announced))
+  }
+
+  /** Lists the ways back. A receiver without a route to the sender may still answer its translated address. */
+  private traceAnswers(sender: FlowEndpoint, receiver: FlowEndpoint): TracePath[] {
+    const direct = this.traceData(receiver, sender)
+    if (direct.some(isDelivered)) return direct
+    const syn = { source: sender.ip, destination: receiver.ip, transport: SYN }
+    return listReplies(syn, this.trace(sender, syn), sender.ip).flatMap(({ to, packet }) =>
+      to === undefined ? [] : this.trace(receiver, { ...packet, source: receiver.ip, destination: to }),
+    )
   }
 
   /** True if no monitored node drops the largest segments that TCP comes to send between two ends. */

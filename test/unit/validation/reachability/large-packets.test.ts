@@ -73,6 +73,18 @@ describe('a path that is smaller than its hosts', () => {
     expect(await listReasons(createSites({ forward: [rule] }))).toHaveLength(count)
   })
 
+  it.for([
+    [[], 1],
+    [[CLAMP], 0],
+  ])('behind masquerading and the rules %j has %i black holes', async ([forward, count]) => {
+    const network = createSites({ forward })
+    network.drop('route', ({ hostname, row }) => hostname === 'site2' && row.prefix === '10.1.0.0/24')
+    putChain(network, 'site1', 'postrouting', ['oifname "tun0" masquerade'], 'nat')
+    expect(await listReasons(network)).toEqual(
+      Array(count).fill(expect.stringContaining('site1 tun0 carries')),
+    )
+  })
+
   it('is saved by a clamp on the end of the tunnel that has the smaller MTU', async () => {
     const network = createSites().change('site1', 'tun0', { mtu: 1300 })
     expect(await listReasons(putChain(network, 'site2', 'forward', [CLAMP]))).toHaveLength(1)
