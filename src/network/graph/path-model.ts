@@ -87,11 +87,11 @@ class PathModel {
 
   private update(snapshot: NetworkState): NetworkPaths {
     const [network, endpoints] = [this.viewNetwork(snapshot), findEndpoints(snapshot)]
-    const changes = this.tracker.update(snapshot, true)!
+    const changes = this.tracker.update(snapshot)
     const departed = [...changes.keys()].filter((name) => !snapshot.hasAgent(name))
-    const polledChanges = snapshot.polledHostnames.length > 0 && this.polledTracker.update(snapshot, true)
+    const polledChanges = snapshot.polledHostnames.length > 0 && this.polledTracker.update(snapshot)
     const isDetailChanged = (name: string) =>
-      polledChanges !== false && snapshot.isPolled(name) && polledChanges?.has(name) !== false
+      polledChanges !== false && snapshot.isPolled(name) && polledChanges.has(name)
     const hasManyDeparted = snapshot.hostCount < (1 - MAX_DEPARTED_SHARE) * this.seen.size
     const isReset = !this.graphs || hasManyDeparted || network.routes.registry !== this.registry
     const hostnames = isReset ? snapshot.hostnames : [...snapshot.hostnames, ...departed]

@@ -9,9 +9,11 @@ interface SeenHost {
   readonly tables: unknown[]
   /** The agent that each of its LLDP neighbors stands for. */
   peers: ReadonlyMap<Row, string | undefined>
+  /** The agents that its other neighbors may stand for, since their names are ambiguous. */
+  candidates?: string
 }
 
-/** The changed tables by host. A change of an agent's status counts as a change of all its tables. */
+/** The changed tables by host. All tables change when a node joins or leaves, or its agent's status changes. */
 export type HostChanges = ReadonlyMap<string, ReadonlySet<Table>>
 
 /**
@@ -27,16 +29,10 @@ export class ChangeTracker {
     this.tables = tables
   }
 
-  /**
-   * Returns undefined if anything may have changed, because the nodes are not the same.
-   * @param followsNodes true to report a node that joins or leaves as a change of all its tables instead
-   */
-  update(snapshot: NetworkState, followsNodes = false): HostChanges | undefined {
+  update(snapshot: NetworkState): HostChanges {
     const { tables, seen } = this
     const { hostnames } = snapshot
     const departed = [...seen.keys()].filter((name) => !snapshot.hasAgent(name))
-    const isSameNetwork = followsNodes || (departed.length === 0 && seen.size === hostnames.length)
-    if (!isSameNetwork) seen.clear()
     const changes = new Map(departed.map((hostname) => [hostname, new Set(tables)]))
     const restated = new Set(departed)
     const held = tables.map((table) => snapshot.identifyHeldTable(table))
@@ -61,7 +57,7 @@ export class ChangeTracker {
     if (changes.values().some((changed) => changed.has(lldpTable) || changed.has(linkTable)))
       this.addCablingChanges(snapshot, changes, restated)
     for (const hostname of departed) seen.delete(hostname)
-    return isSameNetwork ? changes : undefined
+    return changes
   }
 
   /**
@@ -80,9 +76,11 @@ export class ChangeTracker {
       const before = host.peers
       const isKnown = ({ row }: StoredRow) =>
         before.has(row) && before.get(row) === unobserved.peers.resolveHost(row)
-      if (!restated.has(hostname) && neighbors.length === before.size && neighbors.every(isKnown)) continue
+      const isSame = !restated.has(hostname) && neighbors.length === before.size && neighbors.every(isKnown)
+      if (isSame && (restated.size === 0 || listCandidates(unobserved, before) === host.candidates)) continue
       const now = new Map(neighbors.map(({ row }) => [row, unobserved.peers.resolveHost(row)]))
       host.peers = now
+      host.candidates = listCandidates(unobserved, now)
       const ports = new Set([...listRecabledPorts(before, now), ...listRecabledPorts(now, before)])
       recabled.add(hostname)
       for (const [row, peer] of [...before, ...now])
@@ -91,6 +89,11 @@ export class ChangeTracker {
     for (const name of recabled)
       if (name !== undefined) changes.set(name, (changes.get(name) ?? new Set<Table>()).add(lldpTable))
   }
+}
+
+function listCandidates({ peers: { hosts } }: NetworkState, peers: SeenHost['peers']): string {
+  const unresolved = [...peers.keys()].filter((row) => peers.get(row) === undefined)
+  return unresolved.flatMap((row) => hosts.listCandidates(String(row.peerHostname))).join()
 }
 
 function* listRecabledPorts(peers: SeenHost['peers'], others: SeenHost['peers']): Generator<unknown> {

@@ -15,8 +15,9 @@ export function memoizeByHost<T>(
     const inputs = tables.map((table) => snapshot.identifyRows(table, hostname))
     const known = results.get(hostname)
     if (known?.inputs.every((input, i) => input === inputs[i])) return known.value
-    if (!known && results.size >= snapshot.hostCount)
-      for (const name of results.keys()) if (!snapshot.hasAgent(name)) results.delete(name)
+    const { unobserved } = snapshot
+    if (!known && results.size >= unobserved.hostCount)
+      for (const name of results.keys()) if (!unobserved.hasAgent(name)) results.delete(name)
     const value = compute(snapshot, hostname)
     results.set(hostname, { inputs, value })
     return value

@@ -45,6 +45,8 @@ interface ReadObserver {
   readonly ignoresHosts?: boolean
   /** Called for the time, and for what changes with it, such as the age of a heartbeat. */
   onClock(): void
+  /** Called for what changes when a node joins or leaves, such as the agent that a name stands for. */
+  onMembership?(): void
 }
 
 interface SnapshotData {
@@ -311,16 +313,17 @@ export class NetworkState {
   }
 
   hasAgent(hostname: string): boolean {
+    this.observer?.onMembership?.()
     return this.data.agents.has(hostname)
   }
 
   /** True for the name of an agent or of a telemetry server. */
   hasHost(name: string): boolean {
-    return this.data.agents.has(name) || this.servers?.servers.some(({ server }) => server === name) === true
+    return this.hasAgent(name) || this.servers?.servers.some(({ server }) => server === name) === true
   }
 
   get hostCount(): number {
-    return this.data.agents.size
+    return this.hostnames.length
   }
 
   /** True for a device that a poller reads. In all other respects, it counts as having an agent. */
@@ -330,7 +333,8 @@ export class NetworkState {
   }
 
   get polledHostnames(): readonly string[] {
-    this.data.derived.polled ??= this.hostnames.filter((hostname) => this.isPolled(hostname))
+    const { hostnames } = this
+    this.data.derived.polled ??= hostnames.filter((hostname) => this.isPolled(hostname))
     return this.data.derived.polled
   }
 
@@ -344,6 +348,7 @@ export class NetworkState {
 
   /** All hosts that have an agent. */
   get hostnames(): readonly string[] {
+    this.observer?.onMembership?.()
     return this.data.hostnames
   }
 
@@ -557,6 +562,7 @@ export class NetworkState {
 
   /** Resolves a name, with or without a domain, to an agent's hostname; undefined if it is ambiguous. */
   resolveHost(name: string): string | undefined {
+    this.observer?.onMembership?.()
     return this.peers.hosts.resolve(name)
   }
 
@@ -575,8 +581,8 @@ export class NetworkState {
       [...(this.data.tables.get(lldpTable.name)?.values() ?? [])]
         .flatMap((pages) => (pages === 'oversized' ? [] : toStoredRows(pages)))
         .map(({ row }) => String(row.peerHostname))
-    const { derived } = this.data
-    derived.hosts ??= new HostResolver(this.hostnames, listAdvertisedNames, indexOtherNames(this.data.agents))
+    const { derived, hostnames, agents } = this.data
+    derived.hosts ??= new HostResolver(hostnames, listAdvertisedNames, indexOtherNames(agents))
     this.peerResolver = new PeerResolver(this, derived.hosts)
     return this.peerResolver
   }
@@ -606,5 +612,9 @@ const combineObservers = (outer: ReadObserver, inner: ReadObserver): ReadObserve
   onClock() {
     outer.onClock()
     inner.onClock()
+  },
+  onMembership() {
+    outer.onMembership?.()
+    inner.onMembership?.()
   },
 })

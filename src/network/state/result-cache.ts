@@ -9,12 +9,17 @@ import type { NetworkState } from './network-state.ts'
 interface CachedComputation {
   /** All tables that any of its results has read. */
   readonly tables: Set<Table>
+  /** True if any of its results has depended on which nodes there are. */
+  readsMembership: boolean
   /** The results are valid as of this moment. */
   checkpoint: Checkpoint
   readonly results: unknown[]
   /** Of a local computation: the other hosts whose tables a result has read, if any. */
   readonly peers: (readonly number[] | undefined)[]
 }
+
+/** A node that has left keeps its number, so the cache starts over at this many numbers for each node. */
+const MAX_NUMBERS_PER_NODE = 2
 
 /** Marks a result that has to be computed. A result itself may be undefined. */
 const OUTDATED = Symbol('outdated')
@@ -44,7 +49,9 @@ export class ResultCache {
   private readonly tracker = new ChangeTracker(tables.filter(({ isLarge }) => !isLarge))
   private readonly computations = new IdentityCache<Computation, CachedComputation>()
   private state: object | undefined
-  private toNumber = createNumbering()
+  private numbers = new Map<string, number>()
+  private hostCount = 0
+  private readonly membership = new Input()
   /** For each table that has changed: its rows on any host, and by host number. */
   private readonly inputs = new Map<Table, { readonly any: Input; readonly byHost: Map<number, Input> }>()
 
@@ -58,13 +65,14 @@ export class ResultCache {
     const { needs, isLocal } = computation
     const cached = this.computations.get(computation, () => ({
       tables: new Set(needs),
+      readsMembership: false,
       checkpoint: new Checkpoint(),
       results: [],
       peers: [],
     }))
     this.dropOutdated(cached, isLocal === true)
     const { results, peers } = cached
-    const { toNumber } = this
+    const { numbers } = this
     for (const table of cached.tables) snapshot.noteRead(table, '')
     let isVolatile = false
     const evaluate = (hostname: string, number: number) => {
@@ -74,11 +82,14 @@ export class ResultCache {
         ignoresHosts: !isLocal,
         onRead: (table: Table, host: string) => {
           cached.tables.add(table)
-          if (isLocal && host !== hostname) others.add(toNumber(host))
+          if (isLocal && host !== hostname) others.add(toNumber(numbers, host))
           isVolatile ||= table.isLarge === true
         },
         onClock() {
           isVolatile = true
+        },
+        onMembership() {
+          cached.readsMembership = true
         },
       }
       const value = snapshot.observe(observer, () => compute(hostname))
@@ -89,7 +100,7 @@ export class ResultCache {
       return value
     }
     return (hostname) => {
-      const number = toNumber(hostname)
+      const number = toNumber(numbers, hostname)
       const known = number < results.length ? results[number] : OUTDATED
       return known === OUTDATED ? evaluate(hostname, number) : (known as T)
     }
@@ -98,14 +109,18 @@ export class ResultCache {
   private followChanges(snapshot: NetworkState): void {
     if (snapshot.identifyState('small') === this.state) return
     this.state = snapshot.identifyState('small')
-    const changes = this.tracker.update(snapshot)
-    if (!changes) {
+    const { unobserved } = snapshot
+    if (this.numbers.size > MAX_NUMBERS_PER_NODE * unobserved.hostCount) {
       this.computations.clear()
       this.inputs.clear()
-      this.toNumber = createNumbering()
+      this.numbers = new Map()
     }
-    for (const [hostname, changed] of changes ?? [])
-      for (const table of changed) this.markChanged(table, this.toNumber(hostname))
+    const changes = this.tracker.update(unobserved)
+    const hasDeparture = changes.keys().some((hostname) => !unobserved.hasAgent(hostname))
+    if (hasDeparture || unobserved.hostCount !== this.hostCount) this.membership.markChanged()
+    this.hostCount = unobserved.hostCount
+    for (const [hostname, changed] of changes)
+      for (const table of changed) this.markChanged(table, toNumber(this.numbers, hostname))
   }
 
   private markChanged(table: Table, number: number): void {
@@ -119,6 +134,7 @@ export class ResultCache {
   private dropOutdated(cached: CachedComputation, isLocal: boolean): void {
     const { tables, checkpoint, results, peers } = cached
     cached.checkpoint = new Checkpoint()
+    if (cached.readsMembership && checkpoint.isOutdatedBy(this.membership)) results.fill(OUTDATED)
     const outdated = [...tables]
       .flatMap((table) => this.inputs.get(table) ?? [])
       .filter(({ any }) => checkpoint.isOutdatedBy(any))
@@ -132,7 +148,7 @@ export class ResultCache {
   }
 }
 
-function createNumbering(): (hostname: string) => number {
-  const numbers = new Map<string, number>()
-  return (hostname) => numbers.get(hostname) ?? numbers.set(hostname, numbers.size).size - 1
+function toNumber(numbers: Map<string, number>, hostname: string): number {
+  if (!numbers.has(hostname)) numbers.set(hostname, numbers.size)
+  return numbers.get(hostname)!
 }

@@ -4,11 +4,13 @@ import { RoutedClos } from '../../../bench/routed-clos.ts'
 import { NextHopSender } from '../../../src/network/forwarding/next-hop.ts'
 import { Flow } from '../../../src/network/graph/flow.ts'
 import { findPaths } from '../../../src/network/graph/path-model.ts'
+import { trackByHost } from '../../../src/network/state/result-cache.ts'
 import { loadReachability } from '../../../src/query/checks/baseline-handler.ts'
+import { lldpTable } from '../../../src/tables/link/lldp.ts'
 import { expectedRoutesTest } from '../../../src/validation/reachability/expected-routes.ts'
 import { countPairs, listDestinations } from '../../../src/validation/reachability/failed-pairs.ts'
 import { evaluatePairs, forwardingTest } from '../../../src/validation/reachability/forwarding-paths.ts'
-import { readLimit } from '../../support/limits.ts'
+import { listNumbers, readLimit } from '../../support/limits.ts'
 import { FakeNetwork, linkLocal } from '../../support/query/fake-network.ts'
 import { agent, NOW } from '../../support/query/fake-reader.ts'
 import { SharedModel } from '../../support/query/shared-model.ts'
@@ -209,4 +211,79 @@ test('a new default route is followed behind a table that throws', async () => {
   const countLost = (one) =>
     one.run(async (sources) => countPairs(evaluatePairs(await loadReachability(sources, NOW)).flows))
   expect(await countLost(model)).toBe(await countLost(new SharedModel(network)))
+})
+
+describe('a local test', () => {
+  /** Returns a function that lists the hosts for which a computation has to run. */
+  function trackHosts(model, compute) {
+    const computed = []
+    const track = trackByHost((snapshot, hostname) => {
+      computed.push(hostname)
+      return compute(snapshot, hostname)
+    })
+    return () =>
+      model.run(async (sources) => {
+        const snapshot = await loadReachability(sources, NOW)
+        const results = Object.fromEntries(snapshot.hostnames.map((name) => [name, track(snapshot)(name)]))
+        return { computed: computed.splice(0).sort(), results }
+      })
+  }
+  const readNeighbors = (snapshot, hostname) => snapshot.rows(lldpTable, hostname).map(({ row }) => row)
+
+  test('runs again only for a host that joins or leaves, and for its neighbor', async () => {
+    const newcomer = 'host1-3-4'
+    const network = createNetwork(clos.hostnames.filter((name) => name !== newcomer))
+    const model = new SharedModel(network)
+    const run = trackHosts(model, (snapshot, hostname) =>
+      readNeighbors(snapshot, hostname).map((row) => snapshot.peers.resolveHost(row)),
+    )
+    await run()
+    network.agents.set(newcomer, agent(newcomer))
+    model.write(listRows(newcomer))
+    const joined = await run()
+    expect(joined.computed).toEqual([newcomer, 'leaf1-3'])
+    expect(joined.results['leaf1-3']).toContain(newcomer)
+    network.agents.delete(newcomer)
+    const left = await run()
+    expect(left.computed).toEqual(['leaf1-3'])
+    expect(left.results['leaf1-3']).not.toContain(newcomer)
+  })
+
+  test('follows a name that a joining node takes', async () => {
+    const network = leafSpine()
+    const run = trackHosts(new SharedModel(network), (snapshot, hostname) => {
+      readNeighbors(snapshot, hostname)
+      return snapshot.resolveHost('peer')
+    })
+    expect((await run()).results.leaf01).toBeUndefined()
+    network.node('peer.example.org')
+    expect((await run()).results.leaf01).toBe('peer.example.org')
+  })
+
+  test('follows a neighbor whose name becomes ambiguous', async () => {
+    const network = leafSpine()
+    network.put('lldp', 'leaf01', { interface: 'swp9', peerHostname: 'core', peerInterface: 'swp1' })
+    const run = trackHosts(new SharedModel(network), (snapshot, hostname) => {
+      readNeighbors(snapshot, hostname)
+      return snapshot.peers.explainUnresolved('core')
+    })
+    expect((await run()).results.leaf01).toBe('core has no agent')
+    network.node('core.pod1').node('core.pod2')
+    expect((await run()).results.leaf01).toContain('core is ambiguous')
+  })
+
+  test('starts over once the departed nodes have filled MAX_NUMBERS_PER_NODE', async () => {
+    const network = leafSpine()
+    const run = trackHosts(new SharedModel(network), readNeighbors)
+    const { length } = (await run()).computed
+    const visit = async (hostname) => {
+      network.agents.set(hostname, agent(hostname))
+      await run()
+      network.agents.delete(hostname)
+      return (await run()).computed.length
+    }
+    const spareCount = (readLimit('MAX_NUMBERS_PER_NODE') - 1) * length
+    for (const n of listNumbers(spareCount)) expect(await visit(`guest${n}`)).toBe(0)
+    expect(await visit('last')).toBe(length)
+  })
 })
