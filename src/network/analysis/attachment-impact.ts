@@ -143,7 +143,8 @@ function assessGateways(context: ImpactContext, hostname: string): ImpactFinding
     network.findPortsByIp(ip).filter((port) => !failure.nodes.has(port.hostname))
   const sole = [...bySvi].flatMap(([svi, rows]) => {
     const ips = rows.map(toBareAddress)
-    const [own, twins] = [ips.filter((ip) => listTwins(ip).length === 0), ips.flatMap(listTwins)]
+    const own = ips.filter((ip) => listTwins(ip).length === 0)
+    const twins = ips.flatMap(listTwins)
     if (!svi || own.length === 0) return []
     return (twins.length > 0 ? hasUnseenHosts(context, hostname, svi, twins) : isVtep) ? own : []
   })
@@ -187,10 +188,8 @@ function hasUnseenHosts(
     const twin = twins.find((one) => one.hostname === node)
     if (twin) return isOpen(node, findSvi(context, twin))
     // A VTEP can bridge the segment without an address in it.
-    const [links, row] = [
-      getKnownLinks(network, node),
-      network.rowsIfKnown(vxlanTable, node).find(({ vni }) => vnis.has(vni)),
-    ]
+    const links = getKnownLinks(network, node)
+    const row = network.rowsIfKnown(vxlanTable, node).find(({ vni }) => vnis.has(vni))
     return row !== undefined && isOpen(node, links.get(links.get(String(row.interface))?.master ?? ''))
   })
 }

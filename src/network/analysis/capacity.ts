@@ -37,7 +37,8 @@ export function assessCapacity(
       for (const port of ports)
         added.set(port, (added.get(port) ?? 0) + (measure(lost, direction) ?? 0) / ports.size)
     return [...added].flatMap(([port, extra]) => {
-      const [rate, speed] = [extra + (measure(port, direction) ?? 0), measure(port, 'speed') ?? Infinity]
+      const rate = extra + (measure(port, direction) ?? 0)
+      const speed = measure(port, 'speed') ?? Infinity
       return extra > 0 && rate > speed ? { port, direction, rate, speed } : []
     })
   })

@@ -20,16 +20,15 @@ export function assessOpenFaults(
 ): ImpactFinding[] {
   if (alerts.length === 0 || detour.size === 0) return []
   // Traffic crosses the cable of an end host with or without the failure, unless it shifts to that cable.
-  const [hosts, shifted] = [
-    new Set(describeWiring(snapshot).endHosts),
-    new Set(shifts.flatMap(({ to }) => to)),
-  ]
+  const hosts = new Set(describeWiring(snapshot).endHosts)
+  const shifted = new Set(shifts.flatMap(({ to }) => to))
   const ends = [...detour].filter((port) => {
     const cable = [port, port.peer ?? port]
     return cable.some((end) => shifted.has(end)) || !cable.some(({ hostname }) => hosts.has(hostname))
   })
   const nodes = new Set(ends.map(({ hostname }) => hostname))
-  const [used, failed] = [listInterfaces(ends), listInterfaces([...failure.ports])]
+  const used = listInterfaces(ends)
+  const failed = listInterfaces([...failure.ports])
   const isOn = (names: ReadonlySet<string>, { hostname, interface: name = '' }: AlertCondition) =>
     [name, snapshot.findLink(hostname, name)?.parent].some((one) => names.has(`${hostname} ${one}`))
   const concernsFailure = (condition: AlertCondition) =>

@@ -34,7 +34,8 @@ const trackPorts = trackByHost((snapshot, hostname): readonly PortFacts[] => {
   const { ports } = describeNode(snapshot, hostname)
   return (snapshot.rows(linkTable, hostname) ?? []).flatMap(({ row }) => {
     if (!isPhysicalType(row.type) || row.state !== 'up') return []
-    const [name, master] = [String(row.interface), snapshot.findLink(hostname, row.master)]
+    const name = String(row.interface)
+    const master = snapshot.findLink(hostname, row.master)
     const top = master && isBondType(master.type) ? master : row
     const stack = [
       top,
@@ -81,7 +82,8 @@ export class PortMap {
 
   /** Returns the same object for as long as the ports are the same. */
   static of(snapshot: NetworkState): PortMap {
-    const [last, facts] = [snapshot.keep(LastPortMap), snapshot.hostnames.map(trackPorts(snapshot))]
+    const last = snapshot.keep(LastPortMap)
+    const facts = snapshot.hostnames.map(trackPorts(snapshot))
     const cables = new CableGraph(snapshot)
     const inputs = [facts, cables.identify()]
     if (!last.map || !isDeepStrictEqual(inputs, last.inputs)) last.map = new PortMap(facts.flat(), cables)

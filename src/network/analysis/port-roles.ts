@@ -54,7 +54,8 @@ export function isBelow(
 
 /** Lists the ports of a router that routing or STP could move traffic to. The others lead to hosts. */
 export function listRoutingPorts({ snapshot, network, ports }: CablingContext, hostname: string): Port[] {
-  const [links, routes] = [getKnownLinks(network, hostname), network.getRoutes(hostname)]
+  const links = getKnownLinks(network, hostname)
+  const routes = network.getRoutes(hostname)
   if (!routes || network.isPolled(hostname)) return [...ports.list(hostname)]
   const names = new Set([
     ...ROUTING_PROTOCOL_TABLES.flatMap((table) => network.rowsIfKnown(table, hostname))

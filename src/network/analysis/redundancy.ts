@@ -64,7 +64,8 @@ class Sources {
 
   /** @param results in the order of `hostnames` */
   summarize(destination: Destination, results: readonly Dependence[]): Redundancy {
-    const [dependent, unknown] = [new Map<string, readonly SinglePoint[]>(), [] as string[]]
+    const dependent = new Map<string, readonly SinglePoint[]>()
+    const unknown: string[] = []
     const redundant = new SourceSet()
     results.forEach((result, i) => {
       if (result === 'unknown') unknown.push(this.hostnames[i]!)
@@ -87,7 +88,8 @@ class RedundancyModel {
   last: { readonly paths: WeakRef<NetworkPaths>; readonly found: readonly Redundancy[] } | undefined
 
   find(snapshot: NetworkState): readonly Redundancy[] {
-    const [paths, ports] = [findPaths(snapshot), PortMap.of(snapshot)]
+    const paths = findPaths(snapshot)
+    const ports = PortMap.of(snapshot)
     const evpn = assessEvpnPeers(snapshot, paths, ports)
     if (this.last?.paths.deref() === paths) return this.last.found
     const inputs = [
@@ -255,7 +257,8 @@ function groupCablesBySubnet(snapshot: NetworkState, { all }: PortMap): CabledSu
 
 /** Prefixes from outside are left out: their paths change with the routing of other networks. */
 function listPrefixes(snapshot: NetworkState, { network }: NetworkPaths, cabled: CabledSubnets) {
-  const [holdings, subnets] = [RouteHoldings.of(snapshot, network), findSubnetOwners(snapshot)]
+  const holdings = RouteHoldings.of(snapshot, network)
+  const subnets = findSubnetOwners(snapshot)
   // `holdings.learners` also has the hosts that once had a learned route, whose subnet is a LAN again.
   const isLearner = (hostname: string) => network.getRoutes(hostname)?.hasLearnedRoute()
   const isLink = (subnet: string) =>

@@ -72,7 +72,8 @@ function listStarved({ failure }: ImpactContext, feeds: readonly Feed[]): string
       feeds.filter((feed) => feed.isLost === isLost),
       ({ from }) => from,
     )
-  const [lost, kept] = [index(true), index(false)]
+  const lost = index(true)
+  const kept = index(false)
   const served = new Map<string, ReadonlySet<string>>()
   return [...lost.keys()].flatMap((origin) => {
     if (failure.nodes.has(origin)) return []

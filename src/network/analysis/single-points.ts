@@ -94,7 +94,8 @@ export class SinglePointFinder {
     /** @param redundantNodes those from which on nothing counts as a single point */
     const createVisitor = (redundantNodes: ReadonlySet<string>) => {
       // Neighboring routers often send to one VTEP with the same decision.
-      let [lastWays, lastResult]: [(readonly PointWay[])?, Dependence?] = []
+      let lastWays: readonly PointWay[] | undefined
+      let lastResult: Dependence | undefined
       const known = new StateMap<Dependence>(graph.slots)
       return function visit(state: State): Dependence {
         const found = known.get(state)
@@ -111,7 +112,8 @@ export class SinglePointFinder {
         return result
       }
     }
-    const [findShown, findCertain] = [createVisitor(NO_NODES), createVisitor(this.hidingNodes)]
+    const findShown = createVisitor(NO_NODES)
+    const findCertain = createVisitor(this.hidingNodes)
     return (state: State): Dependence => {
       const shown = findShown(state)
       if (this.hidingNodes.size === 0 || !hasPoints(shown)) return shown

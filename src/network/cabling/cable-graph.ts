@@ -72,7 +72,8 @@ export class CableGraph {
   listReported(port: PortRef): Neighbor[] {
     const reports = this.reports.get(formatPort(port)) ?? []
     const byEnd = Map.groupBy(reports, ({ local }) => isSamePort(local, port))
-    const [own = [], others = []] = [byEnd.get(true), byEnd.get(false)]
+    const own = byEnd.get(true) ?? []
+    const others = byEnd.get(false) ?? []
     const heard = new Map(own.map(({ remote, isCurrent }) => [remote.hostname, isCurrent]))
     const listeners = new Set(others.map(({ local }) => local.hostname))
     const neighbors = new Map<string, Neighbor>()

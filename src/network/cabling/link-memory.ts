@@ -8,11 +8,13 @@ export class LinkMemory {
 
   /** Returns the model's memory, brought up to date. The snapshot must have the link table. */
   static of(observed: NetworkState): LinkMemory {
-    const [memory, snapshot] = [observed.keep(LinkMemory), observed.unobserved]
+    const memory = observed.keep(LinkMemory)
+    const snapshot = observed.unobserved
     for (const hostname of memory.byHost.keys())
       if (!snapshot.hasAgent(hostname)) memory.byHost.delete(hostname)
     for (const hostname of snapshot.hostnames) {
-      const [before, rows] = [memory.byHost.get(hostname), snapshot.identifyHeldRows(linkTable, hostname)]
+      const before = memory.byHost.get(hostname)
+      const rows = snapshot.identifyHeldRows(linkTable, hostname)
       if (before?.rows === rows) continue
       const links = snapshot
         .getLastKnownRows(linkTable, hostname)

@@ -81,7 +81,8 @@ export class NeighborMemory {
   }
 
   private learn(snapshot: NetworkState, hostname: string): void {
-    const [before, rows] = [this.learned.get(hostname), snapshot.identifyHeldRows(lldpTable, hostname)]
+    const before = this.learned.get(hostname)
+    const rows = snapshot.identifyHeldRows(lldpTable, hostname)
     if (before?.rows === rows) return
     const neighbors = snapshot.getLastKnownRows(lldpTable, hostname)
     const ports = new Set(neighbors.map(({ row }) => String(row.interface)))

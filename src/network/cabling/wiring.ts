@@ -23,7 +23,8 @@ class LastWiring {
 
 /** Serializes the cable graph for alerting. The cables of LLDP are left out while they are down. */
 export function describeWiring(snapshot: NetworkState): Wiring {
-  const [cables, neighbors] = [new CableGraph(snapshot), NeighborMemory.of(snapshot)]
+  const cables = new CableGraph(snapshot)
+  const neighbors = NeighborMemory.of(snapshot)
   const nodes = new Map(snapshot.hostnames.map((hostname) => [hostname, describeNode(snapshot, hostname)]))
   const routed = snapshot.keep(RoutedPorts)
   for (const hostname of routed.keys()) if (!nodes.has(hostname)) routed.delete(hostname)

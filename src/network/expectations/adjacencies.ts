@@ -118,10 +118,8 @@ export function observeAdjacencies(
           const key = toAdjacencyKey(protocol, hostname, name, id)
           // The addresses of a peer whose agent is silent are unknown, but it is still the same peer.
           const findOrigins = () => {
-            const [found, known] = [
-              findOwner(address, hostname),
-              baseline.expectations.get(key)?.origins ?? [],
-            ]
+            const found = findOwner(address, hostname)
+            const known = baseline.expectations.get(key)?.origins ?? []
             return found.length > 0 ? found : known.filter((peer) => snapshot.hasAgent(peer))
           }
           observations.set(key, { working, findOrigins })

@@ -106,7 +106,9 @@ export class BaselineLearner {
     network: NetworkObservation,
     now: number,
   ): Pick<Baseline, 'expectations' | 'oldAgents'> {
-    const [earlier, waiting, sets] = [this.candidates, this.waiting, new SetAlgebra()]
+    const earlier = this.candidates
+    const waiting = this.waiting
+    const sets = new SetAlgebra()
     this.candidates = new Map()
     this.waiting = new Map()
     this.dueAt = Infinity
@@ -124,7 +126,8 @@ export class BaselineLearner {
       baseline.accepted.has(text) ? STABLE_MS : LEARNING_TIME_MS
     const next = forgetRemoved(baseline.accept(network.mislearned), network, hasWaited, getWaitMs)
     for (const [key, observed] of network.destinations) {
-      const [{ working }, expected] = [observed, next.get(key)]
+      const { working } = observed
+      const expected = next.get(key)
       let sources: Expectation['sources'] = expected?.sources ?? NO_SOURCES
       const unused = observed.idle?.filter((one) =>
         hasWaited(`${key.text}\t${formatSource(one)}`, MAX_IDLE_MS),

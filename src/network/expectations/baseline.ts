@@ -238,7 +238,8 @@ export class Baseline {
     for (const [shared, entries] of Map.groupBy(this.expectations, ([, { sources }]) => sources)) {
       const sources = renameAll(shared)
       for (const [key, expected] of entries) {
-        const [renamed, { attachment }] = [renameHost(key, from, to), expected]
+        const renamed = renameHost(key, from, to)
+        const { attachment } = expected
         next.set(renamed, {
           ...expected,
           sources: next.get(renamed)?.sources.union(sources) ?? sources,

@@ -22,7 +22,8 @@ export const RULES_TABLE = '[rules]'
  * are known. A filter for a public source is a ban, which tools such as fail2ban add all day.
  */
 export const listRuleDiscards = memoizeByHost([ipRuleTable, rulesetTable], (snapshot, hostname) => {
-  const [rules, chains] = [snapshot.rows(ipRuleTable, hostname), snapshot.rows(rulesetTable, hostname)]
+  const rules = snapshot.rows(ipRuleTable, hostname)
+  const chains = snapshot.rows(rulesetTable, hostname)
   const selected = parseRules(rules?.map(({ row }) => row) ?? [], new Map())
     .filter(({ action, isInverted }) => DISCARD_TYPES.includes(action) && !isInverted)
     .filter(({ selectors }) => !selectors.some(({ field }) => PROTOCOL_FIELDS.includes(field)))

@@ -92,7 +92,8 @@ export class HostCensus {
 }
 
 function isHostEntry(small: NetworkState, network: ForwardingView, hostname: string, row: Row): boolean {
-  const [ip, name] = [String(row.ipAddress), String(row.interface)]
+  const ip = String(row.ipAddress)
+  const name = String(row.interface)
   if (row.remote === true || isLinkLocal(ip) || isManagementPort(name) || network.mayOwnAddress(ip))
     return false
   // A virtual gateway may have a /32 address on top of its SVI.

@@ -115,7 +115,8 @@ async function loadSelection(
       '::',
     ],
     createFilter(terms) {
-      const [covers, isInRange] = [createRouteFilter(terms), createRangeFilter(terms)]
+      const covers = createRouteFilter(terms)
+      const isInRange = createRangeFilter(terms)
       return (key) => covers(key) || isDiscardKey(key) || isInRange(key)
     },
     whole: {

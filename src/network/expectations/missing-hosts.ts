@@ -31,7 +31,8 @@ function listMissingLoopbacks(
   baseline: Baseline,
 ): MissingHost[] {
   return baseline.list('router').flatMap(([key, { sources, origins }]) => {
-    const [{ ip }, hostname] = [key, origins[0]!]
+    const { ip } = key
+    const hostname = origins[0]!
     if (origins.length !== 1 || network.mayOwnAddress(ip) || snapshot.isPolled(hostname)) return []
     if (!snapshot.rows(addressTable, hostname) || hasAddressLike(snapshot, hostname, 'lo', ip)) return []
     const hasStaticRoute = (source: BaselineSource) => {

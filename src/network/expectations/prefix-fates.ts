@@ -74,7 +74,8 @@ export function createPrefixFateLookup(
     const decision = graphs.decider.follow(state, destination, route.action)
     // The router beyond probably has the same shorter route, if that goes on from a neighbor of it.
     const goesOn = (port: PortRef) => {
-      const [far, vrf] = [network.getRoutes(port.hostname), network.findInterface(port)?.vrf ?? 'default']
+      const far = network.getRoutes(port.hostname)
+      const vrf = network.findInterface(port)?.vrf ?? 'default'
       const shorter = far?.find(vrf, route.prefix)
       const isAway = shorter?.nextHops.every((hop) => hop?.interface !== port.interface)
       return isAway && isUsable(findExactRoute(far!, vrf, prefix))

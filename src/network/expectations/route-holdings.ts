@@ -92,7 +92,8 @@ export class RouteHoldings {
     if (this.names.size > 2 * registry.prefixes.length * this.holdings.size)
       this.names = new SourceNames(hostnames)
     for (const [i, hostname] of hostnames.entries()) {
-      const [before, tables] = [this.tables[i], network.getRoutes(hostname)]
+      const before = this.tables[i]
+      const tables = network.getRoutes(hostname)
       if (tables === before) continue
       this.tables[i] = tables
       this.finders.clear()

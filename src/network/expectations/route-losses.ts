@@ -44,10 +44,12 @@ export function compareExpectedRoutes(
   baseline: Baseline,
 ): ExpectedRoute[] {
   const { network } = paths
-  const [holdings, sets] = [RouteHoldings.of(snapshot, network), new SetAlgebra()]
+  const holdings = RouteHoldings.of(snapshot, network)
+  const sets = new SetAlgebra()
   const owners = findSubnetOwners(snapshot)
   return baseline.list('route').flatMap(([key, expected]) => {
-    const [{ vrf }, prefix] = [key, network.routes.registry.register(key.prefix)]
+    const { vrf } = key
+    const prefix = network.routes.registry.register(key.prefix)
     if (!prefix || isAbandoned(key, expected, (hostname) => snapshot.hasAgent(hostname))) return []
     const others = [...sets.apply('difference', expected.sources, holdings.get(vrf, prefix).holders)]
     const known = others.filter(

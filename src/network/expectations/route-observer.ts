@@ -23,7 +23,8 @@ export function observeRoutes(
   observations: Observations,
 ): void {
   const { network, endpoints } = paths
-  const [holdings, sets] = [RouteHoldings.of(snapshot, network), new SetAlgebra()]
+  const holdings = RouteHoldings.of(snapshot, network)
+  const sets = new SetAlgebra()
   const owners = findSubnetOwners(snapshot)
   const follower = new RoutePathFollower(snapshot, paths)
   const discards = snapshot.hostnames.flatMap((hostname) =>

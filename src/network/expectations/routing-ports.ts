@@ -56,7 +56,8 @@ export const ospfAdjacencies: AdjacencySource = {
     readRows(snapshot, ospfTable, hostname)
       .filter(isActive)
       .map((row) => {
-        const [states, addresses] = [listNeighborStates(row), toListItems(row.neighborAddresses)]
+        const states = listNeighborStates(row)
+        const addresses = toListItems(row.neighborAddresses)
         // An election moves a neighbor between these two states.
         const neighbors = toListItems(row.neighbors).flatMap((id, i) =>
           states[i] === 'Full' || states[i] === '2-Way' ? { id, address: addresses[i] ?? '' } : [],
@@ -87,7 +88,8 @@ export const ripAdjacencies: AdjacencySource = {
   protocols: ['RIP', 'RIPng'],
   listPorts: (snapshot, hostname) =>
     readRows(snapshot, ripTable, hostname).flatMap((row) => {
-      const [interfaces, heard] = [toListItems(row.interfaces), toListItems(row.neighbors)]
+      const interfaces = toListItems(row.interfaces)
+      const heard = toListItems(row.neighbors)
       const isOnlyPort =
         [...interfaces, ...toListItems(row.passiveInterfaces)].filter((name) => name !== 'lo').length === 1
       return interfaces.map((name) => {
@@ -143,7 +145,8 @@ export const dynamicBgpAdjacencies: AdjacencySource = {
 }
 
 function covers(prefixText: unknown, address: string): boolean {
-  const [prefix, host] = [parsePrefix(String(prefixText)), parsePrefix(address)]
+  const prefix = parsePrefix(String(prefixText))
+  const host = parsePrefix(address)
   return prefix !== undefined && host !== undefined && containsSubnet(prefix, host)
 }
 

@@ -36,9 +36,11 @@ const heldCounts = new IdentityCache<object, { readonly owners: object; byKey: M
 /** Measures the tables of a node; undefined if they are unknown. */
 function measureTables(snapshot: NetworkState, network: ForwardingView, hostname: string) {
   if (!snapshot.hasAgent(hostname) || network.findRoutingBlocker('', hostname)) return undefined
-  const [tables, owners] = [network.getRoutes(hostname)!, findSubnetOwners(snapshot)]
+  const tables = network.getRoutes(hostname)!
+  const owners = findSubnetOwners(snapshot)
   if (heldCounts.find(tables)?.owners !== owners) {
-    const [holdings, byKey] = [RouteHoldings.of(snapshot, network), new Map<TableKey, HeldRoutes>()]
+    const holdings = RouteHoldings.of(snapshot, network)
+    const byKey = new Map<TableKey, HeldRoutes>()
     const byVrf = new Map<string, Record<4 | 6, HeldRoutes>>()
     tables.forEachDifference(undefined, (vrf, prefix, action) => {
       if (prefix.isHost || prefix.length === 0 || action?.type !== 'unicast') return
@@ -113,10 +115,8 @@ export function observeTables(
   for (const hostname of snapshot.hostnames) {
     const tables = measureTables(snapshot, network, hostname)
     for (const key of new Set(tables?.keys)) {
-      const [{ size, actions, isLarge }, expected] = [
-        tables!.measure(key),
-        baseline.expectations.get(key)?.size,
-      ]
+      const { size, actions, isLarge } = tables!.measure(key)
+      const expected = baseline.expectations.get(key)?.size
       if (expected ? isLost(size, expected) : !isLarge) continue
       const margin = MIN_RESIZE_SHARE * (expected?.outside ?? 0)
       const isResized =

@@ -241,7 +241,8 @@ const TCP_FLAGS = new Map(
 export function matchTcpFlags(mask: readonly string[], expected: readonly string[]): Condition {
   if (![...mask, ...expected].every((name) => TCP_FLAGS.has(name))) return UNKNOWN_CONDITION
   const toBits = (names: readonly string[]) => names.reduce((bits, name) => bits | TCP_FLAGS.get(name)!, 0)
-  const [maskBits, bits] = [toBits(mask), toBits(expected)]
+  const maskBits = toBits(mask)
+  const bits = toBits(expected)
   const matches = (...flags: string[]) => (toBits(flags) & maskBits) === bits
   const isData = matches('ack')
   const isSynAck = matches('syn', 'ack')

@@ -69,10 +69,8 @@ const matchIcmpType: OptionParser = ([value = '']) => {
   ]
   return (packet) => matchAll(conditions, packet)
 }
-const [matchSourcePort, matchDestinationPort] = [
-  matchList(fields.sourcePort),
-  matchList(fields.destinationPort),
-]
+const matchSourcePort = matchList(fields.sourcePort)
+const matchDestinationPort = matchList(fields.destinationPort)
 
 const matchMark =
   (name: 'mark' | 'connectionMark'): OptionParser =>

@@ -9,7 +9,8 @@ export const toMark = (value: number, unknownBits = 0): Mark => ({
   unknownBits: unknownBits >>> 0,
 })
 
-export const [NO_MARK, UNKNOWN_MARK] = [toMark(0), toMark(0, -1)]
+export const NO_MARK = toMark(0)
+export const UNKNOWN_MARK = toMark(0, -1)
 
 export const isMarked = ({ value, unknownBits }: Mark): boolean => value !== 0 || unknownBits !== 0
 

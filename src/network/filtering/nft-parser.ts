@@ -32,7 +32,8 @@ export type SetLookup = (name: string) => readonly string[] | undefined
 /** A field, and what a packet must be to have it. */
 type Selector = readonly [Field, ...Condition[]]
 
-const [IPV4, IPV6] = [fields.version.equals('4'), fields.version.equals('6')]
+const IPV4 = fields.version.equals('4')
+const IPV6 = fields.version.equals('6')
 const IS_IP = negate(isArp)
 const isProtocol = fields.protocol.equals
 const toEntries = (names: string, selector: Selector) =>
@@ -71,10 +72,8 @@ const SELECTORS = new Map<string, Selector>([
   ['ct direction', [fields.direction, hasConnection]],
   ...['original', 'reply'].flatMap((direction) =>
     (['source', 'destination'] as const).flatMap((side) => {
-      const [address, port] = [
-        defineTupleField(direction, side, false),
-        defineTupleField(direction, side, true),
-      ]
+      const address = defineTupleField(direction, side, false)
+      const port = defineTupleField(direction, side, true)
       return [
         ...toEntries(`ct ${direction} ip ${side[0]}addr`, [address, hasConnection, IPV4]),
         ...toEntries(`ct ${direction} ip6 ${side[0]}addr`, [address, hasConnection, IPV6]),
@@ -172,7 +171,8 @@ function expandMap(
   findSet: SetLookup,
 ): (readonly [Condition, string[]])[] | undefined {
   const lead = /^(?:[sd]nat (?:ip6? )?(?:addr \. port )?to|(?:meta|ct) mark set) /.exec(words.join(' '))?.[0]
-  const [rest, required] = [words.slice(tokenize(lead ?? '').length), [] as Condition[]]
+  const rest = words.slice(tokenize(lead ?? '').length)
+  const required: Condition[] = []
   const keyFields = lead ? takeSelectors(rest, required) : []
   const elements = keyFields.length > 0 && rest[0] === 'map' && listElements(rest[1] ?? '', findSet)
   // A mark that one element sets would select the next.
@@ -206,7 +206,8 @@ function takeMark(words: string[], conditions: Condition[]): ((packet: FilterPac
 function takeUpdate(words: string[], conditions: Condition[]): PacketUpdate | undefined {
   if (words[0] === 'notrack' && words.shift()) return (packet) => ({ ...packet, isUntracked: true })
   if (!/^(meta|ct) mark set$/.test(words.slice(0, 3).join(' '))) return undefined
-  const [isSaved, rest] = [words[0] === 'ct', words.slice(3)]
+  const isSaved = words[0] === 'ct'
+  const rest = words.slice(3)
   const number = /^0x[\da-f]+$/.test(rest[0] ?? '') ? toMark(Number(rest.shift())) : undefined
   const read = number ? () => number : takeMark(rest, conditions)
   if (!read || /^([&|^.]|<<|>>|map)$/.test(rest[0] ?? '')) return undefined
@@ -232,7 +233,8 @@ function takeRandom(words: string[]): Field | undefined {
   const [found, count, offset = '0'] = /^numgen \w+ mod (\d+)(?: offset (\d+))? /.exec(text) ?? []
   if (!found) return undefined
   words.splice(0, tokenize(found).length)
-  const [low, length] = [Number(offset), Number(count)]
+  const low = Number(offset)
+  const length = Number(count)
   if (length <= MAX_RANDOM_VALUES) return defineChoiceField(Array.from({ length }, (_, i) => low + i))
   const near = (text.match(/\d+/g) ?? []).map(Number).flatMap((value) => [value - 1, value, value + 1])
   const values = new Set([low, ...near].filter((value) => value >= low && value < low + length))

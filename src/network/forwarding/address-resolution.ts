@@ -26,7 +26,8 @@ export function filterResolution(
   frame: L2DeliveredPath | TracePath,
 ): L2DeliveredPath | TracePath {
   const { hostname, ip } = neighbor
-  const [first, end] = [start.hops.length - 1, 'end' in frame ? frame.end : undefined]
+  const first = start.hops.length - 1
+  const end = 'end' in frame ? frame.end : undefined
   if (
     end?.verdict === 'dropped' ||
     !frame.hops.some((hop, i) => i >= first && network.getFilter(hop.hostname))

@@ -71,7 +71,8 @@ export function findIngressPoints(network: ForwardingView, ip: string): readonly
 
 /** False for a member of a subnet that does not forward, or that has its own default gateway there. */
 export function isGateway(network: ForwardingView, port: PortRef, ip: string): boolean {
-  const [{ hostname, interface: name }, version] = [port, getIpVersion(ip)]
+  const { hostname, interface: name } = port
+  const version = getIpVersion(ip)
   if (network.settings.get(hostname, name)[`ipv${version}Forwarding`] === false) return false
   const any = version === 4 ? '0.0.0.0' : '::'
   if (network.findRoutingBlocker(any, hostname)) return true

@@ -552,7 +552,8 @@ export class L2Forwarder {
     else if (!peer) yield markUntraceable(path, untraceableReasons.create('no-interface', remotePort))
     else if (!peer.isUp) yield markDropped(path, 'interface-down', remotePort)
     else {
-      const [mtu, peerMtu] = [port.mtu ?? 0, peer.mtu ?? 0]
+      const mtu = port.mtu ?? 0
+      const peerMtu = peer.mtu ?? 0
       const localPort = { hostname: getLastHop(path).hostname, interface: port.name }
       const facts = { ...localPort, mtu, peerHostname: end.hostname, peerInterface: peer.name, peerMtu }
       const isUnknown =

@@ -95,7 +95,8 @@ export const VXLAN_UDP_PORT = 4789
 
 const PING: Transport = { protocol: 'icmp' }
 /** After the IP header: the default of `ping`, and a SYN of Linux. */
-const [PING_BYTES, SYN_BYTES] = [64, 40]
+const PING_BYTES = 64
+const SYN_BYTES = 40
 /** UDP 8, VXLAN 8 and Ethernet 14. */
 const VXLAN_HEADER_BYTES = 30
 const countIpHeaderBytes = (ip: string) => (getIpVersion(ip) === 4 ? 20 : 40)
@@ -123,7 +124,8 @@ export function getPacketSize(packet: Packet): number | undefined {
 
 /** Gives a tunnel's outer packet the mark of its content, except in WireGuard, and the size that follows. */
 export function encapsulate(plain: Packet, inner: Packet | undefined): Packet {
-  const [transport, size] = [getTransport(plain), inner && getPacketSize(inner)]
+  const transport = getTransport(plain)
+  const size = inner && getPacketSize(inner)
   if (plain.udpPort !== undefined && transport.isLongLived) return plain
   const outer = {
     ...plain,

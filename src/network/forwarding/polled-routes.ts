@@ -30,7 +30,8 @@ export function completePolledRoutes(
   const addresses = allAddresses.filter((stored) => !isInternalAddress(stored))
   const internal = new Set(allAddresses.filter(isInternalAddress).map(({ row }) => row.interface))
   const routes = allRoutes.filter(({ row }) => !internal.has(toListItems(row.nexthops)[0] ?? ''))
-  const [down, loopbacks] = [new Set<unknown>(links.down), new Set<unknown>(links.loopbacks)]
+  const down = new Set<unknown>(links.down)
+  const loopbacks = new Set<unknown>(links.loopbacks)
   // The first local route wins, and an unnumbered port only borrows its address.
   const rank = ({ row }: StoredRow) => Number(!loopbacks.has(row.interface))
   const active = addresses.filter(({ row }) => !down.has(row.interface)).sort((a, b) => rank(a) - rank(b))
@@ -48,7 +49,7 @@ export function completePolledRoutes(
   const resolved = routes.map((stored) =>
     editRecursiveHops(stored, (gateway) => resolve(String(stored.row.vrf), gateway)),
   )
-  const [sample] = [...routes.slice(0, 1), ...addresses]
+  const sample = routes[0] ?? addresses[0]
   const hasIpv6 = routes.some(({ row }) => String(row.prefix).includes(':'))
   const toUnknown = (prefix: string) => (vrf: string) =>
     sample ? toRoute({ ...sample, row: { vrf } }, prefix, UNKNOWN_ROUTES) : []

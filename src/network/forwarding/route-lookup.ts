@@ -3,7 +3,8 @@ import { containsSubnet } from '../../text/net/ip.ts'
 import type { RouteAction, RoutePrefix, RouteRegistry } from './route-registry.ts'
 
 /** The agent reports the tables `local` and `main` as the default VRF. Rules tell them apart. */
-export const [LOCAL_TABLE, MAIN_TABLE] = ['table-local', 'default']
+export const LOCAL_TABLE = 'table-local'
+export const MAIN_TABLE = 'default'
 
 /** The route that the kernel selects for an address. */
 export interface ResolvedRoute {
@@ -68,7 +69,8 @@ export class RoutingTables {
   ): void {
     const { prefixes, actions } = this.registry
     for (const name of new Set([...this.tables.keys(), ...(other?.tables.keys() ?? [])])) {
-      const [own, theirs] = [this.tables.get(name) ?? EMPTY_INDEX, other?.tables.get(name) ?? EMPTY_INDEX]
+      const own = this.tables.get(name) ?? EMPTY_INDEX
+      const theirs = other?.tables.get(name) ?? EMPTY_INDEX
       if (own === theirs) continue
       const compare = (id: number) => {
         const action = findNumber(own, id)

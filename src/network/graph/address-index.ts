@@ -2,7 +2,8 @@ import { type IpPrefix, parsePrefix, toNetworkAddress } from '../../text/net/ip.
 
 /** Returns the number of sorted values that are at most `value`. */
 export function countUpTo(sorted: readonly bigint[], value: bigint): number {
-  let [from, to] = [0, sorted.length]
+  let from = 0
+  let to = sorted.length
   while (from < to) {
     const middle = (from + to) >> 1
     if (sorted[middle]! <= value) from = middle + 1

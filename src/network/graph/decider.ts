@@ -111,7 +111,8 @@ export class Decider {
 
   /** True if a state drops every packet for a destination. Mostly faster than `decide`, which says why. */
   dropsAll(state: State, destination: Destination): boolean {
-    const [compiled, { ip }] = [this.compile(state), destination]
+    const compiled = this.compile(state)
+    const { ip } = destination
     if (compiled.isBlocked || compiled.hasArrivalRules || this.nodes.listOwners(ip).includes(state.node))
       return false
     const action = this.nodes.network.routes.registry.actions[this.lookUp(state, compiled, ip) >> 2]

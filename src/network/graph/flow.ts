@@ -147,7 +147,8 @@ export class Flow {
         ...toPacket(this.kind, this.sources.items[first]!.ip, this.destination.ip, ''),
         nodeMark: mark,
       }
-      const [own, members] = [this.graph.decide(state, packet), sources.intersect(all)]
+      const own = this.graph.decide(state, packet)
+      const members = sources.intersect(all)
       const stop = own.kind === 'stop' ? (own.edges[0]!.to as FlowEnd).stop : undefined
       const branches = stop?.reason.code === 'rule-unknown' ? router.listBranches(state.at, packet) : []
       const toStart = (branch: Packet) => (flow: Flow) =>
@@ -185,7 +186,8 @@ export class Flow {
   /** An edge follows an unmarked outer packet, but that of VXLAN is routed with the mark of its content. */
   private findMarkedTunnel({ at }: State, { legs: [leg] }: Edge, nodeMark: NodeMark): PathStop | undefined {
     if (!leg?.tunnel) return undefined
-    const [{ hostname }, packet] = [at, { ...leg.tunnel, udpPort: VXLAN_UDP_PORT }]
+    const { hostname } = at
+    const packet = { ...leg.tunnel, udpPort: VXLAN_UDP_PORT }
     const [plain, marked] = [packet, { ...packet, nodeMark }].map((one) => {
       const route = this.context.nodes.network
         .getRouter(hostname)
@@ -333,10 +335,8 @@ export class Flow {
           const first = some.findFirst(all)
           if (first === undefined) return []
           const packet = toPacket(this.kind, this.sources.items[first]!.ip, this.destination.ip, hostname)
-          const [step, members] = [
-            crossPort(nodes.network, port, { ...packet, nodeMark }),
-            some.intersect(all),
-          ]
+          const step = crossPort(nodes.network, port, { ...packet, nodeMark })
+          const members = some.intersect(all)
           if (step.stop) this.send([{ hostname, stop: step.stop }], members)
           else if (step.limit) this.sendToLimit(step.limit, members)
           return step.stop ? [] : [[step.packet.nodeMark, members] as const]
@@ -458,7 +458,8 @@ export class Flow {
 
   private findGraph(ip: string): ForwardingGraph {
     if (ip === this.destination.ip) return this.graph
-    const [graph, { alteration }] = [this.context.getGraph(ip), this.graph]
+    const graph = this.context.getGraph(ip)
+    const { alteration } = this.graph
     return alteration?.apply(graph) ?? graph
   }
 
@@ -479,7 +480,8 @@ export class Flow {
     // Peel off the links that nothing enters or leaves: first whole, which is cheap, and then by source.
     for (let count = Infinity; links.length < count; ) {
       count = links.length
-      const [left, entered] = [new Set(links.map(({ from }) => from)), new Set(links.map(({ to }) => to))]
+      const left = new Set(links.map(({ from }) => from))
+      const entered = new Set(links.map(({ to }) => to))
       links = links.filter(({ from, to }) => entered.has(from) && left.has(to))
     }
     const collect = (end: 'from' | 'to') => {
@@ -492,7 +494,8 @@ export class Flow {
     const none = new SourceSet()
     for (let count = Infinity; countSources() < count; ) {
       count = countSources()
-      const [leaving, entering] = [collect('from'), collect('to')]
+      const leaving = collect('from')
+      const entering = collect('to')
       links = links
         .map(({ from, to, sources }) => ({
           from,

@@ -288,7 +288,8 @@ export class ForwardingGraph extends Input {
       if (!(to instanceof State)) return mustArrive ? !to.stop : to.stop?.verdict !== 'dropped'
       if (known.has(to)) return known.get(to)!
       known.set(to, false)
-      const [fate, decision] = [this.fates.get(to) as Fate | undefined, this.decisions.get(to)]
+      const fate = this.fates.get(to) as Fate | undefined
+      const decision = this.decisions.get(to)
       const exits = decision?.isJunction || !fate ? decision?.edges.map((edge) => edge.to) : fate
       return known.set(to, exits?.every(works) === true).get(to)!
     }

@@ -95,10 +95,8 @@ export class HopCache {
   /** Returns where the frames of a host without an agent die on their way to its gateway, if they all do. */
   findAccessDrop(ip: string, ports: readonly PortRef[]): FlowStop | undefined {
     const ends = ports.flatMap(({ hostname, interface: name }) => {
-      const [node, nextHop] = [
-        this.nodes.getNode(hostname),
-        { interface: name, isDead: false, isForTos: false },
-      ]
+      const node = this.nodes.getNode(hostname)
+      const nextHop = { interface: name, isDead: false, isForTos: false }
       return this.get({ node, nextHop, version: getIpVersion(ip), ip, isFromHost: true }).map(({ to }) => to)
     })
     const isDrop = (end: Edge['to']): end is FlowStop =>
@@ -232,7 +230,8 @@ export class HopCache {
         )
       else if ('interface' in path) {
         const vrf = path.vrf ?? network.links(hostname).get(path.interface)!.vrf
-        const [at, ports] = [{ hostname, vrf, ingress: path.interface }, listFilteredPorts(network, path, 0)]
+        const at = { hostname, vrf, ingress: path.interface }
+        const ports = listFilteredPorts(network, path, 0)
         const mayValidate = version === 4 && !network.findRoutingBlocker('', hostname)
         const arrival = {
           ...at,

@@ -67,7 +67,8 @@ export class NextHopLister {
       for (const hostname of new Set(this.seen.keys()).difference(new Set(hostnames)))
         this.seen.delete(hostname)
     for (const hostname of hostnames) {
-      const [before, tables] = [this.seen.get(hostname), network.getRoutes(hostname)]
+      const before = this.seen.get(hostname)
+      const tables = network.getRoutes(hostname)
       if (tables === before) continue
       this.seen.set(hostname, tables)
       tables?.forEachDifference(before, (_, prefix, action) => {

@@ -127,7 +127,8 @@ export class NodeIndex {
   getState({ hostname, vrf, ingress }: RoutingPoint, version: 4 | 6): State {
     const node = this.getNode(hostname)
     const entry = ingress === undefined ? '' : this.classifyIngress(node, { hostname, vrf, ingress }, version)
-    const [key, at] = [`${vrf} ${version} ${entry}`, { hostname, vrf, ingress: entry ? ingress : undefined }]
+    const key = `${vrf} ${version} ${entry}`
+    const at = { hostname, vrf, ingress: entry ? ingress : undefined }
     let state = node.states.get(key)
     if (!state) {
       state = new State(this.stateCount++, node, key, at, version)
@@ -147,7 +148,8 @@ export class NodeIndex {
   private classifyIngress(node: GraphNode, at: Required<RoutingPoint>, version: 4 | 6): string {
     const { blocker, ruleset } = this.getFacts(node)
     if (blocker) return ''
-    const [router, name] = [this.network.getRouter(node.hostname), at.ingress!]
+    const router = this.network.getRouter(node.hostname)
+    const name = at.ingress!
     const isForwarding = router.isForwarding(at, version)
     // A redirect takes the address of the interface.
     const mayRedirect = ruleset?.hooks.get('prerouting')?.some(({ isNat }) => isNat)

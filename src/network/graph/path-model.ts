@@ -86,7 +86,8 @@ class PathModel {
   }
 
   private update(snapshot: NetworkState): NetworkPaths {
-    const [network, endpoints] = [this.viewNetwork(snapshot), findEndpoints(snapshot)]
+    const network = this.viewNetwork(snapshot)
+    const endpoints = findEndpoints(snapshot)
     const changes = this.tracker.update(snapshot)
     const departed = [...changes.keys()].filter((name) => !snapshot.hasAgent(name))
     const polledChanges = snapshot.polledHostnames.length > 0 && this.polledTracker.update(snapshot)

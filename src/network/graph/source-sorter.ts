@@ -128,7 +128,8 @@ export class SourceSorter {
         const name = decider.findDirectInterface(state, ip)
         profile.direct = { subnet, name: profile.bridged.has(name!) ? name : undefined }
       }
-      const [{ name }, entries] = [profile.direct, profile.neighbors.get(ip)]
+      const { name } = profile.direct
+      const entries = profile.neighbors.get(ip)
       return name && entries ? `${name} ${entries}` : name
     })
     return [...byEntry].flatMap(([entry, same]) => {

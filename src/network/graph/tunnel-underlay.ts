@@ -99,7 +99,9 @@ export class TunnelUnderlay {
   private mayBeMarked({ destination, udpPort = 0 }: Packet): boolean {
     const { nodes } = this.context
     return nodes.listOwners(destination).some((node) => {
-      const [facts, { hostname }, key] = [nodes.getFacts(node), node, `${destination} ${udpPort}`]
+      const facts = nodes.getFacts(node)
+      const { hostname } = node
+      const key = `${destination} ${udpPort}`
       if (!facts.ruleset?.setsMarks) return false
       node.rows.markRead()
       const known = this.marking.get(facts, () => new Map())

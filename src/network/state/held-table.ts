@@ -89,7 +89,8 @@ export class HeldTable {
   }
 
   private holds(hostname: string, { pending }: HeldHost, key: string): boolean {
-    const [{ table }, pages] = [this, this.rows.get(hostname) ?? NO_PAGES]
+    const { table } = this
+    const pages = this.rows.get(hostname) ?? NO_PAGES
     if (pending?.has(key)) return true
     if (pages === 'oversized') return false
     const field = table.index?.field
@@ -174,7 +175,8 @@ export class HeldTable {
 
   /** Widens the selection. Only the hosts that have a newly selected row are read again. */
   private async select(store: StoreReader, { terms, createFilter, whole }: RowSelection): Promise<void> {
-    const [needed, earlier] = [new Set(terms), this.filter]
+    const needed = new Set(terms)
+    const earlier = this.filter
     const isBloated = this.terms.size - needed.size > MAX_SPARE_TERMS
     if (earlier && !isBloated && needed.isSubsetOf(this.terms)) return
     const widened = isBloated ? needed : needed.union(this.terms)

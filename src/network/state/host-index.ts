@@ -13,7 +13,8 @@ export function indexByHost<T>(
     byKey = new Map<string, T[]>()
   }
   return (snapshot) => {
-    const [last, items] = [snapshot.keep(LastIndex), snapshot.hostnames.map(track(snapshot))]
+    const last = snapshot.keep(LastIndex)
+    const items = snapshot.hostnames.map(track(snapshot))
     if (!isDeepStrictEqual(items, last.items)) {
       last.byKey = new Map()
       for (const item of items.flat())

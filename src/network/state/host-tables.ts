@@ -42,7 +42,8 @@ export async function loadHostTables(
   }
   const scan = store.scan([...loaded.keys()], hostnames, { ...options, ignoresKeys: true })
   for await (const { hostname, table: name, rows } of scan) {
-    const [table, byHost] = [tablesByName.get(name)!, loaded.get(name)!]
+    const table = tablesByName.get(name)!
+    const byHost = loaded.get(name)!
     const pages = (byHost.get(hostname) ?? []) as HeldRows[] | 'oversized'
     if (pages === 'oversized') continue
     const selected = matches ? rows.filter(matches) : rows

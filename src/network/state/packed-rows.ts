@@ -3,7 +3,9 @@ import type { FieldValue, StoredRow, Table } from '../../tables/core/table.ts'
 type Cell = FieldValue | undefined
 
 /** V8's approximate sizes: of a reference, of the header of a string or list, and of a row with its times. */
-const [POINTER_BYTES, HEADER_BYTES, ROW_BYTES] = [8, 32, 120]
+const POINTER_BYTES = 8
+const HEADER_BYTES = 32
+const ROW_BYTES = 120
 /** These limits bound the pool to about 30 MB. */
 const MAX_POOLED_VALUES = 100_000
 const MAX_POOLED_CHARS = 100

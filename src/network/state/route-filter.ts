@@ -24,7 +24,8 @@ export function createRouteFilter(ips: Iterable<string>): (key: string) => boole
 function coversAny(prefix: IpPrefix | undefined, sorted: readonly IpPrefix[]): boolean {
   if (!prefix) return false
   const lowest = { ...prefix, bits: toNetworkAddress(prefix) }
-  let [from, to] = [0, sorted.length]
+  let from = 0
+  let to = sorted.length
   while (from < to) {
     const middle = (from + to) >> 1
     if (compareAddresses(sorted[middle]!, lowest) < 0) from = middle + 1

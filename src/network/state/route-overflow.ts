@@ -35,7 +35,8 @@ class RouteCounter {
 
   /** Returns true if the count has changed. */
   update(key: string, exists: () => boolean): boolean {
-    const [hash, before] = [Math.imul(crc32(key), 0x9e3779b1), this.count]
+    const hash = Math.imul(crc32(key), 0x9e3779b1)
+    const before = this.count
     if (Math.clz32(hash) < this.level) return false
     if (exists()) this.sample.add(hash)
     else this.sample.delete(hash)
@@ -63,7 +64,8 @@ export class RouteOverflow implements RowOverflow {
     const { vrf, type, version, isHost } = parseRouteKey(key)
     if (isHost || type !== 'unicast') return undefined
     if (!this.hosts.has(hostname)) this.hosts.set(hostname, { spare: new Set(), counters: new Map() })
-    const [{ spare, counters }, group] = [this.hosts.get(hostname)!, `${vrf} ${version}`]
+    const { spare, counters } = this.hosts.get(hostname)!
+    const group = `${vrf} ${version}`
     if (!counters.has(group)) counters.set(copyText(group), new RouteCounter(copyText(vrf), version))
     const counter = counters.get(group)!
     const hasRoom =

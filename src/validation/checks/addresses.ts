@@ -189,7 +189,8 @@ type Owner = StoredRow & { readonly key: string; readonly anycastKey: string | u
  */
 function addOwner(owners: Owner[], owner: Owner): void {
   const isSameHost = (other: Owner | undefined) => other?.hostname === owner.hostname
-  const [previous, last] = [owners.at(-2), owners.at(-1)]
+  const previous = owners.at(-2)
+  const last = owners.at(-1)
   if (isSameHost(last) && (isSameHost(previous) || last!.anycastKey === owner.anycastKey)) return
   owners.push(owner)
 }

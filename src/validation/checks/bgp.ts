@@ -61,7 +61,8 @@ const indexSessionEnds = indexByHost(
 /** Returns a lookup from a session to the row that its peer reports for it. */
 function indexRemoteEnds(snapshot: NetworkState): (row: Row) => StoredRow | undefined {
   snapshot.noteReads([bgpDetailsTable])
-  const [byEnds, fields] = [indexSessionEnds(snapshot), [...REMOTE_FIELDS, ...LOCAL_FIELDS]]
+  const byEnds = indexSessionEnds(snapshot)
+  const fields = [...REMOTE_FIELDS, ...LOCAL_FIELDS]
   return (row) => byEnds.get(toEndsKey(row, fields) ?? '')?.at(-1)
 }
 

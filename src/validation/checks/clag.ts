@@ -82,7 +82,8 @@ function findMismatches(fields: Record<string, string>, self?: Row, peer?: Row, 
   if (!self || !peer) return []
   const format = (value?: FieldValue) => toListItems(value).join(' ') || String(value ?? '') || 'none'
   return Object.entries(fields).flatMap(([label, field]) => {
-    const [local, remote] = [format(self[field]), format(peer[field])]
+    const local = format(self[field])
+    const remote = format(peer[field])
     return local === remote ? [] : [`${prefix}${label} mismatch (${local}, ${remote})`]
   })
 }
@@ -100,7 +101,8 @@ function compareVendorPair(self: MlagSwitch, peer: MlagSwitch): readonly string[
     )
   const isKnown = (other: Table) => self.isKnown(other) && peer.isKnown(other)
   if (!isKnown(linkDetailsTable)) return NOT_PROVIDED
-  const [own, theirs] = [indexBonds(self), indexBonds(peer)]
+  const own = indexBonds(self)
+  const theirs = indexBonds(peer)
   const mismatches = [...own].flatMap(([id, bond]) => {
     const other = theirs.get(id)
     const known = Object.entries(BOND_FIELDS).filter(
@@ -235,7 +237,8 @@ export const clagCheck: CheckDefinition = {
     }),
     createPairTest('Spanning Tree', [stpTable], (self, peer) => {
       if (self.isPolled || peer.isPolled) return NOT_PROVIDED
-      const [local, remote] = [findSpanningTree(self), findSpanningTree(peer)]
+      const local = findSpanningTree(self)
+      const remote = findSpanningTree(peer)
       if (!local || !remote)
         return local || remote ? [`only ${local ? 'this switch' : 'the peer'} has a spanning tree`] : []
       // The pair must appear as one bridge. Fields that mstpd does not report are skipped.

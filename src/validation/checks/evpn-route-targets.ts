@@ -79,7 +79,8 @@ function listMembers(snapshot: NetworkState, hostname: string): VniMember[] {
  * tell a derived route target from a configured one, so one that could be derived counts as derived.
  */
 function toMember({ hostname, row }: StoredRow, asns?: ReadonlySet<number>): VniMember | undefined {
-  const [imports, exports] = [toListItems(row.importRt), toListItems(row.exportRt)]
+  const imports = toListItems(row.importRt)
+  const exports = toListItems(row.exportRt)
   if (row.inKernel === false || imports.length === 0 || exports.length === 0) return undefined
   const isDerived = (target: string) => {
     const [asn, value] = target.split(':').map(Number)

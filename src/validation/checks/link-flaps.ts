@@ -67,7 +67,8 @@ function createLinkFlapTest(windowMs: number, windowText: string): CheckTest {
 
 /** Reads the history of the window, but only for hosts with a port that changed in that time. */
 async function loadLinkFlaps(snapshot: NetworkState, { history }: CheckSources, windowMs: number) {
-  const [from, to] = [snapshot.at - windowMs, snapshot.at]
+  const from = snapshot.at - windowMs
+  const to = snapshot.at
   const changed = snapshot.hostnames.filter((hostname) =>
     listCabledPorts(snapshot, hostname).some(({ agentTime }) => agentTime > from),
   )

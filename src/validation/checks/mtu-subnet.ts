@@ -154,7 +154,8 @@ function findUsualHosts(members: readonly SubnetMember[]): SubnetMember[] {
 
 const listMembers = memoizeByHost([addressTable, linkTable, forwardingTable], (snapshot, hostname) =>
   (snapshot.rows(addressTable, hostname) ?? []).flatMap(({ row }): SubnetMember | [] => {
-    const [text, name] = [String(row.address), String(row.interface)]
+    const text = String(row.address)
+    const name = String(row.interface)
     const prefix = parsePrefix(text)
     if (!prefix || prefix.length === (prefix.version === 4 ? 32 : 128) || isLinkLocal(text)) return []
     const [link] = snapshot.findRows(linkTable, hostname, 'interface', name)

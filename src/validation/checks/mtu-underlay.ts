@@ -40,7 +40,8 @@ export const underlayMtuTest: CheckTest = {
   name: 'VXLAN Underlay',
   needs: [linkTable],
   createEvaluator(snapshot) {
-    const [getLoad, getPorts] = [trackLargestLoad(snapshot), trackUnderlayPorts(snapshot)]
+    const getLoad = trackLargestLoad(snapshot)
+    const getPorts = trackUnderlayPorts(snapshot)
     const loads = new Map(snapshot.hostnames.map((hostname) => [hostname, getLoad(hostname)]))
     // A transit node may serve only some of the VTEPs, so it must satisfy the least demanding one.
     const [transitLoad] = [...loads]

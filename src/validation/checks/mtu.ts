@@ -68,7 +68,8 @@ export const mtuCheck: CheckDefinition = {
     createRowTest('VLAN interface', { ...LINKS, where: isSubinterface }, (row, snapshot, hostname) => {
       const parent = snapshot.findLink(hostname, row.parent)!
       if (lacksFields(snapshot, hostname, parent, ['mtu'])) return NOT_PROVIDED
-      const [mtu, parentMtu] = [getMtu(row) ?? 0, getMtu(parent) ?? 0]
+      const mtu = getMtu(row) ?? 0
+      const parentMtu = getMtu(parent) ?? 0
       return mtu <= parentMtu ? undefined : `MTU ${mtu} exceeds that of parent ${row.parent} (${parentMtu})`
     }),
     createRowTest('Bridge MTU', { ...BRIDGES, extraTables: [addressTable] }, (row, snapshot, host) => {

@@ -172,12 +172,14 @@ function matchNeighbor(
   const { peers } = snapshot
   const [, , fullPeer, port] = end
   const { match_hostname, match_type } = readCableOptions(end)
-  const [name, portName] = [String(row.peerHostname), String(row.peerInterface)]
+  const name = String(row.peerHostname)
+  const portName = String(row.peerInterface)
   if (requiresFullName(end) && normalizeHostname(name) !== normalizeHostname(fullPeer)) return false
   // With `match_hostname=hostname`, another domain is no mismatch, unless it makes it another agent.
   const ignoresDomain = match_hostname === 'hostname' && stripDomain(name) === stripDomain(fullPeer)
   const peer = ignoresDomain && snapshot.resolveHost(fullPeer) === undefined ? name : fullPeer
-  const [actual, expected] = [peers.resolveHost(row), snapshot.resolveHost(peer)]
+  const actual = peers.resolveHost(row)
+  const expected = snapshot.resolveHost(peer)
   if (actual !== undefined && expected !== undefined) {
     if (actual !== expected) return false
   } else if (

@@ -27,7 +27,8 @@ export const vlanCheck: CheckDefinition = {
       fields: ['vlans'],
       ...BONDED,
       findMismatch(localRow, remoteRow) {
-        const [local, remote] = [toListItems(localRow.vlans), toListItems(remoteRow.vlans)]
+        const local = toListItems(localRow.vlans)
+        const remote = toListItems(remoteRow.vlans)
         // There is nothing to compare unless both ends are ports of VLAN-aware bridges.
         if (local.length === 0 || remote.length === 0 || local.join() === remote.join()) return undefined
         return `VLAN set mismatch (${local.join(' ')}, ${remote.join(' ')})`

@@ -53,7 +53,8 @@ function requireSameUdpPort(snapshot: NetworkState) {
     return votes.sort((a, b) => b.weight - a.weight)[0]?.port
   })
   return (row: Row, hostname: string) => {
-    const [actual, expected] = [findPort(row, hostname), majority.get(toOverlay(row))]
+    const actual = findPort(row, hostname)
+    const expected = majority.get(toOverlay(row))
     return actual === null || actual === expected
       ? undefined
       : `UDP port ${actual} (other nodes: ${expected})`

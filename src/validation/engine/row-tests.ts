@@ -79,7 +79,8 @@ export type ItemResult =
   | undefined
 
 export function evaluateItems<T>(items: readonly T[], evaluate: (item: T) => ItemResult): HostTestOutcome {
-  const [findings, undecided]: [TestFinding[], TestFinding['about'][]] = [[], []]
+  const findings: TestFinding[] = []
+  const undecided: TestFinding['about'][] = []
   let notApplicable = 0
   for (const item of items) {
     const result = evaluate(item)
@@ -178,7 +179,8 @@ export function createUniquenessTest(name: string, scope: RowScope, toKey: ToKey
 export function requireMajorityValue(rows: readonly StoredRow[], toKey: ToKey, field: string, label: string) {
   const majority = aggregateRows(rows, toKey, (group) => findMostCommonValue(group, field))
   return (row: Row): string | undefined => {
-    const [actual, expected] = [row[field] ?? null, majority.get(toKey(row))]
+    const actual = row[field] ?? null
+    const expected = majority.get(toKey(row))
     if (toKey(row) === undefined || actual === null || actual === expected) return undefined
     return `${label} ${actual} (other nodes: ${expected})`
   }

@@ -106,7 +106,8 @@ export function compareSubnets(a: readonly string[], b: readonly string[]): Subn
   if (shorter.length === 0) return undefined
   // The usual case needs no index.
   if (longer.length === 1) {
-    const [one, other] = [parsePrefix(a[0]!)!, parsePrefix(b[0]!)!]
+    const one = parsePrefix(a[0]!)!
+    const other = parsePrefix(b[0]!)!
     if (!containsSubnet(one, other) && !containsSubnet(other, one)) return 'disjoint'
     return one.length === other.length ? 'equal' : 'overlapping'
   }

@@ -25,7 +25,8 @@ type LearnedFlow = readonly [FlowKey, Expectation]
 
 /** Tells the learner which flows are in use and work, and which are out of use although they could work. */
 export function observeFlows(snapshot: NetworkState, baseline: Baseline, observations: Observations): void {
-  const [known, uses] = [listLearnedFlows(baseline), listPortUses(snapshot)]
+  const known = listLearnedFlows(baseline)
+  const uses = listPortUses(snapshot)
   if (known.length + uses.length === 0) return
   const planner = new FlowPlanner(snapshot)
   const used = groupUses(snapshot, planner.rules.nodes, uses)

@@ -37,7 +37,8 @@ function observeNetwork(snapshot: NetworkState): NetworkObservation | undefined 
   const observations: Observations = new Map()
   const mislearned: Loss[] = []
   if (!evaluatePairs(snapshot, { observations, mislearned }).isComplete) return undefined
-  const [paths, baseline] = [findPaths(snapshot), Baseline.of(snapshot.baseline)]
+  const paths = findPaths(snapshot)
+  const baseline = Baseline.of(snapshot.baseline)
   observeRoutes(snapshot, paths, baseline, observations)
   observeHiddenPrefixes(snapshot, paths, baseline, observations)
   observeAdjacencies(snapshot, baseline, observations)
@@ -65,7 +66,8 @@ export function planLearning(
   learner: BaselineLearner,
   now: number,
 ): BaselineEdit | undefined {
-  const [baseline, network] = [Baseline.of(snapshot.baseline), observeNetwork(snapshot)]
+  const baseline = Baseline.of(snapshot.baseline)
+  const network = observeNetwork(snapshot)
   const next = network && learner.step(baseline, network, now)
   if (next) return baseline.planEdit(next.expectations, true, next.oldAgents)
   learner.interrupt()
@@ -76,7 +78,8 @@ export function planLearning(
 export function planImmediateLearning(snapshot: NetworkState): BaselineEditReply {
   // This renews the result that the learner sees.
   findRedundancy(snapshot)
-  const [baseline, network] = [Baseline.of(snapshot.baseline), observeNetwork(snapshot)]
+  const baseline = Baseline.of(snapshot.baseline)
+  const network = observeNetwork(snapshot)
   const next = network && new BaselineLearner(0).step(baseline, network, 0)
   const edit = next && baseline.planEdit(next.expectations, true, next.oldAgents)
   const reply = toReply(snapshot, edit, [])

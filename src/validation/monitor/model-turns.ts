@@ -16,7 +16,8 @@ export class ModelTurns {
 
   /** Waits for a turn, and returns the function that ends it. */
   async acquire(): Promise<() => void> {
-    const [previous, { promise, resolve }] = [this.last, Promise.withResolvers<void>()]
+    const previous = this.last
+    const { promise, resolve } = Promise.withResolvers<void>()
     this.last = promise
     await previous
     this.count++

@@ -143,7 +143,8 @@ export class CheckMonitor {
     let id = slowId ?? this.schedule.findNext('quick', now)
     let snapshot: NetworkState | undefined
     if (id !== undefined) {
-      const [reads, costBefore] = [new Set<string>(), clock.cost()]
+      const reads = new Set<string>()
+      const costBefore = clock.cost()
       snapshot = (await this.loadSnapshot(model, sources.store, at)).with({
         onRead: ({ name }) => reads.add(name),
         ignoresHosts: true,
@@ -271,7 +272,8 @@ export class CheckMonitor {
   }
 
   private async refreshContext(sources: CheckSources, at: number): Promise<void> {
-    const [previous, now] = [this.context, this.clock.now()]
+    const previous = this.context
+    const now = this.clock.now()
     // A removed host must not be evaluated as a live one without rows.
     const isIntact = this.removalCount === this.live.removalCount
     this.removalCount = this.live.removalCount

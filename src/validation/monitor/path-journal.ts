@@ -80,7 +80,8 @@ export class PathJournal {
       }
     const toBoundary = (some: readonly LoggedChange[]) => findBoundary(some, this.snapshot, this.waitMs)
     const steps = splitAtMissedStates(changes)
-    const [start, end] = [changes[0]!.taken, changes.at(-1)!.taken]
+    const start = changes[0]!.taken
+    const end = changes.at(-1)!.taken
     const hasOverflowed = changes.length > MAX_CHANGES && end - start >= MIN_OUTAGE_MS
     if (hasOverflowed || steps.length - 1 > MAX_REPLAYED_STATES)
       return { missed: [], changedAt: toBoundary(changes), gap: { start, end, reason: 'too-many-changes' } }

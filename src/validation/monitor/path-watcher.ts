@@ -78,7 +78,8 @@ export class PathWatcher {
   recordUnknownHosts(report: TestReport, snapshot: NetworkState): void {
     const reported = new Set(report.unknownHosts)
     this.unknownHosts = [...this.agents.values()].flatMap((agent) => {
-      const [{ hostname, info }, seen] = [agent, getLastContact(agent)]
+      const { hostname, info } = agent
+      const seen = getLastContact(agent)
       const failures = DECIDING_TABLES.flatMap((table) =>
         snapshot.identifyRows(table, hostname) || !snapshot.provides([table], hostname)
           ? []

@@ -43,10 +43,8 @@ export class WiringWatcher {
   describe(snapshot: NetworkState, baseline: BaselineRows, now: number): Wiring | undefined {
     const remembered = Baseline.of(baseline).edges.listSingleHostPorts()
     const hostPorts = [...new Set([...remembered, ...snapshot.keep(HostPortMemory).list()])].sort()
-    const [previous, wiring] = [
-      this.sent,
-      { ...describeWiring(snapshot), ...(hostPorts.length > 0 && { hostPorts }) },
-    ]
+    const previous = this.sent
+    const wiring = { ...describeWiring(snapshot), ...(hostPorts.length > 0 && { hostPorts }) }
     this.sent = wiring
     this.isChanged = false
     this.describedAt = now

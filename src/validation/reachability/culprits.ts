@@ -114,7 +114,8 @@ export class CulpritTally {
     })
     const groups = Map.groupBy(blamed, ({ culprit, code }) => `${culprit}\t${code}`)
     const findings = [...groups].flatMap(([key, group]) => {
-      const [{ culprit, code }, flows] = [group[0]!, group.map(({ flow }) => flow)]
+      const { culprit, code } = group[0]!
+      const flows = group.map(({ flow }) => flow)
       const hostname = selected.has(culprit) ? culprit : findAffectedHost(flows, selected)
       if (hostname === undefined) return []
       const describe = (some: readonly FailedFlow[]) => {
@@ -168,7 +169,8 @@ export class CulpritTally {
       verified?.size && !isAwaitingData(flow.end.stop) ? { ...flow, members: verified } : [],
     )
     if (flows.length === 0) return []
-    const [ends, reason] = [listPacketEnds(flows), describeStops(flows, this.snapshot)]
+    const ends = listPacketEnds(flows)
+    const reason = describeStops(flows, this.snapshot)
     const { exit } = flows[0]!.end.stop
     const why =
       exit?.isHost === false ? `${formatPort(exit)} now routes to ${exit.ip}, which has no agent` : reason
@@ -178,13 +180,12 @@ export class CulpritTally {
 
   /** @param flows those that one object stops */
   describePart(flows: readonly FailedFlow[]): Pick<FindingPart, 'subject' | 'interface' | 'diagnosis'> {
-    const [part, { flow, end }] = [
-      { ...this.diagnose(flows), subject: this.identifyPart(flows[0]!) },
-      flows[0]!,
-    ]
+    const part = { ...this.diagnose(flows), subject: this.identifyPart(flows[0]!) }
+    const { flow, end } = flows[0]!
     if (!flow) return part
     const names = limitFlowNames(flows.map((one) => one.flow!.name))
-    const [node, rule] = [this.findCulprit(end), getFact(end.stop, 'rule')]
+    const node = this.findCulprit(end)
+    const rule = getFact(end.stop, 'rule')
     const verb = names.length > 1 ? 'are' : 'is'
     const title = rule && { title: `${labelFlows(flows)} ${verb} dropped on ${node} by rule ${rule}` }
     const ports = flow.packet.protocol && { hasPorts: true as const }
@@ -262,7 +263,8 @@ export class CulpritTally {
       new Map([...Map.groupBy(missing, toKey)].map(([key, flows]) => [key, new Set(flows.map(toValue)).size]))
     const toNode = ({ end }: FailedFlow) => end.hostname
     const toOwner = (flow: FailedFlow) => this.findUnrouted(flow).hostname
-    const [nodesByOwner, ownersByNode] = [countDistinct(toOwner, toNode), countDistinct(toNode, toOwner)]
+    const nodesByOwner = countDistinct(toOwner, toNode)
+    const ownersByNode = countDistinct(toNode, toOwner)
     return (flow) =>
       isMissingRoute(flow.end.stop) && nodesByOwner.get(toOwner(flow))! > ownersByNode.get(toNode(flow))!
   }

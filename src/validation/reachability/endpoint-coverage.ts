@@ -53,7 +53,8 @@ type Subject = Pick<EndpointCoverage, 'name' | 'kind' | 'address' | 'vrf' | 'mac
 
 /** Tells for each endpoint how much of the way to it is verified. */
 export function listEndpointCoverage(snapshot: NetworkState): EndpointCoverage[] {
-  const [paths, baseline] = [findPaths(snapshot), Baseline.of(snapshot.baseline)]
+  const paths = findPaths(snapshot)
+  const baseline = Baseline.of(snapshot.baseline)
   const tally = evaluatePairs(snapshot)
   const findings = Map.groupBy(
     tally.listByDestination(),
@@ -122,7 +123,8 @@ export function listEndpointCoverage(snapshot: NetworkState): EndpointCoverage[]
       describe(toRouterKey(one.ip), { ...toSubject(one), kind: 'loopback', ports: [] }, one.hostname),
     ),
     ...hosts.flatMap((one) => {
-      const [key, ports] = [toEndpointKey(one), [{ hostname: one.hostname, interface: one.interface }]]
+      const key = toEndpointKey(one)
+      const ports = [{ hostname: one.hostname, interface: one.interface }]
       const coverage = describe(key, { ...toSubject(one), kind: 'host', ports }, key)
       return coverage.paths === 0 &&
         coverage.reason === null &&

@@ -21,7 +21,8 @@ export const hairpinPortsTest: CheckTest = {
     const findings = suspects.flatMap(({ row, agentTime: since }): TestFinding | [] => {
       const reason = describeHarm(snapshot, hostname, row)
       if (reason === undefined) return []
-      const [port, subject] = [String(row.interface), `settings ${row.interface}`]
+      const port = String(row.interface)
+      const subject = `settings ${row.interface}`
       // Which pairs it loses is not known, so the outage record must not be complete for any.
       const doubt = { from: snapshot.hostnames.filter((name) => name !== hostname), to: [hostname] }
       const diagnosis = { kind: 'drop', object: subject, title: reason, doubt } as const

@@ -41,10 +41,8 @@ export const queueDropsTest: CheckTest = {
         pathStop: { code: 'queue-drops' },
         since,
         listParts() {
-          const [subject, title] = [
-            `queue-drops ${port}`,
-            `the ${culprit} of ${hostname} ${port} drops packets`,
-          ]
+          const subject = `queue-drops ${port}`
+          const title = `the ${culprit} of ${hostname} ${port} drops packets`
           const loss = { from: [hostname], to: [peer] }
           return [{ subject, interface: port, diagnosis: { kind: 'drop', object: subject, title, loss } }]
         },

@@ -42,7 +42,8 @@ export function toRouteParts(
   snapshot: NetworkState,
 ): FindingPart[] {
   if (problems[0]!.code === 'unverified') {
-    const [finding, doubt] = [toFinding(problems), toLoss(problems, snapshot)]
+    const finding = toFinding(problems)
+    const doubt = toLoss(problems, snapshot)
     return [{ ...toUnverifiedPart(formatTarget(problems[0]!), `a route: ${finding.reason}`, doubt), finding }]
   }
   const { network, graphs } = findPaths(snapshot)
@@ -71,7 +72,8 @@ export function toRouteParts(
     }
   }
   for (const [subject, some] of groupIntoParts(gaps, formatTarget, `other ${problems[0]!.culprit}`)) {
-    const [first, loss] = [some[0]!, toLoss(some, snapshot)]
+    const first = some[0]!
+    const loss = toLoss(some, snapshot)
     const isSubnet = findSubnetOwners(snapshot).has(first.prefix.text)
     const destination = { ip: getExampleAddress(first.prefix), isPrefix: !first.prefix.isHost }
     const starts = first.nodes.map((hostname) => ({ hostname, vrf: first.vrf }))

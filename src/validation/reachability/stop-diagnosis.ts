@@ -50,7 +50,8 @@ export function isGap(stop: PathStop, { baseline }: NetworkState): boolean {
 
 /** Names the prefix by which a node is expected to forward an address, unless that is a host route. */
 export function findExpectedPrefix(snapshot: NetworkState, at: RoutingPoint, ip: string): string | undefined {
-  const [baseline, vrf] = [Baseline.of(snapshot.baseline), at.vrf || 'default']
+  const baseline = Baseline.of(snapshot.baseline)
+  const vrf = at.vrf || 'default'
   const prefix = findPaths(snapshot)
     .network.routes.registry.listCovering(ip)
     .find(({ text }) => baseline.getSources(toRouteKey(vrf, text)).has(at.hostname))
@@ -60,7 +61,8 @@ export function findExpectedPrefix(snapshot: NetworkState, at: RoutingPoint, ip:
 /** Names the rule, route, setting or interface that drops a packet. */
 export function diagnoseDrop(stop: PathStop): Pick<FindingPart, 'subject' | 'interface' | 'diagnosis'> {
   const { code } = stop.reason
-  const [port, vni] = [getFact(stop, 'interface'), getFact(stop, 'vni')]
+  const port = getFact(stop, 'interface')
+  const vni = getFact(stop, 'vni')
   const signature = [code, ...OBJECT_FACTS.map((name) => getFact(stop, name))].filter(Boolean).join(' ')
   const subject = `${signature} ${port}`.trimEnd()
   const diagnosis: Diagnosis = {

@@ -31,7 +31,8 @@ export function groupByDependent(
   destinations: readonly Redundancy[],
   selectSources: (destination: Redundancy) => string[],
 ): Map<string, DependentPairs[]> {
-  const [counter, groups] = [new PairCounter(), new Map<string, DependentPairs[]>()]
+  const counter = new PairCounter()
+  const groups = new Map<string, DependentPairs[]>()
   const selected = destinations.map(selectSources)
   if (selected.every(({ length }) => length === 0)) return groups
   for (const destination of destinations) counter.add(destination)

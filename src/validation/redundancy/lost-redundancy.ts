@@ -20,7 +20,8 @@ export const lostRedundancyTest: CheckTest = {
   createEvaluator(snapshot) {
     const { expectations } = Baseline.of(snapshot.baseline)
     const destinations = findRedundancy(snapshot)
-    const [checked, unknown] = [new Set<string>(), new Set<string>()]
+    const checked = new Set<string>()
+    const unknown = new Set<string>()
     for (const sources of new Set(destinations.map(({ redundant }) => redundant)))
       for (const hostname of sources) checked.add(hostname)
     const byHost = groupByDependent(destinations, (destination) => {

@@ -23,7 +23,8 @@ export const singlePointList: CheckListing = {
     dependents: 'Dependents',
   },
   async list(snapshot, hostnames, giveWay) {
-    const [selected, ports] = [new Set<string | undefined>(hostnames), PortMap.of(snapshot)]
+    const selected = new Set<string | undefined>(hostnames)
+    const ports = PortMap.of(snapshot)
     // A poll may move the graph on, so it is not read after giving way.
     const islands = new CablingIslands({ ...findPaths(snapshot), snapshot, ports })
     const points = [...(await collectPoints(findRedundancy(snapshot), giveWay))]
@@ -42,7 +43,8 @@ export const singlePointList: CheckListing = {
       )
     const rows = points.slice(0, MAX_LISTED_POINTS).map(({ port, hostname, byHost }) => {
       const failure = port ? createFailure(ports, [], [port]) : createFailure(ports, [hostname])
-      const [findIsland, mayReroute] = [islands.split(failure), islands.createRerouteTest(failure)]
+      const findIsland = islands.split(failure)
+      const mayReroute = islands.createRerouteTest(failure)
       const isCut = ({ destination: { owners, key }, sources: [source] }: DependentPairs) =>
         owners.length > 0
           ? !owners.some((owner) => mayReroute(source!, owner))
@@ -62,7 +64,8 @@ export const singlePointList: CheckListing = {
 
 /** Returns the nodes that depend on each point, each with one of its pairs. */
 async function collectPoints(destinations: readonly Redundancy[], giveWay: () => Promise<void> | undefined) {
-  const [counter, points] = [new PairCounter(), new Map<SinglePoint, Map<string, DependentPairs>>()]
+  const counter = new PairCounter()
+  const points = new Map<SinglePoint, Map<string, DependentPairs>>()
   for (const destination of destinations) {
     counter.add(destination)
     await giveWay()

@@ -45,7 +45,8 @@ export class EntranceIndex {
   }
 
   private walk(destination: RuleDestination, start: string | undefined): RuleEntrance[] {
-    const [found, reached] = [new Map<string, RuleEntrance>(), new Set([start])]
+    const found = new Map<string, RuleEntrance>()
+    const reached = new Set([start])
     for (const ip of reached)
       for (const { entrance } of this.byTarget.get(ip) ?? []) {
         if (getIpVersion(entrance.ip) !== destination.version) continue

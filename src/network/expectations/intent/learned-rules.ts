@@ -32,7 +32,8 @@ export function listLearnedTargets({ expectations }: Baseline, nodes: NodeAddres
     return !address ? [] : listMain(address).includes(address) ? address.hostname : address.ip
   }
   const converted = new Map<ReadonlySet<BaselineSource>, ReadonlySet<string>>()
-  const [targets, sets] = [new Map<string, LearnedTarget>(), new SetAlgebra()]
+  const targets = new Map<string, LearnedTarget>()
+  const sets = new SetAlgebra()
   for (const [key, expected] of expectations) {
     if (key.kind !== 'route' && key.kind !== 'router' && key.kind !== 'host') continue
     const vrf = key.kind === 'route' ? key.vrf : 'default'
@@ -46,7 +47,8 @@ export function listLearnedTargets({ expectations }: Baseline, nodes: NodeAddres
       target = owner.hostname
     if (!converted.has(expected.sources))
       converted.set(expected.sources, new Set([...expected.sources].flatMap(toSource)))
-    const [own, known] = [converted.get(expected.sources)!, targets.get(`${vrf} ${target}`)]
+    const own = converted.get(expected.sources)!
+    const known = targets.get(`${vrf} ${target}`)
     targets.set(`${vrf} ${target}`, {
       vrf,
       target,
@@ -123,7 +125,8 @@ export function createListShortener(
     .map((pattern) => ({ pattern, matched: nodes.selectNodes(pattern) }))
     .filter(({ matched }) => matched.length >= MIN_NODES_PER_PATTERN)
   return (items) => {
-    const [rest, used] = [new Set(items), [] as string[]]
+    const rest = new Set(items)
+    const used: string[] = []
     for (const { pattern, matched } of patterns) {
       if (!matched.every((hostname) => rest.has(hostname))) continue
       used.push(pattern)

@@ -25,7 +25,8 @@ function readAddresses(snapshot: NetworkState, hostname: string): readonly NodeA
   return addressesByRows.get(held, () =>
     snapshot.getLastKnownRows(addressTable, hostname).flatMap(({ row }) => {
       const [ip = ''] = String(row.address).split('/')
-      const [own, prefix] = [parsePrefix(ip), parsePrefix(String(row.address))]
+      const own = parsePrefix(ip)
+      const prefix = parsePrefix(String(row.address))
       if (!own || !prefix || isLinkLocal(ip)) return []
       const subnet = { ...prefix, bits: toNetworkAddress(prefix) }
       return { ...own, hostname, ip, vrf: String(row.vrf), interface: String(row.interface), subnet }

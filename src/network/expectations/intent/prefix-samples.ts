@@ -35,7 +35,8 @@ export class SortedPrefixes<T extends IpPrefix = IpPrefix> {
   /** Includes those that equal `outer`. */
   *listWithin(outer: IpPrefix): Generator<T> {
     const { prefixes } = this
-    let [from, to] = [0, prefixes.length]
+    let from = 0
+    let to = prefixes.length
     while (from < to) {
       const middle = (from + to) >> 1
       if (comparePrefixes(prefixes[middle]!, outer) < 0) from = middle + 1

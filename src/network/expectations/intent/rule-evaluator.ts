@@ -90,7 +90,8 @@ export class RuleEvaluator {
 
   private followPackets(plan: RulePlan): EvaluatedRule {
     const { rule } = plan
-    const [packets, gaps] = [this.packets.list(rule), [...plan.gaps]]
+    const packets = this.packets.list(rule)
+    const gaps = [...plan.gaps]
     if (packets.splice(MAX_PORT_SAMPLES).length > 0)
       gaps.push({
         item: '',
@@ -120,7 +121,8 @@ export class RuleEvaluator {
     const coversAll = !pairs.plan.rule.protocol && (this.hasFilters || this.packets.routesByPacket)
     for (const destination of pairs.destinations) {
       if (!pairs.hasTime([destination])) continue
-      const [reported, suspects] = [pairs.clients.toSet([]), pairs.clients.toSet([])]
+      const reported = pairs.clients.toSet([])
+      const suspects = pairs.clients.toSet([])
       for (const [end, members] of pairs.listEnds(
         this.neverContext,
         destination,

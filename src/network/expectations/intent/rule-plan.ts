@@ -116,7 +116,8 @@ export class RulePlanner {
   }
 
   toOutsideSource(exit: PortRef, ip: string, name = ip): RuleSource {
-    const [{ hostname, interface: ingress }, vrf = 'default'] = [exit, this.network.findInterface(exit)?.vrf]
+    const { hostname, interface: ingress } = exit
+    const vrf = this.network.findInterface(exit)?.vrf ?? 'default'
     return {
       hostname,
       vrf,
@@ -142,7 +143,8 @@ export class RulePlanner {
     named: readonly RuleSource[],
     { ip, version }: RuleDestination,
   ): readonly RuleSource[] {
-    const [{ network }, at] = [this, named[0]]
+    const { network } = this
+    const at = named[0]
     if (!at || parsePrefix(rule.sources[0]!)) return named
     const [hop] = network.getRoutes(at.hostname)?.lookUp(at.vrf, ip)?.action.nextHops ?? []
     const [own] = listSourceAddresses(network, at, version, hop?.interface, hop?.gateway ?? ip)
