@@ -80,6 +80,13 @@ export function isGateway(network: ForwardingView, port: PortRef, ip: string): b
   return !route?.action.nextHops.some((hop) => hop?.interface === name)
 }
 
+function listUpInterfaces(network: ForwardingView, ports: readonly PortRef[]): (TraceInterface & PortRef)[] {
+  return ports.flatMap((port) => {
+    const device = network.findInterface(port)
+    return device?.isUp ? { ...device, hostname: port.hostname, interface: device.name } : []
+  })
+}
+
 function toIngressPoint(
   network: ForwardingView,
   { hostname, row }: StoredRow,
@@ -99,23 +106,21 @@ function toIngressPoint(
   const bridge = port.master === IMPLICIT_BRIDGE ? port.master : String(row.bridge)
   const svis = vlan === null ? [] : network.findVlanInterfaces(hostname, bridge, vlan)
   const inVlan = [bridge, ...svis.map(({ name }) => name)]
-  const members = subnetPorts.flatMap((candidate) => {
-    const device = network.findInterface(candidate)
-    return device?.isUp ? { ...device, hostname: candidate.hostname, interface: device.name } : []
-  })
+  // With EVPN, each leaf of a pod has a port in the subnet, and usually only the node's own are needed.
+  const { local = [], remote = [] } = Object.groupBy(subnetPorts, (one) =>
+    one.hostname === hostname ? 'local' : 'remote',
+  )
   const found = {
     mac: String(row.macAddress),
     edge: { port, tag: vlan === port.pvid ? null : vlan, isSticky: row.sticky === true },
   }
-  const own = members.find(
-    (device) =>
-      device.hostname === hostname && (inVlan.includes(device.name) || inVlan.includes(device.parent ?? '')),
+  const own = listUpInterfaces(network, local).find(
+    (device) => inVlan.includes(device.name) || inVlan.includes(device.parent ?? ''),
   )
   if (own && isGateway(network, own, ip))
     return { ...found, hostname, interface: own.name, vrf: own.vrf, isGateway: true }
-  const routers = members.filter(
+  const routers = listUpInterfaces(network, remote).filter(
     (member) =>
-      member.hostname !== hostname &&
       network.settings.get(member.hostname, member.name)[`ipv${getIpVersion(ip)}Forwarding`] !== false,
   )
   // The sender's gateway is not known. A virtual gateway is the likeliest, and then a switch's SVI.
