@@ -139,6 +139,8 @@ export class L2Forwarder {
   private *transmitToUnknownVtep(port: TraceInterface, frame: Frame, path: PartialPath): L2Stream {
     const { hostname } = getLastHop(path)
     const vtep = this.tunnels.findUnmonitoredEnd(hostname, port)
+    if (vtep && frame.isUnresolved && this.tunnels.omitsBroadcasts(hostname, port.name, null, vtep))
+      return yield markDropped(path, 'not-flooded', { hostname, interface: port.name, ip: vtep })
     const entered = vtep && markVisited(path, toTunnelVisit({ hostname, interface: port.name }))
     const drops: TracePath[] = []
     for (const outer of entered ? this.tunnels.traverse(port.name, null, vtep, entered) : []) {

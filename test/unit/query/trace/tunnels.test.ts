@@ -235,6 +235,20 @@ describe('a routed VXLAN interface with a fixed remote', () => {
     expect(await listEnds(createSites([]))).toBe('delivered not-flooded')
   })
 
+  it('needs its flood entry for a far end without an agent too', async () => {
+    const traceToIdleRouter = async (floodList) => {
+      const network = createSites().neighbor('site1', 'tun0', '10.200.0.2', '02:77:00:00:00:02')
+      for (const hostname of ['site2', 'h2']) network.agents.delete(hostname)
+      await network.learn()
+      network.drop('neighbor', ({ row }) => row.interface === 'tun0')
+      network.drop('vxlan', () => true).put('vxlan', 'site1', toVxlanRow(1, floodList))
+      const { paths } = await traceJson(network, FAR, 'h1')
+      return paths.flatMap(({ errors }) => errors.map(({ code }) => code))
+    }
+    expect(await traceToIdleRouter(undefined)).toEqual([])
+    expect(await traceToIdleRouter([])).toEqual(['not-flooded'])
+  })
+
   it('carries a routing loop like any link', async () => {
     const network = createSites().route('site2', `${FAR}/32`, ['10.200.0.1: tun0'])
     network.route('site1', `${FAR}/32`, ['10.200.0.2: tun0'])
