@@ -126,7 +126,7 @@ export class SegmentTracer {
     return Math.min(getSendingMtu(network, path, sender), Math.max(...announced))
   }
 
-  /** Lists the ways back. A receiver without a route to the sender may still answer its translated address. */
+  /** Lists the ways back. A receiver without a route to the sender may answer its translated address. */
   private traceAnswers(sender: FlowEndpoint, receiver: FlowEndpoint): TracePath[] {
     const direct = this.traceData(receiver, sender)
     if (direct.some(isDelivered)) return direct

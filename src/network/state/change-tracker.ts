@@ -13,7 +13,7 @@ interface SeenHost {
   candidates?: string
 }
 
-/** The changed tables by host. All tables change when a node joins or leaves, or its agent's status changes. */
+/** The changed tables by host. All change when a node joins or leaves, or its agent's status changes. */
 export type HostChanges = ReadonlyMap<string, ReadonlySet<Table>>
 
 /**
