@@ -46,6 +46,8 @@ interface HeldHost {
 /** One table of all hosts. */
 export class HeldTable {
   readonly table: Table
+  /** Counts the reads after which its rows may differ. */
+  revision = 0
   /** A host without rows has no entry. */
   private readonly rows = new Map<string, HostTable>()
   /** The hosts whose rows are up to date. */
@@ -123,6 +125,7 @@ export class HeldTable {
       return this.rows
     }
     this.settledHosts = undefined
+    this.revision++
     const wanted = new Set(hostnames)
     for (const [hostname, host] of this.hosts)
       if (!wanted.has(hostname) || (host.pending && !this.patch(hostname, host))) this.forget(hostname)

@@ -41,6 +41,8 @@ export class NetworkModel {
   private baseline: BaselineRows | undefined
   /** By table, the hosts whose rows are as they were scanned. */
   private readonly scanned = new Map<string, Set<string>>()
+  /** The last snapshot, and the revisions of its tables. */
+  private last: { readonly snapshot: NetworkState; readonly revisions: string } | undefined
 
   /**
    * Replaces a row, or deletes it.
@@ -64,6 +66,7 @@ export class NetworkModel {
     this.scanned.clear()
     this.memory = new Map([...this.memory].filter(([Cache]) => 'outlivesGaps' in (Cache as object)))
     this.baseline = undefined
+    this.last = undefined
   }
 
   holds(table: Table): boolean {
@@ -98,7 +101,17 @@ export class NetworkModel {
     // Redis reads one table while another is parsed. No read may outlast the call.
     for (const result of await Promise.allSettled([readTables(), readTables(), readTables()]))
       if (result.status === 'rejected') throw result.reason
-    return NetworkState.fromTables(byTable, agents, health, at, { memory: this.memory, matches: undefined })
+    const fresh = NetworkState.fromTables(byTable, agents, health, at, {
+      memory: this.memory,
+      matches: undefined,
+    })
+    const revisions = [...byTable.keys()]
+      .sort()
+      .map((name) => `${name} ${this.tables.get(name)!.revision}`)
+      .join()
+    const snapshot = revisions === this.last?.revisions ? fresh.continueFrom(this.last.snapshot) : fresh
+    this.last = { snapshot, revisions }
+    return snapshot
   }
 
   createSelector(store: StoreReader, onMalformed?: (hostname: string) => void): RowSelector {

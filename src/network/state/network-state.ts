@@ -163,6 +163,21 @@ export class NetworkState {
     return new NetworkState({ agents: byName, tables, health, at, ...caches, ...extra })
   }
 
+  /**
+   * Returns a copy that shares what an earlier snapshot has derived, unless an agent or its status differs.
+   * After a change of routes alone, that saves several passes over all nodes.
+   * @param earlier has the same small tables
+   */
+  continueFrom(earlier: NetworkState): NetworkState {
+    const { agents, hostnames } = this.data
+    const isUnchanged = (hostname: string, i: number) =>
+      hostname === earlier.data.hostnames[i] &&
+      agents.get(hostname) === earlier.data.agents.get(hostname) &&
+      this.findLiveness(hostname)!.status === earlier.findLiveness(hostname)!.status
+    if (agents.size !== earlier.data.agents.size || !hostnames.every(isUnchanged)) return this
+    return new NetworkState({ ...this.data, derived: earlier.data.derived })
+  }
+
   /** Returns a copy with the same rows and other agents. */
   withAgents(agents: readonly AgentRecord[]): NetworkState {
     const { tables, health, at, memory, matches } = this.data
@@ -275,7 +290,7 @@ export class NetworkState {
       for (const hostname of needsHosts ? this.hostnames : ['']) this.noteRead(table, hostname)
   }
 
-  /** Returns a key that the snapshots with the same agents, time and small or all tables share. */
+  /** Returns a key that only snapshots with the same agents, statuses and small or all tables share. */
   identifyState(tables: 'small' | 'all'): object {
     return tables === 'small' ? this.data.derived : this.data.tables
   }
