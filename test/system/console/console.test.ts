@@ -263,6 +263,8 @@ it('escapes network data in tables, CSV and SQL results, and shows check results
     .getByText(/^This server has no history/)
     .first()
     .waitFor()
+  // A busy server may fail the page's first request.
+  await page.route('**/console/changes', (route) => route.fulfill({ body: 'cut off' }), { times: 1 })
   await page.getByRole('link', { name: 'Cluster' }).click()
   await page.getByText(/was the master at|The master at .* is unknown/).waitFor()
   expect(page.url()).toMatch(/\/cluster\?around=20\d\d-/)

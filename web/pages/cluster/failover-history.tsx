@@ -1,27 +1,39 @@
-import { useEffect, useState } from 'preact/hooks'
+import { useCallback } from 'preact/hooks'
 import type { ConsoleMasterChanges } from '../../../src/contracts/protocol/console-api.ts'
 import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
 import { Age } from '../../components/age.tsx'
 import { WarningBanner } from '../../components/common.tsx'
-import { useFetch, usePolling } from '../../lib/api.ts'
+import { type PollState, usePolling } from '../../lib/api.ts'
 import { formatAbsoluteTime, useReferenceTime, useTimeZone } from '../../lib/time.ts'
 
-/** The history is costly to fetch, so it is polled quickly only until it includes the current master. */
-const [POLL_INTERVAL_MS, FAST_POLL_INTERVAL_MS] = [30_000, 1000]
+const POLL_INTERVAL_MS = 30_000
+/** The history is costly to fetch, so it is polled this often only while the page lacks what it needs. */
+const FAST_POLL_INTERVAL_MS = 1000
 
-interface FailoverHistoryProps {
-  /** Epoch milliseconds. Failovers after `until` are hidden. */
-  readonly until?: number
-  /** The current master. A new master records its failover shortly after promotion. */
-  readonly master?: string | undefined
+/** Polls the changes of master. A new master records its failover shortly after promotion. */
+function useMasterChanges(master?: string): PollState<ConsoleMasterChanges> {
+  const chooseIntervalMs = useCallback(
+    (latest: ConsoleMasterChanges | undefined) => {
+      const isComplete = latest !== undefined && (master === undefined || latest.changes[0]?.to === master)
+      return isComplete ? POLL_INTERVAL_MS : FAST_POLL_INTERVAL_MS
+    },
+    [master],
+  )
+  return usePolling<ConsoleMasterChanges>('/console/changes', chooseIntervalMs, POLL_INTERVAL_MS)
 }
 
-export function FailoverHistory({ until = Number.POSITIVE_INFINITY, master }: FailoverHistoryProps) {
-  const [recordedMaster, setRecordedMaster] = useState<string>()
-  const intervalMs =
-    master === undefined || recordedMaster === master ? POLL_INTERVAL_MS : FAST_POLL_INTERVAL_MS
-  const { data, error } = usePolling<ConsoleMasterChanges>('/console/changes', intervalMs, POLL_INTERVAL_MS)
-  useEffect(() => setRecordedMaster(data?.changes[0]?.to), [data])
+/** The failovers that led to the current master. */
+export function FailoverHistory({ master }: { readonly master: string | undefined }) {
+  return <FailoverList poll={useMasterChanges(master)} until={Number.POSITIVE_INFINITY} />
+}
+
+interface FailoverListProps {
+  readonly poll: PollState<ConsoleMasterChanges>
+  /** Epoch milliseconds. Failovers after `until` are hidden. */
+  readonly until: number
+}
+
+function FailoverList({ poll: { data, error }, until }: FailoverListProps) {
   if (error && !data) return <WarningBanner messages={[error.message]} level="bad" />
   const changes = data?.changes.filter(({ time }) => time * 1000 <= until).slice(0, 8) ?? []
   return (
@@ -59,7 +71,8 @@ export function FailoverHistory({ until = Number.POSITIVE_INFINITY, master }: Fa
 
 /** The cluster page for a past time. Only failovers are recorded, not the status of the servers. */
 export function PastClusterView() {
-  const { data } = useFetch<ConsoleMasterChanges>('/console/changes')
+  const poll = useMasterChanges()
+  const { data } = poll
   const until = useReferenceTime()
   const when = formatAbsoluteTime(until, useTimeZone())
   const last = data?.changes.find(({ time }) => time * 1000 <= until)
@@ -68,7 +81,7 @@ export function PastClusterView() {
     <>
       <h1>Cluster</h1>
       {data && <WarningBanner messages={[`${summary} No other cluster state is kept in history.`]} />}
-      <FailoverHistory until={until} />
+      <FailoverList poll={poll} until={until} />
     </>
   )
 }
