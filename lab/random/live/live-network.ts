@@ -15,6 +15,7 @@ import { type NetworkPlan, toRouterName } from '../network/plan.ts'
 import type { Change, NetworkFacts, Probe } from '../recording.ts'
 import { isEndpointPing, listProbes } from '../score/packets.ts'
 import type { Collection, TableSelection } from './collector.ts'
+import { EcmpProber } from './ecmp-prober.ts'
 import { NodeClient } from './node-client.ts'
 
 /** The lab's routing protocols give a neighbor up after 3 s, and IS-IS needs 1 s more to tell the others. */
@@ -54,6 +55,9 @@ export class LiveNetwork {
   private readonly environment: LabEnvironment
   private readonly frrNodes: readonly string[]
   private readonly clients = new Map<string, NodeClient>()
+  private readonly ecmp: EcmpProber
+  /** What the healthy network loses on ECMP paths that the usual probes do not take. */
+  private alwaysLostOnOtherPaths: readonly Probe[] = []
   private healthy = { unanswered: this.unanswered, control: '' }
 
   constructor(plan: NetworkPlan, environment: LabEnvironment) {
@@ -62,6 +66,7 @@ export class LiveNetwork {
     this.plan = plan
     this.facts = facts
     this.environment = environment
+    this.ecmp = new EcmpProber(facts, this.clients)
     this.frrNodes = Object.keys(layout.nodes).filter((name) => layout.nodes[name]!.frr)
     this.management = new LabNetwork(`${prefix}${networkCount++}-`, [SERVER])
     const management = { network: this.management, servers: [SERVER.address], checkout }
@@ -78,6 +83,9 @@ export class LiveNetwork {
     const control = await this.settle(START_TIMEOUT_MS, 2 * CARRIER_QUIET_MS, () => listLost().length === 0)
     if (control === undefined) throw new Error(`the network did not come up; no answer to ${listLost()[0]}`)
     this.healthy = { unanswered: this.unanswered, control }
+    this.alwaysLostOnOtherPaths = await this.ecmp.listLost()
+    // Those pings have filled the neighbor tables, and the first trial must begin like any other.
+    if (!(await this.repair([]))) throw new Error('the network did not stay up')
   }
 
   /** Returns false if the node refuses the change, which may then be half made. */
@@ -96,6 +104,12 @@ export class LiveNetwork {
     const intervalMs = this.frrNodes.length > 0 ? CARRIER_QUIET_MS : 0
     await this.pause(Math.max(0, quietMs - intervalMs))
     return (await this.settle(SETTLE_TIMEOUT_MS, intervalMs)) !== undefined
+  }
+
+  /** Lists the pings that the changes lose only on ECMP paths that the usual probes do not take. */
+  async probeOtherPaths(): Promise<Probe[]> {
+    const known = new Set([...this.unanswered, ...this.alwaysLostOnOtherPaths])
+    return (await this.ecmp.listLost()).filter((probe) => !known.has(probe))
   }
 
   /** Undoes the changes, and returns false unless the probes then have their healthy results. */

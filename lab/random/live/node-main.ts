@@ -4,7 +4,7 @@ import { globSync, writeFileSync } from 'node:fs'
 import { execCommand } from '../../../src/agent/sources/exec.ts'
 import { errorMessage } from '../../../src/platform/log.ts'
 import { SnapshotCollector, type TableSelection } from './collector.ts'
-import { listenForProbes, listUnanswered } from './prober.ts'
+import { HASH_SEED_PATH, listenForProbes, listUnanswered } from './prober.ts'
 
 const collector = new SnapshotCollector()
 
@@ -18,6 +18,7 @@ const operations = {
   read,
   probe: listUnanswered,
   collect: (selection: TableSelection) => collector.collect(selection),
+  setHashSeed: async (seed: number) => writeFileSync(HASH_SEED_PATH, String(seed)),
   /** Forgets neighbors, MAC addresses and path MTUs, as the kernel would within minutes. */
   async flushCaches(_: null): Promise<void> {
     for (const version of [4, 6]) writeFileSync(`/proc/sys/net/ipv${version}/route/flush`, '1')

@@ -15,6 +15,9 @@ const LARGE_PAYLOAD_BYTES = 1400
 /** Two full segments. The listener answers once it has them. */
 const BULK_BYTES = 3000
 
+/** The seed with which the kernel chooses among equal paths, for both IP versions. */
+export const HASH_SEED_PATH = '/proc/sys/net/ipv4/fib_multipath_hash_seed'
+
 interface ProbeRequest {
   readonly probes: readonly Probe[]
   readonly vrf: string | undefined

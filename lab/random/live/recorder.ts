@@ -1,7 +1,8 @@
 import { RowDiffer } from '../../../src/agent/diff/differ.ts'
 import { splitPayloadLines } from '../../../src/contracts/protocol/batch.ts'
 import { findTable } from '../../../src/tables/index.ts'
-import type { AgentReport, Change, ChangeEffect, NetworkState, Trial } from '../recording.ts'
+import type { AgentReport, Change, ChangeEffect, NetworkState, Probe, Trial } from '../recording.ts'
+import { classifyChange } from '../score/packets.ts'
 import type { Collection } from './collector.ts'
 import type { LiveNetwork } from './live-network.ts'
 
@@ -13,6 +14,8 @@ export class TrialRecorder {
   private readonly latest: Map<string, Collection>
   private readonly applied: Change[] = []
   private recording: Trial
+  /** The pings that the changes so far lose only on other ECMP paths. */
+  private lostOnOtherPaths: readonly Probe[] = []
 
   private constructor(network: LiveNetwork, latest: Map<string, Collection>) {
     const { plan, facts, unanswered } = network
@@ -42,11 +45,11 @@ export class TrialRecorder {
     if (!(await network.apply(change))) return 'refused'
     const first = this.differs.has(change.node) && { firstReport: await this.collect(change.node) }
     if (!(await network.waitForEffect(change))) return 'unsettled'
-    const effect = {
+    const effect = await this.addOtherPaths(change, {
       ...first,
       ...(await this.observe()),
       withdrawn: await network.listWithdrawn(change.node),
-    }
+    })
     this.recording = { ...this.recording, steps: [...this.recording.steps, { change, effect }] }
     return effect
   }
@@ -57,6 +60,18 @@ export class TrialRecorder {
     // After a step that is missing from the recording, the differences would not add up.
     if (this.applied.length === this.recording.steps.length) this.recording = { ...this.recording, repaired }
     return repaired
+  }
+
+  /**
+   * Makes sure that a change which seems harmless loses nothing on another ECMP path. Once such a loss is
+   * found, the later steps look for it too, or it would seem repaired.
+   */
+  private async addOtherPaths(change: Change, effect: ChangeEffect): Promise<ChangeEffect> {
+    const { facts, healthy } = this.recording
+    const seemsHarmless = classifyChange(facts, healthy, change, effect).class === 'harmless'
+    if (!seemsHarmless && this.lostOnOtherPaths.length === 0) return effect
+    this.lostOnOtherPaths = await this.network.probeOtherPaths()
+    return { ...effect, unanswered: [...effect.unanswered, ...this.lostOnOtherPaths] }
   }
 
   private async observe(): Promise<NetworkState> {

@@ -13,11 +13,14 @@ import { FEATURES } from './features/index.ts'
 import { formatKernelRoute } from './next-hops.ts'
 import { type NetworkPlan, toHostName, toRouterName } from './plan.ts'
 
-/** A flow must take the same path in every round of probes, and the kernel must answer each of them. */
+/** A flow must take the same ECMP path in every round of probes. */
+export const HASH_SEED = 1
+
+/** The kernel must answer each probe, and hash it the same way each time. */
 const SYSCTL_SCRIPT = `cd /proc/sys/net
 echo 0 >ipv6/conf/default/accept_dad
 echo 0 >ipv6/auto_flowlabels
-[ ! -e ipv4/fib_multipath_hash_seed ] || echo 1 >ipv4/fib_multipath_hash_seed
+[ ! -e ipv4/fib_multipath_hash_seed ] || echo ${HASH_SEED} >ipv4/fib_multipath_hash_seed
 echo 0 >ipv4/icmp_ratelimit
 echo 0 >ipv6/icmp/ratelimit
 cd /`
