@@ -12,6 +12,7 @@ import {
   type DestinationKey,
   getSourceHost,
   toDiscardKey,
+  toOutsideKey,
   toPathSource,
   toRouteKey,
 } from './baseline-keys.ts'
@@ -111,11 +112,16 @@ function listAggregateParts(
   baseline: Baseline,
 ): RoutePrefix[] {
   const discarding = baseline.getSources(toDiscardKey(vrf, prefix.text))
+  const announcers = [...discarding].map(getSourceHost)
+  // A route that has gone together with its discard routes came from those, and not through an exit.
+  const isWithdrawn =
+    !baseline.expectations.has(toOutsideKey(prefix.text)) &&
+    announcers.every((hostname) => !network.getRoutes(hostname)?.find(vrf, prefix))
+  const mayBeExit = (hostname: string) =>
+    !isWithdrawn && baseline.edges.gateways.some((one) => one.hostname === hostname)
   // Without LLDP, routes over unnumbered links seem to end before the node that announces them.
-  const isUntraced = (hostname: string) =>
-    !discarding.has(hostname) && !baseline.edges.gateways.some((one) => one.hostname === hostname)
-  const traced = ends.filter((hostname) => !isUntraced(hostname))
-  const origins = traced.length > 0 ? traced : [...discarding].map(getSourceHost)
+  const traced = ends.filter((hostname) => discarding.has(hostname) || mayBeExit(hostname))
+  const origins = traced.length > 0 ? traced : announcers
   if (!origins.every((hostname) => discarding.has(hostname) && network.getRoutes(hostname))) return []
   const expected = baseline.list('route').flatMap(([key, { sources }]) => {
     const isOfOrigin = key.vrf === vrf && origins.some((hostname) => sources.has(hostname))

@@ -165,6 +165,19 @@ describe('a prefix that has worked', () => {
     expect(await getVerdict(network)).toBe('passed')
   })
 
+  it('is lost although another router discards the same prefix, and its monitored parts work', async () => {
+    const network = importPrefix(createNetwork(), '10.0.0.0/8').drop('route', isRoute('10.0.0.0/8', 'leaf01'))
+    network
+      .address('leaf02', 'swp9', '192.0.2.2/30')
+      .neighbor('leaf02', 'swp9', '192.0.2.1', '02:99:00:00:00:01')
+    await network.route('leaf01', '10.0.0.0/8', [], { type: 'blackhole', protocol: 'static' }).learn()
+    expect(await getVerdict(network)).toBe('passed')
+    network.drop('route', (one) => isRoute('10.0.0.0/8')(one) && one.hostname !== 'leaf01')
+    expect(await listFailures(network)).toEqual([
+      expect.stringContaining('10.0.0.0/8 is no longer reachable'),
+    ])
+  })
+
   it.for<[string, (network: FakeNetwork) => unknown, RegExp]>([
     [
       'loops',
