@@ -22,6 +22,7 @@ import { routeTable } from './l3/route.ts'
 import { rulesetTable } from './l3/ruleset.ts'
 import { tunnelTable } from './l3/tunnel.ts'
 import { wireguardTable } from './l3/wireguard.ts'
+import { cableBalanceTable } from './link/cable-balance.ts'
 import { linkTable } from './link/link.ts'
 import { linkDetailsTable } from './link/link-details.ts'
 import { lldpTable } from './link/lldp.ts'
@@ -45,7 +46,7 @@ export const tables: readonly Table[] = [
   vrrpTable,
   ...[forwardingTable, packetFilterTable, rulesetTable],
   ...[probeTable, configTable, configOrderTable],
-  ...[neighborStateTable, linkDetailsTable],
+  ...[neighborStateTable, linkDetailsTable, cableBalanceTable],
   ...[socketTable, flowProbeTable],
 ]
 

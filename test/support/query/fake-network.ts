@@ -12,6 +12,7 @@ import type {
 import { executeBaselineEdit } from '../../../src/query/checks/baseline-handler.ts'
 import type { QueryDataSources, QueryParams } from '../../../src/query/core/handler.ts'
 import type { Row, StoredRow } from '../../../src/tables/core/table.ts'
+import type { CableBalanceState } from '../../../src/tables/link/cable-balance.ts'
 import { agent, FakeReader, HOUR, healthy, NOW, stored } from './fake-reader.ts'
 
 /** Builds the rows that the agents of a fake network would have pushed. */
@@ -99,6 +100,20 @@ export class FakeNetwork {
   cable(hostA: string, portA: string, hostB: string, portB: string): this {
     this.put('lldp', hostA, { interface: portA, peerHostname: hostB, peerInterface: portB })
     return this.put('lldp', hostB, { interface: portB, peerHostname: hostA, peerInterface: portA })
+  }
+
+  /** Adds the verdict on one direction of a cable. The ends are written as `spine01:swp1`. */
+  cableBalance(
+    sender: string,
+    receiver: string,
+    state: CableBalanceState,
+    lossPercent: number | null = null,
+    since = NOW - 60_000,
+  ): this {
+    const [senderHostname, senderInterface] = sender.split(':')
+    const [hostname, name] = receiver.split(':')
+    const row = { interface: name, senderHostname, senderInterface, state, lossPercent, reason: null, since }
+    return this.put('cable-balance', hostname!, row as Row)
   }
 
   /** Adds two cabled ports that are neighbors by their link-local addresses. */
