@@ -29,6 +29,8 @@ export interface AdminAction {
   toWords(values: FieldValues): readonly string[]
   /** A command that must succeed before that one runs. */
   readonly firstWords?: readonly string[]
+  /** A recommended command that also runs before it, unless the user clears its checkbox. */
+  readonly offer?: { readonly label: string; readonly words: readonly string[] }
   /** The command supports a preview, which the user must see before applying it. */
   readonly hasPreview?: true
   /** Styles the submit button as a warning. */
@@ -60,21 +62,26 @@ interface ActionFormProps {
 
 /** The form for one action: its fields, an optional preview, the progress steps and the outcome. */
 export function AdminActionForm({ action, onClose, onDone }: ActionFormProps) {
-  const { title, description, fields = {}, firstWords, hasPreview = false, isDestructive } = action
+  const { title, description, fields = {}, firstWords, offer, hasPreview = false, isDestructive } = action
   const heading = useInitialFocus<HTMLHeadingElement>()
   const [values, setValues] = useState<FieldValues>(() =>
     Object.fromEntries(Object.entries(fields).map(([name, { value = '' }]) => [name, value])),
   )
   const [run, setRun] = useState<ActionRun>()
+  const [isOfferTaken, setOfferTaken] = useState(true)
   const words = action.toWords(values)
+  const earlierCommands = [firstWords, isOfferTaken ? offer?.words : undefined].filter(
+    (one) => one !== undefined,
+  )
   const start = async (isPreview: boolean) => {
     setRun({ isPreview, steps: [] })
     const addStep = (step: AdminActionStep) =>
       setRun((previous) => previous && { ...previous, steps: appendStep(previous.steps, step) })
     const runCommands = async (): Promise<AdminActionResult> => {
-      const first =
-        firstWords && !isPreview && (await runAdminAction({ words: firstWords, preview: false }, addStep))
-      if (first && first.outcome !== 'succeeded') return first
+      for (const earlier of isPreview ? [] : earlierCommands) {
+        const result = await runAdminAction({ words: earlier, preview: false }, addStep)
+        if (result.outcome !== 'succeeded') return result
+      }
       return runAdminAction({ words, preview: isPreview }, addStep)
     }
     const { outcome } = await runCommands().catch((error: Error): AdminActionResult => {
@@ -123,8 +130,20 @@ export function AdminActionForm({ action, onClose, onDone }: ActionFormProps) {
             }}
           />
         ))}
-        {firstWords && <code>netq {joinShellWords(firstWords)}</code>}
-        <code>netq {joinShellWords(words)}</code>
+        {offer && (
+          <label class="action-offer">
+            <input
+              type="checkbox"
+              checked={isOfferTaken}
+              disabled={isBusy || isFinished}
+              onChange={(event) => setOfferTaken(event.currentTarget.checked)}
+            />
+            {offer.label}
+          </label>
+        )}
+        {[...earlierCommands, words].map((command, i) => (
+          <code key={i}>netq {joinShellWords(command)}</code>
+        ))}
         {run && (
           <ol class="steps" aria-live="polite" aria-busy={isBusy}>
             {run.steps.map(({ code, sentence }, i) => (

@@ -19,9 +19,15 @@ type StepPlanner = (
   context: CommandContext,
 ) => Promise<string[][]>
 
-function createSwitchPlanner(flag: string, setting: string, question: string): StepPlanner {
+/** @param isYesDefault applies only at a terminal. A script turns on nothing but what its flags name. */
+function createSwitchPlanner(
+  flag: string,
+  setting: string,
+  question: string,
+  isYesDefault: boolean,
+): StepPlanner {
   return async (args, questioner) =>
-    args[flag] || (await questioner.confirm(question, false)) ? [['set', setting, 'on']] : []
+    args[flag] || (await questioner.confirm(question, isYesDefault)) ? [['set', setting, 'on']] : []
 }
 
 /** Ends with the instructions for the other servers, or else with the line for the nodes. */
@@ -42,8 +48,8 @@ const planLastStep: StepPlanner = async (args, questioner) => {
 const STEPS: readonly StepPlanner[] = [
   planSecurity,
   planChannel,
-  createSwitchPlanner('probes', 'probes', 'Let the agents ping their gateways and each other?'),
-  createSwitchPlanner('flows', 'flow-learning', 'Let the agents report which TCP services are in use?'),
+  createSwitchPlanner('probes', 'probes', 'Let the agents ping their gateways and each other?', false),
+  createSwitchPlanner('flows', 'flow-learning', 'Let the agents report which TCP services are in use?', true),
   planLastStep,
 ]
 

@@ -96,3 +96,24 @@ it('begins the setup of a new server with hardening, and marks that step as done
   expect((await consoles.cluster.netq('ts01', 'show', 'enrollment')).out).toContain('(token)')
   expect(errors).toEqual([])
 })
+
+it('offers flow learning with the install line, and takes no for an answer', async () => {
+  const { page } = await openSettings()
+  const form = page.locator('form')
+  const openForm = () =>
+    page.locator('.settings-list').getByRole('button', { name: 'Create the install line' }).click()
+  const submit = async () => {
+    await form.getByRole('button', { name: 'Create the install line' }).click()
+    await form.locator('.steps[aria-busy="false"]').waitFor()
+    await click(page, 'Close')
+  }
+  await openForm()
+  await form.getByLabel('Learn flows').uncheck()
+  await submit()
+  expect((await exportJson()).settings['flow-learning']).toBe('off')
+  await openForm()
+  await form.getByText('netq set flow-learning on').waitFor()
+  expect(await findA11yViolations(page)).toEqual([])
+  await submit()
+  expect((await exportJson()).settings['flow-learning']).toBe('on')
+})

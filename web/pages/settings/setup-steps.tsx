@@ -30,6 +30,10 @@ const CLOSE_ENROLLMENT_AND_ADD_NODES: AdminAction = {
   description: `Enrollment is open to any host, so this first closes it. ${ADD_NODES.description}`,
   firstWords: ['set', 'enrollment', 'token'],
 }
+const LEARN_FLOWS: NonNullable<AdminAction['offer']> = {
+  label: 'Learn flows: let the agents report which TCP services are in use',
+  words: ['set', 'flow-learning', 'on'],
+}
 const HARDEN: AdminAction = {
   title: 'Harden',
   description: 'Closes enrollment, and requires TLS and a login from every agent.',
@@ -65,8 +69,13 @@ export function SetupSteps({ configuration, onChange }: SetupStepsProps) {
       {one.title}
     </button>
   )
+  const isSettingOn = (setting: string) => readField(configuration, `settings.${setting}`) === 'on'
+  const addNodes: AdminAction = {
+    ...(isEnrollmentOpen ? CLOSE_ENROLLMENT_AND_ADD_NODES : ADD_NODES),
+    ...(!isSettingOn('flow-learning') && { offer: LEARN_FLOWS }),
+  }
   const toSwitch = (setting: string, title: string, text: string) => {
-    const isOn = readField(configuration, `settings.${setting}`) === 'on'
+    const isOn = isSettingOn(setting)
     return (
       <Step title={title} text={`${text} Now ${isOn ? 'on' : 'off'}.`}>
         {!isOn && toButton({ title: `Turn on ${setting}`, toWords: () => ['set', setting, 'on'] })}
@@ -89,7 +98,7 @@ export function SetupSteps({ configuration, onChange }: SetupStepsProps) {
         </Step>
         <Step title="2. Add nodes" text={fresh === undefined ? '' : `${pluralize(fresh, 'node')} reporting.`}>
           <PageLink to="/settings/devices">Devices without an agent</PageLink>
-          {toButton(isEnrollmentOpen ? CLOSE_ENROLLMENT_AND_ADD_NODES : ADD_NODES)}
+          {toButton(addNodes)}
         </Step>
         <Step
           title="3. Add a channel and test it"
