@@ -109,6 +109,9 @@ function defineTests() {
     const output = await expectSuccess(paste('tar', await page.locator('.steps code').textContent()))
     expect(output).toMatch(/Installing \S+\.tar\.gz\..*tar: Fresh\s*$/s)
     await page.getByText('2 nodes reporting.').waitFor()
+    expect(await run('server', 'netq show flow-learning')).toContain('is on')
+    // The dialog at the terminal must turn it on by itself.
+    await run('server', 'sudo netq set flow-learning off')
     expect(await type('server', 'sudo netq setup node')).toMatchObject({ status: 0, err: '' })
     await submitSetting(page, 'Channels', 'Add channel', {
       name: 'console',
@@ -127,7 +130,7 @@ function defineTests() {
       ['not shown', 'short'],
       ['must have', SECRET],
       ['each other', 'n'],
-      ['in use', 'y'],
+      ['in use', ''],
       ['one first', ''],
       ['detect it', ''],
     ]
@@ -151,6 +154,7 @@ function defineTests() {
       const { out, status } = await type('server', 'netq status')
       expect(out).toMatch(/^No faults found.*\n +Not set up: .* server, tar\. .*chrony\n\n/)
       expect([status, out]).toEqual([2, expect.stringMatching(/^Security: \d weak settings/m)])
+      expect(out).toMatch(/^Not watched: paths by ping \(netq set probes on\)$/m)
       return true
     })
     expect(await run('server', 'netq show outages')).toContain('The record begins at')

@@ -21,6 +21,18 @@ const EXIT_BY_LEVEL = {
   unknown: EXIT_STATUS.indeterminate,
 }
 
+/** What netq watches only with a setting, by the key that `show alerts json` has for that setting. */
+const OPTIONAL_COVERAGE = [
+  { key: 'flowLearningOn', subject: 'undeclared TCP ports', command: 'netq set flow-learning on' },
+  { key: 'probesOn', subject: 'paths by ping', command: 'netq set probes on' },
+] as const
+
+/** Returns null if the server did not respond. A server of an earlier release omits some settings. */
+function listUnwatched(alerts: AlertsResponse | undefined): { subject: string; command: string }[] | null {
+  if (!alerts) return null
+  return OPTIONAL_COVERAGE.flatMap(({ key, ...gap }) => (alerts[key] === false ? gap : []))
+}
+
 /** @param key one that a valid response has */
 async function fetchJson<T>(
   line: string,
@@ -58,9 +70,10 @@ export const printStatus: CommandHandler = async (args, context) => {
     cluster?.data?.reasons.some(({ code }) => code === 'channel-unreachable') ? EXIT_STATUS.negative : 0,
   )
   const weakSettings = security?.data?.findings.filter(({ status }) => status === 'weak').length ?? null
+  const notWatched = listUnwatched(alerts.data)
   if (args.json) {
     await context.io.out(
-      `${toSafeJson({ network, alerts: open, servers: cluster?.data ?? null, weakSettings, exit }, 4)}\n`,
+      `${toSafeJson({ network, alerts: open, servers: cluster?.data ?? null, notWatched, weakSettings, exit }, 4)}\n`,
     )
     return exit
   }
@@ -79,6 +92,10 @@ export const printStatus: CommandHandler = async (args, context) => {
       reasons ?? [cluster?.error?.message ?? 'On a node, run: netq check cluster'],
     ),
   ]
+  if (notWatched?.length)
+    blocks.push(
+      `Not watched: ${notWatched.map(({ subject, command }) => `${subject} (${command})`).join(', ')}\n`,
+    )
   if (weakSettings)
     blocks.push(
       `Security: ${pluralize(weakSettings, 'weak setting')}. For the fixes, run: netq config ts show security\n`,

@@ -79,6 +79,8 @@ export interface AlertsResponse extends NotedResponse {
   } | null
   /** Null for an earlier time, and missing in the response of an earlier release. */
   readonly probesOn?: boolean | null
+  /** Null for an earlier time, and missing in the response of a release before 0.5.0. */
+  readonly flowLearningOn?: boolean | null
 }
 
 /** The latest outcome of a poll. */

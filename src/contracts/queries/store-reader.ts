@@ -98,6 +98,8 @@ export interface StoreHealth {
   readonly isMaster?: boolean
   /** True if probes are off. Undefined in a history query. */
   readonly areProbesOff?: boolean
+  /** True if flow learning is off. Undefined in a history query. */
+  readonly isFlowLearningOff?: boolean
   /** Set while the store holds a restore drill. */
   readonly isDrill?: true | undefined
   readonly late?: DeferredNewHostStats

@@ -72,12 +72,13 @@ export const alertsHandler = defineQuery(
     if (live && !live.areNotificationsOn && alerts.some(({ state }) => state !== 'resolved'))
       warnings.push(queryWarnings.create('alerts-not-sent'))
     if (args.json === true) {
-      const areProbesOff = loaded.freshness?.health.areProbesOff
+      const { areProbesOff, isFlowLearningOff } = loaded.freshness?.health ?? {}
       const content = {
         ...(args.count === true ? { count: alerts.length } : { alerts: alerts.map(toAlertJson) }),
         evaluation: live?.status ? toEvaluationJson(live.status, at) : null,
         alertNotifications: live?.areNotificationsOn ?? null,
         probesOn: areProbesOff === undefined || !live ? null : !areProbesOff,
+        flowLearningOn: isFlowLearningOff === undefined || !live ? null : !isFlowLearningOff,
       }
       return { json: buildResultJson(content, loaded, warnings, loaded.freshness), warnings }
     }

@@ -128,6 +128,10 @@ export const ALERTS_SCHEMA: ResultSchema = {
       ...orNull(booleanSchema),
       description: 'false if no probes verify the checks of reachability; null for an earlier time',
     },
+    flowLearningOn: {
+      ...orNull(booleanSchema),
+      description: 'false if only the declared TCP ports are watched; null for an earlier time',
+    },
   },
 }
 

@@ -132,13 +132,21 @@ export class LocalStoreReader implements StoreReader {
 
   async health(): Promise<StoreHealth> {
     const { redis, keys } = await this.getHandle()
-    const [[time, since, heartbeatCount, format, probes, drill], [role], [refused, late]] = await Promise.all(
-      [
-        redis.hmget(keys.cluster, 'marker-time', 'writable-since', 'marker-n', 'format', 'probes', 'drill'),
+    const [[time, since, heartbeatCount, format, probes, flowLearning, drill], [role], [refused, late]] =
+      await Promise.all([
+        redis.hmget(
+          keys.cluster,
+          'marker-time',
+          'writable-since',
+          'marker-n',
+          'format',
+          'probes',
+          'flow-learning',
+          'drill',
+        ),
         redis.call('ROLE') as Promise<[string]>,
         redis.hmget(keys.totals, 'refused', 'late'),
-      ],
-    )
+      ])
     requireSupportedStoreFormat(format)
     return {
       markerTime: Number(time ?? 0),
@@ -146,6 +154,7 @@ export class LocalStoreReader implements StoreReader {
       marks: Number(heartbeatCount ?? 0),
       isMaster: role === 'master',
       areProbesOff: probes !== 'on',
+      isFlowLearningOff: flowLearning !== 'on',
       ...(drill !== null && { isDrill: true }),
       ...(late ? { late: { refused: Number(refused), last: Number(late.split(' ')[1]) } } : {}),
     }

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from 'vitest'
+import { afterAll, afterEach, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest'
 import { EXIT_LINE_PREFIX } from '../../../../src/contracts/protocol/local-api.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { FakeDaemon } from '../../../support/cli/daemon.ts'
@@ -77,7 +77,7 @@ it('hardens first by default, and repeats only the question or the step that fai
     ['not shown):', `https://hooks.example.net/${SECRET}`],
     ['each other? [y/N]', 'maybe'],
     ['each other? [y/N]', 'y'],
-    ['in use? [y/N]', ''],
+    ['in use? [Y/n]', ''],
     ['Enter to skip):', ''],
     ['detect it):', '10.0.0'],
     ['detect it):', '10.0.0.5'],
@@ -90,9 +90,22 @@ it('hardens first by default, and repeats only the question or the step that fai
     'add channel slack slack-1',
     'test channel slack-1',
     'set probes on',
+    'set flow-learning on',
     'setup node address 10.0.0.5',
   ])
   expect([status, output.includes(URL), output.includes(SECRET)]).toEqual([0, true, false])
+})
+
+it('leaves flow learning off if the answer is no', async () => {
+  const { status, output } = await converse(
+    ['login? [Y/n]', 'n'],
+    ['Enter to skip):', ''],
+    ['each other? [y/N]', ''],
+    ['in use? [Y/n]', 'n'],
+    ['Enter to skip):', ''],
+    ['detect it):', ''],
+  )
+  expect([status, listCommands(output)]).toEqual([0, ['set enrollment token', 'setup node']])
 })
 
 it.each(['agents-without-tls', 'readers-unknown'])('does not harden by default after %s', async (code) => {
@@ -126,4 +139,32 @@ it('netq status has one line while a setting is weak, and the same exit status',
     ...strong,
     out: `${strong.out}\nSecurity: 2 weak settings. For the fixes, run: netq config ts show security\n`,
   })
+})
+
+it('netq status has one line for what is not watched, and the same exit status', async () => {
+  let settings: object = { flowLearningOn: true, probesOn: true }
+  const netqd = await FakeDaemon.listen(resolvePaths(checkout.root).netqdSocket, (_, response) =>
+    response.end(JSON.stringify({ alerts: [], agents: [], evaluation: null, ...settings })),
+  )
+  onTestFinished(() => netqd.close())
+  weaknesses = []
+  const watched = await checkout.run(['status'])
+  expect(watched.out).not.toContain('Not watched')
+  const ports = 'undeclared TCP ports (netq set flow-learning on)'
+  const paths = 'paths by ping (netq set probes on)'
+  for (const [given, text] of [
+    [{ flowLearningOn: false, probesOn: false }, `${ports}, ${paths}`],
+    // A server of release 0.4.0 does not say whether it learns flows.
+    [{ probesOn: false }, paths],
+    [{ flowLearningOn: false, probesOn: true }, ports],
+  ] as const) {
+    settings = given
+    expect(await checkout.run(['status'])).toEqual({
+      ...watched,
+      out: `${watched.out}\nNot watched: ${text}\n`,
+    })
+  }
+  expect(JSON.parse((await checkout.run(['status', 'json'])).out).notWatched).toEqual([
+    { subject: 'undeclared TCP ports', command: 'netq set flow-learning on' },
+  ])
 })

@@ -53,7 +53,7 @@ test('delivers an assignment only while probes are on, only when it changes, and
 
   await setProbes(true)
   await assigner.poll()
-  expect(await reader.health()).toMatchObject({ areProbesOff: false })
+  expect(await reader.health()).toMatchObject({ areProbesOff: false, isFlowLearningOff: true })
   expect(await host.listTargets()).toEqual(['10.0.0.2'])
   expect(await older.beat()).toBeUndefined()
   const { version } = splitAssignment((await host.beat('off'))!)

@@ -230,11 +230,14 @@ it('has the evaluation and its check results in JSON', async () => {
   })
 })
 
-it('says in JSON whether probes are on', async () => {
+it('says in JSON whether probes and flow learning are on', async () => {
   const store = createStore(ALERTS, createAlertingStatus(NOW))
   const health = await store.health()
-  store.health = async () => ({ ...health, areProbesOff: true })
-  expect(JSON.parse((await run('show alerts json', store)).body)).toMatchObject({ probesOn: false })
+  store.health = async () => ({ ...health, areProbesOff: true, isFlowLearningOff: false })
+  expect(JSON.parse((await run('show alerts json', store)).body)).toMatchObject({
+    probesOn: false,
+    flowLearningOn: true,
+  })
 })
 
 it('is a table in SQL', async () => {
