@@ -24,6 +24,10 @@ const SECTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     probe: 'Results of the pings that agents send while [probes](../guides/probes.md) are on.',
     flow_probe: 'Results of the [probes of intent rules](../guides/flows.md#probe-a-flow).',
     socket: 'The summary of the TCP sockets, while [flow learning](../guides/flows.md#learn-flows) is on.',
+    retransmission: `TCP retransmissions toward monitored nodes, while \`passive-loss\` is on. A host that measures
+      them has one row of the \`kind\` \`status\`. A \`lossy\` row exists while the connections from \`source\` to
+      \`target\` retransmit clearly more than is normal for them. \`lossPercent\` moves in coarse steps, and 1
+      also stands for less.`,
     lldp: 'LLDP neighbors, as reported by lldpd.',
     interface_stats: `Interface counters over the last 5 minutes, from the nodes that collect
       [statistics](../guides/statistics.md). This table has no change table, and custom checks cannot use it.`,

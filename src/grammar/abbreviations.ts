@@ -60,6 +60,7 @@ const LIMITS: readonly (readonly [keyword: string, limit: AbbreviationLimit])[] 
   ['record', { minChars: 3, after: /^$/ }],
   ['redundancy', { minChars: 3 }],
   ['resource-series', { minChars: 10 }],
+  ['retransmissions', { minChars: 4 }],
   ['rip', { minChars: 2 }],
   ['rules', { minChars: 2, after: /\bshow ip(v6)?$/ }],
   ['security', { minChars: 3, after: /^(?!.*\bseverity\b)/ }],

@@ -18,6 +18,7 @@ import { ipRuleTable } from './l3/ip-rule.ts'
 import { neighborStateTable, neighborTable } from './l3/neighbor.ts'
 import { packetFilterTable } from './l3/packet-filter.ts'
 import { flowProbeTable, probeTable } from './l3/probe.ts'
+import { retransmissionTable } from './l3/retransmission.ts'
 import { routeTable } from './l3/route.ts'
 import { rulesetTable } from './l3/ruleset.ts'
 import { tunnelTable } from './l3/tunnel.ts'
@@ -47,7 +48,7 @@ export const tables: readonly Table[] = [
   ...[forwardingTable, packetFilterTable, rulesetTable],
   ...[probeTable, configTable, configOrderTable],
   ...[neighborStateTable, linkDetailsTable, cableBalanceTable],
-  ...[socketTable, flowProbeTable],
+  ...[socketTable, flowProbeTable, retransmissionTable],
 ]
 
 export const publicTables: readonly Table[] = tables.filter(({ isInternal }) => !isInternal)
@@ -67,9 +68,9 @@ export function getTableTitle(name: string): string {
   return parentByJoinedTable.get(name) ?? findTable(name)?.title ?? name
 }
 
-/** The tables with their own queries, except sockets. Those and join-only tables change constantly. */
+/** The tables with their own queries, except those that follow the traffic rather than the network. */
 export const queryableTables: readonly Table[] = tables.filter(
-  (one) => one.shows.length > 0 && one !== socketTable,
+  (one) => one.shows.length > 0 && one !== socketTable && one !== retransmissionTable,
 )
 
 export const queryableTableTitles: readonly string[] = [

@@ -91,6 +91,19 @@ const flowLearningSetting = defineScalarSetting({
   requiredProtocol: PROTOCOL_VERSIONS.flows,
 })
 
+export const passiveLossSetting = defineScalarSetting({
+  name: 'passive-loss',
+  restore: 'adopt',
+  values: ['on', 'off'],
+  default: 'on',
+  commands: {
+    set: 'Let agents look for packet loss in their TCP and interface counters, or stop them. It is on by default',
+    show: 'Show whether agents look for packet loss in their counters',
+    example: 'off',
+  },
+  guide: 'guides/probes.md',
+})
+
 export const enrollmentSetting = defineScalarSetting({
   name: 'enrollment',
   restore: 'never',
@@ -177,6 +190,7 @@ const settings = [
   storeAccessSetting,
   probesSetting,
   flowLearningSetting,
+  passiveLossSetting,
   enrollmentSetting,
   alertNotificationsSetting,
   alertSeveritySetting,

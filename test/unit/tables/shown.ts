@@ -62,7 +62,7 @@ export function parseFixtureRows(table: LinuxTableDefinition, outputs: ReadonlyM
 
 /** Returns a table's rows from all fixtures. Probes and sockets come from no command, and have none. */
 export function readAllFixtureRows(table: Table): Row[] {
-  if (['probe', 'flow-probe', 'socket'].includes(table.name) || table.isInternal) return []
+  if (['probe', 'flow-probe', 'socket', 'retransmission'].includes(table.name) || table.isInternal) return []
   return screenFixtureFiles.flatMap((file) =>
     parseFixtureRows(getLinuxTable(table.name), getFixtureOutputs(readFixtureSections(file))),
   )

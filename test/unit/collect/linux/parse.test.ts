@@ -74,7 +74,7 @@ describe('all tables', () => {
     // The prober and the socket summary fill their tables themselves.
     const collected = publicTables
       .map(({ name }) => name)
-      .filter((name) => !['probe', 'flow-probe', 'socket'].includes(name))
+      .filter((name) => !['probe', 'flow-probe', 'socket', 'retransmission'].includes(name))
     expect(linuxTables.map(({ name }) => name)).toEqual(collected)
   })
 
