@@ -93,6 +93,7 @@ export class Agent implements HeartbeatSource {
         heartbeat: this,
         probes: this.source.probes,
         onFlowLearning: this.source.onFlowLearning,
+        passiveLoss: this.source.passiveLoss,
         samples,
       },
     )

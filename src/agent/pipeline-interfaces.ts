@@ -1,6 +1,6 @@
 /**
  * The interfaces between the agent's stages: sources -> collect -> diff -> spool -> push. Data flows only to
- * the right. Acknowledgments, requests for a full sync, probe assignments and one setting are the feedback.
+ * the right. Acknowledgments, requests for a full sync, probe assignments and two settings are the feedback.
  */
 
 import type { ChangeAges } from '../collect/linux/core/linux-table.ts'
@@ -9,6 +9,7 @@ import type { DocumentKind, SampleData } from '../contracts/protocol/samples.ts'
 import type { AgentReportedInfo, CollectionFailure } from '../contracts/queries/store-reader.ts'
 import type { TableSource } from '../tables/core/source-definitions.ts'
 import type { Row, Table } from '../tables/core/table.ts'
+import type { IpPrefix } from '../text/net/ip.ts'
 
 /**
  * Produces table rows for a RowSink: the TableCollector on a node, or synthetic data in tests and benchmarks.
@@ -25,7 +26,28 @@ export interface RowSource {
   /** Absent if the source cannot probe. */
   readonly probes?: ProbeAssignmentListener | undefined
   /** Receives that setting with each heartbeat, and the telemetry servers. Safe to call unbound. */
-  readonly onFlowLearning?: (isOn: boolean, servers: readonly string[]) => void
+  readonly onFlowLearning?: ((isOn: boolean, servers: readonly string[]) => void) | undefined
+  /** Absent if the source has no passive signs of loss. */
+  readonly passiveLoss?: PassiveLossListener
+}
+
+/** Receives the setting `passive-loss` (contracts/protocol/monitored-addresses.ts). */
+export interface PassiveLossListener {
+  /** The master sends the addresses only if they have another version. */
+  readonly addressesVersion: string
+  /** `text` is untrusted. */
+  onAddresses(text: string): void
+}
+
+/** Measures one passive sign of loss. It starts off. */
+export interface PassiveLossSource {
+  /** Is called again whenever the monitored addresses change. */
+  turnOn(isMonitored: (address: IpPrefix) => boolean): void
+  /** Stops measuring, and withdraws the results. */
+  turnOff(): void
+  /** Emits the current results again. */
+  readAll(): void
+  stop(): void
 }
 
 /** Receives the probe targets that the master assigns (contracts/protocol/probe-assignment.ts). */

@@ -17,6 +17,7 @@ import { tendServerAgents } from '../server/logins/server-agents.ts'
 import { HttpsCertificateManager } from '../server/pki/https-certificate-manager.ts'
 import { DeviceAssigner } from '../server/pollers/assigner.ts'
 import { wakePollerIfNeeded } from '../server/pollers/wake-up.ts'
+import { ADDRESS_PUBLICATION_PAUSE_MS, AddressPublisher } from '../server/probes/address-publisher.ts'
 import { PROBE_ASSIGNMENT_PAUSE_MS, ProbeAssigner } from '../server/probes/assigner.ts'
 import { buildStoreKeys } from '../store/client/keys.ts'
 import type { StoreWatcher } from '../store/client/store-watcher.ts'
@@ -139,6 +140,11 @@ function startAgentLoops(
       ]),
     ],
     minPauseMs: PROBE_ASSIGNMENT_PAUSE_MS,
+  })
+  const addressPublisher = new AddressPublisher(openStore)
+  startLoop(deps, 'monitored addresses', () => addressPublisher.poll(), {
+    triggers: [store.watch((keys) => [keys.scalarsChanged, keys.log, keys.hosts])],
+    minPauseMs: ADDRESS_PUBLICATION_PAUSE_MS,
   })
   const deviceAssigner = new DeviceAssigner(openStore, deps.log)
   startLoop(deps, 'device assignment', () => deviceAssigner.poll(), {

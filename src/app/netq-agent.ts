@@ -4,11 +4,13 @@ import { Agent } from '../agent/agent.ts'
 import { TableCollector } from '../agent/collect/collector.ts'
 import { HostnameWatcher } from '../agent/hostname-watcher.ts'
 import { isOnMisplacedServer } from '../agent/identity/misplaced-server.ts'
+import { PassiveLossSwitch } from '../agent/passive-loss-switch.ts'
 import type { RowSink, SampleSink } from '../agent/pipeline-interfaces.ts'
 import { Prober } from '../agent/probe/prober.ts'
 import { HostSampler } from '../agent/sample/host-sampler.ts'
 import { InterfaceCounterSampler } from '../agent/sample/interface-counters.ts'
 import { createTableSampler } from '../agent/sample/table-sampler.ts'
+import { RetransmissionSource } from '../agent/sockets/retransmission-source.ts'
 import { SocketSource } from '../agent/sockets/socket-source.ts'
 import { UserCommandRunner } from '../agent/user-commands.ts'
 import { linuxTables } from '../collect/linux/index.ts'
@@ -46,10 +48,11 @@ export class AgentDaemon extends Daemon<AgentDaemonDeps> {
       const onSourceRead = createTableSampler(samples)
       const createCollector = (sink: RowSink) =>
         new TableCollector({ tables: linuxTables, sink, log, maxRows: config.rowsPerTable, onSourceRead })
-      return new SocketSource(
+      const source = new SocketSource(
         new Prober({ sink: rows, stateFile: paths.agentProbes, log, createCollector }),
         rows,
       )
+      return new PassiveLossSwitch(source, [new RetransmissionSource(rows, log)], log)
     }
     const createAgent = (host: string) =>
       new Agent({

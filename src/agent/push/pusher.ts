@@ -69,6 +69,7 @@ interface PusherDeps {
   readonly heartbeat: HeartbeatSource
   readonly probes?: ProbeAssignmentListener | undefined
   readonly onFlowLearning?: RowSource['onFlowLearning']
+  readonly passiveLoss?: RowSource['passiveLoss']
   readonly samples?: PendingSamples
 }
 
@@ -237,7 +238,7 @@ export class Pusher {
 
   /** Sends heartbeats and batches. Returns when stopped, or to say hello again; throws on failure. */
   private async runSession(session: IngestSession, master: MasterConnection): Promise<void> {
-    const { outbox, state, listener, heartbeat, probes } = this.deps
+    const { outbox, state, listener, heartbeat, probes, passiveLoss } = this.deps
     const { port, heartbeatMs } = this.options
     let nextHeartbeat = 0
     let lastHeartbeat = 0
@@ -265,6 +266,7 @@ export class Pusher {
           Date.now(),
           { ...heartbeat.getAgentInfo(), ...this.unreachable.info },
           probes?.assignmentVersion,
+          passiveLoss?.addressesVersion,
         )
         const info = await this.stallWatch.waitForReply(request, master.ip).catch((error: unknown) => {
           if (!(error instanceof RequestRefusedError)) throw error
@@ -274,6 +276,7 @@ export class Pusher {
         isHeartbeatRefused = !info
         if (info) {
           if (info.probeAssignment) probes?.onAssignment(info.probeAssignment)
+          if (info.monitoredAddresses) passiveLoss?.onAddresses(info.monitoredAddresses)
           this.deps.onFlowLearning?.(info.learnsFlows === true, [master.ip, ...info.servers])
           if (probes?.isOn) nextHeartbeat = Math.min(nextHeartbeat, now + PROBING_HEARTBEAT_INTERVAL_MS)
           pacer.recordReply(0, performance.now() - now)

@@ -1,7 +1,14 @@
 import { TCP_STATES, type TcpSocket, visitTcpSockets } from '../../platform/native/tcp-sockets.ts'
 import type { Row } from '../../tables/core/table.ts'
 import { MAX_SOCKET_ROWS, MIN_EPHEMERAL_PORT } from '../../tables/host/socket.ts'
-import { formatIp, isLinkLocal, isPrivate, isRoutable, parsePrefix } from '../../text/net/ip.ts'
+import {
+  formatIp,
+  isLinkLocal,
+  isPrivate,
+  isRoutable,
+  parseAddressBytes,
+  parsePrefix,
+} from '../../text/net/ip.ts'
 
 export const SOCKET_SAMPLE_INTERVAL_MS = 15_000
 /** One short connection stays in TIME-WAIT for up to five samples. */
@@ -31,10 +38,7 @@ interface Sighting {
   doubtfulPort: number | undefined
 }
 
-function toText(bytes: string): string {
-  const [version, length] = bytes.length === 4 ? ([4, 32] as const) : ([6, 128] as const)
-  return formatIp({ version, length, bits: BigInt(`0x${Buffer.from(bytes, 'latin1').toString('hex')}`) })
-}
+const toText = (bytes: string): string => formatIp(parseAddressBytes(bytes))
 
 /** The same /16 or, in IPv6, the same /32 is the same organization. It runs for every accepted socket. */
 function isOutside(remote: string, local: string): boolean {

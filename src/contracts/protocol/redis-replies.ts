@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { ipSchema, safeNameSchema, serverListSchema } from '../schemas.ts'
+import { MAX_ADDRESS_RANGES_CHARS } from './monitored-addresses.ts'
 import { resolveProtocolVersion } from './version.ts'
 
 /**
@@ -28,7 +29,8 @@ const addressList = z
  */
 export const luaFunctionReplySchema = z.tuple(
   [z.string().max(20), sequenceNumber, addressList, z.string().regex(/^[!-~]{0,100}$/)],
-  z.string().max(20_000),
+  // The longest field is the monitored addresses with their version.
+  z.string().max(MAX_ADDRESS_RANGES_CHARS + 100),
 )
 export type LuaFunctionReply = z.infer<typeof luaFunctionReplySchema>
 

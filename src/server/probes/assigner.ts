@@ -20,6 +20,7 @@ import { linkTable } from '../../tables/link/link.ts'
 import { ROUTING_PROTOCOL_TABLES } from '../../tables/routing/protocols.ts'
 import { vrrpTable } from '../../tables/routing/vrrp.ts'
 import {
+  MAX_ADDRESSES_PER_NODE,
   mayHaveHostOnlyBridge,
   type NodeAddress,
   type ProbeNode,
@@ -36,8 +37,6 @@ export const PROBE_ASSIGNMENT_PAUSE_MS = 2000
 const COOLDOWN_FACTOR = 20
 /** A withdrawn pair stays this long, in case the cause is a fault that the agent is about to detect. */
 const WITHDRAWAL_DELAY_MS = 20_000
-/** Bounds the memory that one agent's rows can take. */
-const MAX_ADDRESSES_PER_NODE = 2000
 /** The probes of intent rules then move to another source. */
 const MAX_SILENCE_MS = 90_000
 const HOSTS_PER_WRITE = 100

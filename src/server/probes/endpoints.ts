@@ -5,6 +5,9 @@ import { isPhysicalPortName } from '../../tables/link/link.ts'
 import { containsSubnet, formatIp, type IpPrefix, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
 import { forEachInSlices } from './time-slices.ts'
 
+/** Bounds the memory that one agent's rows can take. */
+export const MAX_ADDRESSES_PER_NODE = 2000
+
 /** A row of the `address` table. */
 export interface NodeAddress {
   /** With its prefix length. */

@@ -5,6 +5,7 @@ import { parseQuotaReason, quotaReasons } from '../../contracts/messages/quota-r
 import { explainWriteRejection, isMissingFunction } from '../../contracts/messages/write-errors.ts'
 import { AGENT_USER_PREFIX, deriveAgentLogin } from '../../contracts/protocol/agent-login.ts'
 import { type Batch, MAX_BATCH_PAYLOAD_BYTES } from '../../contracts/protocol/batch.ts'
+import { PASSIVE_LOSS_OFF } from '../../contracts/protocol/monitored-addresses.ts'
 import { PROBES_OFF } from '../../contracts/protocol/probe-assignment.ts'
 import { type LuaFunctionReply, parseStoreProtocolVersion } from '../../contracts/protocol/redis-replies.ts'
 import type { SampleDocument } from '../../contracts/protocol/samples.ts'
@@ -72,6 +73,8 @@ interface HeartbeatReply extends ClusterInfo {
   /** Unvalidated, and empty if the agent's assignment is current. */
   readonly probeAssignment?: string
   readonly learnsFlows?: true
+  /** Unvalidated, and empty if the agent's are current. */
+  readonly monitoredAddresses?: string
 }
 
 /** After this long without an acknowledgment the master rejects writes too, so the agent searches again. */
@@ -194,12 +197,21 @@ export class IngestSession {
     return cluster!
   }
 
-  /** @param probeVersion the version of the agent's probe assignment; undefined if it cannot probe */
-  async sendHeartbeat(now: number, info: AgentReportedInfo, probeVersion?: string): Promise<HeartbeatReply> {
+  /**
+   * @param probeVersion the version of the agent's probe assignment; undefined if it cannot probe
+   * @param addressesVersion the version of its monitored addresses, which only an agent that can probe has
+   */
+  async sendHeartbeat(
+    now: number,
+    info: AgentReportedInfo,
+    probeVersion?: string,
+    addressesVersion?: string,
+  ): Promise<HeartbeatReply> {
     // A hello without a secret has no address, which the servers need to recognize the node's queries.
     const source = this.redis.stream?.localAddress
     const heartbeat = ['netq_beat', this.host, this.id, String(now), encodeAgentInfo({ ...info, source })]
     if (probeVersion !== undefined) heartbeat.push(probeVersion, source ?? '-')
+    if (probeVersion !== undefined && addressesVersion !== undefined) heartbeat.push(addressesVersion)
     const [reply] = await this.runPipeline([heartbeat])
     const parsed = parseFunctionReply(reply)
     const cluster = parseClusterInfoWithPins(parsed, this.secure)
@@ -207,12 +219,13 @@ export class IngestSession {
     this.protocol = parseStoreProtocolVersion(parsed)
     // If the cluster has formed since the hello, later writes need a replica's acknowledgment.
     this.highAvailability ||= cluster.servers.length > 1
-    // A master of an older release sends no assignment, and has no command to turn probes off.
+    // A master of an older release sends neither, and has no command to turn them off.
     return probeVersion === undefined
       ? cluster
       : {
           ...cluster,
           probeAssignment: parsed[9] ?? PROBES_OFF,
+          monitoredAddresses: parsed[11] ?? PASSIVE_LOSS_OFF,
           ...(parsed[10] === 'sockets' && { learnsFlows: true }),
         }
   }

@@ -1,5 +1,5 @@
--- Agent sessions and heartbeats. Except for a changed probe assignment of a few kilobytes, no reply is much
--- larger than its request: bulk reads from the network go through netqd (port 9002).
+-- Agent sessions and heartbeats. Except for a changed probe assignment or list of monitored addresses, no
+-- reply is much larger than its request: bulk reads from the network go through netqd (port 9002).
 
 -- Bounds on an agent's heartbeat interval.
 local MIN_HEARTBEAT_MS, MAX_HEARTBEAT_MS = 1000, 300000
@@ -168,11 +168,21 @@ local function read_probe_assignment(host, version, cluster)
   return match(text, '^%S+') == version and '' or text
 end
 
--- netq_beat host session agent-time info [probe-version address]
+-- Returns the monitored addresses (contracts/protocol/monitored-addresses.ts), or '' if they have this version.
+local function read_monitored_addresses(version)
+  local fields = call('HMGET', CONTROL .. 'cluster', 'passive-loss', 'addresses-version')
+  local current = fields[1] == 'off' and 'off' or fields[2] or 'none'
+  if current == version then return '' end
+  if current ~= fields[2] then return current end
+  return current .. ' ' .. call('HGET', CONTROL .. 'cluster', 'addresses')
+end
+
+-- netq_beat host session agent-time info [probe-version address [addresses-version]]
 -- Records a heartbeat, which is neither numbered nor logged. `info` is the agent's status as JSON
 -- (AgentReportedInfo in contracts/queries/store-reader.ts). Returns the same reply as netq_hello. An agent
 -- that can probe adds the version of its assignment and the address that it connects from, and gets its
--- assignment as a tenth element. An eleventh turns its socket summary on.
+-- assignment as a tenth element. An eleventh turns its socket summary on. The twelfth is the monitored
+-- addresses, for an agent that has sent their version.
 local function agent_heartbeat(_, args)
   local host, session, agent_time, info = canonical_host(args[1]), args[2], parse_uint(args[3]),
     parse_agent_info(args[4])
@@ -194,6 +204,10 @@ local function agent_heartbeat(_, args)
     if fields[4] ~= args[6] then call('HSET', key, 'address', sub(args[6], 1, 45)) end
     reply[10] = read_probe_assignment(host, args[5], cluster)
     if call('HGET', CONTROL .. 'cluster', 'flow-learning') == 'on' then reply[11] = 'sockets' end
+  end
+  if args[7] then
+    reply[11] = reply[11] or ''
+    reply[12] = read_monitored_addresses(args[7])
   end
   return reply
 end

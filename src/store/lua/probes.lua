@@ -1,4 +1,4 @@
--- The agents' probe assignments. Called by cts-auth on the master.
+-- The agents' probe assignments and the monitored addresses. Called by cts-auth on the master.
 
 -- netq_assign_probes [host assignment]...
 -- Replaces assignments (contracts/protocol/probe-assignment.ts). Empty text deletes one. Does nothing if
@@ -12,4 +12,12 @@ local function assign_probes(_, args)
   return 'OK'
 end
 
+-- netq_publish_addresses version ranges
+-- Replaces the monitored addresses (contracts/protocol/monitored-addresses.ts).
+local function publish_addresses(_, args)
+  call('HSET', CONTROL .. 'cluster', 'addresses-version', args[1], 'addresses', args[2])
+  return 'OK'
+end
+
 register_for_servers('netq_assign_probes', assign_probes)
+register_for_servers('netq_publish_addresses', publish_addresses, 'allow-oom')

@@ -24,6 +24,12 @@ export function parsePrefix(text: string): IpPrefix | undefined {
   return { version, bits, length: prefixLength }
 }
 
+/** Parses the 4 or 16 bytes of an address, given as Latin-1 text. */
+export function parseAddressBytes(bytes: string): IpPrefix {
+  const bits = BigInt(`0x${Buffer.from(bytes, 'latin1').toString('hex')}`)
+  return bytes.length === 4 ? { version: 4, length: 32, bits } : { version: 6, length: 128, bits }
+}
+
 /**
  * Returns the canonical form of an IP address: `FD00:0:0::1` becomes `fd00::1`. IPv4-mapped addresses, which
  * dual-stack servers log, become plain IPv4: `::ffff:10.0.0.1` becomes `10.0.0.1`.

@@ -83,7 +83,7 @@ test('reads real sockets, and takes a mapped address for IPv4', async () => {
   onTestFinished(() => void [client.destroy(), server.close()])
   await once(client, 'connect')
   const found = []
-  for (const states of Object.values(TCP_STATES))
+  for (const states of [TCP_STATES.listening, TCP_STATES.connected])
     await visitTcpSockets(states, ({ localPort, remotePort, readAddress }) => {
       const local = [...Buffer.from(readAddress('local'), 'latin1')].join('.')
       if ([localPort, remotePort].includes(port) && /^127.0.0.[23]$/.test(local))
