@@ -157,7 +157,7 @@ const MODULE = {
   temperature: createReading(35.5, 1),
   voltage: createReading(3.3, 1),
 }
-const DOCUMENTS: Omit<Pick<SampleData, DocumentKind>, 'driver'> = {
+const DOCUMENTS: Omit<Pick<SampleData, DocumentKind>, 'driver' | 'packets'> = {
   resources: {
     cpuPercent: 12.5,
     memoryPercent: 40.1,

@@ -16,6 +16,7 @@ import type {
   SampleSink,
 } from './pipeline-interfaces.ts'
 import { Pusher } from './push/pusher.ts'
+import type { MasterClock } from './sample/master-clock.ts'
 import { PendingSamples } from './sample/pending-samples.ts'
 import { BatchOutbox } from './spool/batch-outbox.ts'
 
@@ -37,6 +38,8 @@ export interface AgentOptions {
   readonly spoolSegmentBytes?: number | undefined
   createSource(sink: RowSink, samples: SampleSink): RowSource
   createSampler?(samples: SampleSink): Sampler
+  /** Is compared with the master's at each heartbeat. */
+  readonly masterClock?: MasterClock
   /** Enables interface statistics. `lines` returns one sample as batch lines; its errors are only logged. */
   readonly sample?: { lines(): string[]; everyMs?: number }
   readonly observer?: PipelineObserver
@@ -95,6 +98,7 @@ export class Agent implements HeartbeatSource {
         onFlowLearning: this.source.onFlowLearning,
         passiveLoss: this.source.passiveLoss,
         samples,
+        masterClock: options.masterClock,
       },
     )
     this.pusher.start()

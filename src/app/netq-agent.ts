@@ -9,6 +9,8 @@ import type { RowSink, SampleSink } from '../agent/pipeline-interfaces.ts'
 import { Prober } from '../agent/probe/prober.ts'
 import { HostSampler } from '../agent/sample/host-sampler.ts'
 import { InterfaceCounterSampler } from '../agent/sample/interface-counters.ts'
+import { MasterClock } from '../agent/sample/master-clock.ts'
+import { PacketSampler } from '../agent/sample/packet-sampler.ts'
 import { createTableSampler } from '../agent/sample/table-sampler.ts'
 import { RetransmissionSource } from '../agent/sockets/retransmission-source.ts'
 import { SocketSource } from '../agent/sockets/socket-source.ts'
@@ -44,6 +46,7 @@ export class AgentDaemon extends Daemon<AgentDaemonDeps> {
       log.warning(`cannot write ${paths.fileNamePolicy}: ${errorMessage(error)}`)
     }
     const vrf = toVrfDevice(config.vrf)
+    const masterClock = new MasterClock()
     const createSource = (rows: RowSink, samples: SampleSink) => {
       const onSourceRead = createTableSampler(samples)
       const createCollector = (sink: RowSink) =>
@@ -52,7 +55,11 @@ export class AgentDaemon extends Daemon<AgentDaemonDeps> {
         new Prober({ sink: rows, stateFile: paths.agentProbes, log, createCollector }),
         rows,
       )
-      return new PassiveLossSwitch(source, [new RetransmissionSource(rows, log)], log)
+      return new PassiveLossSwitch(
+        source,
+        [new RetransmissionSource(rows, log), new PacketSampler(samples, masterClock)],
+        log,
+      )
     }
     const createAgent = (host: string) =>
       new Agent({
@@ -66,6 +73,7 @@ export class AgentDaemon extends Daemon<AgentDaemonDeps> {
         labels: config.labels,
         log,
         createSource,
+        masterClock,
         createSampler: (sink) =>
           new HostSampler({ sink, log, hasStats: config.stats, mountsFile: paths.agentMounts }),
         // Polls feed systemd's watchdog, at least every 15 s. An unreachable server must not cause a restart.

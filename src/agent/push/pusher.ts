@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Batch } from '../../contracts/protocol/batch.ts'
 import { formatConnectionName } from '../../contracts/protocol/connection-name.ts'
+import { PASSIVE_LOSS_OFF } from '../../contracts/protocol/monitored-addresses.ts'
 import { OPTIONAL_SAMPLE_KINDS } from '../../contracts/protocol/samples.ts'
 import { describeUnexpectedError, errorMessage, isProgrammingError, type Logger } from '../../platform/log.ts'
 import { createAgentDialer, type DialOptions, probeTlsSupport } from '../../store/ingest/dial.ts'
@@ -25,6 +26,7 @@ import type {
   ProbeAssignmentListener,
   RowSource,
 } from '../pipeline-interfaces.ts'
+import type { MasterClock } from '../sample/master-clock.ts'
 import type { PendingSamples } from '../sample/pending-samples.ts'
 import type { BatchOutbox } from '../spool/batch-outbox.ts'
 import { ThrottledLog } from '../throttled-log.ts'
@@ -71,6 +73,7 @@ interface PusherDeps {
   readonly onFlowLearning?: RowSource['onFlowLearning']
   readonly passiveLoss?: RowSource['passiveLoss']
   readonly samples?: PendingSamples
+  readonly masterClock?: MasterClock | undefined
 }
 
 /**
@@ -284,6 +287,7 @@ export class Pusher {
           this.acks.record(info)
           if (this.throttledUntil !== undefined || this.refusals.isRefused) this.status.recordResponse()
           else this.status.reportConnected(master, this.listOtherAttempts(master))
+          await this.compareClocks(session)
         }
       }
       if (this.refusals.takeFullSync()) listener.requestFullSync()
@@ -328,6 +332,14 @@ export class Pusher {
         nextHeartbeat = Math.min(nextHeartbeat, lastHeartbeat + MIN_HEARTBEAT_INTERVAL_MS)
       await outbox.waitUntil(Math.min(nextHeartbeat, nextTrim, nextProbe))
     }
+  }
+
+  private async compareClocks(session: IngestSession): Promise<void> {
+    const { masterClock, passiveLoss } = this.deps
+    if (!masterClock || passiveLoss?.addressesVersion === PASSIVE_LOSS_OFF) return
+    const sentAt = Date.now()
+    const masterTime = await this.stallWatch.waitForReply(session.readTime(), session.ip)
+    if (masterTime !== undefined) masterClock.record(sentAt, masterTime, Date.now())
   }
 
   private async sendSamples(session: IngestSession): Promise<void> {

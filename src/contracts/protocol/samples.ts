@@ -12,6 +12,7 @@
 import { isJsonObject, parseJsonObject } from '../../text/parse/json.ts'
 import type { RawStreamEntry } from './batch.ts'
 import type { CounterValues } from './counter-increases.ts'
+import { type PacketSample, parsePacketReadings, READINGS_PER_SAMPLE, TICK_MS } from './packet-counts.ts'
 
 /** The kernel's cumulative counters of an interface. Agents of older releases omit the optional fields. */
 export interface InterfaceSample extends CounterValues {
@@ -145,6 +146,7 @@ export interface SampleData {
   readonly resources: ResourceSample
   readonly sensors: readonly SensorSample[]
   readonly optics: ReadonlyMap<string, OpticsSample>
+  readonly packets: PacketSample
 }
 
 export type SampleKind = keyof SampleData
@@ -169,6 +171,7 @@ export const SAMPLE_INTERVALS_MS: Readonly<Record<SampleKind, number>> = {
   resources: 15_000,
   sensors: 30_000,
   optics: 60_000,
+  packets: (READINGS_PER_SAMPLE - 1) * TICK_MS,
 }
 
 /** The largest document that the store accepts. */
@@ -178,6 +181,7 @@ export const MAX_DOCUMENT_BYTES: Readonly<Record<DocumentKind, number>> = {
   resources: 32 * 1024,
   sensors: 64 * 1024,
   optics: 256 * 1024,
+  packets: 128 * 1024,
 }
 
 export interface Sample<Kind extends SampleKind> {
@@ -253,7 +257,7 @@ export function parseInterfaceSamples(lines: string): SampleData['interfaces'] {
 
 /** Encodes a document. Ports with the same driver share one list of counter names. */
 export function encodeSampleDocument<Kind extends DocumentKind>(kind: Kind, data: SampleData[Kind]): string {
-  if (kind === 'resources') return JSON.stringify(data)
+  if (kind === 'resources' || kind === 'packets') return JSON.stringify(data)
   if (kind === 'sensors') return JSON.stringify({ sensors: data })
   if (kind !== 'driver')
     return JSON.stringify({ ports: Object.fromEntries(data as ReadonlyMap<string, object>) })
@@ -324,6 +328,7 @@ const DOCUMENT_PARSERS: { readonly [Kind in DocumentKind]: (document: Fields) =>
         ? { name, quantity: quantity as SensorSample['quantity'], value }
         : undefined,
     ),
+  packets: ({ readings }) => ({ readings: parsePacketReadings(readings) }),
   optics: ({ ports }) =>
     parsePorts(ports, (port) =>
       pickFields(port, Object.keys(OPTICS_UNITS) as OpticsQuantity[], parseOpticsReading),

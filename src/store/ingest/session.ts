@@ -230,6 +230,13 @@ export class IngestSession {
         }
   }
 
+  /** Returns the master's time in ms since the epoch, or undefined. The next call reports a lost connection. */
+  async readTime(): Promise<number | undefined> {
+    const reply: unknown = await this.redis.time().catch(() => undefined)
+    const time = Array.isArray(reply) ? 1000 * Number(reply[0]) + Math.floor(reply[1] / 1000) : Number.NaN
+    return Number.isSafeInteger(time) ? time : undefined
+  }
+
   /** False while the master runs a release that has no place for samples. */
   get acceptsSamples(): boolean {
     return this.protocol >= PROTOCOL_VERSIONS.alerts
