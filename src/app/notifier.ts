@@ -1,3 +1,4 @@
+import { BalanceRecorder } from '../alerting/cables/balance-recorder.ts'
 import { type CheckSource, createCheckSource } from '../alerting/checks/check-source.ts'
 import { AlertStore } from '../alerting/engine/alert-store.ts'
 import { AlertEngine } from '../alerting/engine/engine.ts'
@@ -206,7 +207,13 @@ export class Notifier {
     const cluster = new ClusterChangeWatch(paths.ctsAuthSocket)
     const stepAlerts = async () =>
       Math.min(await this.alerts.step(), this.alertsDuty.isInDoubt ? STEP_MS : Infinity)
+    const balances = new BalanceRecorder({
+      openIfOnDuty: async () => (this.alertsDuty.wasHeld ? roster.openMaster('alerts') : undefined),
+      openReplica: () => this.local.connectForAlerts(),
+      getWiring: () => this.checks.getWiring(),
+    })
     this.loops = [
+      new BackgroundLoop('cable balances', log, () => balances.step()),
       new BackgroundLoop('cluster watch', log, (signal) => cluster.step(signal)),
       new BackgroundLoop('cluster poll', log, () => this.poll(), {
         triggers: [

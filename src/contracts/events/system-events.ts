@@ -5,6 +5,7 @@ import {
   getFieldChange,
 } from '../../tables/core/event-builder.ts'
 import type { EventDraft, Row, TableChange } from '../../tables/core/table.ts'
+import { cableBalanceTable } from '../../tables/link/cable-balance.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { formatWriteGap } from '../../text/format/failover-write-gap.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
@@ -70,11 +71,12 @@ export const SERVER_WRITTEN_TABLES: readonly string[] = [...OBSERVED_TABLES, BAS
 
 /**
  * Checks that a log entry may change a table: servers write only their own tables, and agents only the
- * others. This stops a client on the network from forging agent or cluster events.
+ * others. This stops a client on the network from forging agent or cluster events. The servers write the
+ * cable balances, which raise no event, but a rename logs them with the host's other rows.
  * @param seq the batch sequence number; 0 for an entry that the servers wrote
  */
 export const canWriteTable = (table: string, seq: number) =>
-  SERVER_WRITTEN_TABLES.includes(table) === (seq === 0)
+  table === cableBalanceTable.name || SERVER_WRITTEN_TABLES.includes(table) === (seq === 0)
 
 /** The key prefix of rows that record a collection failure. The table name follows it. */
 export const UNREADABLE_TABLE_KEY_PREFIX = 'unreadable '

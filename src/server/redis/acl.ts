@@ -51,12 +51,12 @@ export function buildRedisAcl(secrets: ClusterSecrets, admin: string): string[] 
       listPasswordHashes(secrets, 'reader'),
       `%R~${prefix}* -@all +@read +@connection +info +role -keys`,
     ),
-    // Read access, plus the writes of netq_observe, netq_notified, netq_settings, netq_alerts and
-    // netq_baseline.
+    // Read access, plus the writes of netq_observe, netq_notified, netq_settings, netq_alerts,
+    // netq_baseline and netq_cable_balances.
     formatUser(
       NOTIFIER_USER,
       listPasswordHashes(secrets, 'notifier'),
-      `%R~${prefix}* ${['observed', 'cursors', 'notifications', 'settings', 'alerting', 'alert-conditions', 'baseline'].map((key) => `~${prefix}c:${key}`).join(' ')} ~${prefix}d:log resetchannels -@all +@read -keys +@connection +role +info +wait +time +fcall +hset +hdel +xadd`,
+      `%R~${prefix}* ${['observed', 'cursors', 'notifications', 'settings', 'alerting', 'alert-conditions', 'baseline'].map((key) => `~${prefix}c:${key}`).join(' ')} ~${prefix}d:log ~${buildStoreKeys(prefix).cableBalances} resetchannels -@all +@read -keys +@connection +role +info +wait +time +fcall +hset +hdel +xadd`,
     ),
     // Replication, which exposes all data.
     formatUser(

@@ -63,10 +63,11 @@ async function planRedisChanges(admin: Redis, secrets: ClusterSecrets): Promise<
   // Releases before 0.3.0 denied Sentinel this command (see acl.ts).
   if ((await readUser(admin, SENTINEL_USER)).commands?.includes('+failover') === false)
     commands.push(['ACL', 'SETUSER', SENTINEL_USER, '+failover'])
-  // They also had no baseline for the notifier to write.
-  const baselineKey = `~${buildStoreKeys(secrets.prefix).baseline}`
-  if ((await readUser(admin, NOTIFIER_USER)).keys?.includes(baselineKey) === false)
-    commands.push(['ACL', 'SETUSER', NOTIFIER_USER, baselineKey])
+  // They also had no baseline for the notifier to write, and those before 0.5.0 no cable balances.
+  const { baseline, cableBalances } = buildStoreKeys(secrets.prefix)
+  const notifier = await readUser(admin, NOTIFIER_USER)
+  for (const pattern of [`~${baseline}`, `~${cableBalances}`])
+    if (notifier.keys?.includes(pattern) === false) commands.push(['ACL', 'SETUSER', NOTIFIER_USER, pattern])
   return commands
 }
 

@@ -18,6 +18,7 @@ import audit from '../lua/audit.lua'
 import baseline from '../lua/baseline.lua'
 import batch from '../lua/batch.lua'
 import batchParse from '../lua/batch-parse.lua'
+import cableBalances from '../lua/cable-balances.lua'
 import clock from '../lua/clock.lua'
 import cluster from '../lua/cluster.lua'
 import configuration from '../lua/configuration.lua'
@@ -54,6 +55,7 @@ const LUA_MODULES = [
   ...[toBlock(`${restoreSettings}\n${restore}`), notifier],
   toBlock([baseline, labels, decommission, rename].join('\n')),
   ...[alerts, settings, devices, configuration, enrollment, loginRequests, probes, pollers].map(toBlock),
+  toBlock(cableBalances),
 ]
 
 function formatRestoreItem({ key, rule, field, scalar }: RestoreItem): string {
