@@ -1,9 +1,10 @@
 import type { FoundCause } from '../../contracts/alerts/continuous-checks.ts'
 import { ONSET_MS } from '../../contracts/alerts/timing.ts'
 import { getTableTitle } from '../../tables/index.ts'
+import { shortenAtClause } from '../../text/format/clauses.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
-import { formatTable, toPrintable, truncatePrintable } from '../../text/format/table.ts'
+import { formatTable, toPrintable } from '../../text/format/table.ts'
 import { isRootLayer } from '../changes/causes/chain.ts'
 import type { CauseRow } from '../changes/causes/fold.ts'
 import { LAYERS } from '../changes/causes/layers.ts'
@@ -54,7 +55,7 @@ export function toProbableCause(
   const text = `${describeCause({ ...cause, hosts: '' }).trimStart()}${others}`
   return {
     hostname,
-    text: truncatePrintable(text, MAX_ALERT_CAUSE_CHARS),
+    text: shortenAtClause(text, MAX_ALERT_CAUSE_CHARS),
     time: changed,
     ...(isRootLayer(layer) ? isTrigger && { isProven: true } : { isTentative: true }),
   }

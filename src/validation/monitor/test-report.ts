@@ -12,6 +12,7 @@ import {
   type TrafficLoss,
 } from '../../contracts/alerts/diagnosis.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
+import { shortenAtClause } from '../../text/format/clauses.ts'
 import { selectListed } from '../../text/format/short-list.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import { type CheckFinding, type CheckResult, isCutShort } from '../engine/evaluate.ts'
@@ -199,7 +200,7 @@ function describePart(
     ...(examplePath && { examplePath: toPrintablePath(examplePath) }),
     ...(lossId !== undefined && { lossId }),
     ...(named.length > 0 && { namedNodes: listDistinct(named) }),
-    message: truncatePrintable(formatMessage(check, finding, snapshot), MAX_MESSAGE_CHARS),
+    message: shortenAtClause(formatMessage(check, finding, snapshot), MAX_MESSAGE_CHARS),
     since: Math.min(since, snapshot.at),
     // The ports of a bridge that was shut down seem to be disabled.
     diagnosis: {
