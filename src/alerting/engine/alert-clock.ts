@@ -50,6 +50,7 @@ const NUMBER_KINDS: Readonly<Record<NumberKey<AlertCheckpoint>, 'time' | 'durati
   omitted: 'other',
   omittedNodes: 'other',
   returns: 'other',
+  victimCount: 'other',
 }
 
 const TIME_KEYS: ReadonlySet<string> = new Set(

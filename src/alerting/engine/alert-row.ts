@@ -1,5 +1,6 @@
 import type { ProbableCause, StoredAlert } from '../../contracts/alerts/alert.ts'
 import { type FaultKind, limitFlowNames, UNNAMED_FLOWS } from '../../contracts/alerts/diagnosis.ts'
+import type { AlertHeadline } from '../../contracts/alerts/headline.ts'
 import { isFlapping } from '../../contracts/alerts/resolution-wait.ts'
 import {
   AFTERMATH_MS,
@@ -8,14 +9,17 @@ import {
   OUTAGE_WAIT_MS,
   SKEW_MS,
 } from '../../contracts/alerts/timing.ts'
+import { shortenAtClause } from '../../text/format/clauses.ts'
 import { formatAge } from '../../text/format/duration.ts'
+import { formatNames } from '../../text/format/names.ts'
 import type { AlertRouter } from './alert-router.ts'
 import { splitIntoFaults } from './grouping.ts'
+import { describeLoss } from './headline.ts'
 import { countLostEnds, type Impact, measureExtent } from './impact.ts'
 import { type LagContext, listConfirmed } from './lagging-views.ts'
 import { listConditions } from './listing.ts'
 import { listObjects } from './relations.ts'
-import { compareConditions, describeSubject, formatNames, formatTitle } from './titles.ts'
+import { compareConditions, describeSubject, formatTitle, MAX_FAULT_CHARS } from './titles.ts'
 import { getDiagnosis, getStartTime, isOpen, type TrackedCondition } from './tracked-condition.ts'
 import { getMaxLagMs } from './watermarks.ts'
 
@@ -117,6 +121,12 @@ export function describeAlert(
   const isSilent = faults.length === 1 && getDiagnosis(faults[0]![0]!).kind === 'silent'
   const getTitle = () =>
     subject.title + (isSilent && context.isSeen?.(hostname) ? ', but its links are up' : '')
+  const findLoss = (fault: string) => describeLoss(current, impact, fault, graph)
+  const getHeadline = (): AlertHeadline => {
+    const fault = shortenAtClause(getTitle(), MAX_FAULT_CHARS)
+    const loss = findLoss(fault)
+    return { fault, ...(loss && { loss }), ...(isFlapping(alert.recurrence) && { isFlapping: true }) }
+  }
   const omittedNodes = impact.affected.length - MAX_AFFECTED_NODES
   const described = {
     ...rest,
@@ -124,6 +134,7 @@ export function describeAlert(
     severity: context.isSeverityByImpact ? impact.severity : impact.fixedSeverity,
     ...((isNew || isUnsent || isCorrected) && {
       summary: formatTitle(getTitle(), impact, isFlapping(alert.recurrence)),
+      headline: getHeadline(),
     }),
     ...(impact.affected.length > 0 && { affected: impact.affected.slice(0, MAX_AFFECTED_NODES) }),
     ...(omittedNodes > 0 && { omittedNodes }),
@@ -132,7 +143,13 @@ export function describeAlert(
     since: members.reduce((since, member) => Math.min(since, getStartTime(member)), alert.since),
   }
   if (alert.state !== 'firing') return described
-  return withNotification(described, members, impact, countLostEnds(current, confirmed, graph), context)
+  const endCount = countLostEnds(current, confirmed, graph)
+  const { hasSpread, ...notified } = withNotification(described, members, impact, endCount, context)
+  if (notified.notification === alert.notification || !notified.headline) return notified
+  // Each page names those who are affected by then.
+  const { hasSpread: _, ...headline } = notified.headline
+  const loss = findLoss(headline.fault)
+  return { ...notified, headline: { ...headline, ...(loss && { loss }), ...(hasSpread && { hasSpread }) } }
 }
 
 const listFilteredFlows = (members: readonly TrackedCondition[]): string[] =>
@@ -149,7 +166,7 @@ function withNotification(
   { affected, fixedSeverity }: Impact,
   endCount: number,
   context: RowContext,
-): StoredAlert {
+): StoredAlert & { readonly hasSpread: boolean } {
   const { now, areNotificationsOn, router, isAcknowledged } = context
   const open = members
     .filter(isOpen)
@@ -195,5 +212,6 @@ function withNotification(
     ...(filtered.length > 0 && { filteredFlows: limitFlowNames([...knownFlows, ...filtered]) }),
     ...(isLasting && { recurrence: { ...recurrence!, lastingMs: LASTING_RETURN_FACTOR * lastingMs } }),
     ...(notification && { notification }),
+    hasSpread: hasSpread && notification?.update !== undefined,
   }
 }

@@ -1,5 +1,5 @@
 import type { StoredAlert, StoredCondition } from '../../contracts/alerts/alert.ts'
-import { truncatePrintable } from '../../text/format/table.ts'
+import { shortenAtClause } from '../../text/format/clauses.ts'
 import { splitIntoFaults } from './grouping.ts'
 import { findUserLoss } from './impact.ts'
 import type { NetworkGraph } from './network-graph.ts'
@@ -45,10 +45,7 @@ export function listConditions(
     const key = isLack ? `${lead.name} ${lead.hostname}` : title
     if (rows.size > 0 && (isImplied || rows.has(key))) details.push(lead)
     else
-      rows.set(
-        key,
-        title === lead.message ? lead : { ...lead, title: truncatePrintable(title, MAX_ROW_CHARS) },
-      )
+      rows.set(key, title === lead.message ? lead : { ...lead, title: shortenAtClause(title, MAX_ROW_CHARS) })
     details.push(...others)
   }
   const distinct = new Map(

@@ -1,14 +1,16 @@
 import type { ProbableCause } from '../../contracts/alerts/alert.ts'
 import type { AlertCondition } from '../../contracts/alerts/condition.ts'
 import { getSeverityRank } from '../../contracts/events/notifications.ts'
+import { shortenAtClause } from '../../text/format/clauses.ts'
+import { formatNames, selectNamed } from '../../text/format/names.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
-import { truncatePrintable } from '../../text/format/table.ts'
 import type { Impact } from './impact.ts'
 import { getCausalRank, getDiagnosis } from './tracked-condition.ts'
 
 /** The names of the affected nodes give way to their number in a longer title. */
 const TITLE_CHARS = 110
+export const MAX_FAULT_CHARS = 300
 /** Such a subject leaves no room for the number of similar ones. */
 const LONG_SUBJECT_CHARS = 90
 
@@ -32,16 +34,6 @@ export function compareConditions(a: AlertCondition, b: AlertCondition): number 
     naturalCompare(a.hostname, b.hostname) ||
     (a.key < b.key ? -1 : 1)
   )
-}
-
-const selectNamed = (names: readonly string[], maxNamed: number): string[] =>
-  names.slice(0, names.length === maxNamed + 1 ? undefined : maxNamed)
-
-/** Formats `a, b and 7 other nodes`. */
-export function formatNames(names: readonly string[], maxNamed: number, noun = 'other node'): string {
-  const named = selectNamed(names, maxNamed)
-  const last = names.length > named.length ? pluralize(names.length - named.length, noun) : named.pop()
-  return named.length > 0 ? `${named.join(', ')} and ${last}` : (last ?? '')
 }
 
 /**
@@ -158,15 +150,18 @@ export function describeSubject(
     : subject
 }
 
+/** The colons within an IPv6 address separate no words. */
+export const listTitleWords = (title: string): Set<string> => new Set(title.split(/:?\s+|[,()]|:$/))
+
 /** Adds whom a fault affects, unless the title names them already. */
 export function formatTitle(
   title: string,
   { affected, isInternetOutage }: Pick<Impact, 'affected' | 'isInternetOutage'>,
   isFlapping: boolean,
 ): string {
-  const words = new Set(title.split(/[\s,:()]+/))
+  const words = listTitleWords(title)
   const unnamed = affected.filter((name) => !words.has(name))
-  const text = `${truncatePrintable(title, TITLE_CHARS)}${isFlapping ? ' (flapping)' : ''}`
+  const text = `${shortenAtClause(title, MAX_FAULT_CHARS)}${isFlapping ? ' (flapping)' : ''}`
   if (unnamed.length === 0) return text
   const lead = `${text}; affects ${isInternetOutage ? 'Internet access from ' : ''}`
   const full = `${lead}${formatNames(unnamed, 2)}`

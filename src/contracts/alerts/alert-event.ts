@@ -1,7 +1,7 @@
 import { formatAge } from '../../text/format/duration.ts'
 import type { AlertDetails, Event } from '../events/notifications.ts'
 import { LOST_CHANGES_KEY } from '../events/system-events.ts'
-import type { StoredAlert } from './alert.ts'
+import { foldConditions, type StoredAlert, type StoredCondition } from './alert.ts'
 
 type EventWithoutId = Omit<Event, 'id'>
 
@@ -75,23 +75,34 @@ export function toFiringEvent(
   }
 }
 
+/** The fault of a session restates its condition, and the cause has the reason. */
+function isRestated({ scope, hostname, interface: port }: StoredCondition, alert: StoredAlert): boolean {
+  const isNamed = alert.summary.startsWith(`${hostname} ${port}: `)
+  return scope === 'session' && isNamed && alert.cause !== undefined
+}
+
 function toAlertDetails(alert: StoredAlert): AlertDetails {
-  const { id, since, summary, cause, labels, conditions, notification, omitted = 0 } = alert
-  const rows = conditions.flatMap(({ isDetail, message, title = message }) => (isDetail ? [] : title))
+  const { id, since, summary, headline, cause, labels, conditions, notification, resolvedAt } = alert
+  const { rows: folded, omitted } = foldConditions(alert)
+  const rows = folded
+    .filter((row, index) => row.clearedAt === undefined && !(index === 0 && isRestated(row, alert)))
+    .map(({ message }) => message)
+  const own = conditions.find(({ hostname }) => hostname === alert.hostname)
   return {
     id,
     severity: notification?.severity ?? alert.severity,
     since,
     summary,
+    ...(headline && { headline }),
+    ...(own && { component: own.interface ?? own.name }),
     ...(cause && { cause: `${cause.hostname} ${cause.text}` }),
     ...(labels && { labels }),
     conditions: conditions.slice(0, MAX_NOTIFIED_CONDITIONS).map(({ message }) => message),
-    conditionCount: conditions.length + omitted,
-    // The details come last, so no row was omitted if one of them is listed.
-    folded: {
-      conditions: rows.slice(0, MAX_NOTIFIED_CONDITIONS),
-      conditionCount: rows.length + (rows.length < conditions.length ? 0 : omitted),
-    },
+    conditionCount: conditions.length + (alert.omitted ?? 0),
+    folded: { conditions: rows.slice(0, MAX_NOTIFIED_CONDITIONS), conditionCount: rows.length + omitted },
+    ...(resolvedAt !== undefined && { resolvedAt }),
+    ...(alert.isAccepted && { isAccepted: true }),
+    ...(notification?.update !== undefined && { update: notification.update }),
     ...(notification?.escalatedFrom && { escalatedFrom: notification.escalatedFrom }),
     ...(notification?.silenced && { silenced: true }),
   }

@@ -2,6 +2,7 @@ import type { Labels } from '../../text/net/labels.ts'
 import type { AlertRoutes, Severity } from '../events/notifications.ts'
 import type { ValidationResult } from '../settings/scheduled-validation.ts'
 import type { AlertCondition } from './condition.ts'
+import type { AlertHeadline } from './headline.ts'
 import type { StoredWait } from './waits.ts'
 
 /*
@@ -79,6 +80,8 @@ export interface StoredAlert {
   readonly labels?: Labels
   /** One line, as it was paged: `leaf01 swp1 is shut down; affects server01`. */
   readonly summary: string
+  /** Absent in the rows of releases before 0.5.0. */
+  readonly headline?: AlertHeadline
   /** The first of the nodes that it cuts off, for the map. */
   readonly affected?: readonly string[]
   /** The number of further ones. */

@@ -1,5 +1,7 @@
 /** Events, and the delivery records that the notifier stores for `netq show notifications`. */
 
+import type { AlertHeadline } from '../alerts/headline.ts'
+
 export const SEVERITIES = ['INFO', 'WARNING', 'ERROR', 'CRITICAL'] as const
 export type Severity = (typeof SEVERITIES)[number]
 export const getSeverityRank = (severity: Severity): number => SEVERITIES.indexOf(severity)
@@ -52,6 +54,10 @@ export interface AlertDetails {
   /** When the alert began, in epoch milliseconds. */
   readonly since: number
   readonly summary: string
+  /** Absent if a release before 0.5.0 raised the alert. */
+  readonly headline?: AlertHeadline
+  /** The failed interface of the alert's node, or else the check, rule or event type that shows the fault. */
+  readonly component?: string
   readonly cause?: string
   /** The alert's page in the console. It is set on delivery. */
   readonly url?: string
@@ -67,7 +73,11 @@ export interface AlertDetails {
   readonly isCorrection?: true
   /** The receivers of this event. */
   readonly routes?: AlertRoutes
+  /** Set in a resolution. */
+  readonly resolvedAt?: number
+  readonly isAccepted?: true
   /** See `AlertNotification` for these. */
+  readonly update?: string
   readonly escalatedFrom?: Severity
   readonly silenced?: true
 }

@@ -1,7 +1,9 @@
 import { isNotice } from '../../contracts/events/notifications.ts'
+import { shortenAtClause } from '../../text/format/clauses.ts'
+import { buildPage, formatPageBody } from '../page/page.ts'
 import {
+  defuseBrackets,
   defuseMentions,
-  formatAlertDetails,
   formatIsoTimeOrEpoch,
   toSingleLine,
   truncateMessage,
@@ -29,7 +31,8 @@ const NOTICE_LIFETIME_MS = 15 * 60_000
 /** Alertmanager ignores a resolution whose end is in the future by its own clock. */
 const MAX_CLOCK_SKEW_MS = 5000
 
-const MAX_TEXT_CHARS = 1000
+const MAX_LABEL_CHARS = 1000
+const MAX_MESSAGE_CHARS = 1000
 
 export function toFiringAlert(event: Event, now: number): PostableAlert {
   const lifetimeMs = event.alert
@@ -50,8 +53,9 @@ export function toEndedAlert(event: Event, severity: Severity, now: number): Pos
 /** Ends the alert of the severity before an escalation, with a summary that does not read as a recovery. */
 export function toSupersededAlert(event: Event, severity: Severity, now: number): PostableAlert {
   const ended = toEndedAlert(event, severity, now)
-  const summary = `Not recovered, but escalated to ${event.severity}: ${ended.annotations.summary}`
-  return { ...ended, annotations: { ...ended.annotations, summary } }
+  const summary = `Not recovered, but escalated to ${event.severity}`
+  const description = `${ended.annotations.summary}\n${ended.annotations.description}`
+  return { ...ended, annotations: { ...ended.annotations, summary, description } }
 }
 
 function toPostableAlert(event: Event, severity: Severity, startsAt: number, endsAt: number): PostableAlert {
@@ -59,27 +63,37 @@ function toPostableAlert(event: Event, severity: Severity, startsAt: number, end
   return {
     labels: {
       alertname: alert ? 'NetqAlert' : 'NetqEvent',
-      ...(alert ? { alert_id: alert.id } : { type: toText(event.type), subject: toText(event.subject) }),
-      hostname: toText(event.hostname),
+      ...(alert ? { alert_id: alert.id } : { type: toLabel(event.type), subject: toLabel(event.subject) }),
+      hostname: toLabel(event.hostname),
       severity: severity.toLowerCase(),
       // The prefix keeps a node from replacing one of the above.
       ...Object.fromEntries(
-        Object.entries(alert?.labels ?? {}).map(([key, value]) => [`label_${key}`, toText(value)]),
+        Object.entries(alert?.labels ?? {}).map(([key, value]) => [`label_${key}`, toLabel(value)]),
       ),
     },
-    annotations: {
-      summary: toText(alert?.summary ?? event.message),
-      description: [event.message, ...formatAlertDetails(event)].map(toText).join('\n'),
-      ...(alert?.cause === undefined ? {} : { cause: toText(alert.cause) }),
-    },
+    annotations: toAnnotations(event),
     startsAt: formatIsoTimeOrEpoch(startsAt),
     endsAt: formatIsoTimeOrEpoch(endsAt),
     ...(alert?.url && { generatorURL: alert.url }),
   }
 }
 
+/** Templates commonly show `summary` above `description`, and take the link from `generatorURL`. */
+function toAnnotations(event: Event): PostableAlert['annotations'] {
+  const page = buildPage(event)
+  const lines = event.alert
+    ? [...formatPageBody({ ...page, url: undefined }), page.footer]
+    : [shortenAtClause(toSingleLine(event.message), MAX_MESSAGE_CHARS)]
+  return {
+    summary: toText(page.title),
+    description: lines.map(toText).join('\n'),
+    ...(event.alert?.cause !== undefined && { cause: toText(page.cause!) }),
+  }
+}
+
 /**
  * Alertmanager's templates pass text to Slack unescaped, where `<!channel>` or `<url|text>` would be live.
  */
-const toText = (text: string) =>
-  defuseMentions(truncateMessage(toSingleLine(text), MAX_TEXT_CHARS)).replace(/<(?=[^\s=\d])/g, '< ')
+const toText = (text: string): string => defuseBrackets(defuseMentions(text))
+
+const toLabel = (text: string): string => toText(truncateMessage(toSingleLine(text), MAX_LABEL_CHARS))

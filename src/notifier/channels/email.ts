@@ -6,15 +6,9 @@ import type { z } from 'zod'
 import { isProgrammingError } from '../../platform/log.ts'
 import { trustSystemCas } from '../../platform/net/trusted-cas.ts'
 import { formatEndpoint } from '../../text/net/endpoint.ts'
+import { buildPage, formatPageBody } from '../page/page.ts'
 import { EmailBacklog, type MailResult, type MailSender } from './email-backlog.ts'
-import {
-  formatAlertDetails,
-  formatEventTime,
-  formatSeverityCounts,
-  summarizeBatch,
-  toSingleLine,
-  truncateMessage,
-} from './format.ts'
+import { formatSeverityCounts, summarizeBatch } from './format.ts'
 import {
   type ChannelContext,
   defineIntegration,
@@ -188,21 +182,22 @@ function toMessageId(notifications: readonly Notification[], from: string): stri
 function formatSubject(notifications: readonly Notification[]): string {
   const [first] = notifications
   if (first && notifications.length === 1) {
+    const { status, title } = buildPage(first.event)
     // Mail clients would decode `=?utf-8?b?...?=` to any text (RFC 2047).
-    const message = toSingleLine(first.event.message).replaceAll('=?', '= ?')
-    return truncateMessage(`netq: ${first.event.severity}: ${message}`, 200)
+    return `netq: ${status}: ${title.replaceAll('=?', '= ?')}`
   }
   return `netq: ${notifications.length} events: ${formatSeverityCounts(notifications)}`
 }
 
+/** The body is complete without the subject, because a gateway to a pager may pass on only one of them. */
 function formatBody(notifications: readonly Notification[]): string {
-  const lines = notifications.flatMap(({ event }) => [
-    `${formatEventTime(event)} ${event.severity} ${toSingleLine(event.message)} [${event.id}]`,
-    ...formatAlertDetails(event),
-    ...(event.alert?.url ? [event.alert.url] : []),
-  ])
-  const summary = notifications.length === 1 ? [] : [summarizeBatch(notifications), '']
-  return `${[...summary, ...lines].join('\n')}\n`
+  const pages = notifications.map(({ event }) => {
+    const page = buildPage(event)
+    const footer = `${page.footer} [${event.id}]`
+    return [`${page.status}: ${page.title}`, ...formatPageBody(page), footer].join('\n')
+  })
+  const summary = notifications.length === 1 ? [] : [summarizeBatch(notifications)]
+  return `${[...summary, ...pages].join('\n\n')}\n`
 }
 
 /** Sends email through an SMTP server, with all pending notifications in one message. */

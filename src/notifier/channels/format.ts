@@ -2,7 +2,7 @@ import { toPrintable } from '../../text/format/table.ts'
 import { type Event, type Notification, SEVERITIES } from './types.ts'
 
 /** Formats the event time in UTC, e.g. `2017-08-28T22:43:32Z`. */
-export function formatEventTime({ time }: Event): string {
+export function formatEventTime({ time }: Pick<Event, 'time'>): string {
   return formatIsoTimeOrEpoch(time).replace(/\.\d+Z$/, 'Z')
 }
 
@@ -44,27 +44,8 @@ export function summarizeBatch(batch: readonly Notification[]): string {
   return `${batch.length} events: ${formatSeverityCounts(batch)} (${formatEventTypeCounts(batch)})`
 }
 
-const MAX_LISTED_CONDITIONS = 20
-const MAX_CONDITION_CHARS = 300
-
-/**
- * Returns the lines that follow the message of a firing alert: its conditions, and the number that did not
- * fit. A single condition that the summary already states is not repeated.
- */
-export function formatAlertDetails(
-  { alert, recovers }: Event,
-  maxConditions = MAX_LISTED_CONDITIONS,
-): string[] {
-  if (!alert || recovers) return []
-  const { summary, conditions, conditionCount } = { ...alert, ...alert.folded }
-  if (conditionCount === 1 && conditions.every((condition) => summary.includes(condition))) return []
-  const listed = conditions.slice(0, maxConditions)
-  const lines = listed.map(
-    (condition) => `- ${truncateMessage(toSingleLine(condition), MAX_CONDITION_CHARS)}`,
-  )
-  const omitted = conditionCount - listed.length
-  return omitted > 0 ? [...lines, `- and ${omitted} more`] : lines
-}
+/** Inserts a space where Slack would see the start of `<!channel>` or `<url|text>`. */
+export const defuseBrackets = (text: string): string => text.replace(/<(?=[^\s=\d])/g, '< ')
 
 /** Inserts a space where a chat service would see a mention, as in `@channel`, or a channel, as in `#ops`. */
 export function defuseMentions(text: string): string {

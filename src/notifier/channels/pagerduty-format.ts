@@ -1,11 +1,18 @@
 import { createHash } from 'node:crypto'
 import type { AlertDetails } from '../../contracts/events/notifications.ts'
-import { formatIsoTimeOrEpoch, summarizeBatch, toSingleLine, truncateMessage } from './format.ts'
+import { buildPage, type Page } from '../page/page.ts'
+import { MAX_TITLE_CHARS } from '../page/title.ts'
+import {
+  formatIsoTimeOrEpoch,
+  formatSeverityCounts,
+  summarizeBatch,
+  toSingleLine,
+  truncateMessage,
+} from './format.ts'
 import { type Event, type Notification, SEVERITIES } from './types.ts'
 
 /** PagerDuty accepts 512 KB per event. The rest is reserved for the fields around the event list. */
 const MAX_BURST_BYTES = 500 * 1024
-const MAX_LISTED_CONDITIONS = 50
 
 /** An alert has an incident for each severity, because a trigger for an open incident pages nobody. */
 export const getIncidentName = ({ subject, alert }: Event): string =>
@@ -15,22 +22,26 @@ export const getIncidentName = ({ subject, alert }: Event): string =>
 export function toPagerDutyEvent({ event, filter }: Notification) {
   const key = toDedupKey(getIncidentName(event))
   if (event.recovers) return toPagerDutyResolve(key)
+  const { alert } = event
+  const page = buildPage(event)
   return {
     event_action: 'trigger',
     dedup_key: key,
-    ...(event.alert?.url && { links: [{ href: event.alert.url, text: 'Open in netq' }] }),
+    client: 'netq',
+    ...(page.url && { client_url: page.url, links: [{ href: page.url, text: 'Open in netq' }] }),
     payload: {
-      summary: formatSummary(event.message),
+      summary: page.title,
       source: toSingleLine(event.hostname) || 'netq',
       severity: event.severity.toLowerCase(),
       timestamp: formatIsoTimeOrEpoch(event.time),
       class: event.type,
-      component: toSingleLine(event.subject),
+      component: toSingleLine(alert?.component ?? event.subject),
       custom_details: {
+        ...(alert && toAlertFields(alert, page)),
         id: event.id,
         filter: toSingleLine(filter),
+        // Event rules match on the line that syslog gets.
         message: formatDetail(event.message),
-        ...(event.alert && toAlertFields(event.alert)),
       },
     },
   }
@@ -38,16 +49,17 @@ export function toPagerDutyEvent({ event, filter }: Notification) {
 
 export const toPagerDutyResolve = (key: string) => ({ event_action: 'resolve', dedup_key: key })
 
-function toAlertFields(alert: AlertDetails) {
-  const { id, since, cause, labels, conditions, conditionCount } = { ...alert, ...alert.folded }
-  const listed = conditions.slice(0, MAX_LISTED_CONDITIONS).map(formatSummary)
-  const omitted = conditionCount - listed.length
+function toAlertFields({ id, since, cause, labels }: AlertDetails, page: Page) {
   return {
+    where: page.where,
+    detail: page.detail,
+    probable_cause: cause && page.cause,
+    next: page.command,
+    update: page.update,
+    conditions: page.related,
     alert: id,
     since: formatIsoTimeOrEpoch(since),
-    ...(cause === undefined ? {} : { probable_cause: formatSummary(cause) }),
-    ...(labels && { labels }),
-    conditions: omitted > 0 ? [...listed, `and ${omitted} more`] : listed,
+    labels,
   }
 }
 
@@ -69,8 +81,9 @@ export function toPagerDutyBurst(notifications: readonly Notification[], server:
   const incident = {
     event_action: 'trigger',
     dedup_key: toDedupKey(`netq burst ${included[0]?.event.id}`),
+    client: 'netq',
     payload: {
-      summary: formatSummary(summarizeBatch(included)),
+      summary: formatBurstSummary(included),
       source: server,
       severity: (highest ?? 'INFO').toLowerCase(),
       timestamp: formatIsoTimeOrEpoch(included[0]?.event.time ?? 0),
@@ -86,7 +99,11 @@ function toDedupKey(subject: string): string {
   return subject.length <= 255 ? subject : `sha256 ${createHash('sha256').update(subject).digest('hex')}`
 }
 
-/** PagerDuty accepts summaries of up to 1,024 characters. */
-const formatSummary = (message: string) => truncateMessage(toSingleLine(message), 1024) || '(no message)'
+function formatBurstSummary(burst: readonly Notification[]): string {
+  const summary = summarizeBatch(burst)
+  return summary.length <= MAX_TITLE_CHARS
+    ? summary
+    : `${burst.length} events: ${formatSeverityCounts(burst)}`
+}
 
 const formatDetail = (message: string) => truncateMessage(toSingleLine(message), 10_000)

@@ -58,7 +58,7 @@ describe('the real Alertmanager', () => {
     expect(alert!.annotations).toMatchObject({
       summary: 'leaf01 is down: 4 links, 6 sessions, 12 paths',
       cause: 'leaf01 stopped reporting',
-      description: expect.stringMatching(/\n- spine02 swp1: link is down\n- and 19 more/),
+      description: expect.stringMatching(/\n- spine01 swp1 and spine02 swp1: link is down\n- and 19 more/),
     })
     // Its resolve_timeout is 1 s.
     expect(Date.parse(alert!.endsAt) - Date.now()).toBeGreaterThan(50 * 60_000)

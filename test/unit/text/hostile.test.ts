@@ -4,7 +4,7 @@ import { formatClusterHealth } from '../../../src/contracts/cluster/health.ts'
 import { controllerReasons } from '../../../src/contracts/messages/controller-reasons.ts'
 import { toFiringAlert } from '../../../src/notifier/channels/alertmanager-format.ts'
 import { toPagerDutyEvent } from '../../../src/notifier/channels/pagerduty-format.ts'
-import { formatSlackMessage } from '../../../src/notifier/channels/slack.ts'
+import { buildSlackBlocks, formatSlackText } from '../../../src/notifier/channels/slack-format.ts'
 import { encodeRfc5424Message, formatLogFileLine } from '../../../src/notifier/channels/syslog-format.ts'
 import type { Notification } from '../../../src/notifier/channels/types.ts'
 import { createLog } from '../../../src/platform/log.ts'
@@ -69,7 +69,8 @@ test.each([
   ['the notifier log', formatLogFileLine(notification, 'ts01', 1)],
   ['syslog', encodeRfc5424Message(notification, 'ts01', 1).toString().replace('] \ufeff', '] ')],
   ['Alertmanager', JSON.stringify(toFiringAlert(notification.event, 0))],
-  ['Slack', formatSlackMessage([notification], undefined)],
+  ['Slack', formatSlackText([notification], undefined)],
+  ["Slack's blocks", JSON.stringify(buildSlackBlocks([notification], undefined))],
   [
     'PagerDuty',
     [payload.summary, payload.source, payload.component, JSON.stringify(payload.custom_details)].join(),

@@ -290,14 +290,16 @@ describe('email channel', () => {
   it('lists the conditions of an alert, and lets no encoded word into the subject', async () => {
     const { mails, port } = await smtp()
     await mailTo(port).send([alertNotification({ summary: '=?utf-8?b?T0s=?=' })], neverAborted)
-    expect(header(mails[0], 'Subject')).toBe('netq: ERROR: ALERT 7: = ?utf-8?b?T0s= ?=')
-    expect(mails[0]!.source).toContain('\r\n- spine02 swp1: link is down\r\n- and 19 more\r\n')
+    expect(header(mails[0], 'Subject')).toBe('netq: ERROR: = ?utf-8?b?T0s= ?=')
+    expect(mails[0]!.source).toContain(
+      '\r\n- spine01 swp1 and spine02 swp1: link is down\r\n- and 19 more\r\n',
+    )
   })
 
   it('links to the alert', async () => {
     const { mails, port } = await smtp()
     await mailTo(port).send([alertNotification({ url: 'https://ts01:9443/alerts/7' })], neverAborted)
-    expect(mails[0]!.source).toContain('\r\nhttps://ts01:9443/alerts/7\r\n')
+    expect(mails[0]!.source).toContain('\r\nOpen in netq: https://ts01:9443/alerts/7\r\n')
   })
 
   it('delivers to accepted recipients and logs rejected ones', async () => {

@@ -82,6 +82,7 @@ describe('PagerDuty (fake)', () => {
         routing_key: 'ROUTING',
         event_action: 'trigger',
         dedup_key: 'Link leaf01 swp1',
+        client: 'netq',
         payload: {
           summary: 'LINK: leaf01 swp1: state changed from up to down',
           source: 'leaf01',
@@ -106,7 +107,7 @@ describe('PagerDuty (fake)', () => {
     await pagerdutyTo().send([notification(1, { message: long, subject: long, hostname: '' })], neverAborted)
     const [{ dedup_key, payload }] = enqueued() as [Enqueued]
     expect(dedup_key).toMatch(/^sha256 [0-9a-f]{64}$/)
-    expect(payload!.summary).toHaveLength(1024)
+    expect(payload!.summary).toBe('Link event')
     expect(payload).toMatchObject({ source: 'netq', custom_details: { message: long } })
   })
 
@@ -273,7 +274,7 @@ describe('PagerDuty (fake)', () => {
     expect(enqueued()[0]!.payload!.custom_details).toMatchObject({
       alert: '7',
       probable_cause: 'leaf01 stopped reporting',
-      conditions: [...alertNotification().event.alert!.conditions, 'and 19 more'],
+      conditions: ['leaf01: agent is rotten', 'spine01 swp1 and spine02 swp1: link is down', 'and 19 more'],
     })
   })
 

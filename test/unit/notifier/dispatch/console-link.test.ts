@@ -2,7 +2,7 @@ import { hostname } from 'node:os'
 import { expect, test } from 'vitest'
 import { toFiringAlert } from '../../../../src/notifier/channels/alertmanager-format.ts'
 import { toPagerDutyEvent } from '../../../../src/notifier/channels/pagerduty-format.ts'
-import { formatSlackMessage } from '../../../../src/notifier/channels/slack.ts'
+import { formatSlackText } from '../../../../src/notifier/channels/slack-format.ts'
 import { encodeRfc5424Message } from '../../../../src/notifier/channels/syslog-format.ts'
 import type { Event } from '../../../../src/notifier/channels/types.ts'
 import { parseNotifierSections } from '../../../../src/notifier/config/parse.ts'
@@ -25,8 +25,8 @@ const parseUrl = async (url: string) =>
 test('puts the link in the field that each receiver has for it', async () => {
   const event = withConsoleLink(EVENT, await parseUrl('https://netq.example.net/'))
   const [notification, url] = [{ event, filter: 'default' }, 'https://netq.example.net/alerts/7']
-  expect(formatSlackMessage([notification], undefined)).toContain(`<${url}|Open in netq>`)
-  expect(toPagerDutyEvent(notification)).toMatchObject({ links: [{ href: url }] })
+  expect(formatSlackText([notification], undefined)).toContain(`<${url}|Open in netq>`)
+  expect(toPagerDutyEvent(notification)).toMatchObject({ client_url: url, links: [{ href: url }] })
   expect(toFiringAlert(event, 1).generatorURL).toBe(url)
   expect(String(encodeRfc5424Message(notification, 'ts01', 1))).toContain(` url="${url}"]`)
 })

@@ -1,0 +1,69 @@
+import type { FaultKind } from '../../contracts/alerts/diagnosis.ts'
+import type { AlertLoss } from '../../contracts/alerts/headline.ts'
+import { naturalCompare } from '../../text/format/natural-sort.ts'
+import { parsePrefix } from '../../text/net/ip.ts'
+import { findUserLoss, type Impact } from './impact.ts'
+import type { NetworkGraph } from './network-graph.ts'
+import { listTitleWords } from './titles.ts'
+import { getDiagnosis, getKind, type TrackedCondition } from './tracked-condition.ts'
+
+const MAX_STORED_VICTIMS = 3
+const MAX_NAMED_PEERS = 2
+/** The model finds that these lose every packet of a path. Other kinds are measured, and may lose a few. */
+const TOTAL_LOSS_KINDS: readonly FaultKind[] = [
+  'node-down',
+  'link-down',
+  'drop',
+  'loopback-gap',
+  'prefix-gap',
+  'host-gap',
+  'overlay-gap',
+]
+/** The worst first. */
+const LOST_SERVICES = ['connectivity', 'some connections', 'some packets', 'large packets'] as const
+
+function nameLostService({ condition }: TrackedCondition): (typeof LOST_SERVICES)[number] {
+  const { kind, isSizeDependent, isUnanswered, hasPorts } = getDiagnosis(condition)
+  if (isSizeDependent) return 'large packets'
+  if (hasPorts) return 'some connections'
+  return isUnanswered || TOTAL_LOSS_KINDS.includes(kind) ? 'connectivity' : 'some packets'
+}
+
+const toVictims = (names: readonly string[]): Pick<AlertLoss, 'victims' | 'victimCount'> => ({
+  victims: names.slice(0, MAX_STORED_VICTIMS),
+  victimCount: names.length,
+})
+
+/**
+ * Says who lost what, if anyone did.
+ * @param fault the wording of the failed object, whose switches need no second mention beside their hosts
+ */
+export function describeLoss(
+  members: readonly TrackedCondition[],
+  { affected, isInternetOutage }: Impact,
+  fault: string,
+  graph: NetworkGraph,
+): AlertLoss | undefined {
+  if (affected.length === 0) return describeLostRedundancy(members)
+  const named = listTitleWords(fault)
+  const isHost = (name: string) => graph.endHosts.has(name) || parsePrefix(name) !== undefined
+  const others = affected.filter((name) => graph.endHosts.has(name) || !named.has(name))
+  const victims = toVictims(others.some(isHost) ? others : affected)
+  const lossy = members.filter((member) => findUserLoss(member, graph))
+  const services = new Set(lossy.map(nameLostService))
+  const service = LOST_SERVICES.find((one) => services.has(one))!
+  if (isInternetOutage && service === 'connectivity') return { ...victims, service: 'Internet access' }
+  const losses = lossy.flatMap((member) => findUserLoss(member, graph) ?? [])
+  const ends = new Set(losses.flatMap(({ from, to }) => [...from, ...to]))
+  const peers = [...ends.difference(new Set(affected))]
+  const arePeersNews = peers.length <= MAX_NAMED_PEERS && peers.some((name) => !named.has(name))
+  return { ...victims, service, ...(arePeersNews && { peers: peers.sort(naturalCompare) }) }
+}
+
+/** As the alert's own fault, lost redundancy already names its node. */
+function describeLostRedundancy(members: readonly TrackedCondition[]): AlertLoss | undefined {
+  const exposed = members.filter((member) => getKind(member) === 'single-path')
+  if (exposed.length === 0 || exposed.some(({ isOriginal }) => isOriginal)) return undefined
+  const hostnames = new Set(exposed.map(({ condition }) => condition.hostname))
+  return { ...toVictims([...hostnames].sort(naturalCompare)), service: 'redundancy' }
+}

@@ -1,0 +1,21 @@
+/** Who lost what. */
+export interface AlertLoss {
+  /** The first few, end hosts first. */
+  readonly victims: readonly string[]
+  readonly victimCount: number
+  /** Completes `<victims> lost`: `connectivity`, `Internet access` or `large packets`. */
+  readonly service: string
+  /** The other ends of the lost paths, if they are few. */
+  readonly peers?: readonly string[]
+}
+
+/** The parts of an alert's summary, from which a page for people is composed. */
+export interface AlertHeadline {
+  /** What failed, and where: `leaf01 swp1 is shut down`. */
+  readonly fault: string
+  /** As of the latest notification. Absent if no loss is known. */
+  readonly loss?: AlertLoss
+  readonly isFlapping?: true
+  /** Set if that notification was sent because the loss has spread. */
+  readonly hasSpread?: true
+}
