@@ -166,7 +166,7 @@ export class AlertRunner {
   async awaitRecovery(): Promise<void> {
     await this.outages.waitUntilHealthy()
     // Many outages break the same object, whose third alert would stay open.
-    await this.acceptAlerts(({ summary }) => summary.includes('(flapping)'))
+    await this.acceptAlerts(({ summary }) => summary.includes('flapping'))
     await this.waitUntilQuiet()
     await this.waitForNotifications(true, LATE_NOTIFICATION_MS)
   }

@@ -24,6 +24,7 @@ import { rulesetTable } from './l3/ruleset.ts'
 import { tunnelTable } from './l3/tunnel.ts'
 import { wireguardTable } from './l3/wireguard.ts'
 import { cableBalanceTable } from './link/cable-balance.ts'
+import { carrierTable } from './link/carrier.ts'
 import { linkTable } from './link/link.ts'
 import { linkDetailsTable } from './link/link-details.ts'
 import { lldpTable } from './link/lldp.ts'
@@ -49,6 +50,7 @@ export const tables: readonly Table[] = [
   ...[probeTable, configTable, configOrderTable],
   ...[neighborStateTable, linkDetailsTable, cableBalanceTable],
   ...[socketTable, flowProbeTable, retransmissionTable],
+  carrierTable,
 ]
 
 export const publicTables: readonly Table[] = tables.filter(({ isInternal }) => !isInternal)

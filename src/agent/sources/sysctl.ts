@@ -1,4 +1,5 @@
 import { closeSync, openSync, readSync } from 'node:fs'
+import { resolve } from 'node:path'
 import { listDirectory } from '../../platform/files.ts'
 
 const SYSCTL_DIR = '/proc/sys'
@@ -13,12 +14,12 @@ export function readSysctls(patterns: readonly string[]): string {
   const expand = (pattern: string): string[] => {
     const [directory = '', file] = pattern.split('/*/')
     if (file === undefined) return [pattern]
-    if (!listings.has(directory)) listings.set(directory, listDirectory(`${SYSCTL_DIR}/${directory}`))
+    if (!listings.has(directory)) listings.set(directory, listDirectory(resolve(SYSCTL_DIR, directory)))
     return listings.get(directory)!.map((name) => `${directory}/${name}/${file}`)
   }
   let text = ''
   for (const path of patterns.flatMap(expand)) {
-    const value = readShortFile(`${SYSCTL_DIR}/${path}`)
+    const value = readShortFile(resolve(SYSCTL_DIR, path))
     if (value !== undefined) text += `${path} = ${value}\n`
   }
   return text

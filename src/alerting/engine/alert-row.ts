@@ -20,7 +20,7 @@ import { type LagContext, listConfirmed } from './lagging-views.ts'
 import { listConditions } from './listing.ts'
 import { listObjects } from './relations.ts'
 import { compareConditions, describeSubject, formatTitle, MAX_FAULT_CHARS } from './titles.ts'
-import { getDiagnosis, getStartTime, isOpen, type TrackedCondition } from './tracked-condition.ts'
+import { getDiagnosis, getKind, getStartTime, isOpen, type TrackedCondition } from './tracked-condition.ts'
 import { getMaxLagMs } from './watermarks.ts'
 
 /** After its onset, a loss is notified again when it has spread to this many times the nodes. */
@@ -116,7 +116,7 @@ export function describeAlert(
       (member) =>
         member.isOriginal &&
         member.detectedAt > alert.firedAt! &&
-        getDiagnosis(member.condition).hasPolledWitness,
+        (getDiagnosis(member.condition).hasPolledWitness || getKind(member) === 'link-flaps'),
     )
   const isSilent = faults.length === 1 && getDiagnosis(faults[0]![0]!).kind === 'silent'
   const getTitle = () =>

@@ -1,6 +1,12 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { AlertCondition, ConditionSource } from '../../contracts/alerts/condition.ts'
-import { ONSET_MS, OUTAGE_WAIT_MS, SKEW_MS, STABLE_MS } from '../../contracts/alerts/timing.ts'
+import {
+  CONVERGENCE_MS,
+  ONSET_MS,
+  OUTAGE_WAIT_MS,
+  SKEW_MS,
+  STABLE_MS,
+} from '../../contracts/alerts/timing.ts'
 import { CutFinder, listFailedEdges } from './cuts.ts'
 import { inferDeadNodes } from './dead-nodes.ts'
 import { splitGap } from './gap-parts.ts'
@@ -21,7 +27,10 @@ export const MAX_CONDITIONS = 20_000
 /** Bounds the size of one write to the store. */
 const MAX_NEW_CONDITIONS_PER_STEP = 2000
 
-export type PolledSource = Pick<ConditionSource, 'name' | 'listActive' | 'isCleared'>
+export interface PolledSource extends Pick<ConditionSource, 'name' | 'listActive' | 'isCleared'> {
+  /** Returns the brief losses of carrier that have ended since the last call. */
+  takeBounces?(): readonly AlertCondition[]
+}
 
 export interface TableContext extends LagContext {
   hasAgent(hostname: string): boolean
@@ -78,6 +87,10 @@ export class ConditionTable {
       .filter((condition) => !isDerived(condition))
       .map((condition) => graph.locate(condition))
     this.follow(direct, (condition) => !isDerived(condition) && isCleared(condition), context)
+    this.followBounces(
+      sources.flatMap((source) => source.takeBounces?.() ?? []),
+      context,
+    )
 
     for (const member of this.members.values())
       if (
@@ -115,6 +128,19 @@ export class ConditionTable {
     this.follow(derived, hasEnded, context)
     this.holdMaskedFaults(graph, now)
     return this.cuts
+  }
+
+  /** A link that has bounced remains as a cleared member, until its sessions and routes must have returned. */
+  private followBounces(bounces: readonly AlertCondition[], { graph, now, isPlaced }: TableContext): void {
+    for (const bounce of bounces) {
+      const known = this.members.get(formatConditionId(bounce))
+      if (known) {
+        if (!isOpen(known)) this.put({ ...known, clearedAt: now })
+      } else if (this.members.size < MAX_CONDITIONS)
+        this.put({ condition: graph.locate(bounce), alertId: '', detectedAt: now, clearedAt: now })
+    }
+    for (const member of this.members.values())
+      if (now - (member.clearedAt ?? now) > CONVERGENCE_MS && !isPlaced(member)) this.delete(member)
   }
 
   private splitGaps(
@@ -184,7 +210,8 @@ export class ConditionTable {
     else if (hasNewDoubt(member, condition, now)) this.members.delete(id)
     else if (isNew) {
       const { isHostOff: _, ...returned } = open
-      this.members.set(id, { ...returned, condition, detectedAt: now })
+      const bounced = getDiagnosis(member.condition).isBounce && { hasBounced: true as const }
+      this.members.set(id, { ...returned, ...bounced, condition, detectedAt: now })
     } else if (!isSameCondition(condition, member.condition)) {
       const isSameLoss = isDeepStrictEqual(getDiagnosis(condition).loss, getDiagnosis(member.condition).loss)
       const isRevised = !isSameLoss && restsOnLaggingTables(condition, context)

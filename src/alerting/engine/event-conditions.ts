@@ -22,6 +22,7 @@ import {
 import { formatFieldForEvent } from '../../tables/core/event-builder.ts'
 import { type Row, toListItems } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
+import { truncatePrintable } from '../../text/format/table.ts'
 
 /** Rows are stored with their condition. A larger one is left out, and only a recovery event clears it. */
 const MAX_EVIDENCE_CHARS = 2000
@@ -83,6 +84,33 @@ export function toEventCondition(event: EventWithoutId, change: LoggedChange): A
     ...(peer !== undefined && { peer }),
     ...(!isCoveredByAlerts(event) && { isSentAsEvent: true }),
     evidence: { table: change.table, key: change.key, ...(row && { row }), isRemoval },
+  }
+}
+
+/**
+ * Builds the condition of a port that has just regained its carrier.
+ * @param ended the condition of its loss, unless that fell between two polls
+ */
+export function toBounce(
+  hostname: string,
+  port: string,
+  time: number,
+  ended?: AlertCondition,
+): AlertCondition {
+  const name = truncatePrintable(port)
+  const linkState = 'went down briefly'
+  return {
+    key: `Link ${hostname} ${name}`,
+    source: 'event',
+    name: 'Link',
+    scope: 'link',
+    severity: 'ERROR',
+    hostname,
+    interface: name,
+    message: `${hostname} ${name} ${linkState}`,
+    since: time,
+    ...ended,
+    diagnosis: { ...ended?.diagnosis, kind: 'link-down', linkState, isBounce: true },
   }
 }
 

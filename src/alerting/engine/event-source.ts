@@ -1,4 +1,5 @@
 import type { AlertCondition, ConditionSource } from '../../contracts/alerts/condition.ts'
+import { BOUNCE_MS } from '../../contracts/alerts/resolution-wait.ts'
 import { AFTERMATH_MS, CONVERGENCE_MS, STABLE_MS, STEP_MS } from '../../contracts/alerts/timing.ts'
 import { changeToEvent, type LoggedChange, parseLoggedRow } from '../../contracts/events/events.ts'
 import { SERVER_WRITTEN_TABLES } from '../../contracts/events/system-events.ts'
@@ -6,16 +7,18 @@ import { getEntryTime } from '../../contracts/protocol/batch.ts'
 import { type KnownNeighbor, NeighborMemory } from '../../network/cabling/neighbor-memory.ts'
 import { extractChanges } from '../../notifier/dispatch/event-extraction.ts'
 import { LogReader } from '../../store/read/log-reader.ts'
+import { carrierTable, countMissedLosses } from '../../tables/link/carrier.ts'
 import { listHostOnlyBridges } from '../../tables/link/host-bridges.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import { HostResolver } from '../../text/net/neighbor-identity.ts'
 import type { AlertStore } from './alert-store.ts'
-import { isLasting, isProblem, isStillFailing, toEventCondition } from './event-conditions.ts'
+import { isLasting, isProblem, isStillFailing, toBounce, toEventCondition } from './event-conditions.ts'
 
 /** One host can raise thousands of events per second, and must not crowd out the others. */
 const MAX_CONDITIONS_PER_HOST = 1000
+const MAX_BOUNCES_PER_POLL = 1000
 
 export type EventSourceStore = Pick<
   AlertStore,
@@ -43,6 +46,7 @@ export class EventSource implements Pick<ConditionSource, 'name' | 'listActive' 
   /** The rows that changed, and the conditions that began, since the last complete poll. */
   private readonly changedRows = new Set<string>()
   private readonly unlocated = new Set<string>()
+  private readonly bounces = new Map<string, AlertCondition>()
   private verifiedAt = Number.NEGATIVE_INFINITY
 
   constructor(cursor: string, stored: readonly AlertCondition[]) {
@@ -56,6 +60,12 @@ export class EventSource implements Pick<ConditionSource, 'name' | 'listActive' 
 
   isCleared({ key }: AlertCondition): boolean {
     return !this.active.has(key)
+  }
+
+  takeBounces(): readonly AlertCondition[] {
+    const bounces = [...this.bounces.values()]
+    this.bounces.clear()
+    return bounces
   }
 
   hasAgent(hostname: string): boolean {
@@ -97,9 +107,20 @@ export class EventSource implements Pick<ConditionSource, 'name' | 'listActive' 
     const { hostname, table, key } = change
     if (table === lldpTable.name && change.after === undefined) this.rememberNeighbor(hostname, key)
     if (this.countByHost.has(hostname)) this.changedRows.add(formatRowId(hostname, table, key))
+    if (
+      table === carrierTable.name &&
+      countMissedLosses(parseLoggedRow(change.before), parseLoggedRow(change.after))
+    )
+      this.addBounce(toBounce(hostname, key, time))
     const event = changeToEvent(change, time)
     if (!event || !isLasting(event, change)) return
-    if (event.recovers) this.delete(event.subject)
+    if (event.recovers) {
+      const ended = this.active.get(event.subject)
+      const isUp = table === linkTable.name && parseLoggedRow(change.after)?.state === 'up'
+      if (ended && isUp && time - ended.since <= BOUNCE_MS)
+        this.addBounce(toBounce(hostname, key, time, ended))
+      this.delete(event.subject)
+    }
     if (!isProblem(event)) return
     const known = this.active.get(event.subject)
     if (!known && (this.countByHost.get(hostname) ?? 0) >= MAX_CONDITIONS_PER_HOST) return
@@ -109,6 +130,10 @@ export class EventSource implements Pick<ConditionSource, 'name' | 'listActive' 
     const evidence = { ...condition.evidence!, ...(row && { row }) }
     this.put({ ...condition, since: known?.since ?? time, evidence })
     this.unlocated.add(condition.key)
+  }
+
+  private addBounce(bounce: AlertCondition): void {
+    if (this.bounces.size < MAX_BOUNCES_PER_POLL) this.bounces.set(bounce.key, bounce)
   }
 
   /** Clears the conditions that the current rows no longer show. */

@@ -328,6 +328,11 @@ export class CauseGrouper {
 function canBreak(cause: TrackedCondition, { kind, rank, members, detectedAt }: Fault): boolean {
   const isShut = members.some(({ condition }) => getDiagnosis(condition).isShut)
   if (getKind(cause) === 'silent') return !isShut
+  // An event's session that is gone may be a dynamic one, which the link takes with it.
+  const isConfigured = members.some(
+    ({ condition }) => condition.source === 'check' && getDiagnosis(condition).isShut,
+  )
+  if (getDiagnosis(cause.condition).isBounce && isConfigured) return false
   // A bond or a bridge that has outlived one of its ports does not depend on it.
   const isCarrier = kind === 'link-down' && getKind(cause) === kind
   return getCausalRank(cause.condition) <= rank && !(isCarrier && detectedAt - cause.detectedAt > ONSET_MS)

@@ -31,6 +31,7 @@ function getPageTime(member: TrackedCondition): number {
   const { kind, isUnreachable } = getDiagnosis(member.condition)
   // Its cause is usually a polled configuration, which only the last search is sure to see.
   if (kind === 'single-path') return getDueTime(member) + ONSET_MS + SKEW_MS
+  if (kind === 'link-flaps') return getDueTime(member)
   // A warning often precedes the errors of the same fault, which the agent's next cycle shows.
   if (getSeverityRank(severity) < getSeverityRank('ERROR')) return getDueTime(member) + AGENT_CYCLE_MS
   // Only an event or the baseline shows that a session was up. Any other may be waiting for its second end.

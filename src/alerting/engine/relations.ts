@@ -162,10 +162,14 @@ const RULES: Readonly<Record<FaultKind, (facts: Facts, cuts: CutFinder) => Relat
       ...(facts.isSpare ? [] : toKeys('links', listEnds(facts))),
       ...(facts.vnis ? [...listVnis(facts), `evpn ${facts.hostname}`, `overlay ${facts.hostname}`] : []),
     ],
-    bursts: toKeys('links', listEnds(facts)),
+    bursts: facts.isBounce ? [] : toKeys('links', listEnds(facts)),
     minBurst: facts.shutPort ? 2 : 3,
   }),
-  'link-flaps': (facts) => ({ needs: toKeys('node', listEnds(facts)) }),
+  // Each loss of carrier joins it as `link-down`, and explains the sessions and routes.
+  'link-flaps': (facts) => ({
+    needs: [...toKeys('node', listEnds(facts)), ...toKeys(`port ${facts.hostname}`, facts.carriers ?? [])],
+    bursts: toKeys('flaps', listEnds(facts)),
+  }),
   'link-setting': (facts) => {
     const isMtu = facts.object === 'MTU'
     return {

@@ -41,6 +41,8 @@ export function compareConditions(a: AlertCondition, b: AlertCondition): number 
  * @param changedHost decides between the two ends of a cable or a session
  */
 export function describeFault(views: Views, changedHost?: string): AlertSubject {
+  const flaps = views.find((view) => getDiagnosis(view).kind === 'link-flaps')
+  if (flaps) return describeLink(flaps, views)
   const { kind } = getDiagnosis(views[0]!)
   const alike = views.filter((view) => getDiagnosis(view).kind === kind)
   const lead =
@@ -161,7 +163,8 @@ export function formatTitle(
 ): string {
   const words = listTitleWords(title)
   const unnamed = affected.filter((name) => !words.has(name))
-  const text = `${shortenAtClause(title, MAX_FAULT_CHARS)}${isFlapping ? ' (flapping)' : ''}`
+  const suffix = isFlapping && !words.has('flapping') ? ' (flapping)' : ''
+  const text = `${shortenAtClause(title, MAX_FAULT_CHARS)}${suffix}`
   if (unnamed.length === 0) return text
   const lead = `${text}; affects ${isInternetOutage ? 'Internet access from ' : ''}`
   const full = `${lead}${formatNames(unnamed, 2)}`

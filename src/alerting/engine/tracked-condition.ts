@@ -24,6 +24,8 @@ export interface TrackedCondition {
   readonly isMasked?: true
   /** Set for the port of a host that is switched off. A netqd that restarts no longer knows that host. */
   readonly isHostOff?: true
+  /** Set for a link that is down again while routing still converges on its last bounce. */
+  readonly hasBounced?: true
   /** The failed objects of older alerts that had lost all its paths when it began. */
   readonly repeats?: readonly string[]
   /** Set if an operator has accepted it. It outlives its alert, and raises no other until it has cleared. */

@@ -11,12 +11,13 @@ import {
   RETENTION_MS,
   STABLE_MS,
 } from '../../contracts/alerts/timing.ts'
-import { addReturn, FaultMemory, type PastFault } from '../../notifier/dispatch/flap-damping.ts'
+import { addReturn, FaultMemory, markFlapping, type PastFault } from '../../notifier/dispatch/flap-damping.ts'
 import { describeAlert, identifyFault, listOwnFaults, type RowContext } from './alert-row.ts'
 import { ConditionTable, type PolledSource } from './condition-table.ts'
 import type { CutFinder } from './cuts.ts'
 import { isSeenByNeighbors } from './dead-nodes.ts'
 import { CauseGrouper, splitIntoFaults } from './grouping.ts'
+import { findUserLoss } from './impact.ts'
 import { findLastTopologyChange } from './lagging-views.ts'
 import { listConditions } from './listing.ts'
 import { findWait, recordWait } from './page-waits.ts'
@@ -87,7 +88,8 @@ export class AlertTracker {
     return {
       nextId,
       alerts: new Map(alerts),
-      conditions: new Map(conditions.members),
+      // An older release that takes over would page for a link that has only bounced.
+      conditions: new Map([...conditions.members].filter(([, one]) => isOpen(one) || this.isPlaced(one))),
       pastFaults: new Map(pastFaults),
     }
   }
@@ -190,7 +192,12 @@ export class AlertTracker {
     const { joined, groups } = grouper.group(loose)
     for (const member of [...adopted, ...joined])
       this.conditions.put(this.isFiring(member.alertId) ? member : { ...member, isAccepted: true })
-    this.assignPendingAlerts(groups, now)
+    for (const member of groups.filter((group) => !group.some(isOpen)).flat())
+      this.conditions.put({ ...member, alertId: '' })
+    this.assignPendingAlerts(
+      groups.filter((group) => group.some(isOpen)),
+      now,
+    )
   }
 
   /** Takes the effects that have long outlived their fault out of its alert. Returns the more recent ones. */
@@ -243,8 +250,15 @@ export class AlertTracker {
 
   private advancePending(alert: StoredAlert, members: readonly TrackedCondition[], context: TrackerContext) {
     if (members.length === 0) return void this.alerts.delete(alert.id)
-    const { now, router } = context
-    const due = members.filter((member) => this.isDue(member, now))
+    const { now, router, graph } = context
+    // Of the effects of a bounce, only lost traffic pages before routing has had its time to converge.
+    const isConverging = members.some((member) => member.isOriginal && (member.hasBounced || !isOpen(member)))
+    const due = members.filter(
+      (member) =>
+        isOpen(member) &&
+        this.isDue(member, now) &&
+        (!isConverging || member.isOriginal || findUserLoss(member, graph)),
+    )
     const floodMs = this.alerts.size > MAX_OPEN_ALERTS ? 2 * OUTAGE_WAIT_MS : 0
     const wait = findWait(members, due, {
       ...context,
@@ -261,13 +275,8 @@ export class AlertTracker {
     const recurrence = router.isCovered(listOwnFaults(own))
       ? undefined
       : this.pastFaults.recall(identifyFault(own, context.findCause(alert.id)), now)
-    this.put(
-      describeAlert(
-        { ...alert, state: 'firing', firedAt: now, ...(recurrence && { recurrence }) },
-        own,
-        context,
-      ),
-    )
+    const fired: StoredAlert = { ...alert, state: 'firing', firedAt: now, ...(recurrence && { recurrence }) }
+    this.put(describeAlert(withFlaps(fired, own), own, context))
   }
 
   /** Returns true if the same fault outside the forwarding path has just paged for several other nodes. */
@@ -282,7 +291,7 @@ export class AlertTracker {
 
   private advanceFiring(stored: StoredAlert, members: readonly TrackedCondition[], context: TrackerContext) {
     const { now } = context
-    const alert = followRecurrence(withHold(stored, context), members, now)
+    const alert = followRecurrence(withFlaps(withHold(stored, context), members), members, now)
     const isOver =
       members.every(({ clearedAt = now }) => now - clearedAt >= STABLE_MS) &&
       now - alert.clearedAt! >= getResolveWaitMs(alert.recurrence)
@@ -375,6 +384,13 @@ function followRecurrence(
   const { clearedAt, recurrence, ...rest } = alert
   if (clearedAt === undefined) return alert
   return { ...rest, ...(recurrence && { recurrence: addReturn(recurrence, now - clearedAt) }) }
+}
+
+/** A link that the check finds flapping is damped like one that has paged each time. */
+function withFlaps(alert: StoredAlert, members: readonly TrackedCondition[]): StoredAlert {
+  const { recurrence } = alert
+  const hasFlaps = members.some((member) => member.isOriginal && getKind(member) === 'link-flaps')
+  return recurrence && hasFlaps ? { ...alert, recurrence: markFlapping(recurrence) } : alert
 }
 
 /** The row has the hold, so that queries can predict the resolution. */

@@ -21,6 +21,7 @@ import { linuxNeighborStateTable } from './l3/neighbor-state.ts'
 import { linuxRouteTable } from './l3/route.ts'
 import { linuxTunnelTable } from './l3/tunnel.ts'
 import { createLinuxWireguardTable } from './l3/wireguard.ts'
+import { createLinuxCarrierTable } from './link/carrier.ts'
 import { linuxLinkTable } from './link/link.ts'
 import { linuxLldpTable } from './link/lldp.ts'
 import { linuxPortTable } from './link/port.ts'
@@ -45,4 +46,5 @@ export const linuxTables: readonly LinuxTableDefinition[] = [
   createLinuxVrrpTable(),
   ...[linuxForwardingTable, createLinuxPacketFilterTable(), linuxRulesetTable, ...createLinuxConfigTables()],
   linuxNeighborStateTable,
+  createLinuxCarrierTable(),
 ]

@@ -110,6 +110,8 @@ export interface Diagnosis {
   readonly title?: string
   /** How an interface has failed, unless it `is down`. */
   readonly linkState?: string
+  /** Set for a loss of carrier that has ended without a page. It only explains its effects. */
+  readonly isBounce?: true
   /** Such as `BGP`. */
   readonly protocol?: string
   /** The neighbor of a BGP session is an address or an interface. */

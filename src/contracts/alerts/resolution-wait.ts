@@ -1,8 +1,10 @@
 import type { Alert, Recurrence } from './alert.ts'
-import { FLAP_HOLD_MS, STABLE_MS } from './timing.ts'
+import { FLAP_HOLD_MS, OUTAGE_WAIT_MS, SKEW_MS, STABLE_MS } from './timing.ts'
 
+/** A loss of carrier that is no longer than this may end before it pages. */
+export const BOUNCE_MS = OUTAGE_WAIT_MS + SKEW_MS
 /** A fault that has returned this often is flapping, so it pages at most three times. */
-const FLAPPING_RETURNS = 2
+export const FLAPPING_RETURNS = 2
 const MAX_COUNTED_RETURNS = 60
 
 export const isFlapping = (recurrence?: Recurrence): boolean => (recurrence?.returns ?? 0) >= FLAPPING_RETURNS

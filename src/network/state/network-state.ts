@@ -521,6 +521,10 @@ export class NetworkState {
     return this.data.agents.get(hostname)?.info.protocol
   }
 
+  getBootTime(hostname: string): number | undefined {
+    return this.data.agents.get(hostname)?.info.systemStart
+  }
+
   listUnreadableTables(hostname: string): readonly UnreadableTable[] {
     const agent = this.data.agents.get(hostname)
     return agent ? listUnreadableTables([agent]) : []

@@ -1,4 +1,5 @@
 import type { Recurrence } from '../../contracts/alerts/alert.ts'
+import { FLAPPING_RETURNS } from '../../contracts/alerts/resolution-wait.ts'
 import { FLAP_HOLD_MS } from '../../contracts/alerts/timing.ts'
 
 const MAX_REMEMBERED_FAULTS = 500
@@ -12,6 +13,12 @@ export const addReturn = ({ returns, longestPauseMs, ...rest }: Recurrence, paus
   ...rest,
   returns: returns + 1,
   longestPauseMs: Math.max(longestPauseMs, pauseMs),
+})
+
+/** For a fault whose returns were too brief to page. */
+export const markFlapping = (recurrence: Recurrence): Recurrence => ({
+  ...recurrence,
+  returns: Math.max(recurrence.returns, FLAPPING_RETURNS),
 })
 
 /** The faults that have paged and ended, by the ID of their last alert. */

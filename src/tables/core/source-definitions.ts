@@ -87,7 +87,7 @@ export interface ExecSource extends PollSchedule, ExecCommand {
 export interface SysctlSource extends PollSchedule {
   readonly kind: 'sysctl'
   readonly name: string
-  /** Paths below /proc/sys. A directory `*` stands for every interface. */
+  /** Absolute paths, or those below /proc/sys. A directory `*` stands for every interface. */
   readonly paths: readonly string[]
 }
 

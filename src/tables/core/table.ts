@@ -187,7 +187,7 @@ export interface Table {
   readonly keys: readonly string[]
   /** Set if the table can have many rows. The agent sends its changes in slices, between other tables. */
   readonly isLarge?: true
-  /** Set if no agent fills the table, and only checks and traces read it. SQL, REST and metrics omit it. */
+  /** Set if only checks and traces read it. SQL, REST and metrics omit it. */
   readonly isInternal?: true
   /** Lets queries find and count rows without a scan. */
   readonly index?: TableIndexSpec

@@ -4,6 +4,7 @@ import { LinkMemory } from '../../network/cabling/link-memory.ts'
 import { NeighborMemory } from '../../network/cabling/neighbor-memory.ts'
 import type { Row, Table } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'
+import { carrierTable } from '../../tables/link/carrier.ts'
 import { isBondType, isUnknownTeam, linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { physicalPortTable } from '../../tables/link/port.ts'
@@ -57,7 +58,7 @@ const carrierTest: CheckTest = {
 
 export const interfacesCheck: CheckDefinition = {
   line: checkSpecs.interfaces,
-  reads: [lldpTable, linkTable, physicalPortTable, addressTable],
+  reads: [lldpTable, linkTable, physicalPortTable, addressTable, carrierTable],
   columns: LINK_FAILURE_COLUMNS,
   appliesToEveryPort: true,
   summary: [

@@ -1,19 +1,28 @@
-import { forEachHost, forEachTransition, type RowTransition } from '../../history/read/change-scan.ts'
+import { forEachHost } from '../../history/read/change-scan.ts'
 import type { AvailableHistoryRange } from '../../history/read/history-access.ts'
-import { parseTransition } from '../../history/read/parsed-change.ts'
 import { readStateAt } from '../../history/read/point-in-time-reader.ts'
 import { memoizeByHost } from '../../network/state/host-memo.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { parseStoredRow } from '../../store/read/stored-row.ts'
-import { linkTable, toLinkEvent } from '../../tables/link/link.ts'
+import type { StoredRow } from '../../tables/core/table.ts'
+import { carrierTable } from '../../tables/link/carrier.ts'
+import { linkTable } from '../../tables/link/link.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { isCabledPort, toInterfaceSubject } from '../engine/link-pairs.ts'
 import { toFinding } from '../engine/row-tests.ts'
 import type { CheckSources } from '../engine/sources.ts'
 import type { CheckTest, TestFinding } from '../engine/types.ts'
+import {
+  BOUNCE_RUN_MS,
+  type CarrierLoss,
+  findBounceRun,
+  MAX_BOUNCE_PAUSE_MS,
+  readCarrierLosses,
+} from './carrier-losses.ts'
 
-/** A link that goes down this often within the window is flapping. Recabling stays below that. */
+/** A link that goes down this often within an hour is flapping. Recabling stays below that. */
 const FLAP_THRESHOLD = 5
+const HOUR_MS = 3_600_000
 const SCAN_TIMEOUT_MS = 4000
 const TIMED_OUT = 'the history search timed out'
 /** History starts shortly after the network does, and lags behind it by up to this much. */
@@ -21,8 +30,8 @@ const HISTORY_LAG_MS = 60_000
 const USUAL_HISTORY_LAG_MS = 5000
 
 interface LinkFlaps {
-  /** Link-down times per interface, oldest first, in ms since the epoch. */
-  readonly downTimes?: ReadonlyMap<string, readonly number[]>
+  /** The losses of each interface, oldest first. */
+  readonly losses?: ReadonlyMap<string, readonly CarrierLoss[]>
   /** Set if the history may be missing some. */
   readonly unknownReason: string | undefined
 }
@@ -31,12 +40,18 @@ const listCabledPorts = memoizeByHost([linkTable], (snapshot, hostname) =>
   (snapshot.rows(linkTable, hostname) ?? []).filter(({ row }) => isCabledPort(row)),
 )
 
-/** Finds flapping links, which the other tests miss whenever the link happens to be up. */
-export const linkFlapTest = createLinkFlapTest(3_600_000, 'hour')
-/** For alerts, which must end soon after a link is repaired. */
-export const recentLinkFlapTest = createLinkFlapTest(300_000, '5 minutes')
+/** Returns the losses that show a link to be flapping, if it is. */
+type FlapRule = (losses: readonly CarrierLoss[], now: number) => readonly CarrierLoss[]
 
-function createLinkFlapTest(windowMs: number, windowText: string): CheckTest {
+/** Finds flapping links, which the other tests miss whenever the link happens to be up. */
+export const linkFlapTest = createLinkFlapTest(HOUR_MS, 'hour', (losses, now) =>
+  losses.length >= FLAP_THRESHOLD || findBounceRun(losses, now).length > 0 ? losses : [],
+)
+/** For alerts, which must end soon after a link is repaired. Longer losses page by themselves. */
+export const recentLinkFlapTest = createLinkFlapTest(MAX_BOUNCE_PAUSE_MS, '15 minutes', findBounceRun)
+
+/** @param windowMs a link that has not changed for this long is not flapping */
+function createLinkFlapTest(windowMs: number, windowText: string, selectFlaps: FlapRule): CheckTest {
   const load = (snapshot: NetworkState, sources: CheckSources) => loadLinkFlaps(snapshot, sources, windowMs)
   return {
     name: 'Flaps',
@@ -46,12 +61,12 @@ function createLinkFlapTest(windowMs: number, windowText: string): CheckTest {
     load,
     createEvaluator: (snapshot) => (hostname) => {
       const ports = listCabledPorts(snapshot, hostname)
-      const { downTimes, unknownReason } = snapshot.getLoaded(load).get(hostname) ?? {}
-      const findings = (downTimes ? ports : []).flatMap(({ row }): TestFinding[] => {
-        const times = downTimes?.get(String(row.interface)) ?? []
-        if (times.length < FLAP_THRESHOLD) return []
-        const reason = `link flapped ${times.length} times in the last ${windowText}`
-        return [{ ...toFinding(reason, toInterfaceSubject(row)), since: times.at(-1)! }]
+      const { losses, unknownReason } = snapshot.getLoaded(load).get(hostname) ?? {}
+      const findings = (losses ? ports : []).flatMap(({ row }): TestFinding[] => {
+        const flaps = selectFlaps(losses?.get(String(row.interface)) ?? [], snapshot.at)
+        if (flaps.length === 0) return []
+        const reason = `link flapped ${flaps.length} times in the last ${windowText}`
+        return [{ ...toFinding(reason, toInterfaceSubject(row)), since: flaps.at(-1)!.time }]
       })
       if (unknownReason !== undefined)
         findings.push(
@@ -69,16 +84,22 @@ function createLinkFlapTest(windowMs: number, windowText: string): CheckTest {
 async function loadLinkFlaps(snapshot: NetworkState, { history }: CheckSources, windowMs: number) {
   const from = snapshot.at - windowMs
   const to = snapshot.at
-  const changed = snapshot.hostnames.filter((hostname) =>
-    listCabledPorts(snapshot, hostname).some(({ agentTime }) => agentTime > from),
+  const hasChanged = ({ agentTime }: StoredRow) => agentTime > from
+  const changed = snapshot.hostnames.filter(
+    (hostname) =>
+      listCabledPorts(snapshot, hostname).some(hasChanged) ||
+      snapshot.rows(carrierTable, hostname)?.some(hasChanged),
   )
   const flapsByHost = new Map<string, LinkFlaps>()
   let unknownReason = TIMED_OUT
   try {
     if (changed.length === 0) return flapsByHost
-    const range = history.openRange({ from, to }, to)
+    const range = history.openRange({ from: Math.min(from, to - BOUNCE_RUN_MS), to }, to)
     await forEachHost(changed, performance.now() + SCAN_TIMEOUT_MS, (hostname) =>
-      flapsByHost.set(hostname, readHostFlaps(hostname, from, range)),
+      flapsByHost.set(hostname, {
+        losses: readCarrierLosses(hostname, range, snapshot.getBootTime(hostname)),
+        unknownReason: explainIncomplete(hostname, from, range),
+      }),
     )
   } catch {
     // History is a separate service, and the other tests do not depend on it.
@@ -86,29 +107,6 @@ async function loadLinkFlaps(snapshot: NetworkState, { history }: CheckSources, 
   }
   for (const hostname of changed) if (!flapsByHost.has(hostname)) flapsByHost.set(hostname, { unknownReason })
   return flapsByHost
-}
-
-const STATE_UP = '"state":"up"'
-const LACP_UP = '"lacp":"up"'
-
-/** Spares the parsing of a change that leaves a link up, such as a new MTU. */
-function staysUp({ before = '', after = '' }: RowTransition): boolean {
-  return after.includes(STATE_UP) && (after.includes(LACP_UP) || !before.includes(LACP_UP))
-}
-
-function readHostFlaps(hostname: string, from: number, range: AvailableHistoryRange): LinkFlaps {
-  const downTimes = new Map<string, number[]>()
-  forEachTransition(range.file, hostname, [linkTable.name], range, (transition) => {
-    if (staysUp(transition)) return
-    const { before, after, changed } = parseTransition(transition) ?? {}
-    if (!before || !after || !isCabledPort(after.row)) return
-    // Use the notifier's classification, in which admin down is not a failure.
-    if (toLinkEvent({ hostname, before: before.row, after: after.row })?.severity !== 'ERROR') return
-    const name = String(after.row.interface)
-    if (!downTimes.has(name)) downTimes.set(name, [])
-    downTimes.get(name)!.push(changed!)
-  })
-  return { downTimes, unknownReason: explainIncomplete(hostname, from, range) }
 }
 
 /** Explains why the history may be missing flaps; undefined if it is complete. */

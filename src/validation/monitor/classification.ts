@@ -42,7 +42,7 @@ const CLASS_BY_CHECK: Readonly<Record<string, ConditionClass>> = {
 export const CLASS_BY_TEST: Readonly<Record<string, Readonly<Record<string, ConditionClass | null>>>> = {
   bgp: { 'Hold Time': SESSION_WARNING, 'Stale-path Time': SESSION_WARNING },
   clag: { 'Backup IP': SESSION_WARNING, Release: LOCAL_WARNING },
-  interfaces: { Autoneg: LINK_WARNING, Flaps: LINK_WARNING },
+  interfaces: { Autoneg: LINK_WARNING },
   coverage: {
     // `agents` reports a Rotten agent, and a Waiting one is not at fault.
     'Agents Heard': null,

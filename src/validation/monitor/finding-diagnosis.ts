@@ -35,6 +35,7 @@ export function diagnoseFinding(check: string, finding: CheckFinding, snapshot: 
   }
   if (kind === 'session-down') return { kind, protocol: LABEL_BY_CHECK[check] ?? 'WireGuard' }
   if (kind === 'link-down' && test === 'LACP') return { kind, linkState: 'has lost LACP' }
+  if (kind === 'link-flaps') return { kind, linkState: 'is flapping' }
   if (about.vrid !== undefined) return { kind, signatures: [`VRID ${about.vrid}`] }
   if (kind === 'daemon') return diagnoseDaemon(about.table!)
   if (kind === 'link-setting') return { kind, object: check === 'mtu' || test.endsWith('MTU') ? 'MTU' : test }

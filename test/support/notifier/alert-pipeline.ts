@@ -20,6 +20,7 @@ import { LiveModel } from '../../../src/validation/monitor/live-model.ts'
 import { CheckMonitor } from '../../../src/validation/monitor/monitor.ts'
 import type { FakeNetwork } from '../query/fake-network.ts'
 import { agent, HOUR, healthy, NOW, polledDevice } from '../query/fake-reader.ts'
+import type { HistoryFixture } from '../query/history-fixture.ts'
 
 const TABLES = ['link', 'lldp', 'address', 'bgp', 'route', 'probe']
 const CHECKS = ALL_CHECKS.filter(({ line }) =>
@@ -59,6 +60,8 @@ export class AlertPipeline {
   isStalled = false
   /** Lets the model's clock run too, and polls it in every step, which is slower. */
   isDated = false
+  /** Records the changes for the tests that read the history. It needs `isDated`. */
+  history: HistoryFixture | undefined
   private losses: LossFeed
   private readonly deadSince = new Map<string, number>()
   private readonly log = []
@@ -196,6 +199,7 @@ export class AlertPipeline {
       const id = `${this.now}-${this.log.length + 1}`
       const changed = this.isDated ? this.now : NOW - HOUR
       this.log.push({ id, host, prev: 1, seq: 2, changed, text, before: [old.get(key)] })
+      this.history?.write(this.now, host, 1, text)
       this.isChanged = true
     }
     this.network.drop(table, ({ hostname }) => hostname === host)
@@ -218,7 +222,8 @@ export class AlertPipeline {
     do await this.eventSource.poll(store, this.now)
     while (this.eventSource.cursor !== (this.log.at(-1)?.id ?? '0-0'))
     const none = async () => []
-    const history = new LocalHistory('/nowhere', 'ts01')
+    this.history?.advance(this.now)
+    const history = this.history?.history ?? new LocalHistory('/nowhere', 'ts01')
     const settings = {
       suppressions: none,
       intent: async () => this.rules,

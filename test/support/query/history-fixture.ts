@@ -27,7 +27,12 @@ export class HistoryFixture {
     this.file = new HistoryDb(this.path)
     this.history = new LocalHistory(this.path, 'ts01')
     this.file.metadata.setStartTime(begin)
-    this.file.metadata.setCheckpoint({ cursor: '0-0', replid: '', restored: '', tables: '', until: NOW })
+    this.advance(NOW)
+  }
+
+  /** Marks the history as complete up to this time. */
+  advance(until: number): void {
+    this.file.metadata.setCheckpoint({ cursor: '0-0', replid: '', restored: '', tables: '', until })
   }
 
   close(): void {

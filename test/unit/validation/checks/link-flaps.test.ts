@@ -58,6 +58,21 @@ it.each([
   expect(exit).toBe(status)
 })
 
+it.each([
+  [3 * MINUTE, 0],
+  [60 * MINUTE, 1],
+])('judges three brief losses %i ms after a boot', async (uptimeMs, status) => {
+  const history = createHistory(NOW - 120 * MINUTE, times([2.5, 2.25, 2]))
+  const node = agent('leaf01', {}, { systemStart: NOW - uptimeMs })
+  const now = new FakeReader([node], { link: [stored('leaf01', swp1('up'), NOW - 2 * MINUTE)] })
+  const { exit } = await history.query(
+    { question: 'check-interfaces', args: { include: true, tests: '4' } },
+    now,
+  )
+  history.close()
+  expect(exit).toBe(status)
+})
+
 it('is cut short if the search of the history misses its deadline', async () => {
   const history = createHistory(NOW - 120 * MINUTE, times([50]))
   history.add(NOW - MINUTE, 'leaf02', { link: swp1('up') })
@@ -127,7 +142,7 @@ it('is unknown during a gap caused by a clock step', async () => {
   expect(exit).toBe(2)
 })
 
-it('fails exactly if a link went down five times in the last hour', async () => {
+it('fails exactly if a link went down five times in the last hour, or keeps bouncing', async () => {
   const steps = fc.uniqueArray(fc.record({ minute: fc.integer({ min: 1, max: 90 }), isShut: fc.boolean() }), {
     selector: ({ minute }) => minute,
     maxLength: 12,
@@ -141,7 +156,9 @@ it('fails exactly if a link went down five times in the last hour', async () => 
       const { exit } = await checkFlaps(history)
       history.close()
       const lost = sample.filter(({ minute, isShut }) => minute < 60 && !isShut)
-      expect(exit).toBe(lost.length >= 5 ? 1 : 0)
+      const [a = 99, b = 99, c = 99] = lost.map(({ minute }) => minute).sort((x, y) => x - y)
+      const isBouncing = a < 5 && b - a < 5 && c - b < 5
+      expect(exit).toBe(lost.length >= 5 || isBouncing ? 1 : 0)
     }),
     { numRuns: 40 },
   )
