@@ -3,16 +3,23 @@
 import { setFlagsFromString } from 'node:v8'
 
 setFlagsFromString('--optimize-for-size --semi-space-growth-factor=1 --no-turbofan')
-const { SocketSummary } = await import('../src/agent/sockets/socket-summary.ts')
+const { SOCKET_SAMPLE_INTERVAL_MS, SocketSummary } = await import('../src/agent/sockets/socket-summary.ts')
+const { RetransmissionSummary } = await import('../src/agent/sockets/retransmission-summary.ts')
 // The agent has loaded it for its other netlink sockets.
 await (await import('../src/platform/native/ffi.ts')).loadSocketCalls()
 
-const [summary, trials] = [new SocketSummary(), Number(process.argv[2])]
+const trials = Number(process.argv[2])
+const isForFlows = process.argv[3] === 'flows'
+const flows = new SocketSummary()
+// The worst case: the host keeps retransmitting, and every target is monitored.
+const retransmissions = new RetransmissionSummary(undefined, () => performance.now())
+const isMonitored = () => true
 const [cpuBefore, bytesBefore] = [process.cpuUsage(), process.memoryUsage.rss()]
 let addedBytes = 0
 for (let trial = 0; trial < trials; trial++) {
-  await summary.sample([])
+  await (isForFlows ? flows.sample([]) : retransmissions.sample(isMonitored))
   addedBytes = Math.max(addedBytes, process.memoryUsage.rss() - bytesBefore)
 }
 const { user, system } = process.cpuUsage(cpuBefore)
-process.stdout.write(JSON.stringify({ sampleMs: (user + system) / 1000 / trials, addedBytes }))
+const intervalMs = isForFlows ? SOCKET_SAMPLE_INTERVAL_MS : retransmissions.intervalMs
+process.stdout.write(JSON.stringify({ sampleMs: (user + system) / 1000 / trials, intervalMs, addedBytes }))

@@ -3,8 +3,8 @@ import { formatIp, type IpPrefix, parseAddressBytes } from '../../text/net/ip.ts
 import { createTrafficSample, type TrafficSample } from './loss-tracker.ts'
 
 const MAX_CONNECTIONS = 100_000
-/** Three timeouts in a row take at least 1.4 s, and 1% loss causes them once in a million. */
-const MIN_STALLED_TIMEOUTS = 3
+/** They take at least 3 s. A full link that dropped 17% caused three in a row now and then (measured). */
+const MIN_STALLED_TIMEOUTS = 4
 /** A round trip that takes twice its minimum, and this much longer, waits in a queue. */
 const MIN_QUEUE_DELAY_US = 2000
 /** The kernel's counters of segments have 32 bits. */
