@@ -21,7 +21,7 @@ const describeSetting = ({ commands }: ScalarSetting): string =>
 export const settingsSection: Section<string> = {
   key: 'settings',
   noun: 'setting',
-  summary: 'Probes, flow learning, and how alerts are sent.',
+  summary: 'Probes, flow learning, passive loss detection, and how alerts are sent.',
   schema: z.strictObject(
     Object.fromEntries(
       CONFIGURABLE_SETTINGS.map((setting) => [
