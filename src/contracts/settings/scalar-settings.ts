@@ -91,7 +91,7 @@ const flowLearningSetting = defineScalarSetting({
   requiredProtocol: PROTOCOL_VERSIONS.flows,
 })
 
-export const passiveLossSetting = defineScalarSetting({
+const passiveLossSetting = defineScalarSetting({
   name: 'passive-loss',
   restore: 'adopt',
   values: ['on', 'off'],

@@ -168,7 +168,7 @@ local function read_probe_assignment(host, version, cluster)
   return match(text, '^%S+') == version and '' or text
 end
 
--- Returns the monitored addresses (contracts/protocol/monitored-addresses.ts), or '' if they have this version.
+-- Returns the monitored addresses (contracts/protocol/monitored-addresses.ts), or '' for this version.
 local function read_monitored_addresses(version)
   local fields = call('HMGET', CONTROL .. 'cluster', 'passive-loss', 'addresses-version')
   local current = fields[1] == 'off' and 'off' or fields[2] or 'none'

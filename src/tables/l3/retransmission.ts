@@ -14,8 +14,8 @@ const lossColumn: Column = {
 /**
  * A host's TCP retransmissions toward the monitored network. By `kind`:
  * - `status`: the one row that exists while the agent measures. Its other fields are null.
- * - `lossy`: the connections from `source` to `target`, taken together, retransmit clearly more than is normal
- *   for them. `lossPercent` is that share in coarse steps from 1, which also stands for less, to 100.
+ * - `lossy`: the connections from `source` to `target`, taken together, retransmit clearly more than is
+ *   normal for them. `lossPercent` is that share in coarse steps from 1, which also stands for less, to 100.
  */
 export const retransmissionTable: Table = {
   name: 'retransmission',

@@ -1,4 +1,4 @@
-/** Runs in a network namespace of its own. Breaks and repairs real TCP traffic, and prints what was reported. */
+/** Runs in its own network namespace. Breaks and repairs real TCP traffic, and prints what was reported. */
 
 import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'

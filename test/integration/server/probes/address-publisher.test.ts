@@ -27,7 +27,10 @@ beforeEach(async () => {
 afterEach(() => store.stop())
 
 const publish = () =>
-  new AddressPublisher(async () => ({ redis: store.admin, keys: buildStoreKeys(store.secrets.prefix) })).poll()
+  new AddressPublisher(async () => ({
+    redis: store.admin,
+    keys: buildStoreKeys(store.secrets.prefix),
+  })).poll()
 const setPassiveLoss = (mode: string) => applySettingEdit(store.admin, 1, 'passive-loss', { mode })
 
 /** Returns a function that sends a heartbeat, and returns the addresses in the reply. */
