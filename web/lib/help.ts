@@ -43,6 +43,7 @@ export const QUERIES_BY_GUIDE: Readonly<Record<string, string>> = {
   'guides/maintenance': 'silences',
   'guides/notifications': 'notifications',
   'guides/outages': 'outages',
+  'guides/packet-loss': 'packet-loss retransmissions',
   'guides/probes': 'probes',
   'guides/reachability': 'baseline check-reachability',
   'guides/routing-protocols': 'isis rip vrrp check-isis check-rip check-vrrp',

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { AlertCondition, ConditionSource } from '../../contracts/alerts/condition.ts'
+import { isMeasuredLoss } from '../../contracts/alerts/diagnosis.ts'
 import {
   CONVERGENCE_MS,
   ONSET_MS,
@@ -223,7 +224,7 @@ export class ConditionTable {
   /** A fault that vanishes because its packets are now lost earlier has not been seen to end. */
   private holdMaskedFaults(graph: NetworkGraph, now: number): void {
     const paths = this.list().filter(
-      (member) => getDiagnosis(member.condition).loss && getKind(member) !== 'probe',
+      (member) => getDiagnosis(member.condition).loss && !isMeasuredLoss(getKind(member)),
     )
     for (const member of paths) {
       const { clearedAt, isMasked, ...open } = member

@@ -1,4 +1,4 @@
-import type { FaultKind, TrafficLoss } from '../../contracts/alerts/diagnosis.ts'
+import { type FaultKind, isMeasuredLoss, type TrafficLoss } from '../../contracts/alerts/diagnosis.ts'
 import {
   AFTERMATH_MS,
   AGENT_CYCLE_MS,
@@ -27,6 +27,7 @@ const DETECTION_DELAYS_MS: Partial<Record<FaultKind, number>> = {
   'session-down': 200_000,
   daemon: 90_000,
   probe: 60_000,
+  'link-loss': 120_000,
 }
 /** Links and routes are seen immediately, and so cannot be the cause of something earlier. These can. */
 const POLLED_KINDS: readonly FaultKind[] = [
@@ -310,7 +311,7 @@ export class CauseGrouper {
     const hasReturned = getKind(member) === 'silent' && !isOpen(member)
     put('breaks', hasReturned ? [`boot ${condition.hostname}`] : breaks)
     put('impairs', hasReturned ? [] : impairs)
-    if (getKind(member) !== 'probe') put('losses', getLoss(member)?.to)
+    if (!isMeasuredLoss(getKind(member))) put('losses', getLoss(member)?.to)
     if (!isOriginal) return
     put('twins', twins)
     if (placed.group.alertId !== undefined) put('paged', [''])

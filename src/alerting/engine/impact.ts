@@ -1,10 +1,12 @@
-import { isInternet, type TrafficLoss } from '../../contracts/alerts/diagnosis.ts'
+import { isInternet, isMeasuredLoss, type TrafficLoss } from '../../contracts/alerts/diagnosis.ts'
 import { selectVictims } from '../../contracts/alerts/victims.ts'
 import { SEVERITIES, type Severity } from '../../contracts/events/notifications.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { isPointToPointSubnet, parsePrefix } from '../../text/net/ip.ts'
 import type { NetworkGraph } from './network-graph.ts'
 import { getDiagnosis, getKind, type TrackedCondition } from './tracked-condition.ts'
+
+const ENDS_OF_ONE_PATH = 2
 
 /** What the conditions of an alert mean for users. */
 export interface Impact {
@@ -79,11 +81,15 @@ export function countLostEnds(
   members: readonly TrackedCondition[],
   graph: NetworkGraph,
 ): number {
-  const isModeled = (member: TrackedCondition) => getKind(member) !== 'probe'
+  const isModeled = (member: TrackedCondition) => !isMeasuredLoss(getKind(member))
   const hasModeledLoss = members.some((member) => isModeled(member) && findUserLoss(member, graph))
   const counted = hasModeledLoss ? current.filter(isModeled) : current
-  const losses = counted.flatMap((member) => findUserLoss(member, graph) ?? [])
-  return new Set(losses.flatMap(({ from, to }) => [...from, ...to])).size
+  const lossy = counted.filter((member) => findUserLoss(member, graph))
+  const total = lossy.filter((member) => isModeled(member) || getDiagnosis(member.condition).isUnanswered)
+  const losses = total.map((member) => findUserLoss(member, graph)!)
+  const endCount = new Set(losses.flatMap(({ from, to }) => [...from, ...to])).size
+  // The paths across one lossy place are found one by one, over minutes. That is no spread.
+  return Math.max(endCount, lossy.length > total.length ? ENDS_OF_ONE_PATH : 0)
 }
 
 /**

@@ -4,7 +4,7 @@
  */
 
 import type { AlertCondition } from '../../contracts/alerts/condition.ts'
-import type { FaultKind } from '../../contracts/alerts/diagnosis.ts'
+import { type FaultKind, isMeasuredLoss } from '../../contracts/alerts/diagnosis.ts'
 import type { CutFinder } from './cuts.ts'
 import type { NetworkGraph } from './network-graph.ts'
 import { getDiagnosis, type TrackedCondition } from './tracked-condition.ts'
@@ -37,7 +37,7 @@ export function findLastTopologyChange(members: readonly TrackedCondition[]): nu
 export function restsOnLaggingTables(condition: AlertCondition, { graph, watermarks }: LagContext): boolean {
   if (condition.source !== 'check' || condition.scope === 'local' || condition.scope === 'node') return false
   const { kind, loss, gap } = getDiagnosis(condition)
-  if (kind === 'probe' || isTopologyFault(condition)) return false
+  if (isMeasuredLoss(kind) || isTopologyFault(condition)) return false
   if (!loss) return [condition.hostname, condition.peer ?? ''].some(watermarks.lags)
   if ((gap?.nodes ?? [condition.hostname]).every(watermarks.lags)) return true
   const isUser = (node: string) => !graph.transitRouters.has(node)

@@ -2,6 +2,7 @@ import type { StoredAlert } from '../../contracts/alerts/alert.ts'
 import type { FaultKind } from '../../contracts/alerts/diagnosis.ts'
 import {
   AGENT_CYCLE_MS,
+  LOCATING_MS,
   ONSET_MS,
   OUTAGE_WAIT_MS,
   PAGE_DEADLINE_MS,
@@ -18,6 +19,7 @@ const OUTAGE_KINDS: readonly FaultKind[] = [
   'node-down',
   'link-down',
   'link-setting',
+  'link-loss',
   'drop',
   'loopback-gap',
   'prefix-gap',
@@ -28,7 +30,8 @@ const OUTAGE_KINDS: readonly FaultKind[] = [
 /** Returns the time at which a condition has lasted long enough to page. */
 function getPageTime(member: TrackedCondition): number {
   const { severity, source, lossId } = member.condition
-  const { kind, isUnreachable } = getDiagnosis(member.condition)
+  const { kind, isUnreachable, awaitsCounters } = getDiagnosis(member.condition)
+  if (awaitsCounters) return getDueTime(member) + LOCATING_MS
   // Its cause is usually a polled configuration, which only the last search is sure to see.
   if (kind === 'single-path') return getDueTime(member) + ONSET_MS + SKEW_MS
   if (kind === 'link-flaps') return getDueTime(member)

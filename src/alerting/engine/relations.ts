@@ -6,6 +6,7 @@ import {
   LOGIN_OBJECT,
   MISSING_TOOL_OBJECT,
 } from '../../contracts/alerts/diagnosis.ts'
+import { formatPort } from '../../network/cabling/ports.ts'
 import type { CutFinder } from './cuts.ts'
 import { formatEdge } from './network-graph.ts'
 import { getDiagnosis, selectSmallerEnd } from './tracked-condition.ts'
@@ -43,6 +44,8 @@ const listPorts = ({ hostname, interface: port, peer, peerInterface }: Facts) =>
   ...(peer === undefined || peerInterface === undefined ? [] : [`${peer} ${peerInterface}`]),
 ]
 
+const listSuspectedPorts = ({ places = [] }: Facts) => places.flatMap(({ ports }) => ports.map(formatPort))
+
 const listVnis = ({ hostname, vnis = [] }: Facts) => vnis.map((vni) => `vni ${hostname} ${vni}`)
 
 /** The ports and nodes without which a cable or a session cannot work. */
@@ -74,6 +77,10 @@ function nameObjects(facts: Facts): string[] {
     case 'link-down':
     case 'link-flaps':
       return toKeys('port', [...ports, shutPort && `${shutPort.hostname} ${shutPort.interface}`])
+    // The pairs that cross one lossy place fail minutes apart. Those that get no reply fail together.
+    case 'probe':
+    case 'link-loss':
+      return toKeys('loss', facts.isUnanswered ? [] : (facts.places ?? []).map((place) => place.name))
     case 'link-setting':
       return toKeys(object ?? name, ports)
     case 'session-down': {
@@ -217,6 +224,14 @@ const RULES: Readonly<Record<FaultKind, (facts: Facts, cuts: CutFinder) => Relat
     twins: [`session ${listEnds(facts)}`, ...toKeys('cable', listPorts(facts))],
     bursts: toKeys('sessions', listEnds(facts)),
   }),
+  'link-loss': (facts) => ({
+    breaks: toKeys('port', listPorts(facts)),
+    needs: listSupports(facts),
+    suspects: new Map(toKeys('cable', listPorts(facts)).map((key) => [key, facts.hostname])),
+    twins: toKeys('cable', listPorts(facts)),
+    bursts: toKeys('lossy links', listEnds(facts)),
+    minBurst: 3,
+  }),
   'session-down': (facts, cuts) => {
     const { hostname, peer, interface: port } = facts
     const [edge, ends] = [listCutEdge(facts, cuts), listEnds(facts)]
@@ -274,20 +289,25 @@ const RULES: Readonly<Record<FaultKind, (facts: Facts, cuts: CutFinder) => Relat
     suspects: new Map(toSuspects(['links', 'daemon'], listEnds(facts))),
     twins: [...toKeys('redundancy', listEnds(facts)), ...(facts.signatures ?? [])],
   }),
-  probe: ({ loss, isSizeDependent }, cuts) => {
+  probe: (facts, cuts) => {
+    const { loss, isSizeDependent, isUnanswered, places = [] } = facts
+    const ports = listSuspectedPorts(facts)
+    // A link that loses a few packets, or was down briefly, does not explain a probe that gets no reply.
+    const isExplainedByLink = !isUnanswered || places.length === 1
     const { from, to } = loss!
     const ends = [...from, ...to]
     const nodes = ends.flatMap((node) => cuts.graph.listAttachments(node))
     return {
       needs: [
         ...toKeys('node', ends),
+        ...toKeys('port', isExplainedByLink ? ports : []),
         ...listEdgesBetween(from[0]!, to, cuts),
         ...cuts.listIsolating(from[0]!).map(({ id }) => id),
       ],
       suspects: isSizeDependent
         ? new Map([['mtu anywhere', undefined]])
         : new Map(toSuspects(['overlay', 'routing'], nodes)),
-      twins: toKeys('probes', ends),
+      twins: [...toKeys('probes', ends), ...toKeys('cable', ports)],
       bursts: ['probes'],
     }
   },

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { StoredAlert } from '../../contracts/alerts/alert.ts'
+import { isMeasuredLoss } from '../../contracts/alerts/diagnosis.ts'
 import { getResolveWaitMs, isFlapping } from '../../contracts/alerts/resolution-wait.ts'
 import {
   AGENT_CYCLE_MS,
@@ -211,7 +212,7 @@ export class AlertTracker {
       for (const name of isOriginal ? listObjects(condition) : [])
         endByObject.set(name, Math.max(clearedAt, endByObject.get(name) ?? 0))
     const isRepaired = members.every(
-      (member) => getKind(member) === 'probe' || now - (member.clearedAt ?? now) >= AGENT_CYCLE_MS,
+      (member) => isMeasuredLoss(getKind(member)) || now - (member.clearedAt ?? now) >= AGENT_CYCLE_MS,
     )
     const recent: TrackedCondition[] = []
     for (const member of members.filter((one) => isOpen(one) && !one.isOriginal)) {

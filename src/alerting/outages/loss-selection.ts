@@ -1,5 +1,5 @@
 import type { AlertCondition } from '../../contracts/alerts/condition.ts'
-import type { TrafficLoss } from '../../contracts/alerts/diagnosis.ts'
+import { isMeasuredLoss, type TrafficLoss } from '../../contracts/alerts/diagnosis.ts'
 import { AGENT_CYCLE_MS, SKEW_MS, STABLE_MS } from '../../contracts/alerts/timing.ts'
 import { type Boundary, MIN_OUTAGE_MS } from '../../contracts/outages/outage.ts'
 import { findUserLoss } from '../engine/impact.ts'
@@ -32,7 +32,7 @@ export interface UnverifiedPaths {
   readonly pendingSince: number
 }
 
-export const isProbe = ({ member }: UserLoss): boolean => getKind(member) === 'probe'
+export const isMeasured = ({ member }: UserLoss): boolean => isMeasuredLoss(getKind(member))
 
 const getReportedKey = ({ key, diagnosis }: AlertCondition): string => diagnosis?.partOf ?? key
 
@@ -52,7 +52,7 @@ export class LossSelector {
     const open = [...conditions.values()].filter(
       (member) => isOpen(member) && getDiagnosis(member.condition).loss,
     )
-    for (const member of open.filter((one) => getKind(one) !== 'probe' && !one.isAccepted))
+    for (const member of open.filter((one) => !isMeasuredLoss(getKind(one)) && !one.isAccepted))
       for (const node of getDiagnosis(member.condition).loss!.to) this.modeledAt.set(node, now)
     const losses = open.flatMap((member) => {
       const loss = member.isAccepted || member.alertId === '' ? undefined : findUserLoss(member, graph)
@@ -61,7 +61,7 @@ export class LossSelector {
       const isIncidental = isUnplaced && graph.isIncidental(getDiagnosis(member.condition).loss!)
       return loss && !isIncidental ? { member, loss } : []
     })
-    const modeled = new Set(losses.flatMap((one) => (isProbe(one) ? [] : one.member.alertId)))
+    const modeled = new Set(losses.flatMap((one) => (isMeasured(one) ? [] : one.member.alertId)))
     const trailsModel = ({ member, loss }: UserLoss) => {
       const delayMs = getDiagnosis(member.condition).isUnanswered ? AGENT_CYCLE_MS : PROBE_DELAYS_MS.rate
       const isOwnAlert = member.isOriginal && alerts.get(member.alertId)?.state === 'firing'
@@ -69,7 +69,7 @@ export class LossSelector {
       const isAnyRecent = [...loss.from, ...loss.to].some(isRecent)
       return modeled.has(member.alertId) || (!isOwnAlert && isAnyRecent)
     }
-    return losses.filter((one) => !isProbe(one) || !trailsModel(one))
+    return losses.filter((one) => !isMeasured(one) || !trailsModel(one))
   }
 
   selectUnverified({ conditions }: TrackerState, graph: NetworkGraph, now: number): UnverifiedPaths {
@@ -102,7 +102,7 @@ export class LossSelector {
 
   findStart({ condition, detectedAt }: TrackedCondition, now: number): Boundary {
     const { kind, isUnanswered } = getDiagnosis(condition)
-    if (kind === 'probe') return toMidpoint(detectedAt, PROBE_DELAYS_MS[isUnanswered ? 'down' : 'rate'])
+    if (isMeasuredLoss(kind)) return toMidpoint(detectedAt, PROBE_DELAYS_MS[isUnanswered ? 'down' : 'rate'])
     const change = this.changes.get(getReportedKey(condition))
     if (change && now - change.notedAt <= STABLE_MS) return change.first
     return { time: detectedAt, uncertaintyMs: SKEW_MS }
@@ -110,7 +110,7 @@ export class LossSelector {
 
   findEnd({ condition }: TrackedCondition, now: number): Boundary {
     const { kind, isUnanswered } = getDiagnosis(condition)
-    if (kind === 'probe') return toMidpoint(now, PROBE_DELAYS_MS[isUnanswered ? 'up' : 'rate'])
+    if (isMeasuredLoss(kind)) return toMidpoint(now, PROBE_DELAYS_MS[isUnanswered ? 'up' : 'rate'])
     const change = this.changes.get(getReportedKey(condition))
     if (change && now - change.notedAt <= (change.isActive ? 0 : SKEW_MS)) return change.last
     // Another fault or a silent agent has hidden it since it was last reported.

@@ -15,7 +15,7 @@ import {
   type TrackedCondition,
 } from '../engine/tracked-condition.ts'
 import { followFlows } from './flow-spans.ts'
-import { isProbe, type LossSelector, type UserLoss } from './loss-selection.ts'
+import { isMeasured, type LossSelector, type UserLoss } from './loss-selection.ts'
 
 const MAX_PATH_GROUPS = 6
 const MAX_TITLE_CHARS = 200
@@ -125,7 +125,7 @@ export class OutageBuilder {
     this.outage = {
       ...outage,
       start: isOnset && start.time < outage.start.time ? start : outage.start,
-      ...(isSampled && losses.every(isProbe) && { isSampled }),
+      ...(isSampled && losses.every(isMeasured) && { isSampled }),
       hostname: subject.hostname,
       title: truncatePrintable(subject.title, MAX_TITLE_CHARS),
       ...(isBetter && { namedNodes: subject.namedNodes ?? [] }),

@@ -13,6 +13,8 @@ export const FAULT_KINDS = [
   /** A rule, a discard route or a setting drops packets. */
   'drop',
   'session-setting',
+  /** The counters of a cable show that it loses packets, and a second sign agrees. */
+  'link-loss',
   'session-down',
   /** A VNI of this node is misconfigured. */
   'overlay',
@@ -33,6 +35,9 @@ export const FAULT_KINDS = [
   'other',
 ] as const
 export type FaultKind = (typeof FAULT_KINDS)[number]
+
+/** True for loss that real packets have shown, as opposed to what the model predicts. */
+export const isMeasuredLoss = (kind: FaultKind): boolean => kind === 'probe' || kind === 'link-loss'
 
 export interface PortName {
   readonly hostname: string
@@ -141,6 +146,10 @@ export interface Diagnosis {
   readonly hasPolledWitness?: true
   /** Set if only large packets are lost. */
   readonly isSizeDependent?: true
+  /** For measured loss on a known path: the nodes and cables of which one loses it. A node has no ports. */
+  readonly places?: readonly { readonly name: string; readonly ports: readonly PortName[] }[]
+  /** Set for partial loss if the counters of a cable may yet tell those places apart. */
+  readonly awaitsCounters?: true
   readonly vnis?: readonly string[]
   /** The other nodes that the finding is about. */
   readonly remoteNodes?: readonly string[]

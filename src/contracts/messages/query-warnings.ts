@@ -493,6 +493,11 @@ export const queryWarnings = defineCatalog({
     (f) =>
       `NOTE: only ${f.count} flows are listed, the worst first. To see others, add a name or a hostname.`,
   ),
+  'loss-suspected': defineMessage(
+    { places: safeTextSchema },
+    (f) =>
+      `NOTE: one sign suggests packet loss, and no second one confirms it: ${f.places}. Run: netq show packet-loss`,
+  ),
   'sockets-truncated': defineMessage(
     { nodes: safeTextSchema },
     (f) =>

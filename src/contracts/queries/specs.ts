@@ -72,6 +72,11 @@ export const builtinQueries = withNames({
       'Show the loopbacks, the hosts with and without an agent and the outside, and which are verified',
     queryClass: 'compared',
   },
+  'packet-loss': {
+    usage: 'show packet-loss [around <text-time>] [json]',
+    summary: 'Show the links that lose packets, and which signs of loss netq has for each link',
+    queryClass: 'compared',
+  },
   flows: {
     usage: 'show flows [<name>] [between <text-time> and <text-endtime>] [count] [json]',
     summary:

@@ -101,7 +101,7 @@ const passiveLossSetting = defineScalarSetting({
     show: 'Show whether agents look for packet loss in their counters',
     example: 'off',
   },
-  guide: 'guides/probes.md',
+  guide: 'guides/packet-loss.md',
 })
 
 export const enrollmentSetting = defineScalarSetting({

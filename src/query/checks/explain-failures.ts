@@ -95,6 +95,7 @@ export async function explainFailures(
           hosts: listInvolvedHosts(failure, snapshot),
           text,
           isHostLocal,
+          suspects: failure.suspects,
         })
     }
   }

@@ -36,9 +36,8 @@ export async function rankOutageCauses(
       ? drops.map(toOnset).map((onset) => ({ ...onset, hosts: [...hosts, ...onset.hosts] }))
       : [...new Set([start.time, detectedAt])].map((at) => ({ ...unmodeled, at, changed: at }))
   const { changes } = await rankCauses(onsets, range, LOST_CABLES, performance.now() + SEARCH_TIMEOUT_MS)
-  // If the model saw the loss and its replay does not, only a change on a node of the fault is a lead.
-  const isLead = ({ change }: RankedChange) =>
-    outage.isSampled === true || drops.length > 0 || change.hostname === hostname
+  // Without a drop in the model, only a change on the node of the fault is a lead.
+  const isLead = ({ change }: RankedChange) => drops.length > 0 || change.hostname === hostname
   return foldCauses(changes.map((one) => (isLead(one) ? one : { ...one, isPlausible: false })))
 }
 

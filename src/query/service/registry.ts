@@ -19,6 +19,7 @@ import { createCheckHandler } from '../checks/handler.ts'
 import { impactHandler } from '../checks/impact-handler.ts'
 import { ALL_CHECKS } from '../checks/index.ts'
 import { learnedIntentHandler } from '../checks/learned-intent-handler.ts'
+import { packetLossHandler } from '../checks/packet-loss-handler.ts'
 import {
   getJsonIndent,
   type QueryDataSources,
@@ -67,6 +68,7 @@ const builtinHandlers: Readonly<Record<keyof typeof builtinQueries, QueryHandler
   topology: topologyHandler,
   baseline: baselineHandler,
   endpoints: endpointsHandler,
+  'packet-loss': packetLossHandler,
   flows: flowsHandler,
   impact: impactHandler,
   'learned-intent': learnedIntentHandler,

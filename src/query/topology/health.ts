@@ -8,11 +8,13 @@ import {
   type TopologyNode,
   type TopologyProblem,
 } from '../../contracts/protocol/topology.ts'
+import { locateLoss } from '../../network/loss/locate.ts'
+import { PlaceIndex } from '../../network/loss/places.ts'
+import { listProbeEnds } from '../../network/loss/probe-pairs.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import { isManagementPort } from '../../text/net/management-port.ts'
-import { assignBlame, groupByEndpoint } from '../../validation/reachability/probe-results.ts'
 import {
   type CabledNode,
   joinKey,
@@ -66,7 +68,7 @@ export function assessTopology(
       for (const problem of listCounterProblems(hostname, port, rates))
         placer.add({ problem, since: null, concernsPort: true }, placer.findCables(hostname, port))
   const lossyProbes = state.probes.filter(({ row }) => row.state !== 'ok')
-  const lossByHost = assignBlame(lossyProbes, groupByEndpoint(lossyProbes.length > 0 ? state.probes : []))
+  const lossByHost = groupByCommonEnd(lossyProbes)
   for (const [hostname, probes] of lossByHost) placer.add(toLossFinding(hostname, probes), [])
 
   const tiers = inferTiers(graph)
@@ -306,6 +308,18 @@ function listLoosePorts(
       : ({ state: 'up', reason: '' } as const)
     return toLink({ ends: [{ hostname, port }], ...status }, items, ports.get(port))
   })
+}
+
+/** The map has no routes, so it shows probes on their ends. An alert puts their loss on a cable. */
+function groupByCommonEnd(probes: readonly StoredRow[]): Map<string, StoredRow[]> {
+  const places = new PlaceIndex()
+  const evidence = probes.map((probe) => ({
+    probe,
+    places: new Set(listProbeEnds(probe).map((hostname) => places.getNode(hostname))),
+  }))
+  return new Map(
+    locateLoss(evidence).map((one) => [one.candidates[0]!.name, one.evidence.map(({ probe }) => probe)]),
+  )
 }
 
 const getLossPercent = ({ row }: StoredRow): number =>

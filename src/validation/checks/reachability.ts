@@ -6,6 +6,7 @@ import { HostCensus } from '../../network/expectations/host-census.ts'
 import { RouteHoldings } from '../../network/expectations/route-holdings.ts'
 import { listTruncatedHosts } from '../../network/expectations/socket-usage.ts'
 import { PER_NODE_TABLES } from '../../network/forwarding/network-tables.ts'
+import { PACKET_LOSS_TABLES } from '../../network/loss/packet-losses.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { socketTable } from '../../tables/host/socket.ts'
 import { flowProbeTable } from '../../tables/l3/probe.ts'
@@ -22,15 +23,16 @@ import { expectedRoutesTest } from '../reachability/expected-routes.ts'
 import { forwardingTest } from '../reachability/forwarding-paths.ts'
 import { hairpinPortsTest } from '../reachability/hairpin-ports.ts'
 import { largePacketsTest } from '../reachability/large-packets.ts'
+import { listLossSuspicions, lossyLinksTest } from '../reachability/lossy-links.ts'
 import { listLossWarnings } from '../reachability/lost-adjacencies.ts'
-import { PROBE_TEST_TABLES, probeTest } from '../reachability/probe-results.ts'
+import { probeTest } from '../reachability/probe-results.ts'
 import { queueDropsTest } from '../reachability/queue-drops.ts'
 
 export const reachabilityCheck: CheckDefinition = {
   line: checkSpecs.reachability,
   reads: [
     ...PER_NODE_TABLES,
-    ...PROBE_TEST_TABLES,
+    ...PACKET_LOSS_TABLES,
     ...ROUTING_PROTOCOL_TABLES,
     bgpDetailsTable,
     vrrpTable,
@@ -51,6 +53,7 @@ export const reachabilityCheck: CheckDefinition = {
     hairpinPortsTest,
     learnedFlowsTest,
     largePacketsTest,
+    lossyLinksTest,
   ],
   async prepare({ intent }) {
     const intentTest = await intent().then(createIntentTest, () => unreadIntentTest)
@@ -65,6 +68,7 @@ export const reachabilityCheck: CheckDefinition = {
       ...listBaselineWarnings(Baseline.of(snapshot.baseline), snapshot),
       ...listFlowWarnings(snapshot),
       ...listLossWarnings(failed),
+      ...listLossSuspicions(snapshot, failed),
     ]
   },
 }

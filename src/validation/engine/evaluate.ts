@@ -3,13 +3,14 @@ import { ResultCache } from '../../network/state/result-cache.ts'
 import { runToEnd } from '../../steps.ts'
 import { tables } from '../../tables/index.ts'
 import { toFinding, toLimitProblem, toUnknownOutcome } from './row-tests.ts'
-import type {
-  CheckDefinition,
-  CheckTest,
-  CheckVerdict,
-  HostTestOutcome,
-  SummaryCounter,
-  TestFinding,
+import {
+  type CheckDefinition,
+  type CheckTest,
+  type CheckVerdict,
+  type HostTestOutcome,
+  predictsPaths,
+  type SummaryCounter,
+  type TestFinding,
 } from './types.ts'
 
 const LARGE_TABLES = tables.filter(({ isLarge }) => isLarge)
@@ -125,7 +126,7 @@ export function* evaluateTests(
     const inputs = [
       ...test.needs,
       ...(test.reads ?? []),
-      ...(test.selectRows && check.listLimits ? LARGE_TABLES : []),
+      ...(predictsPaths(test) && check.listLimits ? LARGE_TABLES : []),
     ]
     const isComplete = snapshot.createCompletenessTest(inputs)
     for (const table of test.needs) snapshot.noteRead(table, '')
@@ -168,7 +169,7 @@ export function* evaluateTests(
         if (suppressedBy === undefined && alertId === undefined) counts[finding.verdict]++
       }
     }
-    for (const limit of (test.selectRows && hostnames.length > 0 && check.listLimits?.(snapshot)) || []) {
+    for (const limit of (predictsPaths(test) && hostnames.length > 0 && check.listLimits?.(snapshot)) || []) {
       const finding = toFinding(toLimitProblem(limit), WHOLE_NETWORK)
       unknownByTest.push(toCheckFinding(check, test, hostnames[0]!, finding))
       counts.unknown++

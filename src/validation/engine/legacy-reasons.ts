@@ -27,6 +27,7 @@ const LEGACY_WORDING: readonly (readonly [current: RegExp, legacy: string])[] = 
     ': nothing from before $2 is kept of $1, as it took most of the room',
   ],
   [/^duplicate address: also on (\S+) /, '$1 has it too, on '],
+  [/^(probes [a-z ]+) through this node, between /, '$1 for all hosts behind this node: '],
   [/^administratively down$/, 'shut down by configuration'],
   [/^address family mismatch: /, 'only '],
   [/ \(local only\)/g, ' here'],

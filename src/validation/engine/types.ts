@@ -4,7 +4,7 @@
  */
 
 import type { ExamplePath } from '../../contracts/alerts/condition.ts'
-import type { Diagnosis } from '../../contracts/alerts/diagnosis.ts'
+import type { Diagnosis, PortName } from '../../contracts/alerts/diagnosis.ts'
 import type { QueryWarning } from '../../contracts/messages/query-warnings.ts'
 import type { StoreHealth } from '../../contracts/queries/store-reader.ts'
 import type { Loss } from '../../network/expectations/baseline.ts'
@@ -51,6 +51,8 @@ export interface TestFinding {
   readonly peer?: string
   /** The further nodes that the reason names. */
   readonly namedNodes?: readonly string[]
+  /** For measured loss: only a change on these nodes, and to these ports if they are set, can explain it. */
+  readonly suspects?: { readonly hostnames: readonly string[]; readonly ports?: readonly PortName[] }
   /** The addresses of the other VTEPs that the finding is about. */
   readonly remoteVteps?: readonly string[]
   /**
@@ -100,6 +102,8 @@ export interface CheckTest {
   readonly keyword?: string
   /** The test evaluates a time range, so `explain` cannot search for the start of its failures. */
   readonly usesHistory?: true
+  /** It judges real packets. It reads paths only to locate a loss, and depends on no baseline. */
+  readonly isMeasured?: true
   /** The SQL of a custom check. */
   readonly query?: string
   /**
@@ -118,6 +122,10 @@ export interface CheckTest {
     hostnames?: readonly string[],
   ): (hostname: string) => HostTestOutcome
 }
+
+/** True for a test whose verdict rests on selected rows of the large tables. */
+export const predictsPaths = ({ selectRows, isMeasured }: CheckTest): boolean =>
+  selectRows !== undefined && !isMeasured
 
 /** Items are what the tests evaluate: sessions, links or ports. */
 export type SummaryCounter = 'nodes' | `${'checked' | 'failed' | 'unknown'}${'Nodes' | 'Items'}`
@@ -178,7 +186,7 @@ export interface CheckDefinition {
   /** Set if that input is not configured. */
   readonly missingInput?: QueryWarning
   /**
-   * Returns the limits of the baseline, which cut short every test with `selectRows`. They get no warning
+   * Returns the limits of the baseline, which cut short every test that `predictsPaths`. They get no warning
    * apart from those of `listWarnings`.
    */
   listLimits?(snapshot: NetworkState): readonly string[]

@@ -43,6 +43,7 @@ export const CLASS_BY_TEST: Readonly<Record<string, Readonly<Record<string, Cond
   bgp: { 'Hold Time': SESSION_WARNING, 'Stale-path Time': SESSION_WARNING },
   clag: { 'Backup IP': SESSION_WARNING, Release: LOCAL_WARNING },
   interfaces: { Autoneg: LINK_WARNING },
+  reachability: { 'Lossy Links': LINK_ERROR },
   coverage: {
     // `agents` reports a Rotten agent, and a Waiting one is not at fault.
     'Agents Heard': null,

@@ -28,7 +28,7 @@ import {
 } from '../engine/evaluate.ts'
 import type { CheckSources } from '../engine/sources.ts'
 import { isSuppressionActive, SuppressionFilter } from '../engine/suppression.ts'
-import type { CheckDefinition, CheckTest } from '../engine/types.ts'
+import { type CheckDefinition, type CheckTest, predictsPaths } from '../engine/types.ts'
 import { forwardingTest } from '../reachability/forwarding-paths.ts'
 import { AcceptedFailures } from './accepted-failures.ts'
 import { BaselineWatcher } from './baseline-watcher.ts'
@@ -164,7 +164,8 @@ export class CheckMonitor {
     const hasSlow = this.schedule.findNext('slow', now) !== undefined
     this.isSlowTurn = hasSlow && !hasQuick && slowId === undefined
     const hasMore = hasQuick || hasSlow || slowId !== undefined
-    if (reports.some((report) => this.tests.get(report.id)?.test.selectRows)) this.baseline.markChanged()
+    const reported = reports.flatMap((report) => this.tests.get(report.id)?.test ?? [])
+    if (reported.some(predictsPaths)) this.baseline.markChanged()
     const getSnapshot = async () => (snapshot ??= await this.loadSnapshot(model, sources.store, at))
     const isRewired = this.wiring.isDue(now, this.context!.agents.length)
     const { readBaseline } = model.createSelector(sources.store)
@@ -466,14 +467,13 @@ export class CheckMonitor {
   }
 }
 
-const findsLosses = ({ name, test }: MonitoredTest): boolean =>
-  name === 'reachability' && test.selectRows !== undefined
+const findsLosses = ({ name, test }: MonitoredTest): boolean => name === 'reachability' && predictsPaths(test)
 
 function toTestKind(test: CheckTest, agentCount: number): TestKind {
-  const { isLocal, isDeferred, usesHistory, selectRows, query } = test
+  const { isLocal, isDeferred, usesHistory, query } = test
   // The history has a change only some seconds later, so an earlier run would read it for nothing.
   if (usesHistory || (isDeferred && agentCount > MAX_UNDEFERRED_AGENTS)) return 'deferred'
-  if (selectRows) return 'paths'
+  if (predictsPaths(test)) return 'paths'
   return isLocal ? 'local' : query === undefined ? 'global' : 'sql'
 }
 

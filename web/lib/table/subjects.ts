@@ -42,6 +42,7 @@ const QUERIES_BY_SUBJECT: Readonly<Record<string, readonly string[]>> = {
   Overlay: ['evpn', 'evpn-duplicates', 'vxlan', 'tunnels', 'wireguard'],
   Forwarding: [
     'probes',
+    'packet-loss',
     'retransmissions',
     'trace',
     'trace-history',

@@ -1,3 +1,4 @@
+import type { PortName } from '../../../contracts/alerts/diagnosis.ts'
 import type { ParsedChange } from '../../../history/read/parsed-change.ts'
 import { formatRowKey, type Row } from '../../../tables/core/table.ts'
 import { getTableTitle } from '../../../tables/index.ts'
@@ -16,11 +17,18 @@ export interface ChainStart {
   readonly isUnmodeled?: boolean
 }
 
+/** The nodes in which packets may be lost and, if they are lost on a cable, its two ports. */
+export interface Suspects {
+  readonly hostnames: readonly string[]
+  readonly ports?: readonly PortName[]
+}
+
 /** These lines of FRR's configuration affect no route. */
 const INERT_LINE = /^(description|log|debug|banner|(enable )?password|neighbor \S+ description)\b/
 /** These affect only the prefix that they name. */
 const PREFIX_LINE = /^(network|aggregate-address|ip(v6)? (route|address)) [\da-f]*[.:]/
 const FILTER_TABLES: readonly string[] = ['filter', 'ruleset', 'forwarding']
+const CABLE_TABLES: readonly string[] = ['link', 'port']
 const PROTOCOL_TABLES = ['bgp', 'ospf', 'isis', 'rip', 'bfd', 'evpn', 'vxlan', 'clag', 'vrrp']
 const PORT_FIELDS = ['interface', 'peerName', 'master', 'parent', 'members', 'egressPort', 'nexthops']
 const PREFIX_FIELDS = ['prefix', 'address', 'ipAddress', 'peerName', 'nexthops']
@@ -50,6 +58,13 @@ const identifyPrefix = (prefix: IpPrefix): string => `${formatIp(prefix)}/${pref
 function findLayer(change: ParsedChange): Layer {
   const layers = listChangedFields(change).map((field) => classifyLayer(change, field))
   return LAYERS.find((layer) => layers.includes(layer)) ?? 'host'
+}
+
+/** Frames that one port has sent and the other has not received never met a filter or a route. */
+export function isAtSuspects(change: ParsedChange, { hostnames, ports }: Suspects): boolean {
+  if (!ports) return hostnames.includes(change.hostname)
+  const changed = CABLE_TABLES.includes(change.table.name) ? listPorts(change) : []
+  return ports.some((port) => changed.includes(formatPort(port.hostname, port.interface)))
 }
 
 /** True for an edit or a stopped service, which no other change explains. */

@@ -4,7 +4,7 @@ import type { AvailableHistoryRange } from '../../../history/read/history-access
 import type { ParsedChange } from '../../../history/read/parsed-change.ts'
 import { formatCell } from '../../../tables/core/columns.ts'
 import { readCandidateRows } from './candidates.ts'
-import { CausalChain, type ChainStart, isRootLayer } from './chain.ts'
+import { CausalChain, type ChainStart, isAtSuspects, isRootLayer, type Suspects } from './chain.ts'
 import { type Cabling, formatPort, indexCables, isChangeToPort } from './failed-ports.ts'
 import { classifyLayer, isAging, isNetworkTable, isRecovery, type Layer } from './layers.ts'
 import { listChangedFields, type RowTimeline } from './row-timeline.ts'
@@ -59,6 +59,8 @@ export interface FailureOnset extends ChainStart {
   readonly text: string
   /** True if the network cannot cause the failure, as with a fan. */
   readonly isHostLocal: boolean
+  /** Set for measured loss, which only a change at its place can explain. */
+  readonly suspects?: Suspects | undefined
 }
 
 /** `repair` is a recovery, or a return to the usual value. `undone` was taken back by a later change. */
@@ -85,6 +87,7 @@ interface Incident {
   /** The failed ports and their far ends. */
   readonly ports: ReadonlySet<string>
   readonly isHostLocal: boolean
+  readonly suspects: Suspects | undefined
   readonly isOlder: boolean
 }
 
@@ -159,7 +162,8 @@ function toIncidents(
 ): Incident[] {
   const groups = Map.groupBy(
     onsets,
-    ({ changed, isHostLocal }) => `${Math.floor(changed / 1000)} ${isHostLocal}`,
+    ({ changed, isHostLocal, suspects }) =>
+      `${Math.floor(changed / 1000)} ${isHostLocal} ${JSON.stringify(suspects)}`,
   )
   return [...groups.values()].map((group) => ({
     changed: group[0]!.changed,
@@ -167,6 +171,7 @@ function toIncidents(
     names: new Set(group.flatMap(({ text }) => listNames(text))),
     ports: new Set(group.flatMap(({ port }) => (port ? [port, cables.get(port) ?? port] : []))),
     isHostLocal: group[0]!.isHostLocal,
+    suspects: group[0]!.suspects,
     isOlder: latest - group[0]!.changed > AFTERMATH_MS,
   }))
 }
@@ -196,7 +201,7 @@ function scoreChange(
   const isTrigger = chain.isTrigger(change)
   // A chain of rules is too long to list, and its lines of configuration usually stand for it.
   if (inReach.length === 0 || (table.name === 'ruleset' && !isTrigger)) return undefined
-  const isInChain = chain.includes(change)
+  const leadsToFailure = chain.includes(change)
   const names = listNames(table.keys.map((key) => formatCell((after ?? before)!.row[key])).join(' '))
   const isSecondary = ['lldp', 'port', 'ruleset'].includes(table.name) || (table.name === 'route' && !after)
   const fields = listChangedFields(change)
@@ -211,6 +216,7 @@ function scoreChange(
     // An entry that points elsewhere now is a better lead than one that aged out.
     const weight = layer === 'neighbor' && before && after ? LAYER_WEIGHTS.route : LAYER_WEIGHTS[layer]
     return inReach.map((incident): RankedChange => {
+      const isInChain = leadsToFailure && (!incident.suspects || isAtSuspects(change, incident.suspects))
       const leadMs = incident.changed - change.changed
       const isHarmless = isRepair || (undoneAt !== undefined && undoneAt < incident.changed - SKEW_MS)
       const isToFailedPort =

@@ -1,5 +1,6 @@
 import type { PortRef, TraceInterface } from '../../../network/cabling/ports.ts'
 import { ForwardingView } from '../../../network/forwarding/forwarding-view.ts'
+import { isFailingProbe } from '../../../network/loss/probe-pairs.ts'
 import type { SnapshotLoadState } from '../../../network/state/load-state.ts'
 import type { NetworkState } from '../../../network/state/network-state.ts'
 import { changesOnly, type Row, type Table } from '../../../tables/core/table.ts'
@@ -7,7 +8,6 @@ import { addressTable } from '../../../tables/l3/address.ts'
 import { probeTable } from '../../../tables/l3/probe.ts'
 import { linkTable } from '../../../tables/link/link.ts'
 import { lldpTable } from '../../../tables/link/lldp.ts'
-import { isFailingProbe } from '../../../validation/reachability/probe-results.ts'
 import type { LoadedChange } from '../snapshot-loader.ts'
 
 /** What one trace has read of one node. */

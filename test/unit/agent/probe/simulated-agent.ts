@@ -8,7 +8,7 @@ import {
   planSizeRound,
 } from '../../../../src/agent/probe/round-planner.ts'
 import type { SizeRequest } from '../../../../src/agent/probe/size-verifier.ts'
-import { isFailingProbe } from '../../../../src/validation/reachability/probe-results.ts'
+import { isFailingProbe } from '../../../../src/network/loss/probe-pairs.ts'
 
 /** A fake network. It is asked in the order of time, and returns true if a request is answered. */
 export type FakePath = (pair: number, now: number, size?: SizeRequest) => boolean

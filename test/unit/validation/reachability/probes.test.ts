@@ -1,9 +1,10 @@
 import { describe, expect, it } from 'vitest'
 import type { AgentRecord } from '../../../../src/contracts/queries/store-reader.ts'
+import { PACKET_LOSS_TABLES } from '../../../../src/network/loss/packet-losses.ts'
 import { NetworkState } from '../../../../src/network/state/network-state.ts'
 import { findPathProbe, type ProbedPath } from '../../../../src/query/trace/probe-evidence.ts'
 import type { Row, StoredRow } from '../../../../src/tables/core/table.ts'
-import { PROBE_TEST_TABLES, probeTest } from '../../../../src/validation/reachability/probe-results.ts'
+import { probeTest } from '../../../../src/validation/reachability/probe-results.ts'
 import { agent, FakeReader, HOUR, healthy, NOW, show, stored } from '../../../support/query/fake-reader.ts'
 
 const NUMBERS = [1, 2, 3, 4]
@@ -31,7 +32,7 @@ async function evaluate(
 ) {
   const reader = new FakeReader(agents, { probe, address, lldp })
   const evaluateHost = probeTest.createEvaluator(
-    await NetworkState.load(PROBE_TEST_TABLES, reader, agents, healthy, NOW),
+    await NetworkState.load(PACKET_LOSS_TABLES, reader, agents, healthy, NOW),
   )
   const outcomes = agents.map(({ hostname }) => ({ hostname, ...evaluateHost(hostname) }))
   return {

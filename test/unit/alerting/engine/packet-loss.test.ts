@@ -1,0 +1,89 @@
+import { describe, expect, test } from 'vitest'
+import { FakeFabric } from '../../../support/notifier/fake-fabric.ts'
+import { Scenario } from '../../../support/notifier/scenario.ts'
+import { addProbe, addRetransmissions, LOSSY } from '../../../support/query/measurements.ts'
+
+const LINK = 'leaf03 swp51 to spine01 swp3'
+const LINK_PAGE = new RegExp(`^CRITICAL ${LINK} loses about 5% of the packets toward leaf03`)
+
+const counters = (network) => network.cableBalance('spine01:swp3', 'leaf03:swp51', 'lossy', 5)
+const balanced = (network) => network.cableBalance('spine01:swp3', 'leaf03:swp51', 'normal')
+const tcp = (from) => (network) => addRetransmissions(network, from, 'leaf03')
+const probes =
+  (from, to = 'leaf03', result = LOSSY) =>
+  (network) =>
+    addProbe(network, from, to, result)
+
+async function start() {
+  const scenario = await Scenario.start()
+  scenario.tables = [...scenario.tables, 'cable-balance', 'retransmission']
+  /** Keeps exactly these measurements and faults for some seconds. */
+  const measure = (seconds, signs, faults = []) => {
+    const network = new FakeFabric(faults).toNetwork()
+    for (const addSign of signs) addSign(network)
+    return scenario.report(network).run(seconds)
+  }
+  return { scenario, measure }
+}
+
+describe('a lossy cable', () => {
+  test('pages once two passive signs agree, and resolves only when its counters do', async () => {
+    const { scenario, measure } = await start()
+    expect((await measure(100, [counters])).pages).toEqual([])
+    expect((await measure(100, [tcp('leaf01'), tcp('leaf02')])).pages).toEqual([])
+    expect((await measure(5, [counters, tcp('leaf01')])).pages).toEqual([expect.stringMatching(LINK_PAGE)])
+    await measure(100, [counters])
+    expect((await scenario.failOver().run(100)).open).toHaveLength(1)
+    await measure(100, [counters, tcp('leaf01'), tcp('leaf02'), tcp('leaf04'), probes('spine01')])
+    await measure(15, [])
+    expect(scenario).toMatchObject({ pages: [expect.stringMatching(LINK_PAGE)], open: [] })
+  })
+
+  test('is named if its counters follow the first probes', async () => {
+    const { measure } = await start()
+    await measure(20, [probes('leaf01'), balanced])
+    const { pages } = await measure(100, [probes('leaf01'), counters])
+    expect(pages).toEqual([expect.stringMatching(LINK_PAGE)])
+  })
+
+  test('pages with its candidates if the counters stay normal', async () => {
+    const { measure } = await start()
+    const { pages } = await measure(35, [probes('spine01'), balanced])
+    expect(pages).toEqual([
+      expect.stringContaining(`lose packets on the link ${LINK}, or in leaf03 or spine01`),
+    ])
+  })
+
+  test('pages once without counters, however late its pairs fail', async () => {
+    const { scenario, measure } = await start()
+    const signs = [probes('leaf01'), probes('leaf03', 'leaf02'), probes('leaf04')]
+    await measure(100, signs)
+    for (const sign of [probes('leaf02'), probes('spine01'), counters]) {
+      signs.push(sign)
+      await measure(150, signs)
+    }
+    expect(scenario.pages).toEqual([expect.stringMatching(/^CRITICAL probes of leaf03 lose packets/)])
+    expect(scenario.open).toHaveLength(1)
+  })
+
+  test('explains the session over it', async () => {
+    const { measure } = await start()
+    await measure(60, [counters, tcp('leaf01')])
+    const { pages } = await measure(60, [counters], [{ kind: 'session', node: 'spine01', other: 'leaf03' }])
+    expect(pages).toEqual([expect.stringMatching(LINK_PAGE)])
+  })
+
+  test.each([
+    ['another link that goes down', [], [{ kind: 'cut', node: 'leaf03', other: 'spine02' }]],
+    ['probes across it that get no reply', [probes('leaf01', 'leaf03', { state: 'down' })], []],
+    [
+      'another lossy cable on the same path',
+      [(network) => network.cableBalance('leaf01:swp52', 'spine02:swp1', 'lossy', 1)],
+      [],
+    ],
+  ])('does not hide %s', async (_, signs, faults) => {
+    const { measure } = await start()
+    await measure(200, [counters, tcp('leaf01')])
+    expect((await measure(30, [counters, tcp('leaf01'), ...signs], faults)).pages).toHaveLength(2)
+  })
+})
