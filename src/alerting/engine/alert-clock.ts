@@ -28,6 +28,7 @@ type NumberKey<T> =
  */
 const NUMBER_KINDS: Readonly<Record<NumberKey<AlertCheckpoint>, 'time' | 'duration' | 'other'>> = {
   clearedAt: 'time',
+  removedAt: 'time',
   detectedAt: 'time',
   end: 'time',
   firedAt: 'time',

@@ -24,6 +24,8 @@ export interface NotificationRequest {
   /** The conditions that have not cleared and may be notified. */
   readonly open: readonly AlertCondition[]
   readonly faults: Faults
+  /** True if the faults are the result of planned work, although no silence matches them. */
+  readonly isPlanned: boolean
   /** The highest severity of a condition. */
   readonly fixedSeverity: Severity
   /** Describes how the alert has become worse, other than in severity. */
@@ -69,7 +71,7 @@ export class AlertRouter {
     const isWorse = isEscalation || (sent !== undefined && update !== undefined)
     if (open.length === 0 || (request.isAcknowledged && !isWorse)) return undefined
     const severity = sent && !isEscalation ? sent.severity : alert.severity
-    const silenced = this.isCovered(faults, fixedSeverity)
+    const silenced = request.isPlanned || this.isCovered(faults, fixedSeverity)
     if (silenced && last) return undefined
     const own = faults.filter((views) => silenced || !this.isCovered([views], fixedSeverity)).flat()
     const effects = open.filter((condition) => condition.scope !== 'path' && !this.isSilenced(condition))
@@ -106,13 +108,17 @@ export class AlertRouter {
   }
 
   isSilenced(condition: AlertCondition): boolean {
-    if (this.settings.silences.length === 0) return false
+    if (!this.hasSilences) return false
     if (!this.cachedSilences.has(condition)) this.cachedSilences.set(condition, this.matchSilences(condition))
     return this.cachedSilences.get(condition)!
   }
 
-  isNodeSilenced(hostname: string): boolean {
-    return findSilence(toEvent({ hostname, message: '' }, 'ERROR'), this.settings) !== undefined
+  get hasSilences(): boolean {
+    return this.settings.silences.length > 0
+  }
+
+  isNodeSilenced(hostname: string, severity: Severity = 'ERROR'): boolean {
+    return findSilence(toEvent({ hostname, message: '' }, severity), this.settings) !== undefined
   }
 
   private matchSilences(condition: AlertCondition): boolean {

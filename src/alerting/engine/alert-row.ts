@@ -9,16 +9,20 @@ import {
   OUTAGE_WAIT_MS,
   SKEW_MS,
 } from '../../contracts/alerts/timing.ts'
+import type { Severity } from '../../contracts/events/notifications.ts'
 import { shortenAtClause } from '../../text/format/clauses.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { formatNames } from '../../text/format/names.ts'
 import type { AlertRouter } from './alert-router.ts'
+import type { CutFinder } from './cuts.ts'
 import { splitIntoFaults } from './grouping.ts'
 import { describeLoss } from './headline.ts'
 import { countLostEnds, type Impact, measureExtent } from './impact.ts'
 import { type LagContext, listConfirmed } from './lagging-views.ts'
 import { listConditions } from './listing.ts'
 import { listObjects } from './relations.ts'
+import { areSymptomsOf, type SuspectedChange } from './remote-symptoms.ts'
+import { isAwaitingRemoval } from './removed-nodes.ts'
 import { compareConditions, describeSubject, formatTitle, MAX_FAULT_CHARS } from './titles.ts'
 import { getDiagnosis, getKind, getStartTime, isOpen, type TrackedCondition } from './tracked-condition.ts'
 import { getMaxLagMs } from './watermarks.ts'
@@ -46,11 +50,14 @@ export interface RowContext extends LagContext {
   /** False with `alert-severity fixed`. */
   readonly isSeverityByImpact: boolean
   readonly router: AlertRouter
+  readonly cuts: CutFinder
   hasAgent(hostname: string): boolean
   getLabels?(hostname: string): StoredAlert['labels']
   isSeen?(hostname: string): boolean
   isAcknowledged(id: string): boolean
   findCause(id: string): ProbableCause | undefined
+  /** See `CauseSearch.getSuspect`. */
+  findSuspect?(id: string): SuspectedChange | null | undefined
 }
 
 /** Returns the views of each of the alert's own faults that goes on, or else of those that have ended. */
@@ -61,6 +68,38 @@ export function listOwnFaults(members: readonly TrackedCondition[]) {
   )
   const lasting = faults.filter((views) => views.some(isOpen))
   return (lasting.length > 0 ? lasting : faults).map((views) => views.map(({ condition }) => condition))
+}
+
+/**
+ * Returns the silenced node whose change has caused an alert. The signs of that fade, and a new master has
+ * none, so the answer stands until a search names another node or a further fault joins.
+ */
+function findPlannedNode(
+  { id, plannedOn, firedAt = -Infinity }: StoredAlert,
+  members: readonly TrackedCondition[],
+  { router, cuts, findSuspect }: RowContext,
+  severity?: Severity,
+): string | undefined {
+  const found = findSuspect?.(id)
+  const suspect = found === undefined && plannedOn !== undefined ? { hostname: plannedOn } : found
+  if (!suspect || !router.isNodeSilenced(suspect.hostname, severity)) return undefined
+  const isSettled =
+    suspect.hostname === plannedOn && members.every((one) => !one.isOriginal || one.detectedAt <= firedAt)
+  return isSettled || areSymptomsOf(suspect, listOwnFaults(members), cuts) ? suspect.hostname : undefined
+}
+
+/**
+ * Returns true if an alert is the result of a change on a silenced node. One that a silence has held back
+ * also stays quiet while its node is being removed, which takes the node's labels and so may end the silence.
+ */
+export function isPlannedWork(
+  alert: StoredAlert,
+  members: readonly TrackedCondition[],
+  context: RowContext,
+  severity?: Severity,
+): boolean {
+  if (alert.notification?.silenced && isAwaitingRemoval(members, context.now)) return true
+  return findPlannedNode(alert, members, context, severity) !== undefined
 }
 
 /** Names the fault of an alert, for recognizing its return. */
@@ -102,14 +141,17 @@ export function describeAlert(
   if (current.length === 0)
     return now - (alert.clearedAt ?? now) >= NEW_OUTAGE_PAUSE_MS ? { ...listed, lostNodeCount: 0 } : listed
   const [impact, faults] = [measureExtent(current, graph), listOwnFaults(members)]
-  const { cause: known, labels: fixedLabels, ...rest } = listed
+  const { cause: known, labels: fixedLabels, plannedOn: _plannedOn, ...rest } = listed
+  const plannedOn = findPlannedNode(alert, members, context, impact.fixedSeverity)
   const cause = context.findCause(alert.id) ?? known
   const subject = describeSubject(faults, cause, context.hasAgent)
   const hostname = isNew ? subject.hostname : alert.hostname
   const labels = isNew || !alert.notification ? context.getLabels?.(hostname) : fixedLabels
   // A dead node reports no change, so the best one that `explain` finds is an effect on a neighbor.
   const isPlausible = cause && (faults[0]![0]!.scope !== 'node' || cause.hostname === hostname)
-  const isUnsent = alert.notification?.silenced && !context.router.isCovered(faults, impact.fixedSeverity)
+  const isPlanned = isPlannedWork(alert, members, context, impact.fixedSeverity)
+  const isUnsent =
+    alert.notification?.silenced && !isPlanned && !context.router.isCovered(faults, impact.fixedSeverity)
   const isCorrected =
     !alert.summary.startsWith(subject.title) &&
     members.some(
@@ -139,6 +181,7 @@ export function describeAlert(
     ...(impact.affected.length > 0 && { affected: impact.affected.slice(0, MAX_AFFECTED_NODES) }),
     ...(omittedNodes > 0 && { omittedNodes }),
     ...(isPlausible && { cause }),
+    ...(plannedOn && { plannedOn }),
     ...(labels && { labels }),
     since: members.reduce((since, member) => Math.min(since, getStartTime(member)), alert.since),
   }
@@ -200,6 +243,7 @@ function withNotification(
   const notification = router.findNotification(alert, {
     open,
     faults,
+    isPlanned: isPlannedWork(alert, members, context, fixedSeverity),
     fixedSeverity,
     update: hasSpread ? `now affects ${formatNames(affected, 3)}` : (spread ?? lasting),
     isAcknowledged: isAcknowledged(alert.id),

@@ -9,6 +9,7 @@ import {
   SKEW_MS,
 } from '../../contracts/alerts/timing.ts'
 import { getDetectionTime, type Outage } from '../../contracts/outages/outage.ts'
+import type { SuspectedChange } from './remote-symptoms.ts'
 import { getKind, isOpen, type TrackedCondition } from './tracked-condition.ts'
 import type { TrackerState } from './tracker.ts'
 
@@ -23,6 +24,8 @@ interface CauseFinder {
 
 interface Attempt {
   readonly cause?: ProbableCause | undefined
+  /** Unlike the cause, it may be shared with an alert on that node. Null if the search found no edit. */
+  readonly suspect?: SuspectedChange | null | undefined
   /** True if a later search could find nothing better. */
   readonly isFinal?: boolean | undefined
   /** The age of the alert or outage at its last search. */
@@ -48,6 +51,16 @@ export class CauseSearch {
 
   getCause(kind: 'alert' | 'outage', id: string): ProbableCause | undefined {
     return this.attempts[kind].get(id)?.cause
+  }
+
+  /** Returns undefined until a search has found a change, and null if that change is no edit. */
+  getSuspect(alertId: string): SuspectedChange | null | undefined {
+    return this.attempts.alert.get(alertId)?.suspect
+  }
+
+  /** Returns true while the first search for an alert waits for that of another. */
+  isQueued(alertId: string): boolean {
+    return this.runningId !== undefined && !this.attempts.alert.has(alertId)
   }
 
   isRunning(alertId: string): boolean {
@@ -114,6 +127,9 @@ export class CauseSearch {
     this.runningId = undefined
     if (!found) return
     const { isTentative, isProven, ...cause } = found
+    // A dead node reports no change, so the one that was found is not its cause.
+    const suspect = isDead ? null : toSuspect(found, attempt.suspect)
+    this.attempts.alert.set(id, { ...attempt, suspect })
     const isOnOwnNode = listHosts(own).has(cause.hostname)
     // A change that only may have led to this fault is more likely the cause of one on its own node.
     const rivals = listHosts(
@@ -122,7 +138,7 @@ export class CauseSearch {
     if (!isOnOwnNode && (isDead || (!isProven && rivals.has(cause.hostname)))) return
     const isFinal =
       !isTentative && isOnOwnNode && own.some((one) => ['link-down', 'drop'].includes(getKind(one)))
-    this.attempts.alert.set(id, { ...attempt, cause, isFinal })
+    this.attempts.alert.set(id, { ...attempt, cause, suspect, isFinal })
   }
 
   private async searchOutage(outage: Outage, ageMs: number, now: number): Promise<void> {
@@ -135,6 +151,15 @@ export class CauseSearch {
       this.attempts.outage.set(outage.id, { cause, isFinal: found && !found.isTentative, ageMs })
     this.nextOutageAt = now + PAUSE_PER_WORK * (performance.now() - startedAt)
   }
+}
+
+/** A later search that names the same node takes nothing back. */
+function toSuspect(
+  { hostname, isTentative, isProven }: FoundCause,
+  previous: Attempt['suspect'],
+): SuspectedChange | null {
+  if (previous?.hostname === hostname && !isProven) return previous
+  return isTentative ? null : { hostname, ...(isProven && { isProven }) }
 }
 
 const isExplainable = (member: TrackedCondition): boolean =>

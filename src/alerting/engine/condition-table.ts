@@ -210,7 +210,7 @@ export class ConditionTable {
     else if (member.isAccepted && isWorse(condition, member.condition)) this.members.delete(id)
     else if (hasNewDoubt(member, condition, now)) this.members.delete(id)
     else if (isNew) {
-      const { isHostOff: _, ...returned } = open
+      const { isHostOff: _, removedAt: __, ...returned } = open
       const bounced = getDiagnosis(member.condition).isBounce && { hasBounced: true as const }
       this.members.set(id, { ...returned, ...bounced, condition, detectedAt: now })
     } else if (!isSameCondition(condition, member.condition)) {

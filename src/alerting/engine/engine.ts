@@ -181,7 +181,10 @@ export class AlertEngine {
       isAcknowledged: (id) => acknowledged.has(id),
       findCause: (id) => causes.getCause('alert', id),
       isAccepted: (id) => acknowledged.get(id)?.isAcceptance === true,
-      isSearching: (id) => causes.isRunning(id),
+      findSuspect: (id) => causes.getSuspect(id),
+      // The cause decides whether a silence covers the alert.
+      isSearching: (id) => causes.isRunning(id) || (router.hasSilences && causes.isQueued(id)),
+      removedNodes: events.takeRemovedHosts(),
     })
     const state = tracker.getState()
     causes.stepOutages(saved.record.outages, state.alerts, now)

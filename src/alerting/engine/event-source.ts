@@ -2,8 +2,8 @@ import type { AlertCondition, ConditionSource } from '../../contracts/alerts/con
 import { BOUNCE_MS } from '../../contracts/alerts/resolution-wait.ts'
 import { AFTERMATH_MS, CONVERGENCE_MS, STABLE_MS, STEP_MS } from '../../contracts/alerts/timing.ts'
 import { changeToEvent, type LoggedChange, parseLoggedRow } from '../../contracts/events/events.ts'
-import { SERVER_WRITTEN_TABLES } from '../../contracts/events/system-events.ts'
-import { getEntryTime } from '../../contracts/protocol/batch.ts'
+import { FORMER_NAME_KEY, SERVER_WRITTEN_TABLES } from '../../contracts/events/system-events.ts'
+import { type ChangeLogEntry, getEntryTime } from '../../contracts/protocol/batch.ts'
 import { type KnownNeighbor, NeighborMemory } from '../../network/cabling/neighbor-memory.ts'
 import { extractChanges } from '../../notifier/dispatch/event-extraction.ts'
 import { LogReader } from '../../store/read/log-reader.ts'
@@ -47,6 +47,7 @@ export class EventSource implements Pick<ConditionSource, 'name' | 'listActive' 
   private readonly changedRows = new Set<string>()
   private readonly unlocated = new Set<string>()
   private readonly bounces = new Map<string, AlertCondition>()
+  private removedHosts = new Set<string>()
   private verifiedAt = Number.NEGATIVE_INFINITY
 
   constructor(cursor: string, stored: readonly AlertCondition[]) {
@@ -72,6 +73,15 @@ export class EventSource implements Pick<ConditionSource, 'name' | 'listActive' 
     return this.hosts.has(hostname)
   }
 
+  /** Returns the hosts that were decommissioned since the last call. */
+  takeRemovedHosts(): ReadonlySet<string> {
+    // The rest of the log may show that it was a rename.
+    if (this.hasMore) return new Set()
+    const hosts = this.removedHosts
+    this.removedHosts = new Set()
+    return hosts
+  }
+
   /** Ends a condition about a removed object, which may be gone for good. */
   dismissRemoval({ key }: AlertCondition): void {
     if (this.active.get(key)?.evidence?.isRemoval) this.delete(key)
@@ -82,7 +92,9 @@ export class EventSource implements Pick<ConditionSource, 'name' | 'listActive' 
     for (let isLastPage = false; !isLastPage && performance.now() - started < STEP_MS; ) {
       const page = await this.reader.read(store.log, this.cursor)
       for (const entry of page.entries) {
-        for (const { change } of extractChanges(entry)) this.apply(change, getEntryTime(entry))
+        const changes = extractChanges(entry).map(({ change }) => change)
+        for (const change of changes) this.apply(change, getEntryTime(entry))
+        this.followRemovals(entry, changes)
         this.cursor = entry.id
       }
       isLastPage = page.isLastPage
@@ -101,6 +113,15 @@ export class EventSource implements Pick<ConditionSource, 'name' | 'listActive' 
     if (!isVerifyDue) return
     this.verifiedAt = started
     this.lostNeighbors.retain((hostname) => this.hosts.has(hostname))
+  }
+
+  /** A rename is logged as the removal of the old name, followed by a row that has that name. */
+  private followRemovals({ host, seq, text }: ChangeLogEntry, changes: readonly LoggedChange[]): void {
+    if (seq !== 0) this.removedHosts.delete(host)
+    else if (text.startsWith('X\t')) this.removedHosts.add(host)
+    else
+      for (const { key, after } of changes)
+        if (key === FORMER_NAME_KEY) this.removedHosts.delete(String(parseLoggedRow(after)?.name))
   }
 
   private apply(change: LoggedChange, time: number): void {

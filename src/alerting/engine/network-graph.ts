@@ -25,6 +25,7 @@ export class NetworkGraph {
   readonly transitRouters: ReadonlySet<string>
   private readonly hostPorts: ReadonlySet<string>
   private readonly ports = new Map<string, Map<string, LinkEnd>>()
+  private readonly dependents = new Map<string, ReadonlySet<string>>()
 
   constructor(wiring: Wiring) {
     this.wiring = wiring
@@ -79,6 +80,19 @@ export class NetworkGraph {
       if (component.size > largest.size) largest = component
     }
     return largest
+  }
+
+  /** Returns a node, the end hosts that are attached to it, and those that reach the rest only through it. */
+  findDependents(hostname: string): ReadonlySet<string> {
+    if (!this.dependents.has(hostname)) {
+      const connected = collectNodes(hostname, (node) => this.listNeighbors(node))
+      const main = this.findMainComponent(new Set([hostname]))
+      const hasRest = !connected.isDisjointFrom(main)
+      const isDependent = (node: string) =>
+        (hasRest && !main.has(node)) || this.listAttachments(node).includes(hostname)
+      this.dependents.set(hostname, new Set(connected.values().filter(isDependent)))
+    }
+    return this.dependents.get(hostname)!
   }
 
   /** Adds the far end of a condition's port, if its source did not know it. */

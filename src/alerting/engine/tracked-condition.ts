@@ -26,6 +26,8 @@ export interface TrackedCondition {
   readonly isHostOff?: true
   /** Set for a link that is down again while routing still converges on its last bounce. */
   readonly hasBounced?: true
+  /** When the node that it is about was decommissioned. */
+  readonly removedAt?: number
   /** The failed objects of older alerts that had lost all its paths when it began. */
   readonly repeats?: readonly string[]
   /** Set if an operator has accepted it. It outlives its alert, and raises no other until it has cleared. */

@@ -13,9 +13,8 @@ import {
   STABLE_MS,
 } from '../../contracts/alerts/timing.ts'
 import { addReturn, FaultMemory, markFlapping, type PastFault } from '../../notifier/dispatch/flap-damping.ts'
-import { describeAlert, identifyFault, listOwnFaults, type RowContext } from './alert-row.ts'
+import { describeAlert, identifyFault, isPlannedWork, listOwnFaults, type RowContext } from './alert-row.ts'
 import { ConditionTable, type PolledSource } from './condition-table.ts'
-import type { CutFinder } from './cuts.ts'
 import { isSeenByNeighbors } from './dead-nodes.ts'
 import { CauseGrouper, splitIntoFaults } from './grouping.ts'
 import { findUserLoss } from './impact.ts'
@@ -23,6 +22,7 @@ import { findLastTopologyChange } from './lagging-views.ts'
 import { listConditions } from './listing.ts'
 import { findWait, recordWait } from './page-waits.ts'
 import { listObjects } from './relations.ts'
+import { hasOnlyRemains, isAwaitingRemoval, listAboutNodes } from './removed-nodes.ts'
 import { findEarlierFaults } from './repeated-losses.ts'
 import { getDiagnosis, getDueTime, getKind, isOpen, type TrackedCondition } from './tracked-condition.ts'
 
@@ -42,13 +42,17 @@ export interface TrackerState {
 }
 
 /** Everything that a step depends on, other than the conditions. */
-export interface TrackerContext extends RowContext {
+export interface StepInputs extends Omit<RowContext, 'cuts'> {
   isAccepted(id: string): boolean
   /** Returns true if the alert's probable cause is about to be known. */
   isSearching(id: string): boolean
+  /** The nodes that were decommissioned since the last step. */
+  readonly removedNodes?: ReadonlySet<string>
   /** The setting `flap-hold`. */
   readonly flapHoldMs?: number
 }
+
+type TrackerContext = StepInputs & RowContext
 
 /**
  * The state machine of the alerts. Conditions that no firing alert explains are grouped again in every step,
@@ -95,25 +99,29 @@ export class AlertTracker {
     }
   }
 
-  step(sources: readonly PolledSource[], given: TrackerContext): void {
-    const context = {
-      ...given,
-      isSeen: (node: string) => isSeenByNeighbors(node, this.conditions.list(), given),
-    }
-    const { now, router } = context
+  step(sources: readonly PolledSource[], inputs: StepInputs): void {
+    const { now, router, removedNodes } = inputs
     this.followClockStep(now)
+    if (removedNodes?.size)
+      for (const member of listAboutNodes(this.conditions.list(), removedNodes))
+        this.conditions.put({ ...member, removedAt: now })
     const paged = this.conditions.list().filter((member) => isOpen(member) && !this.isQuiet(member.alertId))
     const cuts = this.conditions.update(sources, {
-      ...context,
+      ...inputs,
       isPlaced: (member) => this.isPlaced(member),
       isNodeSilenced: (hostname) => router.isNodeSilenced(hostname),
       isQuiet: (member) =>
         router.isSilenced(member.condition) || (this.isPlaced(member) && this.isQuiet(member.alertId)),
     })
+    const context = {
+      ...inputs,
+      cuts,
+      isSeen: (node: string) => isSeenByNeighbors(node, this.conditions.list(), inputs),
+    }
     this.markRepeats(paged, context)
     this.changedAt = Math.min(now, Math.max(this.changedAt, findLastTopologyChange(this.conditions.list())))
     this.expireAcceptances(context)
-    this.regroup(cuts, context)
+    this.regroup(context)
     const members = Map.groupBy(this.conditions.list(), ({ alertId }) => alertId)
     for (const alert of this.alerts.values()) {
       if (alert.state === 'pending') this.advancePending(alert, members.get(alert.id) ?? [], context)
@@ -170,12 +178,12 @@ export class AlertTracker {
     }
   }
 
-  private regroup(cuts: CutFinder, context: TrackerContext): void {
-    const { now, router } = context
+  private regroup(context: TrackerContext): void {
+    const { now } = context
     const firing = this.conditions.list().filter(({ alertId }) => this.isFiring(alertId))
     const byAlert = [...Map.groupBy(firing, ({ alertId }) => alertId)]
     const covered = new Set(
-      byAlert.flatMap(([id, members]) => (router.isCovered(listOwnFaults(members)) ? id : [])),
+      byAlert.flatMap(([id, members]) => (this.isCovered(this.alerts.get(id)!, members, context) ? id : [])),
     )
     // What is still broken at the end of a silence pages under its own name, not that of a fault that is
     // over.
@@ -188,7 +196,7 @@ export class AlertTracker {
     if (loose.length + orphans.length === 0) return
     const explaining = placed.filter((member) => isOpen(member) || !isUnsilenced(member.alertId))
     const isQuiet = (id: string) => !this.isFiring(id) || covered.has(id)
-    const grouper = new CauseGrouper(explaining, { ...context, cuts, isQuiet })
+    const grouper = new CauseGrouper(explaining, { ...context, isQuiet })
     const adopted = orphans.flatMap((member) => grouper.adopt(member) ?? [])
     const { joined, groups } = grouper.group(loose)
     for (const member of [...adopted, ...joined])
@@ -216,10 +224,11 @@ export class AlertTracker {
     )
     const recent: TrackedCondition[] = []
     for (const member of members.filter((one) => isOpen(one) && !one.isOriginal)) {
-      const { condition, causes = [...endByObject.keys()] } = member
+      const { condition, causes = [...endByObject.keys()], removedAt } = member
       const endedAt = Math.max(0, ...causes.map((name) => endByObject.get(name) ?? 0))
       const isOverdue = now - endedAt >= waitMs || (isRepaired && getDiagnosis(condition).isUnanswered)
-      if (isOverdue) this.conditions.put({ condition, alertId: '', detectedAt: now })
+      if (isOverdue)
+        this.conditions.put({ condition, alertId: '', detectedAt: now, ...(removedAt && { removedAt }) })
       else if (endedAt !== Infinity) recent.push(member)
     }
     return recent
@@ -251,13 +260,18 @@ export class AlertTracker {
 
   private advancePending(alert: StoredAlert, members: readonly TrackedCondition[], context: TrackerContext) {
     if (members.length === 0) return void this.alerts.delete(alert.id)
-    const { now, router, graph } = context
+    const { now, graph } = context
+    if (hasOnlyRemains(members, now)) {
+      for (const member of members) this.conditions.put({ ...member, isAccepted: true })
+      return void this.alerts.delete(alert.id)
+    }
     // Of the effects of a bounce, only lost traffic pages before routing has had its time to converge.
     const isConverging = members.some((member) => member.isOriginal && (member.hasBounced || !isOpen(member)))
     const due = members.filter(
       (member) =>
         isOpen(member) &&
         this.isDue(member, now) &&
+        !isAwaitingRemoval([member], now) &&
         (!isConverging || member.isOriginal || findUserLoss(member, graph)),
     )
     const floodMs = this.alerts.size > MAX_OPEN_ALERTS ? 2 * OUTAGE_WAIT_MS : 0
@@ -273,7 +287,7 @@ export class AlertTracker {
     for (const member of byReadiness.get(false) ?? []) this.conditions.put({ ...member, alertId: '' })
     const own = byReadiness.get(true)!
     // Planned work is no flapping.
-    const recurrence = router.isCovered(listOwnFaults(own))
+    const recurrence = this.isCovered(alert, own, context)
       ? undefined
       : this.pastFaults.recall(identifyFault(own, context.findCause(alert.id)), now)
     const fired: StoredAlert = { ...alert, state: 'firing', firedAt: now, ...(recurrence && { recurrence }) }
@@ -296,7 +310,8 @@ export class AlertTracker {
     const isOver =
       members.every(({ clearedAt = now }) => now - clearedAt >= STABLE_MS) &&
       now - alert.clearedAt! >= getResolveWaitMs(alert.recurrence)
-    if (isOver || context.isAccepted(alert.id)) return this.resolve(alert, members, context)
+    const isAccepted = context.isAccepted(alert.id) || hasOnlyRemains(members, now)
+    if (isOver || isAccepted) return this.resolve(alert, members, isAccepted, context)
     const clearedEffects = members.filter((member) => !isOpen(member) && !member.isOriginal)
     for (const member of clearedEffects.slice(0, -MAX_CLEARED_EFFECTS)) this.conditions.delete(member)
     // One of several faults that has ended must page if it returns while the others go on.
@@ -315,9 +330,13 @@ export class AlertTracker {
     this.alerts.set(alert.id, updated)
   }
 
-  private resolve(alert: StoredAlert, members: readonly TrackedCondition[], context: TrackerContext): void {
+  private resolve(
+    alert: StoredAlert,
+    members: readonly TrackedCondition[],
+    isAccepted: boolean,
+    context: TrackerContext,
+  ): void {
     const { id, recurrence, clearedAt } = alert
-    const isAccepted = context.isAccepted(id)
     for (const member of members) {
       if (isOpen(member)) this.conditions.put({ ...member, isAccepted: true })
       else this.conditions.delete(member)
@@ -353,6 +372,14 @@ export class AlertTracker {
     if (getDueTime(member) > now) return false
     if (this.conditions.isActive(member)) return true
     return !member.condition.forMs && now - this.loadedAt >= REFRESH_MS
+  }
+
+  private isCovered(
+    alert: StoredAlert,
+    members: readonly TrackedCondition[],
+    context: TrackerContext,
+  ): boolean {
+    return context.router.isCovered(listOwnFaults(members)) || isPlannedWork(alert, members, context)
   }
 
   private isFiring(id: string): boolean {

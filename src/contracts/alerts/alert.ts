@@ -87,6 +87,8 @@ export interface StoredAlert {
   /** The number of further ones. */
   readonly omittedNodes?: number
   readonly cause?: ProbableCause
+  /** The silenced node whose change has caused it, and whose silence therefore covers it. */
+  readonly plannedOn?: string
   readonly since: number
   readonly firedAt?: number
   /** Why it was pending. Each wait lasts until the next one, or until it fires. */

@@ -88,7 +88,7 @@ export const LIMIT_REACHED_KEY = 'limit reached'
 export const LOST_CHANGES_KEY = 'lost changes'
 
 /** The key of the row that store/lua/rename.lua writes. */
-const FORMER_NAME_KEY = 'former name'
+export const FORMER_NAME_KEY = 'former name'
 
 /**
  * Returns the event for a change in the `agent` table.

@@ -179,7 +179,7 @@ export const progressSteps = defineCatalog({
   'hosts-heard': defineMessage(
     hosts,
     (f) =>
-      `${formatHosts(f)} ${inflect(f, 'is still reporting and cannot', 'are still reporting and cannot')} be decommissioned. Stop the agent (netq config stop agent), then wait until netq show agents lists it as Rotten.`,
+      `${formatHosts(f)} ${inflect(f, 'is still reporting and cannot', 'are still reporting and cannot')} be decommissioned. To avoid a page, first run netq silence <hostname> for 1h. Power the node off or stop its agent (netq config stop agent), then wait until netq show agents lists it as Rotten.`,
   ),
   'hosts-polled': defineMessage(
     hosts,

@@ -58,7 +58,7 @@ test.each(['ts01', 'ts02'])(
     const done = await cluster.netq(on, 'decommission', 'vm*', 'yes')
     expect(done).toMatchObject({
       status: 1,
-      out: 'vm3 is still reporting and cannot be decommissioned. Stop the agent (netq config stop agent), then wait until netq show agents lists it as Rotten.\nDecommissioned vm1 and vm2.\n',
+      out: 'vm3 is still reporting and cannot be decommissioned. To avoid a page, first run netq silence <hostname> for 1h. Power the node off or stop its agent (netq config stop agent), then wait until netq show agents lists it as Rotten.\nDecommissioned vm1 and vm2.\n',
     })
     await waitForHosts('vm3')
     for (const name of ['ts01', 'ts03']) {
@@ -72,7 +72,7 @@ test('reports a live or unknown host, and changes nothing', async () => {
   await hosts(['leaf01'], 0)
   expect(await cluster.netq('ts01', 'decommission', 'leaf01', 'yes')).toMatchObject({
     status: 1,
-    out: 'leaf01 is still reporting and cannot be decommissioned. Stop the agent (netq config stop agent), then wait until netq show agents lists it as Rotten.\n',
+    out: 'leaf01 is still reporting and cannot be decommissioned. To avoid a page, first run netq silence <hostname> for 1h. Power the node off or stop its agent (netq config stop agent), then wait until netq show agents lists it as Rotten.\n',
   })
   expect(await cluster.netq('ts01', 'decommission', 'leaf99', 'yes')).toMatchObject({
     status: 1,

@@ -42,6 +42,8 @@ export class AlertPipeline {
   /** Checks to run beside the usual ones, from the next `failOver` on. */
   furtherChecks = []
   private readonly infoByAgent = new Map<string, object>()
+  /** What the search for a cause finds, for every alert. */
+  suspect: { hostname: string; isProven?: true } | null | undefined
   /** The intent. */
   rules = []
   /** The polled devices, each with the time until its links and sessions are read. Its tables take longer. */
@@ -106,6 +108,24 @@ export class AlertPipeline {
         this.inFlight.set(`${host} ${table}`, { at, send: () => this.push(next, host, table) })
       }
     }
+    return this
+  }
+
+  /** As `netq decommission`, or as a rename if the host gets a new name. */
+  decommission(host: string, newName?: string): this {
+    this.network.agents.delete(host)
+    for (const table of this.tables) this.network.drop(table, ({ hostname }) => hostname === host)
+    const entries = [{ host, text: 'X\tdecommissioned' }]
+    if (newName) entries.push({ host: newName, text: `P\tagent\tformer name\t{"name":"${host}"}` })
+    for (const entry of entries)
+      this.log.push({
+        ...entry,
+        id: `${this.now}-${this.log.length + 1}`,
+        seq: 0,
+        changed: this.now,
+        before: [],
+      })
+    this.isChanged = true
     return this
   }
 
@@ -273,7 +293,9 @@ export class AlertPipeline {
       isAcknowledged: (id) => this.accepted.has(id),
       isAccepted: (id) => this.accepted.has(id),
       findCause: () => undefined,
+      findSuspect: () => this.suspect,
       isSearching: () => false,
+      removedNodes: this.eventSource.takeRemovedHosts(),
     }
     this.tracker.step(
       [this.eventSource, Object.assign(checks, { name: 'check' }), toBriefSource(losses)],

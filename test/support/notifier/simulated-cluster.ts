@@ -50,6 +50,12 @@ export async function simulateCluster(network) {
       await server.receive(toReports(next, store))
       await server.wait(1000 * seconds)
     },
+    /** Keeps exactly these nodes silenced. */
+    silence(...hostnames) {
+      const settings = server.engine.deps.getSettings()
+      const silences = hostnames.map((hostname) => ({ name: hostname, rule: { hostname }, until: Infinity }))
+      server.engine.deps.getSettings = () => ({ ...settings, silences })
+    },
     /** As `netq accept alert`. */
     async accept(id) {
       const { body } = await executeBaselineEdit(
