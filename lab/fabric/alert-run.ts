@@ -130,6 +130,11 @@ export class AlertRunner {
     for (const { id } of alerts.filter(isChosen)) await expectSuccess(this.netq('accept', 'alert', id))
   }
 
+  async decommission(hostname: string): Promise<void> {
+    await this.waitUntilRotten(hostname)
+    await expectSuccess(this.netq('decommission', hostname, 'yes'))
+  }
+
   /** Returns the notifications since the last call, except those about a master that the run has killed. */
   takeUnjudged() {
     const unjudged = this.listUnjudged()

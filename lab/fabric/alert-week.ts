@@ -13,6 +13,8 @@ export interface PlannedWork extends NodeScripts {
   readonly window?: string
   /** The result stays, so the operator accepts it before the window ends. */
   readonly isPermanent?: true
+  /** The node of the window is gone for good, so the operator decommissions it before the window ends. */
+  readonly isRetirement?: true
   /** The outage that happens meanwhile, in the week with faults. */
   readonly fault: string
 }
@@ -21,6 +23,7 @@ export interface PlannedWork extends NodeScripts {
 const OBSERVATION_MS = 18_000
 
 const configureBgp = (line: string) => runVtysh(['router bgp', line])
+const runFrr = (verb: string) => `/usr/lib/frr/frrinit.sh ${verb} >/dev/null 2>&1`
 const onServerPorts = (script: string) => script.replace('swp*', 'eth[12]')
 const rename = (name: string) => `hostname ${name} && lldpcli update`
 
@@ -41,6 +44,20 @@ export const WEEK: readonly PlannedWork[] = [
     heal: configureBgp('no bgp graceful-shutdown'),
     window: 'spine01',
     fault: 'port-disabled',
+  },
+  {
+    name: 'drain and reboot a spine',
+    nodes: ['spine01'],
+    begin: `${configureBgp('bgp graceful-shutdown')} && sleep 3 && ${deadSwitch.begin} && ${runFrr('stop')}`,
+    heal: `${runFrr('start')}; ${deadSwitch.heal}`,
+    window: 'spine01',
+    fault: 'port-disabled',
+  },
+  {
+    ...outages.find(({ name }) => name === 'vnis-not-advertised')!,
+    name: 'stop announcing the VNIs of a leaf, which the other leaves notice',
+    window: 'leaf03',
+    fault: 'external-address-gone',
   },
   {
     name: 'remove a BGP neighbor',
@@ -66,7 +83,7 @@ export const WEEK: readonly PlannedWork[] = [
     begin: onServerPorts(deadSwitch.begin),
     heal: `${onServerPorts(deadSwitch.heal)}; ip route replace default via 172.16.20.1`,
     window: 'server02',
-    isPermanent: true,
+    isRetirement: true,
     fault: 'server-port-down',
   },
   {
@@ -86,7 +103,7 @@ export const WEEK: readonly PlannedWork[] = [
 
 /** Returns true if only the day's fault has paged, once and under its own node, and no alert stays open. */
 export async function runDay(runner: AlertRunner, work: PlannedWork, hasFault: boolean): Promise<boolean> {
-  const { name, window, isPermanent } = work
+  const { name, window, isPermanent, isRetirement } = work
   const fault = hasFault ? outages.find((outage) => outage.name === work.fault) : undefined
   const startedAt = performance.now()
   const problems: string[] = []
@@ -103,8 +120,10 @@ export async function runDay(runner: AlertRunner, work: PlannedWork, hasFault: b
     await attempt(runner.apply(fault, 'heal'))
   }
   await observed
-  if (isPermanent) {
-    await attempt(runner.acceptAlerts(({ silenced }) => silenced))
+  if (isPermanent || isRetirement) {
+    await attempt(
+      isRetirement ? runner.decommission(window!) : runner.acceptAlerts(({ silenced }) => silenced),
+    )
     await attempt(runner.waitUntilQuiet())
     await closeWindow()
     await delay(OBSERVATION_MS)
