@@ -23,8 +23,8 @@ const NOISE_DECAY = 0.97
 /** Two ends agree if they differ by no more than this share. */
 const BALANCE_SHARE = 0.002
 const MIN_BALANCE_INTERVALS = 3
-/** Enough to show that two ports count the same packets, and to call the direction normal. */
-const MIN_PACKETS = { matched: 10, normal: 30 }
+/** Enough to show that two ports belong together, and for `normal` in the whole or the recent history. */
+const MIN_PACKETS = { matched: 10, normal: 30, recent: 2000 }
 /** The headers of a tunneled TCP segment, which is all that coalescing removes. */
 const MAX_HEADER_BYTES = 160
 /** Offloads come and go with the traffic. This many intervals, 15 minutes, keep that out of the log. */
@@ -95,26 +95,28 @@ export class DirectionEstimator {
       return
     }
     this.holdIntervals--
-    const isBalanced = this.learnBalance()
+    const agrees = this.learnBalance()
     const length = this.findLastingLoss()
     const reason = length ? this.findDoubt(length, reverse) : this.hasLastingSurplus() && REASONS.surplus
     if (reason) this.becomeIncomparable(reason)
     else if (length) this.becomeLossy(this.history.sum(length))
-    else if (isBalanced && this.holdIntervals <= 0) this.verdict = NORMAL
+    else if (agrees && this.holdIntervals <= 0) this.verdict = NORMAL
   }
 
-  /** Returns true if the whole history balances, and has enough packets to call that normal. */
+  /** Returns true if the two ends agree on enough packets to call the direction normal. */
   private learnBalance(): boolean {
     if (this.history.length < MIN_BALANCE_INTERVALS) return false
-    const isMatch = ({ sent, missing }: Interval) =>
-      sent >= MIN_PACKETS.matched && Math.abs(missing) <= BALANCE_SHARE * sent
     const all = this.history.sum(this.history.length)
-    this.hasMatched ||= isMatch(all) || isMatch(this.history.sum(MIN_BALANCE_INTERVALS))
-    if (!isMatch(all)) return false
+    // One bad reading at the start of the history must not hold a busy link back for minutes.
+    const recent = this.history.sum(MIN_BALANCE_INTERVALS)
+    this.hasMatched ||= [all, recent].some((window) => isBalanced(window, MIN_PACKETS.matched))
+    const window = isBalanced(all, MIN_PACKETS.normal) ? all : recent
+    if (window === recent && !isBalanced(recent, MIN_PACKETS.recent)) return false
+    const { sent, sentBytes, missing, missingBytes } = window
     // Drivers differ by whole bytes, and the skew of a few packets must not pass for that.
-    if (Math.abs(all.missing) * (all.sentBytes / all.sent) < all.sent / 4)
-      this.overheadBytes = Math.round(all.missingBytes / all.sent)
-    return all.sent >= MIN_PACKETS.normal
+    if (Math.abs(missing) * (sentBytes / sent) < sent / 4)
+      this.overheadBytes = Math.round(missingBytes / sent)
+    return true
   }
 
   /** Returns the length of the shortest window in which packets kept getting lost. */
@@ -208,6 +210,9 @@ export class DirectionEstimator {
     if (isOff && whole.lost >= STEP_CHANGE.minLost) this.becomeLossy(whole)
   }
 }
+
+const isBalanced = ({ sent, missing }: Interval, minPackets: number): boolean =>
+  sent >= minPackets && Math.abs(missing) <= BALANCE_SHARE * sent
 
 /** Returns the nearest step on a logarithmic scale. Only a nearly total loss is 100 %. */
 function toLossStep(percent: number): number {

@@ -1,4 +1,4 @@
-/** What one direction of a cable carried between two ticks. The sum of several intervals has the same form. */
+/** What one direction of a cable carried between two ticks. A sum of intervals has the same form. */
 export interface Interval {
   readonly sent: number
   readonly sentBytes: number

@@ -230,7 +230,7 @@ export class IngestSession {
         }
   }
 
-  /** Returns the master's time in ms since the epoch, or undefined. The next call reports a lost connection. */
+  /** In ms since the epoch, or undefined on an error. The next call reports a lost connection. */
   async readTime(): Promise<number | undefined> {
     const reply: unknown = await this.redis.time().catch(() => undefined)
     const time = Array.isArray(reply) ? 1000 * Number(reply[0]) + Math.floor(reply[1] / 1000) : Number.NaN

@@ -4,7 +4,7 @@ import type { Row, StoredRow, Table } from '../core/table.ts'
  * `learning`: too few packets have been compared. `incomparable`: the two ends do not count the same packets.
  * Neither says that the cable is good.
  */
-export const CABLE_BALANCE_STATES = ['learning', 'normal', 'lossy', 'incomparable'] as const
+const CABLE_BALANCE_STATES = ['learning', 'normal', 'lossy', 'incomparable'] as const
 export type CableBalanceState = (typeof CABLE_BALANCE_STATES)[number]
 
 interface CableEnd {

@@ -67,6 +67,10 @@ describe('a healthy cable is never lossy', () => {
   })
 })
 
+test('a busy cable becomes normal soon after a bad first reading', () => {
+  expect(new SimulatedCable().run(5, { ...BUSY, loss: 0.4 }).runUntil('normal', BUSY)).toBeLessThanOrEqual(30)
+})
+
 describe('two ends are incomparable', () => {
   test.each<[string, Partial<Traffic>, RegExp]>([
     ['coalescing', { offload: 0.2 }, /merges packets/],
