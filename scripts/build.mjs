@@ -331,6 +331,7 @@ const LAB_PROGRAMS = {
   'lab/attack/main.ts': 'attack',
   'lab/attack/attacker-main.ts': 'attacker',
   'lab/fabric/main.ts': 'fabric',
+  'lab/fabric/gray/load-main.ts': 'fabric-load',
   'lab/util/browser.ts': 'lab-browser',
   'lab/designs/main.ts': 'designs',
   'lab/random/main.ts': 'random',

@@ -3,7 +3,7 @@ global:
   scrape_interval: 5s
   scrape_timeout: 4s
   evaluation_interval: 5s
-rule_files: [rules.yml]
+rule_files: ["*rules.yml"]
 alerting:
   alertmanagers:
     - static_configs: [{ targets: ["127.0.0.1:9093"] }]

@@ -13,6 +13,7 @@ import { Random } from '../../lab/faults/random.ts'
 import { ChangeChooser } from '../../lab/random/changes/chooser.ts'
 import type { Bench, BenchOptions, BenchReport } from '../report.ts'
 import { withWatchedFabric } from '../watched-fabric.ts'
+import { compareOnGrayFaults } from './gray.ts'
 import { findPingMesh, listEndpoints } from './ping-mesh.ts'
 import { type Page, PrometheusStack } from './stack.ts'
 import {
@@ -31,9 +32,12 @@ const OUTAGES: readonly Fault[] = [...outages, deadSwitch]
 
 export const sideBySide: Bench = {
   usage: `  side-by-side [churn] [outages] [random] [<outage>...] [probes] [seed=N] [changes] [--minutes N]
-                               netq beside Prometheus, Alertmanager and three exporters, on one fabric (root)`,
+                               netq beside Prometheus, Alertmanager and three exporters, on one fabric (root)
+  side-by-side [gray=N] [gray-quiet=M] [probes] [seed=N] [<option>=<value>...]
+                               the same for the cable faults of lab fabric --gray, with its options (root)`,
   async run(options, report) {
     const { parts, trials = 20, minutes = 5 } = options
+    if (parts.some((part) => part.startsWith('gray'))) return compareOnGrayFaults(parts, report)
     const named = OUTAGES.filter(({ name }) => parts.includes(name))
     const has = (part: string) =>
       parts.includes(part) || (named.length === 0 && !PARTS.some((one) => parts.includes(one)))

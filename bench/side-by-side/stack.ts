@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { cpSync, readFileSync, writeFileSync } from 'node:fs'
+import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo, Server } from 'node:net'
 import { join } from 'node:path'
@@ -17,6 +17,8 @@ import type { PingPair } from './ping-mesh.ts'
 /** This file is bundled into dist. */
 const CONFIGURATION = join(import.meta.dirname, '../bench/side-by-side')
 const PORTS = { node: 9100, ping: 9115, frr: 9342, webhook: 9095 } as const
+/** All nodes share this machine's hardware, so only what netq's agent also reads is collected. */
+const NODE_COLLECTORS = ['cpu', 'meminfo', 'filesystem', 'netclass', 'netdev']
 
 /** A notification with something new in it. */
 export interface Page {
@@ -30,6 +32,7 @@ export class PrometheusStack {
   readonly pages: Page[] = []
   readonly servers: ChildProcess[] = []
   firing: readonly string[] = []
+  private readonly hasLossRules: boolean
   private listener: Server | undefined
   private readonly webhook = createServer(async (request, response) => {
     const { alerts } = (await json(request)) as { alerts: (AlertmanagerAlert & { status: string })[] }
@@ -46,6 +49,11 @@ export class PrometheusStack {
     response.end()
   })
 
+  /** Only the cable faults use loss-rules.yml, whose alerts take a minute to resolve. */
+  constructor({ hasLossRules = false } = {}) {
+    this.hasLossRules = hasLossRules
+  }
+
   async start(
     fabric: FabricNetwork,
     network: LabNetwork,
@@ -53,6 +61,7 @@ export class PrometheusStack {
     folder: string,
   ): Promise<void> {
     cpSync(CONFIGURATION, folder, { recursive: true })
+    if (!this.hasLossRules) rmSync(join(folder, 'loss-rules.yml'))
     const { nodes } = fabric.topology
     const toTarget = (job: keyof typeof PORTS, node: Node, labels = {}) => ({
       targets: [`${managementAddress(node)}:${PORTS[job]}`],
@@ -69,7 +78,7 @@ export class PrometheusStack {
     }
     for (const [job, list] of Object.entries(targets))
       writeFileSync(join(folder, `${job}.json`), JSON.stringify(list))
-    await startExporters(fabric)
+    await startExporters(fabric, [...NODE_COLLECTORS, ...(this.hasLossRules ? ['netstat'] : [])])
     await once(this.webhook.listen(0, '127.0.0.1'), 'listening')
     const inside = network.inside(AGENTS_ADDRESS)
     this.listener = await publishInLab(
@@ -98,7 +107,7 @@ export class PrometheusStack {
   }
 }
 
-async function startExporters(fabric: FabricNetwork): Promise<void> {
+async function startExporters(fabric: FabricNetwork, collectors: readonly string[]): Promise<void> {
   const programs = unpackPackages(
     'prometheus-node-exporter',
     'prometheus-frr-exporter',
@@ -111,8 +120,7 @@ async function startExporters(fabric: FabricNetwork): Promise<void> {
   } of fabric.configured) {
     const ospf = frr?.daemons.includes('ospfd') ? '' : '--no-collector.ospf'
     const commands = [
-      // All nodes share this machine's hardware, so only what netq's agent also reads is collected.
-      `node-exporter --collector.disable-defaults ${['cpu', 'meminfo', 'filesystem', 'netclass', 'netdev'].map((name) => `--collector.${name}`).join(' ')}`,
+      `node-exporter --collector.disable-defaults ${collectors.map((name) => `--collector.${name}`).join(' ')}`,
       'blackbox-exporter --config.file=/etc/lab/blackbox.yml',
       ...(frr ? [`frr-exporter --collector.bgp6 --collector.bgpl2vpn --no-collector.bfd ${ospf}`] : []),
     ]

@@ -22,13 +22,21 @@ export interface ReceivedNotification {
   readonly type: string
   readonly isResolution: boolean
   readonly text: string
+  /** Set in the webhook's notifications of an alert. */
+  readonly alert?: WebhookAlert | undefined
   /** The time of arrival, by `performance.now()`. */
   readonly receivedAt: number
+}
+
+interface WebhookAlert {
+  readonly cause?: string
+  readonly conditions: readonly string[]
 }
 
 interface WebhookBody {
   readonly events: readonly (Record<'id' | 'subject' | 'type' | 'severity' | 'message', string> & {
     readonly recovers: boolean
+    readonly alert?: WebhookAlert
   })[]
 }
 
@@ -82,13 +90,14 @@ export class AlertReceivers {
 type ParsedNotification = Omit<ReceivedNotification, 'receivedAt'>
 
 const parseWebhookBody = ({ events }: WebhookBody): ParsedNotification[] =>
-  events.map(({ id, subject, type, recovers, severity, message }) => ({
+  events.map(({ id, subject, type, recovers, severity, message, alert }) => ({
     receiver: 'webhook',
     id,
     incident: subject,
     type,
     isResolution: recovers,
     text: `${severity} ${message}`,
+    alert,
   }))
 
 const parseAlertmanagerBody = ({ status, alerts }: AlertmanagerNotification): ParsedNotification[] =>

@@ -164,8 +164,12 @@ export class AlertRunner {
     // The silent agent is the last symptom of a dead switch, and must join the same alert.
     if (outage === deadSwitch) await this.waitUntilRotten(outage.nodes[0]!)
     await delay(holdMs)
+    await this.waitUntilNonePending(deadlineMs)
+  }
+
+  waitUntilNonePending(timeoutMs: number): Promise<void> {
     const isSettled = ({ alerts }: ShownAlerts) => alerts.every(({ state }) => state !== 'pending')
-    await this.waitForAlerts('no further alert is pending', isSettled, deadlineMs)
+    return this.waitForAlerts('no further alert is pending', isSettled, timeoutMs)
   }
 
   async awaitRecovery(): Promise<void> {

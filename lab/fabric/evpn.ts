@@ -24,6 +24,7 @@ export const evpn: Scenario = {
 /** VLAN IDs, equal to their VNIs. Odd-numbered servers are in the first, even-numbered ones in the second. */
 const VLANS = [10, 20] as const
 const serverVlan = ({ number }: Node) => VLANS[(number - 1) % VLANS.length]!
+export const serverAddress = (node: Node): string => `172.16.${serverVlan(node)}.${100 + node.number}`
 const L3VNI = 4001
 
 /** Advertised by OSPF only. */
@@ -90,8 +91,7 @@ function configure(topology: Topology, node: Node): NodeConfiguration {
 
 /** The kernel may lack bonding, so both links are up but only the first is used. */
 function serverLines(node: Node): string[] {
-  const network = `172.16.${serverVlan(node)}`
-  return [`addr add ${network}.${100 + node.number}/24 dev eth1`, `route add default via ${network}.1`]
+  return [`addr add ${serverAddress(node)}/24 dev eth1`, `route add default via 172.16.${serverVlan(node)}.1`]
 }
 
 /**

@@ -13,7 +13,10 @@ import { turnProbesOn, waitForProbes } from './agent-probes.ts'
 import { measureAlerts } from './alert-measurements.ts'
 import { AlertReceivers } from './alert-receivers.ts'
 import { expectMatchingState } from './compare.ts'
-import { measureChurn, measureImpact, measureOutages } from './measurements.ts'
+import { type GrayOptions, grayUsage, isGrayRun, parseGrayOptions } from './gray/options.ts'
+import { runGray } from './gray/run.ts'
+import { GrayTestbed } from './gray/testbed.ts'
+import { measureChurn, measureImpact, measureOutages, print } from './measurements.ts'
 import { FabricNetwork, findFabricBlocker } from './network.ts'
 import { type FabricOptions, parseOptions, usage } from './options.ts'
 import { runForwarder } from './port-forward.ts'
@@ -27,9 +30,9 @@ const checkout = dirname(import.meta.dirname)
 async function main(words: readonly string[]): Promise<number> {
   if (words[0] === 'fault') return runFaultCommand(words.slice(1))
   if (words[0] === 'forward') return runForwarder().then(() => 0)
-  const options = parseOptions(words)
+  const options = isGrayRun(words) ? tryParseGrayOptions(words) : parseOptions(words)
   if (!options) {
-    process.stdout.write(usage)
+    process.stdout.write(usage + grayUsage)
     return 2
   }
   const blocker = findFabricBlocker()
@@ -40,12 +43,41 @@ async function main(words: readonly string[]): Promise<number> {
   const interrupted = waitForStopSignal()
   const folder = mkdtempSync(join(tmpdir(), 'netq-fabric-'))
   try {
+    if ('hasProbes' in options) return await runGrayMode(options, folder, interrupted)
     return await run(options, folder, interrupted)
   } catch (error) {
     process.stderr.write(`lab: ${errorMessage(error)}\n`)
     return 1
   } finally {
     await removeFolder(folder)
+  }
+}
+
+function tryParseGrayOptions(words: readonly string[]): GrayOptions | undefined {
+  try {
+    return parseGrayOptions(words)
+  } catch (error) {
+    process.stderr.write(`lab: ${errorMessage(error)}. Nothing was started.\n`)
+    return undefined
+  }
+}
+
+async function runGrayMode(
+  options: GrayOptions,
+  folder: string,
+  interrupted: Promise<void>,
+): Promise<number> {
+  const progress = new Progress(process.stdout)
+  const testbed = new GrayTestbed(options, folder, checkout)
+  const runAll = async (): Promise<number> => {
+    await testbed.start(progress)
+    await testbed.warmUp(progress)
+    return (await runGray(testbed, [], print)) ? 0 : 1
+  }
+  try {
+    return await Promise.race([runAll(), interrupted.then(() => 130)])
+  } finally {
+    await testbed.remove()
   }
 }
 
@@ -85,7 +117,6 @@ async function run(
   const injectFaults = async (count: number) => {
     await progress.step('netq matches the state of the nodes', compareState)
     if (count === 0) return
-    const print = (line: string) => process.stdout.write(`      ${line}\n`)
     await progress.step(`${count} faults are injected and healed`, () =>
       injectRandomFaults(fabric, new Random(seed), count, print),
     )

@@ -10,7 +10,14 @@ import { buildTimeClientScript, buildTimeServerCommand, unpackChrony } from './c
 import type { ConfiguredNode } from './faults.ts'
 import { LabNode } from './node.ts'
 import type { NodeConfiguration, Scenario } from './scenario.ts'
-import { FABRIC_MTU, type FabricSizes, listNeighbors, managementAddress, type Topology } from './topology.ts'
+import {
+  FABRIC_MTU,
+  type FabricSizes,
+  type LinkEnd,
+  listNeighbors,
+  managementAddress,
+  type Topology,
+} from './topology.ts'
 
 /** The network over which the agents reach the telemetry servers. */
 export interface ManagementNetwork {
@@ -21,6 +28,35 @@ export interface ManagementNetwork {
   readonly checkout: string
   /** Enables interface statistics in the agents. */
   readonly stats?: boolean
+}
+
+interface CableEnd {
+  readonly port: string
+  /** The node's network namespace, as `ip` accepts it. */
+  readonly namespace: string
+}
+
+export interface PlannedCable {
+  readonly ends: readonly [CableEnd, CableEnd]
+  readonly mtu: number
+}
+
+/** Creates the ports of the nodes, and whatever connects them. */
+export interface Cabling {
+  connect(cables: readonly PlannedCable[]): Promise<void>
+}
+
+const SERVER_MTU = 1500
+
+/** Each cable is one veth pair. */
+const DIRECT_CABLING: Cabling = {
+  async connect(cables) {
+    const lines = cables.map(({ ends, mtu }) => {
+      const [a, b] = ends.map(({ port, namespace }) => `${port} mtu ${mtu} netns ${namespace}`)
+      return `link add ${a} type veth peer name ${b}\n`
+    })
+    execFileSync('ip', ['-batch', '-'], { input: lines.join('') })
+  },
 }
 
 /**
@@ -123,18 +159,19 @@ export class FabricNetwork {
   }
 
   /** Creates the nodes and links and starts their daemons. Needs root. */
-  async create(): Promise<void> {
+  async create(cabling: Cabling = DIRECT_CABLING): Promise<void> {
     const { topology, nodes, management } = this
     this.chrony = management && unpackChrony()
     for (const { name } of nodes) this.prepare(name)
     await Promise.all(nodes.map((node) => node.create()))
     const servers = new Set(topology.nodes.filter(({ role }) => role === 'server').map(({ name }) => name))
-    const cables = topology.cables.map((ends) => {
-      const mtu = ends.some(({ node }) => servers.has(node)) ? '' : ` mtu ${FABRIC_MTU}`
-      const [a, b] = ends.map(({ node, port }) => `${port}${mtu} netns ${this.getNode(node).namespace}`)
-      return `link add ${a} type veth peer name ${b}\n`
-    })
-    execFileSync('ip', ['-batch', '-'], { input: cables.join('') })
+    const locate = ({ node, port }: LinkEnd): CableEnd => ({ port, namespace: this.getNode(node).namespace })
+    await cabling.connect(
+      topology.cables.map(([a, b]) => ({
+        ends: [locate(a), locate(b)],
+        mtu: servers.has(a.node) || servers.has(b.node) ? SERVER_MTU : FABRIC_MTU,
+      })),
+    )
     management?.network.join(nodes)
     if (management && this.chrony) {
       const [program = '', ...argv] = management.network.inside(management.servers[0]!)

@@ -51,9 +51,9 @@ export function repairRouterMacsAfterHealing(fabric: FabricNetwork, healedFile: 
 }
 
 /** Keeps repairing the router MACs during work that changes paths, which their loss would make an outage. */
-export async function withRouterMacRepair(fabric: FabricNetwork, work: () => Promise<void>): Promise<void> {
+export async function withRouterMacRepair<T>(fabric: FabricNetwork, work: () => Promise<T>): Promise<T> {
   const loop = new BackgroundLoop('router MAC repair', createLog('lab'), () =>
     repairRouterMacs(fabric).then(() => QUICK_REPAIR_INTERVAL_MS),
   )
-  await work().finally(() => loop.stop())
+  return work().finally(() => loop.stop())
 }

@@ -16,7 +16,7 @@ export const loopback = ({ id }: Node) => `10.0.0.${id}`
 export const loopback6 = ({ id }: Node) => `fd00::${id}`
 export const managementAddress = ({ id }: Node) => `10.99.1.${id + 20}`
 
-interface LinkEnd {
+export interface LinkEnd {
   readonly node: string
   readonly port: string
 }
