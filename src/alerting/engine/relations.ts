@@ -316,11 +316,12 @@ const RULES: Readonly<Record<FaultKind, (facts: Facts, cuts: CutFinder) => Relat
     impairs: [`agent ${hostname}`],
     bursts: ['silent'],
   }),
-  unverified: ({ hostname, namedNodes = [], doubt }, { graph }) => {
+  unverified: ({ hostname, namedNodes = [], remoteNodes = [], doubt }, { graph }) => {
     const ends = [hostname, ...namedNodes, ...(doubt ? selectSmallerEnd(doubt) : [])]
     const nodes = [...new Set(ends.flatMap((node) => graph.listAttachments(node)))]
     return {
-      needs: [`boot ${hostname}`],
+      // A neighbor that has booted forwards before its agent and LLDP report.
+      needs: toKeys('boot', [hostname, ...(remoteNodes.length === 1 ? remoteNodes : [])]),
       suspects: new Map([
         ...toSuspects(['links', 'sessions', 'routing', 'overlay', 'transport'], nodes),
         ...toSuspects(['route'], doubt?.to ?? []),

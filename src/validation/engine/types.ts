@@ -72,6 +72,8 @@ export interface FindingPart {
   readonly finding?: TestFinding
   readonly interface?: string
   readonly diagnosis: Diagnosis
+  /** The ports at which its packets go out of sight. Their last neighbors become its `remoteNodes`. */
+  readonly exits?: readonly PortName[]
 }
 
 /** The outcome of one test on one node. */

@@ -1,4 +1,4 @@
-import type { Diagnosis } from '../../contracts/alerts/diagnosis.ts'
+import type { Diagnosis, PortName } from '../../contracts/alerts/diagnosis.ts'
 import { LinkMemory } from '../../network/cabling/link-memory.ts'
 import { NeighborMemory } from '../../network/cabling/neighbor-memory.ts'
 import { toBareAddress } from '../../network/expectations/routing-ports.ts'
@@ -56,6 +56,13 @@ export class FindingLocator {
     if (port === undefined) return node
     const facts = diagnosePort({ hostname, interface: port }, snapshot, this.neighbors)
     return { ...node, interface: port, facts }
+  }
+
+  /** Returns the nodes that were last behind these ports, or none if that is unknown for any port. */
+  listFarNodes(ports: readonly PortName[], snapshot: NetworkState): string[] {
+    const peers = ports.map((port) => this.findPeer(snapshot, port.hostname, port.interface))
+    const nodes = peers.flatMap((peer) => (peer && snapshot.resolveHost(peer)) || [])
+    return nodes.length === ports.length ? [...new Set(nodes)] : []
   }
 
   /** BIRD does not name its peers, and across a LAN no cable does. */

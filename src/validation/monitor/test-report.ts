@@ -188,6 +188,7 @@ function describePart(
   const finding = { ...whole, ...part.finding, hostname: part.hostname ?? whole.hostname }
   const { hostname, examplePath, since = snapshot.at } = finding
   const { facts, ...location } = peers.locate(finding, part.interface, snapshot)
+  const remoteNodes = peers.listFarNodes(part.exits ?? [], snapshot)
   const { lossId } = whole.about
   const isSilentLoss = part.diagnosis.kind === 'session-down' && !part.diagnosis.isShut
   const timeoutMs = isSilentLoss && findHoldTimeMs(check, finding, snapshot)
@@ -206,6 +207,7 @@ function describePart(
     diagnosis: {
       ...facts,
       ...part.diagnosis,
+      ...(remoteNodes.length > 0 && { remoteNodes }),
       ...(timeoutMs && { timeoutMs }),
       ...(facts?.shutPort && part.diagnosis.kind === 'drop' && { kind: 'link-down' }),
     },

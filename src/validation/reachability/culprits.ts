@@ -42,7 +42,7 @@ import {
   listDistinct,
   listStopNodes,
 } from './stop-diagnosis.ts'
-import { isAwaitingData, toUnverifiedPart } from './unverified-paths.ts'
+import { isAwaitingData, listExits, toUnverifiedPart } from './unverified-paths.ts'
 
 /** Each alert stores its losses. Without the parts, a second fault on their paths is critical too. */
 const MAX_NAMES_IN_PARTS = 200
@@ -175,7 +175,10 @@ export class CulpritTally {
     const why =
       exit?.isHost === false ? `${formatPort(exit)} now routes to ${exit.ip}, which has no agent` : reason
     const what = `${listSorted(ends.from)} to ${listSorted(ends.to)}: ${why}`
-    return [{ ...toUnverifiedPart(key.replace('\t', ' '), what, ends), finding: toFinding(flows, reason) }]
+    const exits = listExits(flows.map(({ end }) => end.stop))
+    return [
+      { ...toUnverifiedPart(key.replace('\t', ' '), what, ends), exits, finding: toFinding(flows, reason) },
+    ]
   }
 
   /** @param flows those that one object stops */

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { FakeFabric, getLoopback, NODES } from '../../support/notifier/fake-fabric.ts'
 import { Scenario } from '../../support/notifier/scenario.ts'
 import { NOW } from '../../support/query/fake-reader.ts'
@@ -51,6 +51,42 @@ test('it joins the alert of the fault that it begins with', async () => {
   const cut = { kind: 'cut', node: 'leaf01', other: 'spine01' }
   const { pages } = await (await start()).report(divert([cut])).run(25)
   expect(pages).toEqual(['ERROR leaf01 swp51 to spine01 swp1 is down'])
+})
+
+describe('a spine that forwards again before its agent and LLDP report', () => {
+  const withoutLldp = (network) =>
+    network.drop('lldp', ({ hostname, row }) => [hostname, row.peerHostname].includes('spine01'))
+
+  async function reboot(scenario, booted = new FakeFabric([]).toNetwork()) {
+    await scenario.keep(130, 'dead spine01')
+    return scenario.report(withoutLldp(booted), ['spine01']).run(30)
+  }
+
+  async function drainInSilence() {
+    const scenario = await Scenario.start()
+    scenario.silenced.add('spine01')
+    return scenario.keep(30, 'drain spine01')
+  }
+
+  test('sends nothing if it was drained and rebooted in a silence', async () => {
+    const scenario = await reboot(await drainInSilence())
+    const titles = scenario.open.flatMap(({ conditions }) => conditions.map(({ message }) => message))
+    expect(titles).toContainEqual(expect.stringContaining('no LLDP neighbor on leaf01 swp51'))
+    await scenario.keep(60)
+    scenario.silenced.clear()
+    expect([(await scenario.run(30)).pages, scenario.open]).toEqual([[], []])
+  })
+
+  test('hides no other unknown path, and no outage', async () => {
+    const faults = [{ kind: 'blackhole', node: 'leaf02', other: 'leaf04' }]
+    const { pages } = await reboot(await drainInSilence(), divert(faults))
+    expect(pages).toEqual([expect.stringMatching(/^CRITICAL leaf02 drops/), PAGE])
+  })
+
+  test('is one page without a silence', async () => {
+    const { pages } = await reboot(await Scenario.start())
+    expect(pages).toEqual([expect.stringMatching(/^ERROR spine01 appears to be down/)])
+  })
 })
 
 test('a pair that was never verified is no alert', async () => {
