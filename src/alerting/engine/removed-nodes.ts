@@ -22,7 +22,7 @@ export function listAboutNodes(
 export const isAwaitingRemoval = (members: readonly TrackedCondition[], now: number): boolean =>
   members.some(({ removedAt = -Infinity }) => now - removedAt < CONVERGENCE_MS)
 
-/** True if all that is left of an alert is the absence of removed nodes, and no other node suffers from it. */
+/** True if an alert shows only the absence of removed nodes, and no other node suffers from it. */
 export function hasOnlyRemains(members: readonly TrackedCondition[], now: number): boolean {
   const open = members.filter(isOpen)
   const marked = open.filter(({ removedAt }) => removedAt !== undefined)
