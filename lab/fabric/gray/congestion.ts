@@ -10,7 +10,7 @@ const SATURATED_PORT_COUNT = 2
 const MIN_EPISODE_MS = 20_000
 const MAX_EPISODE_MS = 180_000
 
-/** Limits the rate of changing ports to less than their load. Returns the packets that their queues dropped. */
+/** Limits the rate of changing ports to less than their load. Returns the drops of their queues. */
 export async function saturatePorts(
   fabric: FabricNetwork,
   random: Random,

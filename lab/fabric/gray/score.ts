@@ -31,10 +31,10 @@ export function formatCable({ cables }: Topology, cable: number): string {
 }
 
 /**
- * Lists the cables of which a text names an end. A port belongs to the node in "swp1 on leaf01", and otherwise
- * to the last node before it. A node without a port, such as a victim, names no cable.
+ * Lists the cables of which a text names an end. A port belongs to the node in "swp1 on leaf01", and
+ * otherwise to the last node before it. A node without a port, such as a victim, names no cable.
  */
-export function listNamedCables({ nodes, cables }: Topology, text: string): number[] {
+function listNamedCables({ nodes, cables }: Topology, text: string): number[] {
   const anyNode = nodes.map(({ name }) => name).join('|')
   const tokens = new RegExp(`\\b(?:(${anyNode})|((?:swp|eth)\\d+)(?: (?:on|of) (${anyNode}))?)\\b`, 'g')
   const named = new Set<number>()
