@@ -10,20 +10,19 @@ import {
   SKEW_MS,
 } from '../../contracts/alerts/timing.ts'
 import type { Severity } from '../../contracts/events/notifications.ts'
-import { shortenAtClause } from '../../text/format/clauses.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { formatNames } from '../../text/format/names.ts'
 import type { AlertRouter } from './alert-router.ts'
 import type { CutFinder } from './cuts.ts'
 import { splitIntoFaults } from './grouping.ts'
-import { describeLoss } from './headline.ts'
+import { createHeadline, describeLoss } from './headline.ts'
 import { countLostEnds, type Impact, measureExtent } from './impact.ts'
 import { type LagContext, listConfirmed } from './lagging-views.ts'
 import { listConditions } from './listing.ts'
 import { listObjects } from './relations.ts'
 import { areSymptomsOf, type SuspectedChange } from './remote-symptoms.ts'
 import { isAwaitingRemoval } from './removed-nodes.ts'
-import { compareConditions, describeSubject, formatTitle, MAX_FAULT_CHARS } from './titles.ts'
+import { compareConditions, describeSubject, formatTitle } from './titles.ts'
 import { getDiagnosis, getKind, getStartTime, isOpen, type TrackedCondition } from './tracked-condition.ts'
 import { getMaxLagMs } from './watermarks.ts'
 
@@ -165,9 +164,9 @@ export function describeAlert(
     subject.title + (isSilent && context.isSeen?.(hostname) ? ', but its links are up' : '')
   const findLoss = (fault: string) => describeLoss(current, impact, fault, graph)
   const getHeadline = (): AlertHeadline => {
-    const fault = shortenAtClause(getTitle(), MAX_FAULT_CHARS)
-    const loss = findLoss(fault)
-    return { fault, ...(loss && { loss }), ...(isFlapping(alert.recurrence) && { isFlapping: true }) }
+    const headline = createHeadline(getTitle(), faults.flat(), isFlapping(alert.recurrence))
+    const loss = findLoss(headline.fault)
+    return { ...headline, ...(loss && { loss }) }
   }
   const omittedNodes = impact.affected.length - MAX_AFFECTED_NODES
   const described = {

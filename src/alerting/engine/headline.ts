@@ -1,10 +1,12 @@
+import type { AlertCondition } from '../../contracts/alerts/condition.ts'
 import type { FaultKind } from '../../contracts/alerts/diagnosis.ts'
-import type { AlertLoss } from '../../contracts/alerts/headline.ts'
+import type { AlertHeadline, AlertLoss } from '../../contracts/alerts/headline.ts'
+import { shortenAtClause } from '../../text/format/clauses.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { parsePrefix } from '../../text/net/ip.ts'
 import { findUserLoss, type Impact } from './impact.ts'
 import type { NetworkGraph } from './network-graph.ts'
-import { listTitleWords } from './titles.ts'
+import { listTitleWords, MAX_FAULT_CHARS } from './titles.ts'
 import { getDiagnosis, getKind, type TrackedCondition } from './tracked-condition.ts'
 
 const MAX_STORED_VICTIMS = 3
@@ -21,6 +23,24 @@ const TOTAL_LOSS_KINDS: readonly FaultKind[] = [
 ]
 /** The worst first. */
 const LOST_SERVICES = ['connectivity', 'some connections', 'some packets', 'large packets'] as const
+
+/** @param faults the conditions of the alert's own faults, the most significant first */
+export function createHeadline(
+  title: string,
+  faults: readonly AlertCondition[],
+  isFlapping: boolean,
+): AlertHeadline {
+  const [, second = ''] = title.split(' ')
+  const isPort = faults.some((view) =>
+    [view.interface, view.diagnosis?.shutPort?.interface, view.diagnosis?.peerInterface].includes(second),
+  )
+  return {
+    fault: shortenAtClause(title, MAX_FAULT_CHARS),
+    kind: getDiagnosis(faults[0]!).kind,
+    ...(/^[a-z]+$/.test(second) && !isPort && { isAboutNode: true }),
+    ...(isFlapping && !listTitleWords(title).has('flapping') && { isFlapping: true }),
+  }
+}
 
 function nameLostService({ condition }: TrackedCondition): (typeof LOST_SERVICES)[number] {
   const { kind, isSizeDependent, isUnanswered, hasPorts } = getDiagnosis(condition)

@@ -1,3 +1,5 @@
+import type { FaultKind } from './diagnosis.ts'
+
 /** Who lost what. */
 export interface AlertLoss {
   /** The first few, end hosts first. */
@@ -13,8 +15,12 @@ export interface AlertLoss {
 export interface AlertHeadline {
   /** What failed, and where: `leaf01 swp1 is shut down`. */
   readonly fault: string
+  readonly kind?: FaultKind
+  /** Set if the fault is a sentence whose subject is a node, and not one of its ports. */
+  readonly isAboutNode?: true
   /** As of the latest notification. Absent if no loss is known. */
   readonly loss?: AlertLoss
+  /** Set if the fault keeps returning, and its wording does not say so. */
   readonly isFlapping?: true
   /** Set if that notification was sent because the loss has spread. */
   readonly hasSpread?: true

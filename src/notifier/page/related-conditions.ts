@@ -9,8 +9,6 @@ const SEPARATOR = ': '
 const LABEL_PATTERN = /^[A-Z]\S*$/
 /** Plain words in a row, which the name of an object does not have. */
 const SENTENCE_PATTERN = /(?:^| )[a-z]+ [a-z]+(?: |$)/
-/** What a title adds to the wording of its first fault. */
-const OTHER_FAULTS_PATTERN = /, (?:and \d+ more|also on .*)$|; affects .*$/
 
 /** One statement, and the objects that it is true of. */
 interface Line {
@@ -31,28 +29,34 @@ function parseMessage(message: string): { object: string; parts: string[] } {
 
 const listStatements = (parts: readonly string[]): string[] => parts.filter((part) => part.includes(' '))
 
+const markClauses = (text: string): string => `\n${text.replaceAll(/[,;:] | (?=\()/g, '\n')}\n`
+
+/** Returns true if a text says all that another does, word for word. */
+const hasClauses = (text: string, other: string): boolean => markClauses(text).includes(markClauses(other))
+
 /**
  * Lists the conditions that add to the fault of an alert. Each statement is made once: objects with the same
  * one share a line, and a reason that has been given is left out.
  * @param count the number of all conditions, of which `conditions` are the first
  */
 export function listRelated(conditions: readonly string[], count: number, fault: string): string[] {
-  const own = parseMessage(fault.replace(OTHER_FAULTS_PATTERN, ''))
+  const ownObject = parseMessage(fault).object
   const likeFault: Line = { objects: [], parts: ['the same'], count: 0 }
-  const lineByStatement = new Map(listStatements(own.parts).map((part) => [part, likeFault]))
   const lines = [likeFault]
+  const lineByStatement = new Map<string, Line>()
+  const findLine = (part: string) => (hasClauses(fault, part) ? likeFault : lineByStatement.get(part))
   for (const message of new Set(conditions)) {
-    if (` ${fault} `.replaceAll(/[,;:] /g, ' ').includes(` ${message.replaceAll(/[,;:] /g, ' ')} `)) continue
+    if (hasClauses(fault, message)) continue
     const { object, parts } = parseMessage(shortenAtClause(message, MAX_CONDITION_CHARS))
     const statements = listStatements(parts)
-    // Two objects share a line only if nothing is said of one that is not true of the other.
-    const same = lineByStatement.get(statements[0] ?? '')
-    if (same && statements.every((part) => lineByStatement.has(part))) {
-      if (object !== '' && object !== own.object && !same.objects.includes(object)) same.objects.push(object)
+    const repeated = statements.filter(findLine)
+    if (repeated.length > 0 && repeated.length === statements.length) {
+      const same = findLine(repeated[0]!)!
+      if (object !== '' && object !== ownObject && !same.objects.includes(object)) same.objects.push(object)
       same.count++
       continue
     }
-    const line = { objects: [object], parts: parts.filter((part) => !lineByStatement.has(part)), count: 1 }
+    const line = { objects: [object], parts: parts.filter((part) => !repeated.includes(part)), count: 1 }
     for (const part of listStatements(line.parts)) lineByStatement.set(part, line)
     lines.push(line)
   }

@@ -1,3 +1,4 @@
+import type { FaultKind } from '../../contracts/alerts/diagnosis.ts'
 import type { AlertHeadline, AlertLoss } from '../../contracts/alerts/headline.ts'
 import { splitAtClause } from '../../text/format/clauses.ts'
 import { formatNames } from '../../text/format/names.ts'
@@ -14,34 +15,41 @@ interface Heading {
   readonly detail?: string
 }
 
-/** Leads with who lost what. The fault follows if its first statement fits, or else gets a line of its own. */
-export function composeAlertTitle({ fault, loss, isFlapping }: AlertHeadline, hostname: string): Heading {
-  const mark = isFlapping && !/\bflap/.test(fault) ? FLAPPING_MARK : ''
+/** The titles of faults whose own wording is too long, as it is with many names. */
+const TITLE_BY_KIND: Readonly<Partial<Record<FaultKind, string>>> = {
+  drop: 'packets are dropped',
+  'loopback-gap': 'a route is missing',
+  'prefix-gap': 'a route is missing',
+  'host-gap': 'an address is unreachable',
+  unverified: 'some paths cannot be verified',
+}
+
+/** Leads with who lost what. The fault follows if its first statement fits, or else gets its own line. */
+export function composeAlertTitle(headline: AlertHeadline, hostname: string): Heading {
+  const mark = headline.isFlapping ? FLAPPING_MARK : ''
   const maxChars = MAX_TITLE_CHARS - mark.length
-  const heading = loss ? leadWithLoss(loss, fault, maxChars) : leadWithFault(fault, hostname, maxChars)
+  const heading = headline.loss
+    ? leadWithLoss(headline.loss, headline, maxChars)
+    : leadWithFault(headline, hostname, maxChars)
   return { ...heading, title: heading.title + mark }
 }
 
-function leadWithFault(fault: string, hostname: string, maxChars: number): Heading {
-  const heading = splitStatement(fault, maxChars) ?? splitStatement(countListItems(fault), maxChars)
-  return heading ?? { title: nameSource('Alert', hostname, maxChars), where: fault }
+function leadWithFault(
+  { fault, kind = 'other' }: AlertHeadline,
+  hostname: string,
+  maxChars: number,
+): Heading {
+  const title = TITLE_BY_KIND[kind] ?? nameSource('Alert', hostname, maxChars)
+  return splitStatement(fault, maxChars) ?? { title, where: fault }
 }
 
-/** Three or more names or addresses, and the number of further ones. */
-const LIST_PATTERN = /(?<!\S)([^\s,]*\d[^\s,]*)((?:, [^\s,]*\d[^\s,]*){2,})(?<!:)(?: and (\d+) more)?/g
-
-/** Reduces each list to its first item and the number of the others. */
-const countListItems = (text: string): string =>
-  text.replace(LIST_PATTERN, (_list, first: string, others: string, omitted = '0') => {
-    return `${first} and ${others.split(', ').length - 1 + Number(omitted)} more`
-  })
-
-function leadWithLoss(loss: AlertLoss, fault: string, maxChars: number): Heading {
+function leadWithLoss(loss: AlertLoss, headline: AlertHeadline, maxChars: number): Heading {
   const { victims, victimCount, service, peers = [] } = loss
+  const { fault } = headline
   const who = formatNames(victims, 2, 'other node', victimCount)
   const lost = `${who} lost ${service}`
   const named = peers.length > 0 ? [`${lost} to ${peers.join(' and ')}`, lost] : [lost]
-  const brief = victimCount === 1 ? omitSubject(fault, who) : fault
+  const brief = victimCount === 1 ? omitSubject(headline, who) : fault
   const joined = named.flatMap((lead) => {
     const heading = splitStatement(brief, maxChars - `${lead}: `.length)
     return heading ? { ...heading, title: `${lead}: ${heading.title}` } : []
@@ -53,10 +61,10 @@ function leadWithLoss(loss: AlertLoss, fault: string, maxChars: number): Heading
 }
 
 /** Avoids naming a node twice, as in `leaf03 lost connectivity: leaf03 appears to be down`. */
-function omitSubject(fault: string, victim: string): string {
+function omitSubject({ fault, isAboutNode }: AlertHeadline, victim: string): string {
   if (!fault.startsWith(victim)) return fault
   const rest = fault.slice(victim.length)
-  if (/^ (appears|is|has|lost|drops) /.test(rest)) return `it${rest}`
+  if (isAboutNode && rest.startsWith(' ')) return `it${rest}`
   // The name of a port, or a statement about the node.
   return /^(?: (?=[a-z]+\d)|: )(.+)/.exec(rest)?.[1] ?? fault
 }

@@ -7,13 +7,15 @@ const CLAUSE_SEPARATORS: readonly RegExp[] = [
 ]
 /** Fewer words only name an object, as in `BGP: leaf01 swp51`. */
 const MIN_STATEMENT_WORDS = 4
+/** A plain word, which the name of an object lacks: `a.example.net swp1 to r2 swp2 (VRF red)`. */
+const PROSE_PATTERN = /(?:^| )[a-z]{3,}(?: |$)/
 const OMISSION = ', and more'
 
 const countChars = (text: string, char: string): number => text.split(char).length - 1
 
 const isStatement = (text: string): boolean =>
   text.split(' ').length >= MIN_STATEMENT_WORDS &&
-  /\b[a-z]+ [a-z]+\b/i.test(text) &&
+  PROSE_PATTERN.test(text) &&
   countChars(text, '(') === countChars(text, ')')
 
 /**

@@ -10,6 +10,7 @@ test.each([
     'so zebra is down or misconfigured',
   ],
   ['r1 drops the packets (rule: a; b) of r2 and r3', undefined, undefined],
+  ['a.example.net VNI 10 (VRF red): EVPN: not advertised', undefined, undefined],
   ['BGP: leaf01 swp51: the session state changed to failed', undefined, undefined],
   ['the route is missing on leaf01, leaf02, leaf03 and leaf04', undefined, undefined],
 ])('splits `%s` only between clauses', (text, head, rest) => {

@@ -173,12 +173,6 @@ test.each([
     'Detail: above the threshold of 80%',
   ],
   [
-    'long lists',
-    'cannot verify fd00:6::1, r2, r3 to fd00:8::2, fd00:12::2, fd00:12::3, h2, h6 and 4 more: r3 swp1 now routes to 192.0.2.2',
-    'cannot verify fd00:6::1 and 2 more to fd00:8::2 and 8 more',
-    'Detail: r3 swp1 now routes to 192.0.2.2',
-  ],
-  [
     'one long clause',
     `a rule of ${'very '.repeat(20)}many words`,
     'Alert on leaf01',
@@ -187,6 +181,13 @@ test.each([
 ])('%s without victims is not cut', (_, fault, title, rest) => {
   const alert = { id: '1', headline: { fault }, cause: undefined, conditions: [fault], conditionCount: 1 }
   expect(read(alertNotification(alert).event)).toEqual([`ERROR: ${title}`, rest, ...NEXT])
+})
+
+test('a fault with long lists of names gets the title of its kind', () => {
+  const fault =
+    'cannot verify fd00:6::1, r2, r3 to fd00:8::2, fd00:12::2, fd00:12::3, h2, h6 and 4 more: r3 has no agent'
+  const { event } = alertNotification({ headline: { fault, kind: 'unverified' } })
+  expect(buildPage(event)).toMatchObject({ title: 'some paths cannot be verified', where: fault })
 })
 
 test.each([
