@@ -34,8 +34,12 @@ export function createHeadline(
   const isPort = faults.some((view) =>
     [view.interface, view.diagnosis?.shutPort?.interface, view.diagnosis?.peerInterface].includes(second),
   )
+  const places = [
+    ...new Set(faults.flatMap((view) => getDiagnosis(view).places?.map(({ name }) => name) ?? [])),
+  ]
   return {
     fault: shortenAtClause(title, MAX_FAULT_CHARS),
+    ...(places.length === 1 && { place: places[0]! }),
     kind: getDiagnosis(faults[0]!).kind,
     ...(/^[a-z]+$/.test(second) && !isPort && { isAboutNode: true }),
     ...(isFlapping && !listTitleWords(title).has('flapping') && { isFlapping: true }),
@@ -72,7 +76,9 @@ export function describeLoss(
   const lossy = members.filter((member) => findUserLoss(member, graph))
   const services = new Set(lossy.map(nameLostService))
   const service = LOST_SERVICES.find((one) => services.has(one))!
-  if (isInternetOutage && service === 'connectivity') return { ...victims, service: 'Internet access' }
+  // Packets may be lost in one direction only, which `to <peer>` would get wrong.
+  if (service !== 'connectivity') return { ...victims, service }
+  if (isInternetOutage) return { ...victims, service: 'Internet access' }
   const losses = lossy.flatMap((member) => findUserLoss(member, graph) ?? [])
   const ends = new Set(losses.flatMap(({ from, to }) => [...from, ...to]))
   const peers = [...ends.difference(new Set(affected))]

@@ -1,3 +1,4 @@
+import type { AlertHeadline } from '../../contracts/alerts/headline.ts'
 import type { AlertDetails, Event, Severity } from '../../contracts/events/notifications.ts'
 import { shortenAtClause } from '../../text/format/clauses.ts'
 import { formatAge } from '../../text/format/duration.ts'
@@ -49,15 +50,19 @@ export function buildPage(event: Event): Page {
     return { status: severity, ...heading, related: [], footer: formatEventTime(event) }
   }
   // The rows of releases before 0.5.0 have only the summary.
-  const headline = alert.headline ?? { fault: alert.summary }
+  const headline: AlertHeadline = alert.headline ?? { fault: alert.summary }
   const fault = toLine(headline.fault)
+  const place = headline.place && toLine(headline.place)
   const loss = headline.loss && {
     ...headline.loss,
     victims: headline.loss.victims.map(toLine),
     peers: (headline.loss.peers ?? []).map(toLine),
   }
   const cause = alert.cause === undefined ? undefined : toLine(alert.cause)
-  const heading = composeAlertTitle({ ...headline, fault, ...(loss && { loss }) }, hostname)
+  const heading = composeAlertTitle(
+    { ...headline, fault, ...(place && { place }), ...(loss && { loss }) },
+    hostname,
+  )
   const { id, url, isAccepted } = alert
   if (recovers) {
     const duration = formatAge(Math.max(0, (alert.resolvedAt ?? event.time) - alert.since))

@@ -45,18 +45,20 @@ function leadWithFault(
 
 function leadWithLoss(loss: AlertLoss, headline: AlertHeadline, maxChars: number): Heading {
   const { victims, victimCount, service, peers = [] } = loss
-  const { fault } = headline
+  const { fault, place } = headline
   const who = formatNames(victims, 2, 'other node', victimCount)
   const lost = `${who} lost ${service}`
   const named = peers.length > 0 ? [`${lost} to ${peers.join(' and ')}`, lost] : [lost]
+  const leads = [...named, `${formatNames(victims, 1, 'other node', victimCount)} lost ${service}`]
   const brief = victimCount === 1 ? omitSubject(headline, who) : fault
-  const joined = named.flatMap((lead) => {
+  const joined = leads.flatMap((lead) => {
     const heading = splitStatement(brief, maxChars - `${lead}: `.length)
     return heading ? { ...heading, title: `${lead}: ${heading.title}` } : []
   })
   if (joined[0]) return joined[0]
-  const leads = [...named, `${formatNames(victims, 1, 'other node', victimCount)} lost ${service}`]
-  const title = leads.find((lead) => lead.length <= maxChars)
+  // A phone shows only the title, so it names at least the cable.
+  const located = place === undefined ? [] : leads.map((lead) => `${lead} on ${place}`)
+  const title = [...located, ...leads].find(({ length }) => length <= maxChars)
   return { title: title ?? `${pluralize(victimCount, 'node')} lost ${service}`, where: fault }
 }
 

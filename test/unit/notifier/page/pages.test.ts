@@ -5,9 +5,11 @@ import { toPagerDutyEvent } from '../../../../src/notifier/channels/pagerduty-fo
 import { buildSlackBlocks, formatSlackText } from '../../../../src/notifier/channels/slack-format.ts'
 import type { Event } from '../../../../src/notifier/channels/types.ts'
 import { buildPage, formatPageBody } from '../../../../src/notifier/page/page.ts'
+import { FakeFabric } from '../../../support/notifier/fake-fabric.ts'
 import { alertNotification, notification } from '../../../support/notifier/receiver.ts'
 import { Scenario } from '../../../support/notifier/scenario.ts'
 import { simulateCluster } from '../../../support/notifier/simulated-cluster.ts'
+import { addProbe, addRetransmissions, LOSSY } from '../../../support/query/measurements.ts'
 import { overlay } from '../../query/trace/helpers.ts'
 
 const UPLINK = 'cut leaf01 spine01'
@@ -102,6 +104,23 @@ describe('the pages of the engine', () => {
       ],
       ['RESOLVED: leaf01 lost connectivity: swp51 to spine01 swp1 is down'],
     ])
+  })
+
+  test('a lossy cable is named in the title, with the loss that its users have', async () => {
+    const scenario = await Scenario.start()
+    scenario.tables = [...scenario.tables, 'cable-balance', 'retransmission']
+    const network = new FakeFabric([]).toNetwork()
+    network.cableBalance('spine01:swp3', 'leaf03:swp51', 'lossy', 5)
+    addProbe(addRetransmissions(network, 'leaf01', 'leaf03'), 'leaf02', 'leaf03', LOSSY)
+    const { events } = await scenario.report(network).run(10)
+    expect(events.map(read)).toEqual([
+      [
+        'CRITICAL: leaf03 lost some packets on leaf03 swp51 to spine01 swp3',
+        'Where: leaf03 swp51 to spine01 swp3 loses about 5% of the packets toward leaf03',
+        ...NEXT,
+      ],
+    ])
+    expectReadable(events[0])
   })
 
   test('an accepted alert does not read as repaired', async () => {
