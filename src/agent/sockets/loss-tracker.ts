@@ -69,7 +69,8 @@ export class LossTracker {
   lossPercent: number | undefined
   private window: TrafficSample[] = []
   private readonly normal = new NormalLoss()
-  private readonly congestedNormal = new NormalLoss()
+  private congestedNormal = new NormalLoss()
+  private samplesSinceUnqueuedLoss = Infinity
   private samplesAtStep = 0
 
   /** Takes the sum of several intervals in which nothing was retransmitted. */
@@ -77,7 +78,8 @@ export class LossTracker {
     if (this.lossPercent === undefined) this.learn(sample, intervals)
   }
 
-  record(sample: TrafficSample): void {
+  record(measured: TrafficSample): void {
+    const sample = this.ruleOutCongestion(measured)
     const isFirstCongestion =
       this.lossPercent === undefined && isCongested(sample) && this.congestedNormal.samples < WINDOW_SAMPLES
     if (isFirstCongestion) this.learn(sample, 1)
@@ -90,6 +92,19 @@ export class LossTracker {
       this.lossPercent = undefined
       this.window = []
     } else if (++this.samplesAtStep >= WINDOW_SAMPLES && this.isLossy(sample)) this.updateStep()
+  }
+
+  /**
+   * Congestion does not explain a loss that has just occurred without a queue too. The round trips of a host
+   * that is short of CPU look like a queue in most samples (measured).
+   */
+  private ruleOutCongestion(sample: TrafficSample): TrafficSample {
+    this.samplesSinceUnqueuedLoss++
+    if (!isCongested(sample) && sample.lost >= MIN_LOST_SEGMENTS && this.isLossy(sample)) {
+      this.samplesSinceUnqueuedLoss = 0
+      if (this.congestedNormal.samples < WINDOW_SAMPLES) this.congestedNormal = new NormalLoss()
+    }
+    return this.samplesSinceUnqueuedLoss < WINDOW_SAMPLES ? { ...sample, sentIntoQueue: 0 } : sample
   }
 
   private learn(sample: TrafficSample, intervals: number): void {

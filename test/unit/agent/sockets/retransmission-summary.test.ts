@@ -124,6 +124,16 @@ test('learns what congestion loses, but does not accept that without a queue', a
   expect(await host.run(4, LOSSY)).toBe('1')
 })
 
+test('does not take a fault for congestion if it also shows without a queue', async () => {
+  // The round trips of a host that is short of CPU look like a queue in most samples.
+  const host = new FakeHost()
+  await host.run(3, { ...QUEUED, ...LOSSY })
+  await host.run(1, LOSSY)
+  expect(await host.run(3, { ...QUEUED, ...LOSSY })).toBe('1')
+  await host.run(100, { ...QUEUED, ...LOSSY })
+  expect(host.writes).toEqual(['1'])
+})
+
 test('reports loss on a full link that had none', async () => {
   const host = new FakeHost()
   await host.run(30, QUEUED)
