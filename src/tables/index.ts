@@ -15,6 +15,7 @@ import { vxlanTable } from './l2/vxlan.ts'
 import { addressTable } from './l3/address.ts'
 import { forwardingTable } from './l3/forwarding.ts'
 import { ipRuleTable } from './l3/ip-rule.ts'
+import { connectionLimitTable, kernelLimitTable } from './l3/limit.ts'
 import { neighborStateTable, neighborTable } from './l3/neighbor.ts'
 import { packetFilterTable } from './l3/packet-filter.ts'
 import { flowProbeTable, probeTable } from './l3/probe.ts'
@@ -50,7 +51,7 @@ export const tables: readonly Table[] = [
   ...[probeTable, configTable, configOrderTable],
   ...[neighborStateTable, linkDetailsTable, cableBalanceTable],
   ...[socketTable, flowProbeTable, retransmissionTable],
-  carrierTable,
+  ...[carrierTable, kernelLimitTable, connectionLimitTable],
 ]
 
 export const publicTables: readonly Table[] = tables.filter(({ isInternal }) => !isInternal)

@@ -70,6 +70,28 @@ for n in 2 3; do
   systemd-run --unit=load$n -p KillSignal=INT -p StandardOutput=file:/root/load$n ping -q -i 0.05 -s 958 198.18.$n.2
 done`
 
+/**
+ * `far` fills its own conntrack table with connections, and the kernel's two neighbor tables with a scan.
+ */
+const OVERFLOW = `
+sysctl -qw net.netfilter.nf_conntrack_max=300
+for v in 4 6; do sysctl -qw net.ipv$v.neigh.default.gc_thresh3=64; done
+ip -n far addr add fd00:3::2/64 dev swp3 nodad
+cat >/root/fill.cjs <<'X'
+const net = require('node:net')
+const sockets = ['udp4', 'udp6'].map((type) => require('node:dgram').createSocket(type))
+net.createServer().listen(9000, '127.0.0.1', () => {
+  setInterval(() => {
+    for (let n = 0; n < 100; n++) {
+      sockets[0].send('', 9, '198.18.3.' + (10 + n), () => {})
+      sockets[1].send('', 9, 'fd00:3::' + (10 + n), () => {})
+      net.connect(9000, '127.0.0.1').on('error', () => {})
+    }
+  }, 3000)
+})
+X
+systemd-run --unit=fill -p LimitNOFILE=65536 ip netns exec far /usr/lib/netq/node /root/fill.cjs`
+
 const TITLE = 'two nodes on a User-mode Linux guest, compared with ping'
 const blocker = findUmlBlocker()
 let machine: UmlMachine
@@ -122,6 +144,22 @@ function defineTests() {
       async () => (await machine.system('netq', 'check', 'reachability')).status === 0,
       LONG_MS,
     )
+  })
+
+  it('name the tables that overflow, each on one node', async () => {
+    await run(`modprobe nf_conntrack enable_hooks=1\n${OVERFLOW}`)
+    await shows(
+      'check reachability',
+      /the conntrack table of far is full and drops packets: net\.netfilter\.nf_conntrack_max is 300/,
+      /the IPv4 neighbor table of ts01 is full and drops packets: net\.ipv4\.neigh\.default\.gc_thresh3 is 64/,
+      /the IPv6 neighbor table of ts01 is full and drops packets: net\.ipv6\.neigh\.default\.gc_thresh3 is 64/,
+    )
+    await shows('show alerts', /ERROR +firing .* the conntrack table of far is full/)
+    const { out } = await machine.system('netq', 'check', 'reachability')
+    expect(out).not.toMatch(/conntrack table of ts01|neighbor table of far/)
+    await run(`systemctl stop fill
+sysctl -qw net.netfilter.nf_conntrack_max=65536 net.ipv4.neigh.default.gc_thresh3=1024
+sysctl -qw net.ipv6.neigh.default.gc_thresh3=1024`)
   })
 
   it('log no error', async () => {

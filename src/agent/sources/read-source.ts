@@ -7,7 +7,7 @@ import type { ExecSource, TableSource, UnixHttpEndpoint } from '../../tables/cor
 import { readBirdSource } from './bird-control.ts'
 import { commandEnvironment, execCommand, MAX_OUTPUT_BYTES, type SourceReadResult } from './exec.ts'
 import { readVtySource } from './frr-vty.ts'
-import { readShortFile, readSysctls } from './sysctl.ts'
+import { readProcFiles, readShortFile, readSysctls } from './sysctl.ts'
 import { appendTimeDaemonReply } from './time-daemon.ts'
 
 /**
@@ -34,7 +34,8 @@ async function readExecSource(
   signal: AbortSignal,
 ): Promise<SourceReadResult> {
   const { requiresAnyOf, requiresProgram, mayNameTimeDaemon } = source
-  if (requiresAnyOf?.every((path) => !readShortFile(path))) return { kind: 'output', text: '' }
+  if (source.isNeeded?.() === false || requiresAnyOf?.every((path) => !readShortFile(path)))
+    return { kind: 'output', text: '' }
   if (requiresProgram && !findExecutable(requiresProgram, commandEnvironment())) return { kind: 'absent' }
   const result = await execCommand(source, timeoutMs, signal)
   if (!mayNameTimeDaemon || result.kind !== 'output') return result
@@ -49,7 +50,8 @@ export async function readTableSource(
 ): Promise<SourceReadResult> {
   if (source.kind === 'vty') return readVtySource(source, timeoutMs, signal)
   if (source.kind === 'bird') return readBirdSource(source, timeoutMs, signal)
-  if (source.kind === 'sysctl') return { kind: 'output', text: readSysctls(source.paths) }
+  if (source.kind === 'sysctl')
+    return { kind: 'output', text: readSysctls(source.paths) + readProcFiles(source.files) }
   if (source.kind === 'exec') return readExecSource(source, timeoutMs, signal)
   if (source.kind !== 'socket') return execCommand(source, timeoutMs, signal)
   return fetchFromSocket(source, AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]))

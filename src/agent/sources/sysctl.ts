@@ -1,4 +1,4 @@
-import { closeSync, openSync, readSync } from 'node:fs'
+import { closeSync, openSync, readFileSync, readSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { listDirectory } from '../../platform/files.ts'
 
@@ -23,6 +23,18 @@ export function readSysctls(patterns: readonly string[]): string {
     if (value !== undefined) text += `${path} = ${value}\n`
   }
   return text
+}
+
+/** Prints each of these files that can be read, after the line `# <path>`. */
+export function readProcFiles(paths: readonly string[] = []): string {
+  const read = (path: string): string => {
+    try {
+      return `# ${path}\n${readFileSync(path, 'utf8')}`
+    } catch {
+      return ''
+    }
+  }
+  return paths.map(read).join('')
 }
 
 /** Returns the start of a file in /proc, or undefined if the kernel lacks it or its interface has gone. */

@@ -1,5 +1,10 @@
 import type { ProbableCause, StoredAlert } from '../../contracts/alerts/alert.ts'
-import { type FaultKind, limitFlowNames, UNNAMED_FLOWS } from '../../contracts/alerts/diagnosis.ts'
+import {
+  type Diagnosis,
+  type FaultKind,
+  limitFlowNames,
+  UNNAMED_FLOWS,
+} from '../../contracts/alerts/diagnosis.ts'
 import type { AlertHeadline } from '../../contracts/alerts/headline.ts'
 import { isFlapping } from '../../contracts/alerts/resolution-wait.ts'
 import {
@@ -23,7 +28,7 @@ import { listObjects } from './relations.ts'
 import { areSymptomsOf, type SuspectedChange } from './remote-symptoms.ts'
 import { isAwaitingRemoval } from './removed-nodes.ts'
 import { compareConditions, describeSubject, formatTitle } from './titles.ts'
-import { getDiagnosis, getKind, getStartTime, isOpen, type TrackedCondition } from './tracked-condition.ts'
+import { getDiagnosis, getStartTime, isOpen, type TrackedCondition } from './tracked-condition.ts'
 import { getMaxLagMs } from './watermarks.ts'
 
 /** After its onset, a loss is notified again when it has spread to this many times the nodes. */
@@ -157,7 +162,7 @@ export function describeAlert(
       (member) =>
         member.isOriginal &&
         member.detectedAt > alert.firedAt! &&
-        (getDiagnosis(member.condition).hasPolledWitness || getKind(member) === 'link-flaps'),
+        correctsSubject(getDiagnosis(member.condition)),
     )
   const isSilent = faults.length === 1 && getDiagnosis(faults[0]![0]!).kind === 'silent'
   const getTitle = () =>
@@ -193,6 +198,10 @@ export function describeAlert(
   const loss = findLoss(headline.fault)
   return { ...notified, headline: { ...headline, ...(loss && { loss }), ...(hasSpread && { hasSpread }) } }
 }
+
+/** True for a view that tells more about a fault than those that have paged for it. */
+const correctsSubject = ({ kind, hasPolledWitness, isLimitReached }: Diagnosis): boolean =>
+  kind === 'link-flaps' || hasPolledWitness === true || isLimitReached === true
 
 const listFilteredFlows = (members: readonly TrackedCondition[]): string[] =>
   limitFlowNames(

@@ -206,7 +206,7 @@ const RULES: Readonly<Record<FaultKind, (facts: Facts, cuts: CutFinder) => Relat
       needs: toKeys('port', listPorts(facts)),
       impairs: [
         ...toKeys('cable', listPorts(facts)),
-        ...toKeys('overlay', vnis ? [hostname] : victims),
+        ...toKeys('overlay', vnis || facts.isLimitReached ? [hostname] : victims),
         ...(facts.isVtepMissing ? [`routing ${hostname}`] : []),
         ...toKeys('transport', loss?.to ?? []),
       ],

@@ -1,5 +1,6 @@
 import { createLinuxConfigTables } from './config/config.ts'
 import type { LinuxTableDefinition } from './core/linux-table.ts'
+import { createLinuxConnectionLimitTable } from './filter/connection-limit.ts'
 import { createLinuxPacketFilterTable } from './filter/packet-filter.ts'
 import { linuxRulesetTable } from './filter/ruleset.ts'
 import { linuxContainerdTable } from './host/containerd.ts'
@@ -16,6 +17,7 @@ import { linuxVxlanTable } from './l2/vxlan.ts'
 import { linuxAddressTable } from './l3/address.ts'
 import { linuxForwardingTable } from './l3/forwarding.ts'
 import { linuxIpRuleTable } from './l3/ip-rule.ts'
+import { createLinuxKernelLimitTable } from './l3/kernel-limit.ts'
 import { linuxNeighborTable } from './l3/neighbor.ts'
 import { linuxNeighborStateTable } from './l3/neighbor-state.ts'
 import { linuxRouteTable } from './l3/route.ts'
@@ -46,5 +48,5 @@ export const linuxTables: readonly LinuxTableDefinition[] = [
   createLinuxVrrpTable(),
   ...[linuxForwardingTable, createLinuxPacketFilterTable(), linuxRulesetTable, ...createLinuxConfigTables()],
   linuxNeighborStateTable,
-  createLinuxCarrierTable(),
+  ...[createLinuxCarrierTable(), createLinuxKernelLimitTable(), createLinuxConnectionLimitTable()],
 ]

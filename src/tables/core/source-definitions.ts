@@ -77,6 +77,8 @@ export interface ExecSource extends PollSchedule, ExecCommand {
   readonly requiresAnyOf?: readonly string[]
   /** A program that the script needs. While it is not installed, no process is started. */
   readonly requiresProgram?: string
+  /** While it returns false, the output is empty and no process is started. */
+  readonly isNeeded?: () => boolean
   /** The source only adds detail. If it fails, its output is undefined and its table is still collected. */
   readonly isOptional?: true
   /** The output may name a time daemon that its client cannot reach. The agent then queries it directly. */
@@ -89,6 +91,8 @@ export interface SysctlSource extends PollSchedule {
   readonly name: string
   /** Absolute paths, or those below /proc/sys. A directory `*` stands for every interface. */
   readonly paths: readonly string[]
+  /** Files in /proc that are printed whole, each after the line `# <path>`. */
+  readonly files?: readonly string[]
 }
 
 /**

@@ -9,6 +9,7 @@ import { PER_NODE_TABLES } from '../../network/forwarding/network-tables.ts'
 import { PACKET_LOSS_TABLES } from '../../network/loss/packet-losses.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
 import { socketTable } from '../../tables/host/socket.ts'
+import { connectionLimitTable, kernelLimitTable } from '../../tables/l3/limit.ts'
 import { flowProbeTable } from '../../tables/l3/probe.ts'
 import { bgpDetailsTable } from '../../tables/routing/bgp.ts'
 import { ROUTING_PROTOCOL_TABLES } from '../../tables/routing/protocols.ts'
@@ -27,6 +28,7 @@ import { listLossSuspicions, lossyLinksTest } from '../reachability/lossy-links.
 import { listLossWarnings } from '../reachability/lost-adjacencies.ts'
 import { probeTest } from '../reachability/probe-results.ts'
 import { queueDropsTest } from '../reachability/queue-drops.ts'
+import { limitsTest } from '../reachability/reached-limits.ts'
 
 export const reachabilityCheck: CheckDefinition = {
   line: checkSpecs.reachability,
@@ -38,6 +40,8 @@ export const reachabilityCheck: CheckDefinition = {
     vrrpTable,
     socketTable,
     flowProbeTable,
+    kernelLimitTable,
+    connectionLimitTable,
   ],
   columns: { pairs: 'Pairs', example: 'Example', prefix: 'Prefix', lossId: 'Loss ID', rule: 'Rule' },
   detailColumns: ['pairs', 'example', 'lossId'],
@@ -54,6 +58,7 @@ export const reachabilityCheck: CheckDefinition = {
     learnedFlowsTest,
     largePacketsTest,
     lossyLinksTest,
+    limitsTest,
   ],
   async prepare({ intent }) {
     const intentTest = await intent().then(createIntentTest, () => unreadIntentTest)

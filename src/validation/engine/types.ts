@@ -5,6 +5,7 @@
 
 import type { ExamplePath } from '../../contracts/alerts/condition.ts'
 import type { Diagnosis, PortName } from '../../contracts/alerts/diagnosis.ts'
+import type { Severity } from '../../contracts/events/notifications.ts'
 import type { QueryWarning } from '../../contracts/messages/query-warnings.ts'
 import type { StoreHealth } from '../../contracts/queries/store-reader.ts'
 import type { Loss } from '../../network/expectations/baseline.ts'
@@ -71,6 +72,8 @@ export interface FindingPart {
   readonly hostname?: string
   readonly finding?: TestFinding
   readonly interface?: string
+  /** Replaces that of the check. */
+  readonly severity?: Severity
   readonly diagnosis: Diagnosis
   /** The ports at which its packets go out of sight. Their last neighbors become its `remoteNodes`. */
   readonly exits?: readonly PortName[]

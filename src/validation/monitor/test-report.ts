@@ -91,6 +91,7 @@ export function buildTestReport(
           key,
           item,
           ...classification,
+          ...(part.severity && { severity: part.severity }),
           ...(isUnverified && { severity: 'WARNING' }),
           ...(part.diagnosis.object === LOGIN_OBJECT && { scope: 'local' }),
           ...describePart(check, finding, part, snapshot, peers),

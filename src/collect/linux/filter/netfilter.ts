@@ -23,7 +23,9 @@ done`,
     triggers: ['nftables'],
     isEventDriven: true,
     repeatAfterMs: (output) =>
-      /counter packets .* (drop|reject)|^\[.* -j (DROP|REJECT)/m.test(output)
+      /counter packets .* (drop|reject)|(ct count|connlimit|#conn).* counter |^\[.* -j (DROP|REJECT)/m.test(
+        output,
+      )
         ? COUNTER_INTERVAL_MS
         : undefined,
   },
