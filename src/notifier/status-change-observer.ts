@@ -1,3 +1,4 @@
+import { getUnreadableHoldMs, UNREADABLE_HOLD_MS } from '../contracts/alerts/unreadable-hold.ts'
 import {
   computeFreeSpaceFractions,
   LOW_FREE_SPACE_FRACTION,
@@ -41,6 +42,7 @@ export type UnreadableTableLister = (agents: readonly AgentRecord[]) => readonly
   readonly table: string
   readonly since: number
   readonly reason: string
+  readonly isPolled?: true
 }[]
 
 /** The state that the master's notifier sees in one poll. Times are milliseconds since the epoch. */
@@ -64,12 +66,6 @@ type AgentObservation = Omit<ObservedStatusRow, 'table'>
 
 /** Low memory or disk space recovers only above this free ratio, to prevent flapping. */
 const RECOVERED_FREE_RATIO = 0.15
-/**
- * A table is reported only after it has been unreadable for this long: three consecutive polls that time out
- * (every 15 s, with a 10 s timeout). Recovery needs the same time, so that an intermittent failure does not
- * flap.
- */
-const UNREADABLE_HOLD_MS = 45_000
 const MAX_LISTED_HOSTS = 5
 /** The hostname under which cluster-wide observations are stored. */
 export const CLUSTER_PSEUDO_HOST = 'cluster'
@@ -180,7 +176,8 @@ export class StatusChangeObserver {
     const failures = unreadable
       .filter(({ table, hostname }) => findTable(table) && fresh.has(hostname))
       .filter(
-        ({ since, reason }) => snapshot.now - since >= UNREADABLE_HOLD_MS && reason !== AWAITING_FIRST_POLL,
+        ({ table, since, reason, isPolled }) =>
+          snapshot.now - since >= getUnreadableHoldMs(table, isPolled) && reason !== AWAITING_FIRST_POLL,
       )
       .map(({ hostname, table, reason }) => {
         return { host: hostname, key: toKey(table), row: { state: 'unreadable', why: reason } }

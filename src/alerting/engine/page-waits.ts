@@ -30,8 +30,9 @@ const OUTAGE_KINDS: readonly FaultKind[] = [
 /** Returns the time at which a condition has lasted long enough to page. */
 function getPageTime(member: TrackedCondition): number {
   const { severity, source, lossId } = member.condition
-  const { kind, isUnreachable, awaitsCounters } = getDiagnosis(member.condition)
+  const { kind, isUnreachable, awaitsCounters, holdMs } = getDiagnosis(member.condition)
   if (awaitsCounters) return getDueTime(member) + LOCATING_MS
+  if (holdMs !== undefined) return getDueTime(member) + holdMs
   // Its cause is usually a polled configuration, which only the last search is sure to see.
   if (kind === 'single-path') return getDueTime(member) + ONSET_MS + SKEW_MS
   if (kind === 'link-flaps') return getDueTime(member)

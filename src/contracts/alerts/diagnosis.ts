@@ -162,6 +162,8 @@ export interface Diagnosis {
   readonly hasPorts?: true
   /** The expected paths of which it is unknown whether they deliver. */
   readonly doubt?: TrafficLoss
+  /** How long it must last to page, if polls must confirm it. Its effects page sooner, and under its name. */
+  readonly holdMs?: number
   /** How long packets may have been lost before a timer expired and showed it. */
   readonly timeoutMs?: number
   readonly gap?: RouteGap

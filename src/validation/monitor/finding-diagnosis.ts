@@ -4,6 +4,7 @@ import {
   diagnoseDaemon,
   type PortName,
 } from '../../contracts/alerts/diagnosis.ts'
+import { getUnreadableHoldMs } from '../../contracts/alerts/unreadable-hold.ts'
 import type { NeighborMemory } from '../../network/cabling/neighbor-memory.ts'
 import { isSparePort } from '../../network/cabling/wiring.ts'
 import type { NetworkState } from '../../network/state/network-state.ts'
@@ -37,7 +38,11 @@ export function diagnoseFinding(check: string, finding: CheckFinding, snapshot: 
   if (kind === 'link-down' && test === 'LACP') return { kind, linkState: 'has lost LACP' }
   if (kind === 'link-flaps') return { kind, linkState: 'is flapping' }
   if (about.vrid !== undefined) return { kind, signatures: [`VRID ${about.vrid}`] }
-  if (kind === 'daemon') return diagnoseDaemon(about.table!)
+  if (kind === 'daemon')
+    return {
+      ...diagnoseDaemon(about.table!),
+      holdMs: getUnreadableHoldMs(about.table!, snapshot.isPolled(hostname)),
+    }
   if (kind === 'link-setting') return { kind, object: check === 'mtu' || test.endsWith('MTU') ? 'MTU' : test }
   if (kind === 'duplicate') {
     const address = about.address?.split('/')[0]

@@ -193,7 +193,12 @@ export class AlertPipeline {
     const state = isDead ? 'unreachable' : (this.deviceStates.get(host) ?? 'ok')
     const times = this.isDated && { answered: this.deadSince.get(host) ?? this.now }
     const withheld = this.withheldReason && { isWithheld: true, reason: this.withheldReason }
-    return polledDevice(host, { state, ...times, ...withheld }, this.isDated ? { seen: this.now } : {})
+    const record = polledDevice(
+      host,
+      { state, ...times, ...withheld },
+      this.isDated ? { seen: this.now } : {},
+    )
+    return { ...record, info: { ...record.info, ...this.infoByAgent.get(host) } }
   }
 
   private observeDevices(): void {

@@ -107,6 +107,20 @@ describe('StatusChangeObserver', () => {
     expect(of(61)).toEqual(['limit reached {"state":"free"}'])
   })
 
+  test.each([
+    ['route', 65, 0],
+    ['route', 121, 1],
+    ['bgp', 46, 1],
+  ])(
+    'records the %s table of a device that has been unreadable for %i s %i times',
+    (table, seconds, count) => {
+      const device = polledDevice('leaf01')
+      const unreadable = { [table]: { since: NOW - seconds * SECOND, why: 'the device answered too slowly' } }
+      const rows = createPoller()({ agents: [{ ...device, info: { ...device.info, unreadable } }] })
+      expect(rows.filter((row) => row.startsWith('unreadable'))).toHaveLength(count)
+    },
+  )
+
   test('records an unreadable table and its recovery only after the hold time', () => {
     const poll = createPoller()
     const hung = (seconds: number, why = 'vtysh hangs', skew = 0, table = 'bgp') =>
