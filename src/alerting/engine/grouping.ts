@@ -10,7 +10,7 @@ import type { AlertRouter } from './alert-router.ts'
 import { connect } from './connected-sets.ts'
 import type { CutFinder } from './cuts.ts'
 import { isEarlierSign, isSeenByPoll, type LagContext, restsOnLaggingTables } from './lagging-views.ts'
-import { listObjects, type Relations, relate } from './relations.ts'
+import { listFlapKeys, listObjects, type Relations, relate } from './relations.ts'
 import {
   getCausalRank,
   getDiagnosis,
@@ -311,6 +311,7 @@ export class CauseGrouper {
     const hasReturned = getKind(member) === 'silent' && !isOpen(member)
     put('breaks', hasReturned ? [`boot ${condition.hostname}`] : breaks)
     put('impairs', hasReturned ? [] : impairs)
+    if (member.hasBounced || getDiagnosis(condition).isBounce) put('impairs', listFlapKeys(condition))
     if (!isMeasuredLoss(getKind(member))) put('losses', getLoss(member)?.to)
     if (!isOriginal) return
     put('twins', twins)

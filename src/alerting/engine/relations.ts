@@ -54,6 +54,10 @@ const listSupports = (facts: Facts) => [
   ...toKeys('node', listEnds(facts)),
 ]
 
+/** What a link impairs while it keeps losing its carrier. */
+export const listFlapKeys = ({ hostname, peer }: AlertCondition): string[] =>
+  toKeys('flaps', [hostname, peer])
+
 const objectsByCondition = new WeakMap<AlertCondition, readonly string[]>()
 
 /** Names what has failed. Conditions that have an object in common are views of one fault. */
@@ -175,7 +179,8 @@ const RULES: Readonly<Record<FaultKind, (facts: Facts, cuts: CutFinder) => Relat
   // Each loss of carrier joins it as `link-down`, and explains the sessions and routes.
   'link-flaps': (facts) => ({
     needs: [...toKeys('node', listEnds(facts)), ...toKeys(`port ${facts.hostname}`, facts.carriers ?? [])],
-    bursts: toKeys('flaps', listEnds(facts)),
+    impairs: [...toKeys('cable', listPorts(facts)), ...listFlapKeys(facts)],
+    bursts: listFlapKeys(facts),
   }),
   'link-setting': (facts) => {
     const isMtu = facts.object === 'MTU'
@@ -206,7 +211,8 @@ const RULES: Readonly<Record<FaultKind, (facts: Facts, cuts: CutFinder) => Relat
       needs: toKeys('port', listPorts(facts)),
       impairs: [
         ...toKeys('cable', listPorts(facts)),
-        ...toKeys('overlay', vnis || facts.isLimitReached ? [hostname] : victims),
+        ...toKeys('overlay', vnis ? [hostname] : victims),
+        ...(facts.isLimitReached ? [`limit ${hostname}`] : []),
         ...(facts.isVtepMissing ? [`routing ${hostname}`] : []),
         ...toKeys('transport', loss?.to ?? []),
       ],
@@ -304,9 +310,16 @@ const RULES: Readonly<Record<FaultKind, (facts: Facts, cuts: CutFinder) => Relat
         ...listEdgesBetween(from[0]!, to, cuts),
         ...cuts.listIsolating(from[0]!).map(({ id }) => id),
       ],
-      suspects: isSizeDependent
-        ? new Map([['mtu anywhere', undefined]])
-        : new Map(toSuspects(['overlay', 'routing'], nodes)),
+      suspects: new Map<string, string | undefined>([
+        ...(isSizeDependent
+          ? [['mtu anywhere', undefined] as const]
+          : toSuspects(['overlay', 'routing'], nodes)),
+        // While a flapping link is down, it is on no path, and so not among the places.
+        ...toSuspects(isUnanswered ? ['limit'] : ['limit', 'flaps'], [
+          ...nodes,
+          ...places.map(({ name }) => name),
+        ]),
+      ]),
       twins: [...toKeys('probes', ends), ...toKeys('cable', ports)],
       bursts: ['probes'],
     }

@@ -20,6 +20,7 @@ import { CauseGrouper, splitIntoFaults } from './grouping.ts'
 import { findUserLoss } from './impact.ts'
 import { findLastTopologyChange } from './lagging-views.ts'
 import { listConditions } from './listing.ts'
+import type { NetworkGraph } from './network-graph.ts'
 import { findWait, recordWait } from './page-waits.ts'
 import { listObjects } from './relations.ts'
 import { hasOnlyRemains, isAwaitingRemoval, listAboutNodes } from './removed-nodes.ts'
@@ -272,7 +273,7 @@ export class AlertTracker {
         isOpen(member) &&
         this.isDue(member, now) &&
         !isAwaitingRemoval([member], now) &&
-        (!isConverging || member.isOriginal || findUserLoss(member, graph)),
+        (!isConverging || member.isOriginal || isOutage(member, graph)),
     )
     const floodMs = this.alerts.size > MAX_OPEN_ALERTS ? 2 * OUTAGE_WAIT_MS : 0
     const wait = findWait(members, due, {
@@ -398,6 +399,12 @@ export class AlertTracker {
   private put(alert: StoredAlert): void {
     if (!isDeepStrictEqual(alert, this.alerts.get(alert.id))) this.alerts.set(alert.id, alert)
   }
+}
+
+/** True if users lose traffic now. Partial loss is measured over a time that may include a bounce. */
+function isOutage(member: TrackedCondition, graph: NetworkGraph): boolean {
+  const { kind, isUnanswered = false } = getDiagnosis(member.condition)
+  return findUserLoss(member, graph) !== undefined && (isUnanswered || !isMeasuredLoss(kind))
 }
 
 /** Notes when the alert's own fault has ended, and counts its returns. A brief bounce is neither. */

@@ -3,6 +3,7 @@ import { FakeFabric } from '../../support/notifier/fake-fabric.ts'
 import { Scenario } from '../../support/notifier/scenario.ts'
 import { HOUR, NOW } from '../../support/query/fake-reader.ts'
 import { HistoryFixture } from '../../support/query/history-fixture.ts'
+import { addProbe, LOSSY } from '../../support/query/measurements.ts'
 
 const CUT = 'cut leaf03 spine01'
 const PAGE = 'ERROR leaf03 swp51 to spine01 swp3 is flapping'
@@ -95,6 +96,15 @@ test('losses that fall between two polls page once, and explain the session', as
     if (losses === 2) expect(scenario.pages).toEqual([])
   }
   expect(scenario.pages).toEqual([PAGE])
+})
+
+test('the probes that a flapping link loses join its page', async () => {
+  const fabric = await FlapScenario.start()
+  await fabric.flap(1, 2, 3)
+  fabric.scenario.design = (network) => addProbe(network, 'leaf01', 'leaf03', LOSSY)
+  const { pages, open } = await (await fabric.flap(7, 2, 9)).keep(20)
+  expect(pages).toEqual([expect.stringMatching(/^CRITICAL leaf03 swp51 to spine01 swp3 is flapping/)])
+  expect(open).toHaveLength(1)
 })
 
 test('two brief losses send nothing, even if the session is slow to return', async () => {

@@ -3,6 +3,7 @@ import { runCheck } from '../../support/limits.ts'
 import { createPipeline } from '../../support/notifier/change-pages.ts'
 import { putChain } from '../../support/query/fake-rulesets.ts'
 import { DATABASE, parseRule } from '../../support/query/flows.ts'
+import { addProbe, LARGE, LOSSY } from '../../support/query/measurements.ts'
 import { leafSpine } from '../query/trace/helpers.ts'
 
 const LIMIT = 'tcp dport 5432 ct count over 5 counter drop'
@@ -76,6 +77,17 @@ test.each([LIMIT, 'ct count over 500 counter drop'])(
     const pipeline = await start(`from: server01, reach: ${DATABASE}, port: 5432`)
     const { pages } = await pipeline.report(putChain(leafSpine(), 'server02', 'input', [rule])).run(40)
     expect(pages).toEqual([])
+  },
+)
+
+test.each([LOSSY, LARGE, { state: 'down', lossPercent: 100 }])(
+  'probes with %j join the limit',
+  async (result) => {
+    const pipeline = await (await start()).report(addProbe(leafSpine(), 'server01', 'server02')).run(5)
+    const { pages } = await pipeline
+      .report(addProbe(limit('dropping'), 'server01', 'server02', result))
+      .run(90)
+    expect(pages).toEqual([expect.stringMatching(/^CRITICAL server02 has reached its connection limit/)])
   },
 )
 

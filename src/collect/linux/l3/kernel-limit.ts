@@ -86,7 +86,7 @@ export function createLinuxKernelLimitTable(): LinuxTableDefinition {
     parse([output = '', neighbors], at = Date.now()) {
       const values = new Map([...parseSysctls(output), ...parseSysctls(neighbors)])
       hasManyNeighbors = false
-      return TABLE_NAMES.flatMap((name): Row | [] => {
+      return TABLE_NAMES.flatMap((name): Row[] => {
         const size = values.get(getSizePath(name)) ?? 0
         if (size <= 0) return []
         const columns = parseStatistics(output, STATISTICS[name])
@@ -104,7 +104,7 @@ export function createLinuxKernelLimitTable(): LinuxTableDefinition {
           usage = { size, used, dropped: sum('table_fulls'), isAtLimit: true }
         }
         const state = watches.get(name)!.update(usage, at)
-        return state ? { name, state, size } : []
+        return state ? [{ name, state, size }] : []
       })
     },
   })
