@@ -131,7 +131,7 @@ export class ConditionTable {
     return this.cuts
   }
 
-  /** A link that has bounced remains as a cleared member, until its sessions and routes must have returned. */
+  /** A link that has bounced remains as a cleared member, until routing has had time to converge. */
   private followBounces(bounces: readonly AlertCondition[], { graph, now, isPlaced }: TableContext): void {
     for (const bounce of bounces) {
       const known = this.members.get(formatConditionId(bounce))

@@ -10,7 +10,7 @@ import { truncatePrintable } from '../../text/format/table.ts'
 import { toFinding } from '../engine/row-tests.ts'
 import type { CheckTest, TestFinding } from '../engine/types.ts'
 
-const MAX_RULE_CHARS = 120
+const MAX_SHOWN_RULE_CHARS = 120
 
 /** Fails a kernel table that is full or nearly so, and a connection limit that drops packets. */
 export const limitsTest: CheckTest = {
@@ -51,7 +51,7 @@ function judgeKernelTable({ hostname, row, agentTime }: StoredRow): TestFinding 
 function judgeConnectionLimit({ hostname, row, agentTime }: StoredRow): TestFinding {
   const chain = truncatePrintable(String(row.chain))
   const place = `rule ${Number(row.position)} of ${chain}`
-  const rule = truncatePrintable(String(row.rule), MAX_RULE_CHARS)
+  const rule = truncatePrintable(String(row.rule), MAX_SHOWN_RULE_CHARS)
   if (row.state !== 'dropping') {
     const reason = `no counter shows whether the connection limit in ${place} drops packets: ${rule}`
     return { verdict: 'unknown', isAdvisory: true, about: { example: place }, reason }

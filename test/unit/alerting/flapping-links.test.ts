@@ -1,4 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest'
+import { readLimit } from '../../support/limits.ts'
 import { FakeFabric } from '../../support/notifier/fake-fabric.ts'
 import { Scenario } from '../../support/notifier/scenario.ts'
 import { HOUR, NOW } from '../../support/query/fake-reader.ts'
@@ -139,7 +140,7 @@ test('a port that bounces while its peer boots is not flapping, unless it goes o
   const fabric = await FlapScenario.start()
   fabric.scenario.silenced.add('spine01')
   await fabric.flap(1, 20, 23)
-  await fabric.flap(3, 2, 6)
+  await fabric.flap(readLimit('MAX_STARTUP_BOUNCES'), 2, 6)
   fabric.scenario.silenced.clear()
   expect(await fabric.scenario.keep(25)).toMatchObject({ pages: [], open: [] })
   expect((await fabric.flap(4, 2, 9)).pages).toEqual([PAGE])

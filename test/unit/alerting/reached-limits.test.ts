@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { runCheck } from '../../support/limits.ts'
+import { readLimit, runCheck } from '../../support/limits.ts'
 import { createPipeline } from '../../support/notifier/change-pages.ts'
 import { putChain } from '../../support/query/fake-rulesets.ts'
 import { DATABASE, parseRule } from '../../support/query/flows.ts'
@@ -94,4 +94,11 @@ test.each([LOSSY, LARGE, { state: 'down', lossPercent: 100 }])(
 test('a limit without a counter is listed as not checked, and sends nothing', async () => {
   expect((await (await start()).report(limit('unknown')).run(40)).pages).toEqual([])
   expect(JSON.stringify(await runCheck(limit('unknown'), 'reachability'))).toContain('no counter shows')
+})
+
+test.each([0, 1])('a rule is shown whole only up to its limit: %i beyond', async (excess) => {
+  const rule = 'x'.repeat(readLimit('MAX_SHOWN_RULE_CHARS') + excess)
+  const row = { kind: 'nftables', chain: 'ip f input', position: 1, rule, state: 'dropping' }
+  const { reasons } = await runCheck(leafSpine().put('connection-limit', 'server02', row), 'reachability')
+  expect(reasons.map((reason) => reason.endsWith(rule))).toEqual([excess === 0])
 })

@@ -10,7 +10,7 @@ import { defineLinuxTable, type LinuxTableDefinition } from '../core/linux-table
 import { parseSysctls } from '../core/sysctl.ts'
 import { OverflowMeter } from '../filter/overflow-meter.ts'
 
-/** A table is nearly full once it has been above the first share for this long, until it is below the second. */
+/** A table is nearly full after this long above the first share, until it is below the second. */
 const NEARLY_FULL_MS = 40_000
 const HIGH_SHARE = 0.9
 const RECOVERED_SHARE = 0.8
