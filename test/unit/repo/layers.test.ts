@@ -68,7 +68,6 @@ const allowedImports: Record<string, readonly string[]> = {
   'src/network/memo': [],
   'src/network/state': ['network/memo', 'contracts', 'tables', 'text'],
   'src/network/cabling': ['network/memo', 'network/state', 'contracts', 'tables', 'text'],
-  'src/network/loss': ['network/state', 'tables'],
   'src/network/filtering': ['network/memo', 'tables', 'text'],
   'src/network/forwarding': [
     'network/memo',
