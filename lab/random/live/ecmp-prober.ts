@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { HASH_SEED } from '../network/build.ts'
 import type { NetworkFacts, NodeFacts, Probe } from '../recording.ts'
-import { isEndpointPing, listProbes } from '../score/packets.ts'
+import { isEndpointPing, listProbes, parseProbe } from '../score/packets.ts'
 import type { NodeClient } from './node-client.ts'
 import { HASH_SEED_PATH } from './prober.ts'
 
@@ -22,7 +22,7 @@ export class EcmpProber {
     this.clients = clients
   }
 
-  /** Lists the pings between endpoints that are lost with some seed. Linux has the setting since 6.11. */
+  /** Lists the small and large pings that are lost with some seed. Linux has the setting since 6.11. */
   async listLost(): Promise<Probe[]> {
     if (!existsSync(HASH_SEED_PATH) || !(await this.hasMultipathRoutes())) return []
     const lost: Probe[] = []
@@ -55,7 +55,9 @@ export class EcmpProber {
   /** A loss counts only if it repeats, because a busy machine can delay a reply past the timeout. */
   private async pingFrom(node: NodeFacts): Promise<Probe[]> {
     const send = (probes: Probe[]) => this.clients.get(node.name)!.call('probe', { probes, vrf: node.vrf })
-    const pings = listProbes(this.facts, node).filter((probe) => isEndpointPing(this.facts, probe))
+    const pings = listProbes(this.facts, node).filter(
+      (probe) => isEndpointPing(this.facts, probe) || parseProbe(probe).kind === 'large',
+    )
     return send(await send(pings))
   }
 }

@@ -54,7 +54,7 @@ test('a drop on either ECMP path is an outage, although the usual probes take on
     const effect = await recorder.change(change)
     expect(classifyChange(network.facts, recorder.trial.healthy, change, effect), node).toMatchObject({
       class: 'outage',
-      lost: expect.arrayContaining([ping]),
+      lost: expect.arrayContaining([ping, `large ${from} ${to}`]),
     })
     usuallyLost.push(network.unanswered.includes(ping))
     expect(await recorder.repair()).toBeDefined()
