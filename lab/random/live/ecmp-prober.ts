@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { HASH_SEED } from '../network/build.ts'
-import type { NetworkFacts, NodeFacts, Probe } from '../recording.ts'
-import { isEndpointPing, listProbes, parseProbe } from '../score/packets.ts'
+import { type NetworkFacts, type NodeFacts, type Probe, parseProbe } from '../recording.ts'
+import { isEndpointPing, listProbes } from '../score/packets.ts'
 import type { NodeClient } from './node-client.ts'
 import { HASH_SEED_PATH } from './prober.ts'
 
