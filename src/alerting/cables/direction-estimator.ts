@@ -99,7 +99,7 @@ export class DirectionEstimator {
     const length = this.findLastingLoss()
     const reason = length ? this.findDoubt(length, reverse) : this.hasLastingSurplus() && REASONS.surplus
     if (reason) this.becomeIncomparable(reason)
-    else if (length) this.becomeLossy(this.history.sum(length))
+    else if (length) this.becomeLossy(length)
     else if (agrees && this.holdIntervals <= 0) this.verdict = NORMAL
   }
 
@@ -163,13 +163,20 @@ export class DirectionEstimator {
     this.holdIntervals = INCOMPARABLE_HOLD_INTERVALS
   }
 
-  private becomeLossy({ sent, sentBytes, lost, missing, missingBytes }: Interval): void {
+  /** Leaves out the first third of a window, whose healthy traffic may outweigh all that TCP sends later. */
+  private measurePercent(length: number): number {
+    const { sent, lost } = this.history.sum((2 * length) / 3)
+    return (100 * lost) / sent
+  }
+
+  private becomeLossy(length: number): void {
+    const { sent, sentBytes, lost, missing, missingBytes } = this.history.sum(length)
     const share = lost / sent
     // Counted in bytes too, because small packets that arrive do not show that large ones would.
     const bytesPerLoss = missingBytes / missing > 1.5 * (sentBytes / sent) ? sentBytes / lost : 0
     this.fault = { share, bytesPerLoss }
     this.clean = startCleanRun()
-    this.verdict = { state: 'lossy', lossPercent: toLossStep(100 * share) }
+    this.verdict = { state: 'lossy', lossPercent: toLossStep(this.measurePercent(length)) }
   }
 
   private followFault(reverse: DirectionEstimator): void {
@@ -204,10 +211,9 @@ export class DirectionEstimator {
       this.becomeIncomparable(REASONS.shared)
       return
     }
-    const whole = this.history.sum(length)
-    const ratio = Math.max(1, (100 * whole.lost) / whole.sent) / this.verdict.lossPercent!
+    const ratio = Math.max(1, this.measurePercent(length)) / this.verdict.lossPercent!
     const isOff = Math.max(ratio, 1 / ratio) > STEP_CHANGE.factor
-    if (isOff && whole.lost >= STEP_CHANGE.minLost) this.becomeLossy(whole)
+    if (isOff && this.history.sum(length).lost >= STEP_CHANGE.minLost) this.becomeLossy(length)
   }
 }
 

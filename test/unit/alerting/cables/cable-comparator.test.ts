@@ -118,6 +118,11 @@ describe('loss', () => {
     fc.assert(property, RUNS)
   })
 
+  test('is not diluted by the traffic before it, if the senders stall', () => {
+    const cable = startNormal().run(5, { ...BUSY, loss: 0.05 })
+    expect(cable.run(10, { rate: 4, loss: 1 }).verdict).toEqual({ state: 'lossy', lossPercent: 100 })
+  })
+
   test('that was there from the start never becomes normal', () => {
     expect([...new SimulatedCable().run(3600, { ...BUSY, loss: 0.01 }).states]).toEqual(['learning', 'lossy'])
   })
