@@ -173,15 +173,16 @@ export function describeAlert(
     const loss = findLoss(headline.fault)
     return { ...headline, ...(loss && { loss }) }
   }
+  const getWording = () => ({
+    summary: formatTitle(getTitle(), impact, isFlapping(alert.recurrence)),
+    headline: getHeadline(),
+  })
   const omittedNodes = impact.affected.length - MAX_AFFECTED_NODES
   const described = {
     ...rest,
     hostname,
     severity: context.isSeverityByImpact ? impact.severity : impact.fixedSeverity,
-    ...((isNew || isUnsent || isCorrected) && {
-      summary: formatTitle(getTitle(), impact, isFlapping(alert.recurrence)),
-      headline: getHeadline(),
-    }),
+    ...((isNew || isUnsent || isCorrected) && getWording()),
     ...(impact.affected.length > 0 && { affected: impact.affected.slice(0, MAX_AFFECTED_NODES) }),
     ...(omittedNodes > 0 && { omittedNodes }),
     ...(isPlausible && { cause }),
@@ -193,6 +194,9 @@ export function describeAlert(
   const endCount = countLostEnds(current, confirmed, graph)
   const { hasSpread, ...notified } = withNotification(described, members, impact, endCount, context)
   if (notified.notification === alert.notification || !notified.headline) return notified
+  // A cable that paged for a share of its packets now loses all of them.
+  if (hasSpread && faults.flat().some((view) => getDiagnosis(view).isSevered))
+    return { ...notified, ...getWording() }
   // Each page names those who are affected by then.
   const { hasSpread: _, ...headline } = notified.headline
   const loss = findLoss(headline.fault)

@@ -14,7 +14,7 @@ export interface FailedEdge {
   readonly isFresh: boolean
   /** True until the routes of polled devices must have followed. */
   readonly isFreshForPolls: boolean
-  /** True if every cable between the two is down. */
+  /** True if every cable between the two is down, or passes nothing. */
   readonly isSevered: boolean
   /** True if it is silenced or accepted. */
   readonly isQuiet: boolean
@@ -34,6 +34,9 @@ interface Island {
   readonly boundary: readonly FailedEdge[]
 }
 
+const isCableDead = (member: TrackedCondition): boolean =>
+  getKind(member) === 'link-down' || getDiagnosis(member.condition).isSevered === true
+
 export function listFailedEdges(
   members: Iterable<TrackedCondition>,
   graph: NetworkGraph,
@@ -49,7 +52,7 @@ export function listFailedEdges(
   return [...Map.groupBy(reports, ({ ends }) => formatEdge(...ends))].map(([id, group]) => {
     const [{ ends }, own] = [group[0]!, group.map(({ member }) => member)]
     const downPorts = own
-      .filter((member) => isOpen(member) && getKind(member) === 'link-down')
+      .filter((member) => isOpen(member) && isCableDead(member))
       .map(({ condition }) =>
         condition.hostname === ends[0] ? condition.interface : getDiagnosis(condition).peerInterface,
       )

@@ -47,10 +47,10 @@ export function createHeadline(
 }
 
 function nameLostService({ condition }: TrackedCondition): (typeof LOST_SERVICES)[number] {
-  const { kind, isSizeDependent, isUnanswered, hasPorts } = getDiagnosis(condition)
+  const { kind, isSizeDependent, isUnanswered, isSevered, hasPorts } = getDiagnosis(condition)
   if (isSizeDependent) return 'large packets'
   if (hasPorts) return 'some connections'
-  return isUnanswered || TOTAL_LOSS_KINDS.includes(kind) ? 'connectivity' : 'some packets'
+  return isUnanswered || isSevered || TOTAL_LOSS_KINDS.includes(kind) ? 'connectivity' : 'some packets'
 }
 
 const toVictims = (names: readonly string[]): Pick<AlertLoss, 'victims' | 'victimCount'> => ({

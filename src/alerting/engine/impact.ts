@@ -81,6 +81,8 @@ export function countLostEnds(
   members: readonly TrackedCondition[],
   graph: NetworkGraph,
 ): number {
+  // The effects of a cable that passes nothing appear over minutes, as ARP and MAC entries expire.
+  if (current.some(({ condition }) => getDiagnosis(condition).isSevered)) return graph.nodeCount
   const isModeled = (member: TrackedCondition) => !isMeasuredLoss(getKind(member))
   const hasModeledLoss = members.some((member) => isModeled(member) && findUserLoss(member, graph))
   const counted = hasModeledLoss ? current.filter(isModeled) : current

@@ -41,6 +41,10 @@ export class NetworkGraph {
     }
   }
 
+  get nodeCount(): number {
+    return this.ports.size
+  }
+
   getPorts(hostname: string): ReadonlyMap<string, LinkEnd> {
     return this.ports.get(hostname) ?? new Map()
   }
@@ -107,7 +111,8 @@ export class NetworkGraph {
   /** Returns the node at the other end of the edge that a condition takes out of the graph, if any. */
   findCutPeer(condition: AlertCondition): string | undefined {
     const { hostname, interface: port, peer } = condition
-    const { kind, isSpare, peerInterface } = getDiagnosis(condition)
+    const { kind, isSpare, isSevered, peerInterface } = getDiagnosis(condition)
+    if (isSevered) return peer
     if (isSpare || (kind !== 'link-down' && kind !== 'session-down')) return undefined
     const outside = `${hostname}:${port ?? ''}`
     const wired = this.getPorts(hostname).get(port ?? '')?.peer

@@ -230,8 +230,8 @@ const RULES: Readonly<Record<FaultKind, (facts: Facts, cuts: CutFinder) => Relat
     twins: [`session ${listEnds(facts)}`, ...toKeys('cable', listPorts(facts))],
     bursts: toKeys('sessions', listEnds(facts)),
   }),
-  'link-loss': (facts) => ({
-    breaks: toKeys('port', listPorts(facts)),
+  'link-loss': (facts, cuts) => ({
+    breaks: [...toKeys('port', listPorts(facts)), ...listCutEdge(facts, cuts)],
     needs: listSupports(facts),
     suspects: new Map(toKeys('cable', listPorts(facts)).map((key) => [key, facts.hostname])),
     twins: toKeys('cable', listPorts(facts)),

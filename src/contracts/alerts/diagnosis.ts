@@ -146,6 +146,8 @@ export interface Diagnosis {
   readonly isUnreachable?: true
   /** Set for a dead node if a polled device is among the neighbors that have lost it. */
   readonly hasPolledWitness?: true
+  /** Set for a lossy cable that passes nothing in a direction, so that ARP and routing fail across it. */
+  readonly isSevered?: true
   /** Set if only large packets are lost. */
   readonly isSizeDependent?: true
   /** For measured loss on a known path: the nodes and cables of which one loses it. A node has no ports. */

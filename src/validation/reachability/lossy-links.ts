@@ -49,13 +49,21 @@ function listSuspectedCables(snapshot: NetworkState): Place[] {
   return [...new Set(listLossyCables(snapshot).flatMap((balance) => [...mapper.mapCable(balance).places]))]
 }
 
+type CableEvidence = Pick<PacketLoss, 'counters' | 'probes'>
+
+const losesOnlyLargePackets = ({ probes }: CableEvidence): boolean =>
+  probes.length > 0 && probes.every(({ stored }) => getProbeSymptom(stored.row) === 'large')
+
+const losesAllPackets = (loss: CableEvidence): boolean =>
+  !losesOnlyLargePackets(loss) && loss.counters.some(({ lossPercent }) => lossPercent === 100)
+
 /** Such as `loses about 5% of the packets toward leaf03`. */
-export function describeCableLoss({ counters, probes }: Pick<PacketLoss, 'counters' | 'probes'>): string {
+export function describeCableLoss(loss: CableEvidence): string {
+  const { counters } = loss
   const worst = counters.reduce((a: CableBalance, b) => ((b.lossPercent ?? 0) > (a.lossPercent ?? 0) ? b : a))
   const direction = counters.length > 1 ? 'in both directions' : `toward ${worst.receiver.hostname}`
-  if (probes.length > 0 && probes.every(({ stored }) => getProbeSymptom(stored.row) === 'large'))
-    return `loses large packets ${direction}`
-  if (worst.lossPercent === 100) return `loses all packets ${direction}`
+  if (losesOnlyLargePackets(loss)) return `loses large packets ${direction}`
+  if (losesAllPackets(loss)) return `loses all packets ${direction}`
   return `loses ${worst.lossPercent === undefined ? '' : `about ${worst.lossPercent}% of the `}packets ${direction}`
 }
 
@@ -85,6 +93,7 @@ function toFailure(loss: PacketLoss): TestFinding {
           kind: 'link-loss',
           title,
           peerInterface: far.interface,
+          ...(losesAllPackets(loss) && { isSevered: true }),
           places: [{ name: cable.name, ports: [near, far] }],
           loss: { from: listEnds(0), to: listEnds(1), victims: listVictims(loss) },
         },

@@ -74,6 +74,30 @@ describe('a lossy cable', () => {
   })
 
   test.each([
+    [100, 0],
+    [5, 1],
+  ])('that is the last of a node and loses %i percent: its routes add %i pages', async (percent, count) => {
+    const { measure } = await start()
+    const signs = [
+      (network) => network.cableBalance('spine01:swp3', 'leaf03:swp51', 'lossy', percent),
+      tcp('leaf01'),
+    ]
+    const cut = { kind: 'cut', node: 'leaf03', other: 'spine02' }
+    await measure(100, [], [cut])
+    expect((await measure(300, signs, [cut])).pages).toHaveLength(2)
+    const { pages } = await measure(100, signs, [cut, { kind: 'withdraw', node: 'leaf03' }])
+    expect(pages.slice(2)).toHaveLength(count)
+  })
+
+  test('pages again when it begins to lose all packets', async () => {
+    const { measure } = await start()
+    await measure(200, [counters, tcp('leaf01')])
+    const severed = (network) => network.cableBalance('spine01:swp3', 'leaf03:swp51', 'lossy', 100)
+    const { pages } = await measure(200, [severed, tcp('leaf01')])
+    expect(pages).toEqual([expect.stringMatching(LINK_PAGE), expect.stringContaining('loses all packets')])
+  })
+
+  test.each([
     ['another link that goes down', [], [{ kind: 'cut', node: 'leaf03', other: 'spine02' }]],
     ['probes across it that get no reply', [probes('leaf01', 'leaf03', { state: 'down' })], []],
     [
