@@ -22,6 +22,8 @@ export interface ReceivedNotification {
   readonly type: string
   readonly isResolution: boolean
   readonly text: string
+  /** Set in Alertmanager's notifications: the lines of the page below its title. */
+  readonly description?: string | undefined
   /** Set in the webhook's notifications of an alert. */
   readonly alert?: WebhookAlert | undefined
   /** The time of arrival, by `performance.now()`. */
@@ -29,8 +31,8 @@ export interface ReceivedNotification {
 }
 
 interface WebhookAlert {
+  readonly id: string
   readonly cause?: string
-  readonly conditions: readonly string[]
 }
 
 interface WebhookBody {
@@ -108,4 +110,5 @@ const parseAlertmanagerBody = ({ status, alerts }: AlertmanagerNotification): Pa
     type: labels.type ?? 'Alert',
     isResolution: status === 'resolved',
     text: `${labels.severity} ${annotations.summary}`,
+    description: annotations.description,
   }))

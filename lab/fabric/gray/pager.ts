@@ -38,8 +38,15 @@ export class NetqPager implements Pager {
     // A repeated delivery has the same ID.
     return [...Map.groupBy(pages, ({ id }) => id).values()].map(([first]) => {
       const { receivedAt, text, alert } = first!
-      return { receivedAt, text, cause: alert?.cause, details: alert?.conditions ?? [] }
+      return { receivedAt, text, cause: alert?.cause, details: this.listDetails(alert?.id) }
     })
+  }
+
+  /** The webhook lists every condition, for programs. Alertmanager gets the lines that a person reads. */
+  private listDetails(alertId: string | undefined): string[] {
+    return this.receivers.notifications
+      .filter(({ incident, isResolution }) => incident === alertId && !isResolution)
+      .flatMap(({ description }) => description?.split('\n') ?? [])
   }
 
   async waitUntilResolved(): Promise<void> {

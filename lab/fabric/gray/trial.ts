@@ -27,6 +27,8 @@ const POLL_INTERVAL_MS = 200
 const MIN_ONE_WAY_MS = 40_000
 const PENDING_TIMEOUT_MS = 30_000
 const BUSY_TIMEOUT_MS = 60_000
+const PROBE_REPORT_MS = 10_000
+const PROBE_RECOVERY_TIMEOUT_MS = 150_000
 /** New connections carry their full load after this time. */
 const RECONNECTION_MS = 1000
 const EVIDENCE_COMMANDS = ['show alerts', 'check reachability']
@@ -107,8 +109,16 @@ export class TrialRunner {
     if (changesRoutes(fault)) await fabric.waitForConvergence().catch(note)
     // A stalled connection would back off for up to two minutes.
     if (fault.kind !== 'loss') await load.reconnect()
+    if (fault.kind === 'flap') await this.waitForProbes().catch(note)
     await Promise.all(this.pagers.map((pager) => pager.waitUntilResolved().catch(note)))
     return errors
+  }
+
+  /** Probes report the loss of the last flaps late. It must not outlive their alert, which is accepted. */
+  private async waitForProbes(): Promise<void> {
+    await delay(PROBE_REPORT_MS)
+    const passes = async () => (await this.testbed.netq('check', 'reachability')).status === 0
+    await until('the probes are answered again', passes, PROBE_RECOVERY_TIMEOUT_MS)
   }
 }
 
