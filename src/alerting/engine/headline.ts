@@ -4,7 +4,7 @@ import type { AlertHeadline, AlertLoss } from '../../contracts/alerts/headline.t
 import { shortenAtClause } from '../../text/format/clauses.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { parsePrefix } from '../../text/net/ip.ts'
-import { findUserLoss, type Impact } from './impact.ts'
+import { findPagedLoss, type Impact } from './impact.ts'
 import type { NetworkGraph } from './network-graph.ts'
 import { listTitleWords, MAX_FAULT_CHARS } from './titles.ts'
 import { getDiagnosis, getKind, type TrackedCondition } from './tracked-condition.ts'
@@ -73,13 +73,13 @@ export function describeLoss(
   const isHost = (name: string) => graph.endHosts.has(name) || parsePrefix(name) !== undefined
   const others = affected.filter((name) => graph.endHosts.has(name) || !named.has(name))
   const victims = toVictims(others.some(isHost) ? others : affected)
-  const lossy = members.filter((member) => findUserLoss(member, graph))
+  const lossy = members.filter((member) => findPagedLoss(member, graph))
   const services = new Set(lossy.map(nameLostService))
   const service = LOST_SERVICES.find((one) => services.has(one))!
   // Packets may be lost in one direction only, which `to <peer>` would get wrong.
   if (service !== 'connectivity') return { ...victims, service }
   if (isInternetOutage) return { ...victims, service: 'Internet access' }
-  const losses = lossy.flatMap((member) => findUserLoss(member, graph) ?? [])
+  const losses = lossy.flatMap((member) => findPagedLoss(member, graph) ?? [])
   const ends = new Set(losses.flatMap(({ from, to }) => [...from, ...to]))
   const peers = [...ends.difference(new Set(affected))]
   const arePeersNews = peers.length <= MAX_NAMED_PEERS && peers.some((name) => !named.has(name))

@@ -39,12 +39,17 @@ export function findUserLoss(member: TrackedCondition, graph: NetworkGraph): Tra
   return host === undefined ? loss : { from: loss.from.filter((node) => node !== host), to: [host] }
 }
 
+/** Also counts the host that a flapping link cuts off, which the model does not show while the link is up. */
+export function findPagedLoss(member: TrackedCondition, graph: NetworkGraph): TrafficLoss | undefined {
+  return getKind(member) === 'link-flaps' ? graph.findHostLoss(member.condition) : findUserLoss(member, graph)
+}
+
 /** @param members at least one */
 export function measureExtent(members: readonly TrackedCondition[], graph: NetworkGraph): Impact {
   const fixedSeverity = SEVERITIES.findLast((level) =>
     members.some(({ condition }) => condition.severity === level),
   )!
-  const losses = members.flatMap((member) => findUserLoss(member, graph) ?? [])
+  const losses = members.flatMap((member) => findPagedLoss(member, graph) ?? [])
   const faulty = new Set(
     members.flatMap(({ isOriginal, condition }) => (isOriginal ? condition.hostname : [])),
   )
@@ -58,7 +63,7 @@ export function measureExtent(members: readonly TrackedCondition[], graph: Netwo
       ? member.isHostOff && !getDiagnosis(member.condition).shutPort
       : member.condition.scope === 'link' && faulty.size > 0
   const isHarmless = members.every(isOnSpareCable) || members.every(isHostOff)
-  const hasNewLoss = members.some((member) => !member.repeats && findUserLoss(member, graph))
+  const hasNewLoss = members.some((member) => !member.repeats && findPagedLoss(member, graph))
   const senders = new Set(losses.flatMap(({ from, to }) => (to.some(isInternet) ? from : [])))
   const lostNodes = new Set(losses.flatMap(({ to }) => to.filter((name) => !parsePrefix(name))))
   return {
@@ -84,11 +89,11 @@ export function countLostEnds(
   // The effects of a cable that passes nothing appear over minutes, as ARP and MAC entries expire.
   if (current.some(({ condition }) => getDiagnosis(condition).isSevered)) return graph.nodeCount
   const isModeled = (member: TrackedCondition) => !isMeasuredLoss(getKind(member))
-  const hasModeledLoss = members.some((member) => isModeled(member) && findUserLoss(member, graph))
+  const hasModeledLoss = members.some((member) => isModeled(member) && findPagedLoss(member, graph))
   const counted = hasModeledLoss ? current.filter(isModeled) : current
-  const lossy = counted.filter((member) => findUserLoss(member, graph))
+  const lossy = counted.filter((member) => findPagedLoss(member, graph))
   const total = lossy.filter((member) => isModeled(member) || getDiagnosis(member.condition).isUnanswered)
-  const losses = total.map((member) => findUserLoss(member, graph)!)
+  const losses = total.map((member) => findPagedLoss(member, graph)!)
   const endCount = new Set(losses.flatMap(({ from, to }) => [...from, ...to])).size
   // The paths across one lossy place are found one by one, over minutes. That is no spread.
   return Math.max(endCount, lossy.length > total.length ? ENDS_OF_ONE_PATH : 0)

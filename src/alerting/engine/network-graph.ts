@@ -99,6 +99,22 @@ export class NetworkGraph {
     return this.dependents.get(hostname)!
   }
 
+  /** Returns what is lost while the cable of a condition is down, if an end host has no other. */
+  findHostLoss(condition: AlertCondition): TrafficLoss | undefined {
+    const ends = [
+      [condition.hostname, condition.interface],
+      [condition.peer, getDiagnosis(condition).peerInterface],
+    ]
+    const isOnlyPort = (node: string, port: string | undefined) =>
+      this.getPorts(node)
+        .keys()
+        .every((name) => name === port)
+    const host = ends.find(([node = '', port]) => this.endHosts.has(node) && isOnlyPort(node, port))?.[0]
+    if (host === undefined) return undefined
+    const others = [...this.ports.keys()].filter((node) => node !== host && !isSubnet(node))
+    return { from: others, to: [host], victims: [host] }
+  }
+
   /** Adds the far end of a condition's port, if its source did not know it. */
   locate(condition: AlertCondition): AlertCondition {
     const diagnosis = getDiagnosis(condition)

@@ -13,8 +13,8 @@ const PAGE = 'ERROR leaf03 swp51 to spine01 swp3 is flapping'
 class FlapScenario {
   scenario: Scenario
 
-  static async start(): Promise<FlapScenario> {
-    const scenario = await Scenario.start()
+  static async start(design?): Promise<FlapScenario> {
+    const scenario = await Scenario.start(design)
     const history = new HistoryFixture(NOW - HOUR)
     onTestFinished(() => history.close())
     for (const { hostname, row } of scenario.network.rows('link'))
@@ -106,6 +106,23 @@ test('the probes that a flapping link loses join its page', async () => {
   const { pages, open } = await (await fabric.flap(7, 2, 9)).keep(20)
   expect(pages).toEqual([expect.stringMatching(/^CRITICAL leaf03 swp51 to spine01 swp3 is flapping/)])
   expect(open).toHaveLength(1)
+})
+
+test('the only link of a host is CRITICAL at once, so that its lost probes do not page again', async () => {
+  const addServer = (network) =>
+    network
+      .node('server01')
+      .routed('leaf01', 'swp1', 'server01', 'eth1')
+      .address('leaf01', 'swp1', '10.0.1.1/24')
+      .address('server01', 'eth1', '10.0.1.2/24')
+  const { scenario } = await FlapScenario.start(addServer)
+  const report = (missedLosses: number, result) => {
+    const network = addServer(new FakeFabric([]).toNetwork())
+    network.put('carrier', 'leaf01', { interface: 'swp1', missedLosses })
+    return scenario.report(addProbe(network, 'leaf01', 'server01', result)).run(9)
+  }
+  for (let losses = 0; losses <= 12; losses++) await report(losses, losses > 5 ? LOSSY : {})
+  expect(scenario.pages).toEqual(['CRITICAL leaf01 swp1 to server01 eth1 is flapping'])
 })
 
 test('two brief losses send nothing, even if the session is slow to return', async () => {
