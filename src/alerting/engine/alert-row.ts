@@ -237,7 +237,11 @@ function withNotification(
   const onsetMs =
     (isRoute ? OUTAGE_WAIT_MS + SKEW_MS : isFilter ? ONSET_MS : AFTERMATH_MS) +
     (isLagging ? getMaxLagMs('tables') : 0)
-  const isOnset = now - alert.firedAt! <= onsetMs
+  // Counters that find a cable severed only confirm the probes that get no reply across it.
+  const isConfirmation =
+    open.some((one) => getDiagnosis(one).isSevered) &&
+    faults.flat().some((one) => getDiagnosis(one).isUnanswered)
+  const isOnset = isConfirmation || now - alert.firedAt! <= onsetMs
   const hasSpread = endCount > GROWTH_FACTOR * known && (known === 0 || !isOnset)
   const { recurrence } = alert
   const { lastingMs = LASTING_RETURN_MS } = recurrence ?? {}

@@ -29,6 +29,8 @@ const DETECTION_DELAYS_MS: Partial<Record<FaultKind, number>> = {
   probe: 60_000,
   'link-loss': 120_000,
 }
+/** LLDP keeps a neighbor for 120 s by default, and a poll then shows that it is gone. */
+const LLDP_EXPIRY_MS = 180_000
 /** Links and routes are seen immediately, and so cannot be the cause of something earlier. These can. */
 const POLLED_KINDS: readonly FaultKind[] = [
   'daemon',
@@ -236,10 +238,15 @@ export class CauseGrouper {
 
   /** A repair counts too, because the network converges again. */
   private beginsWith({ kind, members, detectedAt }: Fault, { member, group }: Placed): boolean {
+    const lateMs = detectedAt - (member.clearedAt ?? member.detectedAt)
+    // One-way LLDP only confirms what has paged for its cable, and so need not wait for a better cause.
+    const isConfirmation = isOpen(member) && isMeasuredLoss(getKind(member))
+    if (isConfirmation && members.some(({ condition }) => getDiagnosis(condition).isOneWay))
+      return lateMs <= LLDP_EXPIRY_MS
     if (group.alertId !== undefined && this.context.now - detectedAt < SKEW_MS) return false
     const isLagging = members.some(({ condition }) => restsOnLaggingTables(condition, this.context))
     const delayMs = (DETECTION_DELAYS_MS[kind] ?? ONSET_MS) + (isLagging ? getMaxLagMs('tables') : 0)
-    return detectedAt - (member.clearedAt ?? member.detectedAt) <= delayMs
+    return lateMs <= delayMs
   }
 
   /** @param causes undefined if the fault is the group's own */

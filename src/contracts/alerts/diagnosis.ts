@@ -148,6 +148,8 @@ export interface Diagnosis {
   readonly hasPolledWitness?: true
   /** Set for a lossy cable that passes nothing in a direction, so that ARP and routing fail across it. */
   readonly isSevered?: true
+  /** Set for a port whose LLDP neighbor has expired, while the far end still hears this one. */
+  readonly isOneWay?: true
   /** Set if only large packets are lost. */
   readonly isSizeDependent?: true
   /** For measured loss on a known path: the nodes and cables of which one loses it. A node has no ports. */

@@ -14,6 +14,7 @@ import { MAX_STACK_DEPTH } from '../../tables/link/link.ts'
 import { BGP_STATE_SHUT_DOWN, bgpDetailsTable, bgpTable } from '../../tables/routing/bgp.ts'
 import { isisTable } from '../../tables/routing/isis.ts'
 import { ospfTable } from '../../tables/routing/ospf.ts'
+import { oneWayLldpTest } from '../checks/lldp-gaps.ts'
 import type { CheckFinding } from '../engine/evaluate.ts'
 import { classifyKind, LABEL_BY_CHECK, toSubject } from './classification.ts'
 
@@ -43,6 +44,7 @@ export function diagnoseFinding(check: string, finding: CheckFinding, snapshot: 
       ...diagnoseDaemon(about.table!),
       holdMs: getUnreadableHoldMs(about.table!, snapshot.isPolled(hostname)),
     }
+  if (test === oneWayLldpTest.name) return { kind, object: test, isOneWay: true }
   if (kind === 'link-setting') return { kind, object: check === 'mtu' || test.endsWith('MTU') ? 'MTU' : test }
   if (kind === 'duplicate') {
     const address = about.address?.split('/')[0]

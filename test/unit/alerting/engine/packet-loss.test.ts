@@ -111,3 +111,33 @@ describe('a lossy cable', () => {
     expect((await measure(30, [counters, tcp('leaf01'), ...signs], faults)).pages).toHaveLength(2)
   })
 })
+
+describe('a cable that passes nothing in one direction', () => {
+  const signs = {
+    probes: probes('spine01', 'leaf03', { state: 'down' }),
+    counters: (network) => tcp('leaf01')(network.cableBalance('spine01:swp3', 'leaf03:swp51', 'lossy', 100)),
+    LLDP: (network) =>
+      network.drop('lldp', ({ hostname, row }) => hostname === 'leaf03' && row.interface === 'swp51'),
+  }
+  // The second at which each sign appears.
+  test.each([
+    { probes: 0, counters: 1, LLDP: 2 },
+    { probes: 0, counters: 10, LLDP: 11 },
+    { probes: 0, counters: 10, LLDP: 12 },
+    { probes: 0, counters: 10, LLDP: 13 },
+    { probes: 0, counters: 10, LLDP: 120 },
+    { probes: 0, LLDP: 7, counters: 8 },
+    { probes: 0, LLDP: 60, counters: 110 },
+    { probes: 0, LLDP: 120 },
+    { probes: 0, counters: 110 },
+    { counters: 0, probes: 10, LLDP: 110 },
+    { counters: 0, LLDP: 110 },
+    { LLDP: 0, probes: 1, counters: 10 },
+  ])('pages once for %j', async (onsets) => {
+    const { scenario, measure } = await start()
+    const times = [...Object.values(onsets), 200]
+    const shown = Object.keys(onsets).map((name) => signs[name])
+    for (let i = 1; i < times.length; i++) await measure(times[i] - times[i - 1], shown.slice(0, i))
+    expect(scenario.pages).toEqual([expect.stringMatching(/^CRITICAL .*leaf03 swp51/)])
+  })
+})
