@@ -5,9 +5,26 @@ import { AWAITING_FIRST_POLL } from '../contracts/devices/poll-status.ts'
 import type { AgentReportedInfo } from '../contracts/queries/store-reader.ts'
 import type { Row, Table } from '../tables/core/table.ts'
 import { getTableTitle, tables } from '../tables/index.ts'
+import { connectionLimitTable, kernelLimitTable } from '../tables/l3/limit.ts'
+import { flowProbeTable, probeTable } from '../tables/l3/probe.ts'
+import { retransmissionTable } from '../tables/l3/retransmission.ts'
+import { cableBalanceTable } from '../tables/link/cable-balance.ts'
+import { carrierTable } from '../tables/link/carrier.ts'
 import { linkTable } from '../tables/link/link.ts'
 
 const WITHDRAWN_REASON = 'the device no longer provides it. If that is intended, add the device again'
+
+/** Only an agent measures these. No poll is awaited for them, because a heartbeat lists at most 40 tables. */
+const MEASURED_TABLES: readonly Table[] = [
+  probeTable,
+  flowProbeTable,
+  retransmissionTable,
+  cableBalanceTable,
+  carrierTable,
+  kernelLimitTable,
+  connectionLimitTable,
+]
+const POLLED_TABLES = tables.filter((table) => !MEASURED_TABLES.includes(table))
 
 export type TableSink = Pick<RowSink, 'onRows' | 'onHealthChange'>
 
@@ -30,16 +47,19 @@ export class DeviceTables {
   constructor(sink: TableSink, storedLinks: readonly Row[]) {
     this.links = new LinkKeeper(storedLinks)
     this.sink = sink
-    this.health = new CollectionHealth(tables, () => sink.onHealthChange(), AWAITING_FIRST_POLL)
+    this.health = new CollectionHealth(POLLED_TABLES, () => sink.onHealthChange(), AWAITING_FIRST_POLL)
   }
 
+  /** Empty until a poll has shown what the device lacks. */
   get notProvided(): string[] {
-    return tables.filter((table) => this.absent.has(table)).map(({ name }) => name)
+    if (this.absent.size === 0) return []
+    const isAbsent = (table: Table) => this.absent.has(table) || MEASURED_TABLES.includes(table)
+    return tables.filter(isAbsent).map(({ name }) => name)
   }
 
   /** Takes over the stored rows of a device that was added again, and expects none of them. */
   replace({ notProvided = [] }: AgentReportedInfo): void {
-    for (const table of tables) if (!notProvided.includes(table.name)) this.stored.add(table)
+    for (const table of POLLED_TABLES) if (!notProvided.includes(table.name)) this.stored.add(table)
   }
 
   /**
@@ -52,7 +72,7 @@ export class DeviceTables {
     // The previous poller never completed both scopes.
     if (notProvided.length === 0) return
     const toLocalTime = (time: number) => time - Date.now() + performance.now()
-    for (const table of tables) {
+    for (const table of POLLED_TABLES) {
       if (notProvided.includes(table.name)) {
         this.markAbsent(table)
         continue
@@ -74,20 +94,20 @@ export class DeviceTables {
     for (const [table, reading] of readings) this.recordTable(table, reading, startedAt)
     if (this.tablesByScope.size < 2) return
     const polled = new Set([...this.tablesByScope.values()].flat())
-    for (const table of tables)
+    for (const table of POLLED_TABLES)
       if (!polled.has(table)) this.recordTable(table, { state: 'not-provided' }, startedAt)
   }
 
   /** Makes all tables of a scope unreadable. Until its first result, that is all but the other scope's. */
   recordFailure(scope: PollScope, reason: string, startedAt: number): void {
     const others = this.tablesByScope.get(scope === 'state' ? 'tables' : 'state') ?? []
-    for (const table of this.tablesByScope.get(scope) ?? tables.filter((one) => !others.includes(one)))
+    for (const table of this.tablesByScope.get(scope) ?? POLLED_TABLES.filter((one) => !others.includes(one)))
       if (!this.absent.has(table)) this.health.recordFailure(table, startedAt, reason)
   }
 
   /** Makes all tables unreadable until their next poll, which raises no alert. */
   recordDelay(startedAt: number): void {
-    for (const table of tables) if (!this.absent.has(table)) this.health.recordDelay(table, startedAt)
+    for (const table of POLLED_TABLES) if (!this.absent.has(table)) this.health.recordDelay(table, startedAt)
   }
 
   private recordTable(table: Table, reading: TableReading, startedAt: number): void {
