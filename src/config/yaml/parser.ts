@@ -1,6 +1,7 @@
 import type { Document, LineCounter, YAMLError } from 'yaml'
 import { succeeds } from '../../attempt.ts'
 import { normalizeLineEnds, normalizeSpaces } from '../text-decoding.ts'
+import { findForeignSyntax } from './foreign-syntax.ts'
 import { type YamlProblem, yaml } from './library.ts'
 import { quoteAmbiguousText } from './quoting.ts'
 import { omitQuotedInput } from './secret-keys.ts'
@@ -22,7 +23,8 @@ export function parseYamlSyntax(
 ): YamlSyntax & { problems: YamlProblem[] } {
   const { source, unquotedAt } = prepareSource(normalizeLineEnds(text))
   const lines = new yaml.LineCounter()
-  const all = yaml.parseAllDocuments(source, { lineCounter: lines, prettyErrors: false })
+  // The library compares each key with all before it, which takes minutes for a large mapping.
+  const all = yaml.parseAllDocuments(source, { lineCounter: lines, prettyErrors: false, uniqueKeys: false })
   const [document = yaml.parseDocument(source), second] = all.length > 1 ? all.filter(hasContent) : all
   const syntax = { source, document, lines }
   const fail = (offset: number, message: string) => ({ ...syntax, problems: [{ offset, message }] })
@@ -33,8 +35,10 @@ export function parseYamlSyntax(
     )
   if (unquotedAt !== undefined)
     return fail(unquotedAt, 'too many values have curly quotes or need quotes: put them in straight quotes')
-  if (document.errors.length > 0)
-    return { ...syntax, problems: explainErrors(document.errors, source, mayQuoteInput) }
+  const foreign = isJson(source) ? undefined : findForeignSyntax(source)
+  if (foreign) return fail(foreign.offset, foreign.message)
+  const errors = [...document.errors, ...listDuplicateKeys(document)].sort((a, b) => a.pos[0] - b.pos[0])
+  if (errors.length > 0) return { ...syntax, problems: explainErrors(errors, source, mayQuoteInput) }
   if (second)
     return fail(second.range[0], 'a second YAML document starts here: remove the `---`, or use two files')
   return { ...syntax, problems: [] }
@@ -49,6 +53,23 @@ function prepareSource(text: string): ReturnType<typeof quoteAmbiguousText> {
 
 function isJson(text: string): boolean {
   return succeeds(() => JSON.parse(text))
+}
+
+function listDuplicateKeys(document: Document.Parsed): YAMLError[] {
+  const errors: YAMLError[] = []
+  yaml.visit(document, {
+    Map(_, { items }) {
+      const seen = new Set<unknown>()
+      for (const { key } of items) {
+        if (!yaml.isScalar(key)) continue
+        const [start = 0, end = start] = key.range ?? []
+        if (seen.has(key.value))
+          errors.push(new yaml.YAMLParseError([start, end], 'DUPLICATE_KEY', 'Map keys must be unique'))
+        seen.add(key.value)
+      }
+    },
+  })
+  return errors
 }
 
 export function hasContent({ contents }: Document.Parsed): boolean {

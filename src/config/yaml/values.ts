@@ -1,6 +1,7 @@
-import type { Document, Node, Scalar, YAMLMap } from 'yaml'
+import type { Alias, Document, Node, Scalar, YAMLMap } from 'yaml'
 import type { z } from 'zod'
 import { parseBooleanWord } from '../../text/parse/boolean-word.ts'
+import { findAliasTargets } from './aliases.ts'
 import { type YamlProblem, yaml } from './library.ts'
 import { isMisspelledAnchor } from './secret-keys.ts'
 import { describeIgnoredTag, splitLeadingTag } from './tags.ts'
@@ -8,8 +9,8 @@ import { describeIgnoredTag, splitLeadingTag } from './tags.ts'
 type Schema = z.core.$ZodType
 type Definition = z.core.$ZodTypes['_zod']['def']
 
-/** Stops an alias that contains itself, and aliases that multiply. */
-const MAX_ALIAS_EXPANSIONS = 500
+/** Stops aliases that multiply. It counts the source text that they stand for. */
+const MAX_EXPANDED_CHARS = 4_000_000
 const MERGE_KEY = '<<'
 
 /**
@@ -21,7 +22,8 @@ export class YamlValueReader {
   readonly warnings: YamlProblem[] = []
   private readonly document: Document.Parsed
   private readonly dropsTagsFromInvalidText: boolean
-  private expansions = 0
+  private aliasTargets: ReadonlyMap<Alias, Node> | undefined
+  private expandedChars = 0
 
   /**
    * @param options `dropsTagsFromInvalidText`: read `!word value` as a tag and its value if the schema
@@ -61,13 +63,29 @@ export class YamlValueReader {
 
   private resolve(node: unknown): unknown {
     if (!yaml.isAlias(node)) return node
-    if (++this.expansions === MAX_ALIAS_EXPANSIONS)
-      this.report(node, 'too many aliases, or an alias that contains itself: write the values out')
-    if (this.expansions >= MAX_ALIAS_EXPANSIONS) return null
-    const target = node.resolve(this.document)
-    if (target) return target
-    const name = isMisspelledAnchor(this.document, node.source) ? `&${node.source}` : 'of this name'
-    return this.report(node, `no anchor ${name} is defined above: correct the name, or quote the value`)
+    if (this.expandedChars > MAX_EXPANDED_CHARS) return null
+    this.aliasTargets ??= findAliasTargets(this.document)
+    const target = this.aliasTargets.get(node)
+    if (!target) {
+      const name = isMisspelledAnchor(this.document, node.source) ? `&${node.source}` : 'of this name'
+      return this.abandonAliases(
+        node,
+        `no anchor ${name} is defined above: correct the name, or quote the value`,
+      )
+    }
+    const [start, end] = target.range!
+    if (node.range![0] < end)
+      return this.abandonAliases(node, 'this is an alias that contains itself: write the values out')
+    this.expandedChars += Math.max(1, end - start)
+    if (this.expandedChars <= MAX_EXPANDED_CHARS) return target
+    const limit = `${MAX_EXPANDED_CHARS / 1e6} MB`
+    return this.abandonAliases(node, `too many aliases: they stand for over ${limit} of text. Split the file`)
+  }
+
+  /** Reports an alias and expands no later one, because hundreds may repeat the mistake. */
+  private abandonAliases(node: Alias, message: string): null {
+    this.expandedChars = Infinity
+    return this.report(node, message)
   }
 
   private readMapping(node: YAMLMap, accepted: readonly Definition[]): Record<string, unknown> {
@@ -97,9 +115,10 @@ export class YamlValueReader {
     const merged = this.resolve(entries.get(MERGE_KEY))
     entries.delete(MERGE_KEY)
     for (const base of yaml.isSeq(merged) ? merged.items.map((item) => this.resolve(item)) : [merged]) {
-      if (!yaml.isMap(base))
+      if (yaml.isMap(base)) {
+        for (const [key, value] of this.listEntries(base)) if (!entries.has(key)) entries.set(key, value)
+      } else if (this.expandedChars <= MAX_EXPANDED_CHARS)
         this.report(node, '`<<` must name a mapping that has an anchor above, as in `<<: *base`')
-      else for (const [key, value] of this.listEntries(base)) if (!entries.has(key)) entries.set(key, value)
     }
     return entries
   }
@@ -159,10 +178,10 @@ function findType<Type extends Definition['type']>(accepted: readonly Definition
   )
 }
 
-/** Keywords are case-insensitive. */
+/** Keywords are case-insensitive, and `1.0` is the number 1. */
 function findLiteral(accepted: readonly Definition[], text: string): unknown {
   return findType(accepted, 'literal')?.values.find(
-    (value) => String(value).toLowerCase() === text.toLowerCase(),
+    (value) => String(value).toLowerCase() === text.toLowerCase() || value === parseNumber(text),
   )
 }
 
