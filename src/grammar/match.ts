@@ -1,7 +1,7 @@
 import type { QueryArguments } from '../tables/core/table.ts'
 import { isAbbreviation } from './abbreviations.ts'
 import type { GrammarNode, UsageGrammar } from './grammar.ts'
-import { findPlaceholderType, isLeftToPrefix, isPlainWord } from './placeholder-types.ts'
+import { findPlaceholderType, isLeftToPrefix, isPlainWord, STANDARD_INPUT } from './placeholder-types.ts'
 
 /** One valid interpretation of the words. */
 export interface UsageInterpretation {
@@ -141,7 +141,7 @@ export function matchUsage(
     if (isKeyword && !isUnreserved(typed, name)) return ''
     if (isLeftToPrefix(name, typed, grammar.values)) return ''
     if (type) return type.accepts(typed) ? undefined : type.expected
-    if (!isPlainWord(typed)) return ''
+    if (!isPlainWord(typed) && !(name === 'file' && typed === STANDARD_INPUT)) return ''
     const others = grammar.typedValues.map((other) => findPlaceholderType(other)!)
     return others.some((other) => other.resembles?.test(typed) || other.accepts(typed)) ? '' : undefined
   }

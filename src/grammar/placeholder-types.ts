@@ -347,6 +347,9 @@ function defineRangeType(low: number, high: number): PlaceholderType {
 export const isLeftToPrefix = (name: string, text: string, valueNames: readonly string[]): boolean =>
   name === 'ip' && valueNames.includes('ip/prefixlen') && parseTypedIp(text)?.length !== undefined
 
+/** Stands for a `<file>`. */
+export const STANDARD_INPUT = '-'
+
 /** Rejects empty words and words that look like options, which no command takes as a value. */
 export function isPlainWord(word: string): boolean {
   return word !== '' && !word.startsWith('-')

@@ -7,6 +7,7 @@ import { MAX_INTENT_UPLOAD_BYTES } from '../../contracts/settings/intent.ts'
 import { SAVED_TRACE_USAGE, TRACE_ARGUMENT_NAMES, TRACE_CHECK } from '../../contracts/settings/saved-trace.ts'
 import type { ScalarSetting } from '../../contracts/settings/scalar-setting.ts'
 import { TOKEN_SCOPES } from '../../contracts/settings/token-scopes.ts'
+import { STANDARD_INPUT } from '../../grammar/placeholder-types.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { MAX_BLUEPRINT_UPLOAD_BYTES } from '../../text/net/expected-cable.ts'
 import { parseDuration, parseTime } from '../../text/parse/time.ts'
@@ -180,16 +181,16 @@ export const settingCommands: AdminCommandSpecs = {
 const REQUEST_FLAGS_BYTES = 100
 
 export function readUpload(file: string, maxBytes: number, advice: string): UploadFileRequest {
-  const upload = { file, text: readUserFile(file) }
+  const upload = { file: file === STANDARD_INPUT ? 'standard input' : file, text: readUserFile(file) }
   if (Buffer.byteLength(JSON.stringify(upload)) + REQUEST_FLAGS_BYTES <= maxBytes) return upload
   throw new UserError(
-    `${file} exceeds the upload limit of ${maxBytes / 1e6} MB. Nothing was changed. ${advice}`,
+    `${upload.file} exceeds the upload limit of ${maxBytes / 1e6} MB. Nothing was changed. ${advice}`,
   )
 }
 
 export function readUserFile(path: string): string {
   try {
-    return decodeUserText(readFileSync(path))
+    return decodeUserText(readFileSync(path === STANDARD_INPUT ? 0 : path))
   } catch (error) {
     throw new UserError(`cannot read ${path} (${errorMessage(error)}). Nothing was changed.`)
   }

@@ -76,7 +76,7 @@ export const configurationCommands: AdminCommandSpecs = {
   },
   'apply <file> [dry-run] [prune]': {
     summary: 'Show how a configuration file differs, and apply all of it or nothing. Only `prune` deletes',
-    values: { file: 'path of a YAML or JSON file, as `netq export` prints it' },
+    values: { file: 'path of a YAML or JSON file, as `netq export` prints it, or - for standard input' },
     examples: ['netq apply netq-config.yml dry-run'],
     readsFile: true,
     path: APPLY_PATH,

@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
@@ -28,6 +29,17 @@ function apply(on, text) {
   writeFileSync(join(cluster.folder, 'f.yml'), withFiles)
   return netq(on, `apply ${join(cluster.folder, 'f.yml')}`)
 }
+
+it('reads a file from standard input', () => {
+  const run = (input) =>
+    spawnSync(process.execPath, [cluster.program, 'apply', '-', 'dry-run'], {
+      env: { NETQ_ROOT: cluster.getServer('ts02').paths.root },
+      input,
+      encoding: 'utf8',
+    })
+  expect(run('labels: {leaf09: {role: leaf}}').stdout).toContain('+ labels leaf09')
+  expect(run('label: {}').stderr).toContain('standard input, line 1: unknown key')
+})
 
 it('applies all of a file through a replica, or nothing', async () => {
   const { out: before } = await netq('ts01', 'export')
