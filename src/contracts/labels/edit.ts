@@ -23,12 +23,15 @@ import { assignLabels, createNameResolver, type LabelsByName, type StoredLabels 
 
 const MAX_LISTED_NAMES = 8
 const MAX_PATTERN_LIST_CHARS = 100_000
+const EMPTY_VALUE_RULE = 'a label needs one value, as in {role: leaf}. To have none, leave its key out'
 
 const keySchema = z.string().regex(LABEL_KEY_PATTERN, `a key must be ${LABEL_KEY_RULE}`)
 export const labelsSchema = z
   .record(
     keySchema,
-    z.string().regex(LABEL_VALUE_PATTERN, `a value must be ${LABEL_VALUE_RULE}`),
+    z.string(EMPTY_VALUE_RULE).regex(LABEL_VALUE_PATTERN, {
+      error: ({ input }) => (input === '' ? EMPTY_VALUE_RULE : `a value must be ${LABEL_VALUE_RULE}`),
+    }),
     'expected labels such as {role: leaf}',
   )
   .refine((labels) => Object.keys(labels).length > 0 && Object.keys(labels).length <= MAX_LABELS, {

@@ -107,5 +107,5 @@ export function buildJsonSchema(): object {
         if (section.isSecret?.(key, { type: properties.type!.const }))
           Object.assign(field, { writeOnly: true })
   }
-  return { title: 'netq configuration', ...schema }
+  return { title: 'netq configuration', ...schema, patternProperties: { '^x-': {} } }
 }

@@ -22,10 +22,12 @@ import { truncatePrintable } from '../../text/format/table.ts'
 import { isJsonObject } from '../../text/parse/json.ts'
 import { documentSchema, isList, replaceSecrets, SECTIONS, toFields, versionSchema } from './document.ts'
 import { InvalidObjectError, type PlanContext, refuse, type Section } from './section.ts'
+import { describeUnresolvedSecret } from './unresolved-secrets.ts'
 
 const MAX_REPORTED_ISSUES = 100
-/** What a shell or a template would have replaced: `$NAME`, `$(command)`, `{{ name }}`, `%NAME%`. */
-const PLACEHOLDER_PATTERN = /^(\$[A-Za-z_]\w*|\$\(.+\)|%\w+%)$|\$\{\w+\}|\{\{[^{}]+\}\}|\/\$[A-Z_]{2}/
+/** The YAML library needs over 1 KB for each key, and the worker that plans has 512 MiB. */
+const MAX_KEYS = 400_000
+const SOPS_ADVICE = 'the file is encrypted with SOPS. Decrypt it first: sops -d <file> | netq apply -'
 
 /** Reads the objects of a request, and collects their mistakes with the line of each. */
 export class ConfigurationReader {
@@ -35,7 +37,7 @@ export class ConfigurationReader {
   private readonly request: ApplyRequest
   private readonly secrets: ReadonlyMap<string, string>
   private readonly issues: ConfigIssue[] = []
-  private readonly placeholderWarnings: string[] = []
+  private readonly doubts: string[] = []
   /** By section and name. */
   private readonly listed = new Map<string, { readonly path: PropertyKey[]; hasSecrets: boolean }>()
   /** The objects that got the value of each reference. */
@@ -52,7 +54,12 @@ export class ConfigurationReader {
   /** Throws ConfigError unless the request has a document with known sections. */
   static async open(request: ApplyRequest): Promise<ConfigurationReader> {
     const { file: path = 'the request', text = JSON.stringify(toDocument(request)) } = request
+    if (hasTooManyKeys(text))
+      throw new ConfigError([{ path, message: `it has over ${MAX_KEYS} keys; apply one section at a time` }])
     const file = await parseYamlFile(path, text, documentSchema)
+    if ('sops' in file.value) throw new ConfigError([createConfigIssue(file, ['sops'], SOPS_ADVICE)])
+    // As in a Compose file, these keys only hold anchors.
+    for (const key of Object.keys(file.value)) if (key.startsWith('x-')) delete file.value[key]
     const known = Object.fromEntries(SECTIONS.map(({ key }) => [key, z.unknown().optional()]))
     const { error } = strictMappingSchema(z, { version: versionSchema, ...known }, '').safeParse(file.value)
     if (error) throw new ConfigError(error.issues.flatMap((issue) => toConfigIssues(issue, file)))
@@ -62,7 +69,7 @@ export class ConfigurationReader {
   }
 
   get warnings(): string[] {
-    return [...this.file.warnings.map(formatIssue), ...this.placeholderWarnings]
+    return [...this.file.warnings.map(formatIssue), ...this.doubts]
   }
 
   /** Lists all that the caller has read, even if no object got it. */
@@ -148,18 +155,23 @@ export class ConfigurationReader {
     else this.report(section, name, describeIssue(issue, section), inner)
   }
 
-  private warnOfPlaceholder(section: Section, name: string, key: string): void {
-    const message = `${section.key} ${truncatePrintable(name)}: ${key ? `\`${key}\`` : 'its value'} looks like a variable or a template, but is stored as written. To read a variable, write \${env:NAME}`
+  private warn(section: Section, name: string, key: string, doubt: string): void {
+    if (this.doubts.length >= MAX_REPORTED_ISSUES) return
+    const message = `${section.key} ${truncatePrintable(name)}: ${doubt}`
     const issue = createConfigIssue(this.file, [...this.locate(section, name), key], message)
-    this.placeholderWarnings.push(
-      `Warning: ${this.request.text === undefined ? message : formatIssue(issue)}`,
-    )
+    this.doubts.push(`Warning: ${this.request.text === undefined ? message : formatIssue(issue)}`)
   }
 
-  private resolve(reference: string, object: string, key: string): string | undefined {
+  private checkSecret(section: Section, name: string, key: string, secret: string): string {
+    const doubt = describeUnresolvedSecret(secret)
+    if (doubt) this.warn(section, name, key, `${key ? `\`${key}\`` : 'its value'} ${doubt}`)
+    return secret
+  }
+
+  private resolve(reference: string, object: string, key: string): string {
     this.receivers.set(reference, (this.receivers.get(reference) ?? new Set<string>()).add(object))
     this.resolvedFields.add(`${object} ${key}`)
-    return this.secrets.get(reference)
+    return this.secrets.get(reference)!
   }
 
   private async readObject(section: Section, name: string, written: unknown, context: PlanContext) {
@@ -169,12 +181,10 @@ export class ConfigurationReader {
       refuse('only a secret can be a reference. Write the value itself')
     const value = replaceSecrets(section, written, (key, text) => {
       if (typeof text !== 'string') return text
-      if (!text.startsWith('${')) {
-        if (PLACEHOLDER_PATTERN.test(text)) this.warnOfPlaceholder(section, name, key)
-        return text
-      }
+      if (!text.startsWith('${')) return this.checkSecret(section, name, key, text)
       if (!isSecretReference(text)) refuse(`write a reference as \${env:NAME} or \${file:PATH}`)
-      if (this.secrets.has(text)) return this.resolve(text, `${section.key} ${name}`, key)
+      if (this.secrets.has(text))
+        return this.checkSecret(section, name, key, this.resolve(text, `${section.key} ${name}`, key))
       this.listed.get(`${section.key} ${name}`)!.hasSecrets = false
       this.keptReferences.add(text)
       return toFields(stored)[key] ?? refuse(`${text} is not set, and no such secret is stored`)
@@ -183,10 +193,19 @@ export class ConfigurationReader {
     // A schema does not see this key.
     if (name === '__proto__' || Object.hasOwn(toFields(value), '__proto__'))
       refuse('__proto__ is no valid name')
+    const mistake = section.findMistake?.(value, name)
+    if (mistake) refuse(mistake)
     const { error } = section.schema.safeParse(isList(section) ? [value] : { [name]: value })
     for (const issue of error?.issues ?? []) this.reportIssue(section, name, issue)
-    return error ? undefined : (section.normalize?.(value, name, context) ?? value)
+    if (error) return undefined
+    for (const [key, doubt] of section.listDoubts?.(value) ?? []) this.warn(section, name, key, doubt)
+    return section.normalize?.(value, name, context) ?? value
   }
+}
+
+function hasTooManyKeys(text: string): boolean {
+  const keyEnds = text.matchAll(/:\s|":/g)
+  return !keyEnds.drop(MAX_KEYS).next().done
 }
 
 function describeIssue(issue: z.core.$ZodIssue, { schema }: Section): string {

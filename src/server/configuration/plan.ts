@@ -47,8 +47,13 @@ export async function planConfiguration(
     if (request.do === 'add' && stored.has(name)) reader.report(section, name, 'this name is taken')
     if (request.do === 'delete' && !objects.delete(name)) reader.report(section, name, 'it does not exist')
     section.complete?.(objects, stored)
-    if (objects.size > Math.max(stored.size, section.maxObjects ?? Infinity))
-      reader.report(section, '', `there can be at most ${section.maxObjects}`)
+    const { maxObjects = Infinity, builtInCount = 0 } = section
+    if (objects.size > Math.max(stored.size, maxObjects + builtInCount))
+      reader.report(
+        section,
+        '',
+        `there can be at most ${maxObjects}${builtInCount ? ', besides the default ones' : ''}`,
+      )
     after.set(section, objects)
     changes.set(section, listObjectChanges(section, stored, objects, reader.isResolved.bind(reader, section)))
   }

@@ -40,11 +40,17 @@ export interface Section<T = unknown> {
   readonly summary: string
   /** An object for settings with fixed names, a record by name, or an array of entries that have a `name`. */
   readonly schema: z.ZodObject | z.ZodRecord | z.ZodArray
+  /** It does not count the built-in objects. */
   readonly maxObjects?: number
+  readonly builtInCount?: number
   readonly isOrdered?: true
   read(stored: StoredConfiguration): Objects<T>
   /** Returns a value that the schema accepts as `read` will return it. Calls `refuse` if it is invalid. */
   normalize?(value: T, name: string, context: PlanContext): T | Promise<T>
+  /** Names a mistake that the schema would misdescribe. */
+  findMistake?(written: unknown, name: string): string | undefined
+  /** Warns of what a valid object may not mean. */
+  listDoubts?(written: T): [key: string, doubt: string][]
   /** Restores what cannot be deleted. */
   complete?(objects: Map<string, T>, before: Objects<T>): void
   /** @param key empty for a value without fields */

@@ -72,7 +72,8 @@ export const thresholdsSection: Section<Entry> = {
   noun: 'threshold',
   summary: 'Alerts on counters, resources and sensors. Deleting a default rule resets it.',
   schema: z.record(objectNameSchema, entrySchema),
-  maxObjects: thresholdSetting.maxRecords + DEFAULTS.size,
+  maxObjects: thresholdSetting.maxRecords,
+  builtInCount: DEFAULTS.size,
   read: ({ thresholds }) =>
     toEntries(withDefaultRules([...parseRecords<ThresholdRule>(thresholds).values()])),
   normalize: (entry, name, context) => toEntry(toRule(entry, name, context)),

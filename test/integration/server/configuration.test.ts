@@ -171,6 +171,20 @@ it.each([
   ['filters: [{name: a}, {name: a}]', 'used twice'],
   ['filters: [{name: a, output: nobody}]', 'unknown integration nobody'],
   ['thresholds: {a: {event: TCA_CPU_UTILIZATION_UPPER, threshold: 101}}', 'must be below'],
+  ['labels: {a: {role: }}', 'a label needs one value'],
+  ['labels: {a: {role: ""}}', 'a label needs one value'],
+  ['labels:\n  a: {b: c}\n  a: {b: d}', /line 3: .*this key is already set above/],
+  ['labels: {}\nsops: {version: 3.9.0}', 'line 2: the file is encrypted with SOPS'],
+  ['intent: {a: {from: x, reach: "db01:5432"}}', 'Remove the port, and give the rule `port: 5432`'],
+  ['intent:\n  rules:\n    a: {from: x, reach: y}', 'put the rules directly below `intent:`'],
+  ['```yaml\nlabels: {}\n```', 'line 1: this is a Markdown code fence'],
+  ['{\n  // none\n  "labels": {}\n}', 'line 2: JSON has no comments'],
+  ['{"a": "x //y",\n "labels": {}, /* none */ }', 'line 2: JSON has no comments'],
+  [
+    'labels:\n<<<<<<< HEAD\n  a: {b: c}\n=======\n>>>>>>> main',
+    'line 2: this is the marker of a merge conflict',
+  ],
+  ['labels: &all {a: *all}', 'an alias that contains itself'],
 ])('refuses %j', async (text, problem) => {
   await expect(plan({ text })).rejects.toThrow(problem)
 })
@@ -182,6 +196,65 @@ it.each([
   ['labels', 'nobody', 'it does not exist'],
 ])('refuses to delete from %s the object %s', async (what, name, problem) => {
   await expect(plan({ do: 'delete', what, name })).rejects.toThrow(problem)
+})
+
+describe('a file as people write it', () => {
+  const repeat = (count, toLine) => Array.from({ length: count }, (_, i) => toLine(i)).join('\n')
+  const dryRun = async (text, options = {}) =>
+    formatApplyResult((await plan({ text, dryRun: true, ...options })).result)
+
+  it('may merge its defaults into 4,000 devices', async () => {
+    const devices = repeat(4000, (i) => `  d${i}: {<<: *snmp, address: 10.9.${i >> 8}.${i & 255}}`)
+    const { result } = await plan({ text: `x-defaults: &snmp {credential: lab}\ndevices:\n${devices}` })
+    expect(result.changes).toHaveLength(4000)
+  })
+
+  it.each([
+    [
+      'aliases that multiply',
+      `x-0: &a0 [x, x]\n${repeat(40, (i) => `x-${i + 1}: &a${i + 1} [*a${i}, *a${i}]`)}`,
+      /^[^\n]*too many aliases[^\n]*$/,
+    ],
+    ['too many keys', `labels:\n${repeat(200_000, (i) => `  n${i}: {a: b}`)}`, 'over 400000 keys'],
+    [
+      '101 thresholds',
+      `thresholds:\n${repeat(101, (i) => `  t${i}: {event: TCA_CPU_UTILIZATION_UPPER, threshold: 90}`)}`,
+      'at most 100, besides the default ones',
+    ],
+  ])('is refused with %s', async (_, text, problem) => {
+    await expect(plan({ text })).rejects.toThrow(problem)
+  })
+
+  it('may write whole numbers with a point', async () => {
+    expect(await dryRun('intent: {a: {from: sw1, reach: sw2, port: 5432.0}}')).toContain('port: 5432\n')
+    expect(await dryRun('{"version": 1.0, "labels": {}}')).toBe('Nothing to change.\n')
+  })
+
+  it.each([
+    ['ENC[AES256_GCM,data:c2VzYW1l,type:str]', 'looks encrypted'],
+    ['$ANSIBLE_VAULT;1.1;AES256', 'looks encrypted'],
+    [`ex${toReference('REST')}`, 'has a reference inside it'],
+    ['{{ vault_community }}', 'looks like a variable or a template'],
+  ])('is warned of the secret %s, also if a reference leads to it', async (secret, doubt) => {
+    const toFile = (value) => `credentials:\n  new: {type: snmp-v2c, community: '${value}'}`
+    const warning = `Warning: f.yml, line 2: credentials new: \`community\` ${doubt}`
+    expect(await dryRun(toFile(secret))).toContain(warning)
+    const reference = toReference('COMMUNITY')
+    expect(await dryRun(toFile(reference), { secrets: [[reference, secret]] })).toContain(warning)
+  })
+
+  it.each([
+    ['reach: sw1, port: "80:8080"', 'intent a: `80:8080` is read as all ports from 80 to 8080'],
+    ['reach: sw1, port: "5,432"', 'intent a: `5,432` is read as two ports'],
+    ['reach: any', 'nodes that netq does not know: any (in a)'],
+  ])('is warned of %s', async (fields, warning) => {
+    expect(await dryRun(`intent: {a: {from: '*', ${fields}}}`)).toContain(warning)
+  })
+
+  it('is not warned of a usual rule', async () => {
+    const rule = `{from: [leaf*, role=web, 10.0.0.1], reach: sw1.example.com, port: "80,443"}`
+    expect(await dryRun(`intent: {a: ${rule}}`)).not.toContain('Warning')
+  })
 })
 
 describe('a stored secret', () => {

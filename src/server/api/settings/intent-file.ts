@@ -22,13 +22,15 @@ import { clearHostBits, explainInvalidIp, parseTypedIp } from '../../../text/net
 
 export interface IntentFile {
   readonly rules: readonly IntentRule[]
-  /** The YAML tags that were ignored, one line each. */
+  /** The YAML tags that were ignored and the ports that may be misread, one line each. */
   readonly warnings: readonly string[]
 }
 
 const MAX_REPORTED_ISSUES = 100
 const MAX_PORTS = 64
 const MAX_QUOTED_CHARS = 60
+/** Such as `5,432`. It leaves out the usual lists, which begin with SSH, DNS or HTTP. */
+const GROUPED_DIGITS_PATTERN = /^(?!22,|53,|80,)\d{1,2},\d{3}$/
 const EXAMPLE_RULE = '`web-to-db: {from: role=web, reach: role=db}`'
 const NAME_RULE = 'a rule name must be 1 to 64 letters, digits, dots, dashes or underscores'
 
@@ -52,7 +54,21 @@ export async function parseIntentFile(path: string, text: string): Promise<Inten
   if (names.length > MAX_INTENT_RULES)
     throw new ConfigError([{ path, message: `has more than ${MAX_INTENT_RULES} rules` }])
   const rules = Object.entries(parsed.data.rules).map(([name, rule]) => ({ name, ...rule }))
-  return { rules, warnings: file.warnings.map(formatIssue) }
+  const doubts = Object.entries(file.value.rules as object).flatMap(([name, rule]) =>
+    listPortDoubts(rule).map((doubt) => createConfigIssue(file, ['rules', name, 'port'], doubt)),
+  )
+  return { rules, warnings: [...file.warnings, ...doubts.slice(0, MAX_REPORTED_ISSUES)].map(formatIssue) }
+}
+
+/** Warns of the valid ports of a written rule that other tools would read differently. */
+export function listPortDoubts({ port = [] }: { port?: string | string[] }): string[] {
+  return [port].flat().flatMap((text) => {
+    const [, first, last] = /(?:^|[\s,;])(\d+):(\d+)/.exec(text) ?? []
+    if (first !== last)
+      return `${quote(text)} is read as all ports from ${first} to ${last}, not as a mapping. For a range, write ${first}-${last}`
+    if (!GROUPED_DIGITS_PATTERN.test(text.trim())) return []
+    return `${quote(text)} is read as two ports. For one, write ${text.trim().replace(',', '')}`
+  })
 }
 
 type ParsedItem = { readonly item: string } | { readonly problem: string }
@@ -80,17 +96,22 @@ function parseEndpoint(text: string): ParsedItem {
     const problem = findSelectorProblem(text)
     return problem ? { problem } : { item: text }
   }
+  const port = /^[\w.*-]+:(\d{1,5})$/.exec(text)?.[1]
+  if (port)
+    return { problem: `${quote(text)} includes a port. Remove the port, and give the rule \`port: ${port}\`` }
   if (/[:/]|^\d+\.[\d.*? -]*$/.test(text)) return parseAddress(text)
   if (/^(?!!)[\w.*?[\]!-]{1,253}$/.test(text) && normalizeHostname(text) !== '')
     return { item: normalizeHostname(text) }
   return { problem: `${quote(text)} is not a hostname, a glob, a label selector, an address or a prefix` }
 }
 
-function parsePort(text: string): ParsedItem {
+function parsePort(written: string): ParsedItem {
+  // Some programs write every number of a JSON file with a point.
+  const text = written.replace(/\.0+$/, '')
   const [first, last] = /^\d+([-:]\d+)?$/.test(text) ? parsePortRange(text.replace(':', '-')) : [0, 0]
   if (first >= 1 && first <= last && last <= 65_535)
     return { item: first === last ? `${first}` : `${first}-${last}` }
-  return { problem: `${quote(text)} is not a port from 1 to 65535, or a range such as 8000-8080` }
+  return { problem: `${quote(written)} is not a port from 1 to 65535, or a range such as 8000-8080` }
 }
 
 /** Also accepts a list without brackets, except of label selectors, where it could mean "all" or "any". */
