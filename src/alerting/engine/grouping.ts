@@ -238,12 +238,14 @@ export class CauseGrouper {
 
   /** A repair counts too, because the network converges again. */
   private beginsWith({ kind, members, detectedAt }: Fault, { member, group }: Placed): boolean {
+    const isOneWay = members.some(({ condition }) => getDiagnosis(condition).isOneWay)
+    // A further sign on a cable whose loss has paged need not wait for a better cause.
+    const isConfirmation =
+      (isOneWay || kind === 'link-loss') && isOpen(member) && isMeasuredLoss(getKind(member))
+    if (!isConfirmation && group.alertId !== undefined && this.context.now - detectedAt < SKEW_MS)
+      return false
     const lateMs = detectedAt - (member.clearedAt ?? member.detectedAt)
-    // One-way LLDP only confirms what has paged for its cable, and so need not wait for a better cause.
-    const isConfirmation = isOpen(member) && isMeasuredLoss(getKind(member))
-    if (isConfirmation && members.some(({ condition }) => getDiagnosis(condition).isOneWay))
-      return lateMs <= LLDP_EXPIRY_MS
-    if (group.alertId !== undefined && this.context.now - detectedAt < SKEW_MS) return false
+    if (isConfirmation && isOneWay) return lateMs <= LLDP_EXPIRY_MS
     const isLagging = members.some(({ condition }) => restsOnLaggingTables(condition, this.context))
     const delayMs = (DETECTION_DELAYS_MS[kind] ?? ONSET_MS) + (isLagging ? getMaxLagMs('tables') : 0)
     return lateMs <= delayMs

@@ -115,6 +115,7 @@ describe('a lossy cable', () => {
 describe('a cable that passes nothing in one direction', () => {
   const signs = {
     probes: probes('spine01', 'leaf03', { state: 'down' }),
+    laterProbes: probes('leaf03', 'spine01', { state: 'down' }),
     counters: (network) => tcp('leaf01')(network.cableBalance('spine01:swp3', 'leaf03:swp51', 'lossy', 100)),
     LLDP: (network) =>
       network.drop('lldp', ({ hostname, row }) => hostname === 'leaf03' && row.interface === 'swp51'),
@@ -126,6 +127,8 @@ describe('a cable that passes nothing in one direction', () => {
     { probes: 0, counters: 10, LLDP: 12 },
     { probes: 0, counters: 10, LLDP: 13 },
     { probes: 0, counters: 10, LLDP: 120 },
+    { probes: 0, laterProbes: 10, counters: 11 },
+    { probes: 0, laterProbes: 10, counters: 12 },
     { probes: 0, LLDP: 7, counters: 8 },
     { probes: 0, LLDP: 60, counters: 110 },
     { probes: 0, LLDP: 120 },
