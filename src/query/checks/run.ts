@@ -108,6 +108,8 @@ export async function runChecks(
     extraWarnings.push(buildUnknownValueWarning('VRF', vrf, vrfs))
   const snapshot = tableData.with({ loaded, ...(view && { servers: view }) })
   let latest = { snapshot, interruptions: 0, selectRows: undefined as CheckTest['selectRows'] }
+  // The notes and `explain` need the paths, which a test with nothing to find does not load.
+  let reported = snapshot
   // After a poll, a test of paths takes the newer rows. Older ones would undo the update of the graph.
   const prepareTest = async ({ selectRows }: CheckTest) => {
     await lease?.giveWay()
@@ -117,6 +119,7 @@ export async function runChecks(
       const newer = await model.takeSnapshot(store, small, { agents, health, at })
       const selected = await selectRows(newer, model.createSelector(store))
       latest = { snapshot: selected.detach().with({ loaded }), interruptions, selectRows }
+      if (selected !== newer) reported = latest.snapshot
     }
     return latest.snapshot
   }
@@ -153,9 +156,7 @@ export async function runChecks(
     ...(checks.every(isServerCheck) ? [] : nodeWarnings),
     ...extraWarnings,
     ...checks.flatMap((check, i) => buildUncountedWarnings(check, results[i]!)),
-    ...(checks.length === 1
-      ? (checks[0]!.listWarnings?.(health, latest.snapshot, results[0]!.failed) ?? [])
-      : []),
+    ...(checks.length === 1 ? (checks[0]!.listWarnings?.(health, reported, results[0]!.failed) ?? []) : []),
     ...(checks.length > 1 && checks.some((check, i) => check.listLimits && isApplicable(check, results[i]!))
       ? listBaselineWarnings(Baseline.of(snapshot.baseline), snapshot)
       : []),
@@ -167,7 +168,7 @@ export async function runChecks(
       : []),
     ...filters.flatMap((filter, i) => filter.buildWarnings(isUnscoped(params) ? results[i] : undefined)),
   ]
-  return { snapshot: latest.snapshot, results, warnings }
+  return { snapshot: reported, results, warnings }
 }
 
 /** Keeps a verdict from being read as covering the items that were not evaluated, or do not count. */
