@@ -2,7 +2,7 @@ import type { StoredAlert } from '../../contracts/alerts/alert.ts'
 import type { FaultKind } from '../../contracts/alerts/diagnosis.ts'
 import {
   AGENT_CYCLE_MS,
-  LOCATING_MS,
+  BATCH_MS,
   ONSET_MS,
   OUTAGE_WAIT_MS,
   PAGE_DEADLINE_MS,
@@ -31,7 +31,7 @@ const OUTAGE_KINDS: readonly FaultKind[] = [
 function getPageTime(member: TrackedCondition): number {
   const { severity, source, lossId } = member.condition
   const { kind, isUnreachable, awaitsCounters, holdMs } = getDiagnosis(member.condition)
-  if (awaitsCounters) return getDueTime(member) + LOCATING_MS
+  if (awaitsCounters) return getDueTime(member) + BATCH_MS
   if (holdMs !== undefined) return getDueTime(member) + holdMs
   // Its cause is usually a polled configuration, which only the last search is sure to see.
   if (kind === 'single-path') return getDueTime(member) + ONSET_MS + SKEW_MS

@@ -19,9 +19,10 @@ export const AGENT_CYCLE_MS = 15_000
 export const ONSET_MS = 20_000
 /** After a repair, sessions and routes take this long to return, and their lack is still its effect. */
 export const CONVERGENCE_MS = 30_000
-/** Partial loss that several places may explain waits this long for the counters of a cable. */
-export const LOCATING_MS = 30_000
-/** A fault that keeps spreading pages this often, and one that keeps changing is stored this often. */
+/**
+ * The time for which further reports are collected. A fault that keeps spreading pages this often, one that
+ * keeps changing is stored this often, and partial loss waits this long for the counters of a cable.
+ */
 export const BATCH_MS = 30_000
 /** Without a result for this long, the checks or the engine count as stopped. */
 export const STALE_MS = 30_000
