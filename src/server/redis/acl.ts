@@ -56,7 +56,7 @@ export function buildRedisAcl(secrets: ClusterSecrets, admin: string): string[] 
     formatUser(
       NOTIFIER_USER,
       listPasswordHashes(secrets, 'notifier'),
-      `%R~${prefix}* ${['observed', 'cursors', 'notifications', 'settings', 'alerting', 'alert-conditions', 'baseline'].map((key) => `~${prefix}c:${key}`).join(' ')} ~${prefix}d:log ~${buildStoreKeys(prefix).cableBalances} resetchannels -@all +@read -keys +@connection +role +info +wait +time +fcall +hset +hdel +xadd`,
+      `%R~${prefix}* ${['observed', 'cursors', 'notifications', 'settings', 'alerting', 'alert-conditions', 'baseline'].map((key) => `~${prefix}c:${key}`).join(' ')} ~${prefix}d:log ~${buildStoreKeys(prefix).cableBalances('*')} resetchannels -@all +@read -keys +@connection +role +info +wait +time +fcall +hset +hdel +xadd`,
     ),
     // Replication, which exposes all data.
     formatUser(

@@ -66,7 +66,7 @@ async function planRedisChanges(admin: Redis, secrets: ClusterSecrets): Promise<
   // They also had no baseline for the notifier to write, and those before 0.5.0 no cable balances.
   const { baseline, cableBalances } = buildStoreKeys(secrets.prefix)
   const notifier = await readUser(admin, NOTIFIER_USER)
-  for (const pattern of [`~${baseline}`, `~${cableBalances}`])
+  for (const pattern of [`~${baseline}`, `~${cableBalances('*')}`])
     if (notifier.keys?.includes(pattern) === false) commands.push(['ACL', 'SETUSER', NOTIFIER_USER, pattern])
   return commands
 }

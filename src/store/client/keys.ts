@@ -30,8 +30,8 @@ export function buildStoreKeys(prefix: string) {
     hosts: `${prefix}d:hosts`,
     agent: (host: string) => `${prefix}d:agent:${host}`,
     state: (table: string, host: string) => `${prefix}d:s:${table}:${host}`,
-    /** The pattern of the only table that the servers write for a host. */
-    cableBalances: `${prefix}d:s:cable-balance:*`,
+    /** The only table that the servers write for a host. */
+    cableBalances: (host: string) => `${prefix}d:s:cable-balance:${host}`,
     renames: `${prefix}d:renames`,
     owners: `${prefix}d:owners`,
     logins: `${prefix}d:logins`,

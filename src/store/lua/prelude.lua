@@ -36,6 +36,7 @@
 |                          |        |                       | - stands for a missing SHA-1 or address
 | DATA asking-n            | HASH   | n swept               | the number of pending agents, and the last sweep
 | DATA s:<table>:<host>    | HASH   | <row key>             | "<received> <changed> <row as the agent sent it>"
+| DATA s:cable-balance:<h> | HASH   | <row key>             | the same, but written by the notifier
 | DATA reading:<host>      | SET    |                       | the tables with a full sync in progress
 | DATA sync:<table>:<host> | SET    |                       | the row keys seen so far in that full sync
 | DATA log                 | STREAM | h p q                 | host, previous and own sequence number
