@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { toSourceKey } from '../../../../src/agent/collect/source-poll-state.ts'
 import { linuxTables } from '../../../../src/collect/linux/index.ts'
 import { formatRowKey } from '../../../../src/tables/core/table.ts'
-import { findTable, publicTables, tables } from '../../../../src/tables/index.ts'
+import { findTable, tables } from '../../../../src/tables/index.ts'
 import { captured, getLinuxTable, handwritten } from '../../../support/tables/fixtures.ts'
 
 /** The source outputs of each table, in declared order. */
@@ -71,10 +71,9 @@ describe('all tables', () => {
   })
 
   it('are each collected on Linux, in the same order', () => {
-    // The prober and the socket summary fill their tables themselves.
-    const collected = publicTables
-      .map(({ name }) => name)
-      .filter((name) => !['probe', 'flow-probe', 'socket', 'retransmission'].includes(name))
+    // The prober, the socket summary, the poller and the comparison of cables fill these themselves.
+    const others = ['probe', 'flow-probe', 'socket', 'retransmission', 'link-details', 'cable-balance']
+    const collected = tables.map(({ name }) => name).filter((name) => !others.includes(name))
     expect(linuxTables.map(({ name }) => name)).toEqual(collected)
   })
 

@@ -95,7 +95,7 @@ const fabricReader = (
   await putSocket(leafSpine(), 'server01', 'connect', WEB, 5432, DATABASE).learn()
 ).reader()
 const selectReader = (question: string) =>
-  ['learned-intent', 'flows'].includes(question) ? fabricReader : reader
+  ['learned-intent', 'flows', 'packet-loss'].includes(question) ? fabricReader : reader
 
 /** History in which interfaces appear and go down, and addresses appear. */
 const history = new HistoryFixture(NOW - 2 * HOUR)
