@@ -1,5 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { errorMessage } from '../../../src/platform/log.ts'
+import { MAX_BOUNCE_PAUSE_MS } from '../../../src/validation/checks/carrier-losses.ts'
 import { until } from '../../util/until.ts'
 import { withRouterMacRepair } from '../router-mac-repair.ts'
 import type { Pager } from './pager.ts'
@@ -39,6 +40,8 @@ export class TrialRunner {
   private readonly pagers: readonly Pager[]
   /** The pages before these indexes are scored. A straggler counts against the next fault. */
   private readonly scoredCounts: Map<Pager, number>
+  /** When each cable last stopped flapping. */
+  private readonly flappedAt = new Map<number, number>()
 
   constructor(testbed: GrayTestbed, pagers: readonly Pager[]) {
     this.testbed = testbed
@@ -49,9 +52,11 @@ export class TrialRunner {
   /** Rejects if the cable does not carry the load. */
   async run(fault: CableFault): Promise<Trial> {
     const { fabric } = this.testbed
+    if (fault.kind === 'flap') await this.waitUntilStable(fault.cable)
     await this.waitUntilBusy(fault.cable)
     const runFault = async (): Promise<Trial> => {
       const held = await this.holdFault(fault)
+      if (fault.kind === 'flap') this.flappedAt.set(fault.cable, held.repairedAt)
       const errors = await this.recover(fault)
       const scores = this.pagers.map((pager) => {
         const pages = pager.listPages()
@@ -62,6 +67,12 @@ export class TrialRunner {
       return { ...held, scores, errors, recoveryMs: performance.now() - held.repairedAt }
     }
     return changesRoutes(fault) ? withRouterMacRepair(fabric, runFault) : runFault()
+  }
+
+  /** The lab has accepted a cable's flapping, and new flaps soon afterward would be a part of that. */
+  private waitUntilStable(cable: number): Promise<void> {
+    const stableAt = (this.flappedAt.get(cable) ?? -Infinity) + MAX_BOUNCE_PAUSE_MS + PENDING_TIMEOUT_MS
+    return delay(Math.max(0, stableAt - performance.now()))
   }
 
   private waitUntilBusy(cable: number): Promise<void> {
