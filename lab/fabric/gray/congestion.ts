@@ -1,35 +1,43 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Random } from '../../faults/random.ts'
+import { serverAddress } from '../evpn.ts'
 import type { FabricNetwork } from '../network.ts'
+import type { Node, Topology } from '../topology.ts'
+import { FAST_PORT } from './load-ports.ts'
 import { listLoadedCables } from './plan.ts'
 
-/** The load offers about 4 Mbit/s to an uplink, and 6 to a server. */
-const QUEUE = 'tbf rate 2500kbit burst 8kb limit 48kb'
-const SATURATED_PORT_COUNT = 2
+/**
+ * Twice the steady load, which the transfers then fill up. A rate below that load drops a tenth of the packets
+ * and the BGP sessions, which is a fault (docs/guides/reachability.md#queue-drops).
+ */
+const QUEUE = 'tbf rate 12mbit burst 16kb limit 128kb'
+const TRANSFER_COUNT = 4
 /** From a brief burst to a state that lasts longer than netq takes to page. */
 const MIN_EPISODE_MS = 20_000
 const MAX_EPISODE_MS = 180_000
+const DRAIN_MS = 3000
 
-/** Limits the rate of changing ports to less than their load. Returns the drops of their queues. */
+type Port = Topology['cables'][number][number]
+
+/** Saturates changing ports with bulk transfers between two servers. Returns the drops of their queues. */
 export async function saturatePorts(
   fabric: FabricNetwork,
   random: Random,
   durationMs: number,
 ): Promise<number> {
-  const { topology } = fabric
-  // A server's own queue holds its TCP back, and hardly overflows.
-  const ports = listLoadedCables(topology)
-    .flatMap((cable) => topology.cables[cable]!)
-    .filter(({ port }) => port.startsWith('swp'))
   const endsAt = performance.now() + durationMs
   let dropped = 0
   while (performance.now() < endsAt) {
-    const chosen = random.shuffle(ports).slice(0, SATURATED_PORT_COUNT)
-    for (const { node, port } of chosen)
+    const { source, target, ports } = planEpisode(fabric.topology, random)
+    for (const { node, port } of ports)
       await fabric.getNode(node).script(`tc qdisc add dev ${port} root ${QUEUE}`)
-    const remainingMs = Math.max(0, endsAt - performance.now())
-    await delay(Math.min(random.between(MIN_EPISODE_MS, MAX_EPISODE_MS), remainingMs))
-    for (const { node, port } of chosen) {
+    const episodeMs = Math.min(random.between(MIN_EPISODE_MS, MAX_EPISODE_MS), endsAt - performance.now())
+    const seconds = Math.max(1, Math.ceil(episodeMs / 1000))
+    const transfer = `timeout ${seconds} bash -c 'exec cat /dev/zero >/dev/tcp/${serverAddress(target)}/${FAST_PORT}' </dev/null >/dev/null 2>&1 &\n`
+    await fabric.getNode(source.name).script(transfer.repeat(TRANSFER_COUNT))
+    // The queues also limit what the transfers had left in their sockets.
+    await delay(seconds * 1000 + DRAIN_MS)
+    for (const { node, port } of ports) {
       const output = await fabric
         .getNode(node)
         .script(`tc -s qdisc show dev ${port} && tc qdisc del dev ${port} root`)
@@ -37,6 +45,18 @@ export async function saturatePorts(
     }
   }
   return dropped
+}
+
+/** The bottleneck is either the target's switch port, or all uplinks of the source's leaf. */
+function planEpisode(topology: Topology, random: Random): { source: Node; target: Node; ports: Port[] } {
+  const cables = listLoadedCables(topology).map((cable) => topology.cables[cable]!)
+  const findSwitchPort = ({ name }: Node): Port => cables.find(([lower]) => lower.node === name)![1]
+  const servers = topology.nodes.filter(({ role }) => role === 'server')
+  const source = random.pick(servers)
+  const leaf = findSwitchPort(source).node
+  const target = random.pick(servers.filter((server) => findSwitchPort(server).node !== leaf))
+  const uplinks = cables.map(([lower]) => lower).filter(({ node }) => node === leaf)
+  return { source, target, ports: random.pick([uplinks, [findSwitchPort(target)]]) }
 }
 
 /** Counts how often the servers have closed a TCP receive window, as a slow receiver does. */

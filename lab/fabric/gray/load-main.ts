@@ -3,9 +3,8 @@
  * connections. The first argument is the number of further connections per peer that are read slowly.
  */
 import { connect, createServer, type Socket } from 'node:net'
+import { FAST_PORT, SLOW_PORT } from './load-ports.ts'
 
-const FAST_PORT = 5201
-const SLOW_PORT = 5202
 const CONNECTIONS_PER_PEER = 8
 /** Four full segments, so that most losses are repaired without a timeout. */
 const BURST = Buffer.alloc(4 * 1448)

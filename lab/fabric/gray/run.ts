@@ -3,6 +3,7 @@ import { Random } from '../../faults/random.ts'
 import { churnFabric } from '../churn.ts'
 import { churnHosts } from '../host-churn.ts'
 import { print } from '../measurements.ts'
+import { withRouterMacRepair } from '../router-mac-repair.ts'
 import { countZeroWindows, saturatePorts } from './congestion.ts'
 import type { Pager } from './pager.ts'
 import { listLoadedCables, planFaults } from './plan.ts'
@@ -64,11 +65,13 @@ async function runQuietMinutes(
   const durationMs = options.quietMinutes * 60_000
   const earlierZeroWindows = await countZeroWindows(fabric)
   const startedAt = performance.now()
-  const [dropped, churn, hostChanges] = await Promise.all([
-    saturatePorts(fabric, new Random(options.seed), durationMs),
-    churnFabric(fabric, netq, new Random(options.seed), durationMs, print),
-    churnHosts(fabric, new Random(options.seed), durationMs),
-  ])
+  const [dropped, churn, hostChanges] = await withRouterMacRepair(fabric, () =>
+    Promise.all([
+      saturatePorts(fabric, new Random(options.seed), durationMs),
+      churnFabric(fabric, netq, new Random(options.seed), durationMs, print),
+      churnHosts(fabric, new Random(options.seed), durationMs),
+    ]),
+  )
   await delay(options.holdMs)
   const zeroWindows = (await countZeroWindows(fabric)) - earlierZeroWindows
   summarize(
