@@ -7,10 +7,12 @@ import { FAST_PORT } from './load-ports.ts'
 import { listLoadedCables } from './plan.ts'
 
 /**
- * Twice the steady load, which the transfers then fill up. A rate below that load drops a tenth of the packets
+ * Twice the steady load, which the transfers fill up. A rate below that load drops a tenth of the packets
  * and the BGP sessions, which is a fault (docs/guides/reachability.md#queue-drops).
  */
 const QUEUE = 'tbf rate 12mbit burst 16kb limit 128kb'
+/** BBR ignores loss, and overruns this queue by a tenth too. Every kernel allows Reno in a namespace. */
+const USE_RENO = 'echo reno >/proc/sys/net/ipv4/tcp_congestion_control\n'
 const TRANSFER_COUNT = 4
 /** From a brief burst to a state that lasts longer than netq takes to page. */
 const MIN_EPISODE_MS = 20_000
@@ -34,7 +36,7 @@ export async function saturatePorts(
     const episodeMs = Math.min(random.between(MIN_EPISODE_MS, MAX_EPISODE_MS), endsAt - performance.now())
     const seconds = Math.max(1, Math.ceil(episodeMs / 1000))
     const transfer = `timeout ${seconds} bash -c 'exec cat /dev/zero >/dev/tcp/${serverAddress(target)}/${FAST_PORT}' </dev/null >/dev/null 2>&1 &\n`
-    await fabric.getNode(source.name).script(transfer.repeat(TRANSFER_COUNT))
+    await fabric.getNode(source.name).script(USE_RENO + transfer.repeat(TRANSFER_COUNT))
     // The queues also limit what the transfers had left in their sockets.
     await delay(seconds * 1000 + DRAIN_MS)
     for (const { node, port } of ports) {
