@@ -31,6 +31,8 @@ const CHANGES: readonly (readonly [role: string, create: (n: number) => readonly
 ]
 
 const MAX_ACTIVE_CHANGES = 12
+/** netq expects an address that has worked for two minutes, and its removal is then no harmless change. */
+const MAX_CHANGE_AGE_MS = 45_000
 const CHANGE_INTERVAL_MS = 1000
 /** Last octets that no node of the scenario has. */
 const [FIRST_OCTET, OCTETS] = [150, 100]
@@ -47,7 +49,7 @@ export async function churnFabric(
   print: (text: string) => void,
   { isBesideFaults = false } = {},
 ): Promise<{ readonly runs: number; readonly failures: number }> {
-  const undo: (() => Promise<unknown>)[] = []
+  const active: { readonly madeAt: number; undo(): Promise<unknown> }[] = []
   let [runs, failures] = [0, 0]
   let previous: readonly string[] = []
   for (const endsAt = performance.now() + durationMs; performance.now() < endsAt; runs++) {
@@ -57,7 +59,10 @@ export async function churnFabric(
     // A fault may have taken the address or the daemon away.
     const run = (script: string) => node.script(isBesideFaults ? `{ ${script}; } || :` : script)
     await run(begin)
-    if (undo.push(() => run(end)) > MAX_ACTIVE_CHANGES) await undo.shift()!()
+    active.push({ madeAt: performance.now(), undo: () => run(end) })
+    const oldestAllowed = performance.now() - MAX_CHANGE_AGE_MS
+    while (active.length > MAX_ACTIVE_CHANGES || active[0]!.madeAt < oldestAllowed)
+      await active.shift()!.undo()
     // The checks must also hold while a change is on its way to the server.
     await delay(random.between(0, CHANGE_INTERVAL_MS))
     const failed = await listFailedChecks(netq).catch((error: unknown) =>
@@ -68,6 +73,6 @@ export async function churnFabric(
       print(`check ${name} failed after "${begin}":\n${(await netq('check', name)).out}`)
     previous = failed
   }
-  for (const step of undo) await step()
+  for (const { undo } of active) await undo()
   return { runs, failures }
 }
