@@ -21,7 +21,9 @@ export function parseYamlSyntax(
   text: string,
   { mayQuoteInput = true } = {},
 ): YamlSyntax & { problems: YamlProblem[] } {
-  const { source, unquotedAt } = prepareSource(normalizeLineEnds(text))
+  const normalized = normalizeLineEnds(text)
+  const isJson = succeeds(() => JSON.parse(normalized))
+  const { source, unquotedAt } = isJson ? { source: normalized } : prepareSource(normalized)
   const lines = new yaml.LineCounter()
   // The library compares each key with all before it, which takes minutes for a large mapping.
   const all = yaml.parseAllDocuments(source, { lineCounter: lines, prettyErrors: false, uniqueKeys: false })
@@ -35,7 +37,7 @@ export function parseYamlSyntax(
     )
   if (unquotedAt !== undefined)
     return fail(unquotedAt, 'too many values have curly quotes or need quotes: put them in straight quotes')
-  const foreign = isJson(source) ? undefined : findForeignSyntax(source)
+  const foreign = isJson ? undefined : findForeignSyntax(source)
   if (foreign) return fail(foreign.offset, foreign.message)
   const errors = [...document.errors, ...listDuplicateKeys(document)].sort((a, b) => a.pos[0] - b.pos[0])
   if (errors.length > 0) return { ...syntax, problems: explainErrors(errors, source, mayQuoteInput) }
@@ -45,14 +47,9 @@ export function parseYamlSyntax(
 }
 
 function prepareSource(text: string): ReturnType<typeof quoteAmbiguousText> {
-  if (isJson(text)) return { source: text }
   // Quoted text keeps its characters, because it may be a password.
   const quotedOrNot = /((?<!\w)(?:"(?:[^"\\\n]|\\.)*"|'[^'\n]*'))|[^"']+/g
   return quoteAmbiguousText(text.replace(quotedOrNot, (part, quoted) => quoted ?? normalizeSpaces(part)))
-}
-
-function isJson(text: string): boolean {
-  return succeeds(() => JSON.parse(text))
 }
 
 function listDuplicateKeys(document: Document.Parsed): YAMLError[] {
