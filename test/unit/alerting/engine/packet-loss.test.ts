@@ -120,6 +120,16 @@ describe('a cable that passes nothing in one direction', () => {
     LLDP: (network) =>
       network.drop('lldp', ({ hostname, row }) => hostname === 'leaf03' && row.interface === 'swp51'),
   }
+  test('pages again for one-way LLDP that begins after any neighbor would have expired', async () => {
+    const { measure } = await start()
+    await measure(200, [signs.counters])
+    const { pages } = await measure(60, [signs.counters, signs.LLDP])
+    expect(pages).toEqual([
+      expect.stringContaining('loses all packets'),
+      expect.stringContaining('one-way LLDP'),
+    ])
+  })
+
   // The second at which each sign appears.
   test.each([
     { probes: 0, counters: 1, LLDP: 2 },
