@@ -40,7 +40,7 @@ export class TcpLoad {
     }
   }
 
-  /** Replaces all connections, which ends their backoff and spreads them over the paths anew. */
+  /** Replaces all connections, which ends their backoff and spreads them over the paths again. */
   async reconnect(): Promise<void> {
     await Promise.all(
       this.servers.map(({ name }) => this.fabric.getNode(name).script(`kill -HUP $(cat ${PID_FILE})`)),

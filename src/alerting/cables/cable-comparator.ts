@@ -31,8 +31,8 @@ export class CableComparator {
     if (!a.counts || !b.counts || (isIdle(a.counts) && isIdle(b.counts))) return
     fromA.record(toInterval(a.counts, b.counts, bothErrorsMs))
     fromB.record(toInterval(b.counts, a.counts, bothErrorsMs))
-    fromA.judge(fromB)
-    fromB.judge(fromA)
+    fromA.evaluate(fromB)
+    fromB.evaluate(fromA)
   }
 }
 

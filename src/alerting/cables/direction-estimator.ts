@@ -48,7 +48,7 @@ const REASONS = {
 /** The traffic since a lossy direction last lost packets. */
 const startCleanRun = () => ({ length: 0, sent: 0, sentBytes: 0, missing: 0, firstSlack: 0 })
 
-/** Judges one direction of a cable. README.md explains the rules. */
+/** Evaluates one direction of a cable. README.md explains the rules. */
 export class DirectionEstimator {
   verdict = LEARNING
   /** True once the two ends have counted the same packets. */
@@ -89,7 +89,7 @@ export class DirectionEstimator {
   }
 
   /** Call it after both directions have recorded an interval. */
-  judge(reverse: DirectionEstimator): void {
+  evaluate(reverse: DirectionEstimator): void {
     if (this.verdict.state === 'lossy') {
       this.followFault(reverse)
       return

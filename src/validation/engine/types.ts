@@ -107,7 +107,7 @@ export interface CheckTest {
   readonly keyword?: string
   /** The test evaluates a time range, so `explain` cannot search for the start of its failures. */
   readonly usesHistory?: true
-  /** It judges real packets. It reads paths only to locate a loss, and depends on no baseline. */
+  /** It evaluates real packets. It reads paths only to locate a loss, and needs no baseline. */
   readonly isMeasured?: true
   /** The SQL of a custom check. */
   readonly query?: string

@@ -81,7 +81,7 @@ describe('connection limits', () => {
   const printIptables = (rule: string, packets: number) =>
     `# iptables-save\n*filter\n:INPUT ACCEPT [0:0]\n[${packets}:0] -A INPUT ${rule}\nCOMMIT\n`
 
-  function judge(rule: string, counts: number[]) {
+  function evaluate(rule: string, counts: number[]) {
     const table = createLinuxConnectionLimitTable()
     const print = (count: number) =>
       rule.startsWith('-') ? ['', printIptables(rule, count)] : [printNftables(rule, count), '']
@@ -96,8 +96,8 @@ describe('connection limits', () => {
     ['-p tcp -m connlimit --connlimit-above 5 --connlimit-mask 0 --connlimit-saddr -j DROP', false],
     ['-p tcp -m connlimit --connlimit-above 5 --connlimit-mask 32 --connlimit-saddr -j REJECT', true],
   ])('%s is reported only while it drops', (rule, isPerClient) => {
-    expect(judge(rule, [70, 70, 72])).toEqual([])
-    expect(judge(rule, [0, 40])).toMatchObject([{ state: 'dropping', rule, isPerClient }])
+    expect(evaluate(rule, [70, 70, 72])).toEqual([])
+    expect(evaluate(rule, [0, 40])).toMatchObject([{ state: 'dropping', rule, isPerClient }])
   })
 
   test.each([
@@ -106,11 +106,11 @@ describe('connection limits', () => {
     'tcp dport 80 ct count 5 counter accept',
     '-p tcp -m connlimit --connlimit-upto 5 --connlimit-mask 0 --connlimit-saddr -j ACCEPT',
   ])('%s does not show its drops', (rule) => {
-    expect(judge(rule, [0, 40])).toMatchObject([{ state: 'unknown' }])
+    expect(evaluate(rule, [0, 40])).toMatchObject([{ state: 'unknown' }])
   })
 
   test.each(['ct count over 5 counter log prefix "drop"', 'tcp dport 80 counter drop comment "ct count"'])(
     '%s is no limit',
-    (rule) => expect(judge(rule, [0, 40])).toEqual([]),
+    (rule) => expect(evaluate(rule, [0, 40])).toEqual([]),
   )
 })

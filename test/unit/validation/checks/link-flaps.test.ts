@@ -62,7 +62,7 @@ it.each([
 it.each([
   [3 * MINUTE, 0],
   [60 * MINUTE, 1],
-])('judges three brief losses %i ms after a boot', async (uptimeMs, status) => {
+])('evaluates three brief losses %i ms after a boot', async (uptimeMs, status) => {
   const history = createHistory(NOW - 120 * MINUTE, times([2.5, 2.25, 2]))
   const node = agent('leaf01', {}, { systemStart: NOW - uptimeMs })
   const now = new FakeReader([node], { link: [stored('leaf01', swp1('up'), NOW - 2 * MINUTE)] })
@@ -77,7 +77,7 @@ it.each([
 it.each([
   [-SECOND, 1],
   [0, 0],
-])('judges three brief losses whose pauses are %i ms off the limit', async (offsetMs, status) => {
+])('evaluates three brief losses whose pauses are %i ms off the limit', async (offsetMs, status) => {
   const pause = (readLimit('MAX_BOUNCE_PAUSE_MS') + offsetMs) / MINUTE
   const history = createHistory(NOW - 120 * MINUTE, times([1 + 2 * pause, 1 + pause, 1]))
   const { exit } = await checkFlaps(history)
