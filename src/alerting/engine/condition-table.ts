@@ -95,7 +95,7 @@ export class ConditionTable {
 
     for (const member of this.members.values())
       if (
-        isOpen(member) &&
+        (isOpen(member) || getDiagnosis(member.condition).isBounce) &&
         ['link-down', 'link-flaps'].includes(getKind(member)) &&
         !member.isHostOff &&
         graph.isHostOff(member.condition)

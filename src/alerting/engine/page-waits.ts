@@ -72,9 +72,25 @@ export function findWait(
     return 'polls'
   const mayLoseTraffic = lasting.some(({ condition }) => condition.scope !== 'local')
   if (mayLoseTraffic && watermarks.checks < onset + STEP_MS) return 'checks'
+  if (watermarks.checks < findUnseenRepair(members, lasting)) return 'checks'
   const overdueMs = now - Math.min(...lasting.map(getPageTime))
   if (isSearching && overdueMs < SKEW_MS) return 'cause'
   return overdueMs < batchMs ? 'batch' : undefined
+}
+
+/**
+ * Returns when an event last showed a link of the alert to be back, if only the checks still report a fault.
+ * Until they have evaluated that change, their results may describe a link that is up again.
+ */
+function findUnseenRepair(
+  members: readonly TrackedCondition[],
+  lasting: readonly TrackedCondition[],
+): number {
+  const mayBeOutdated = (member: TrackedCondition) =>
+    member.condition.source === 'check' && getKind(member) !== 'link-flaps'
+  if (!lasting.every(mayBeOutdated)) return -Infinity
+  const bounces = members.filter(({ condition }) => getDiagnosis(condition).isBounce)
+  return Math.max(...bounces.map(({ clearedAt = -Infinity }) => clearedAt))
 }
 
 /** True once the tables that could refute or explain a condition have been observed. */

@@ -60,6 +60,8 @@ export class AlertPipeline {
   recorder = new OutageRecorder({ outages: new Map(), gaps: new Map(), recordedUntil: undefined }, NOW)
   /** While set, changes are logged but not evaluated. */
   isStalled = false
+  /** While set, changes become events, but the checks keep their results, as on a busy server. */
+  checksStoppedAt: number | undefined
   /** Lets the model's clock run too, and polls it in every step, which is slower. */
   isDated = false
   /** Records the changes for the tests that read the history. It needs `isDated`. */
@@ -256,7 +258,7 @@ export class AlertPipeline {
       blueprint: async () => undefined,
     }
     const at = this.isDated ? this.now : NOW
-    while (this.isChanged) {
+    while (this.isChanged && this.checksStoppedAt === undefined) {
       const progress = await this.monitor.poll(
         this.sequence++,
         { store: network.reader({ ...healthy, markerTime: at - 500 }), history, ...settings },
@@ -286,7 +288,7 @@ export class AlertPipeline {
     const losses = this.losses.take()
     const watermarks = new Watermarks()
     watermarks.offer([...this.network.agents.values()], now)
-    watermarks.advance(Infinity)
+    watermarks.advance(this.checksStoppedAt ?? Infinity)
     const context = {
       now,
       graph: this.graph,

@@ -130,6 +130,19 @@ test('two brief losses send nothing, even if the session is slow to return', asy
   expect(scenario).toMatchObject({ pages: [], alerts: [] })
 })
 
+test.each([CUT, 'cut leaf01 server01'])(
+  'a brief %s sends nothing while the checks are behind',
+  async (cut) => {
+    const { scenario } = await FlapScenario.start()
+    await scenario.keep(2, cut)
+    scenario.checksStoppedAt = scenario.now
+    await scenario.keep(8)
+    scenario.checksStoppedAt = undefined
+    await scenario.keep(40)
+    expect(scenario.pages).toEqual([])
+  },
+)
+
 test('a session that does not return after a brief loss pages under its own name', async () => {
   const scenario = await (await FlapScenario.start()).flap(1, 2, 36, 34)
   expect(scenario.pages).toEqual(['ERROR leaf03 swp51: BGP session to spine01 is down'])

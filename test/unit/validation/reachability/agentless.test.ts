@@ -143,6 +143,16 @@ describe('a host without an agent', () => {
     expect(pages).toEqual(['INFO leaf02 swp7 is down'])
   })
 
+  it.for([8, 90])('pages no one if it restarts while the checks are %d s behind', async (lagSeconds) => {
+    const pipeline = await createPipeline(await createEdgeNetwork().learn()).run(20)
+    await pipeline.report(createEdgeNetwork().change('leaf02', 'swp7', { state: 'down' })).run(2)
+    pipeline.checksStoppedAt = pipeline.now
+    await pipeline.report(createEdgeNetwork()).run(lagSeconds)
+    pipeline.checksStoppedAt = undefined
+    const { pages } = await pipeline.run(40)
+    expect(pages.filter((page) => !page.startsWith('INFO'))).toEqual([])
+  })
+
   it('may lose its EVPN host route while it is idle, but not while its switch has its entries', async () => {
     const network = createEdgeNetwork()
     network.link('leaf02', 'vni10', { type: 'vxlan', master: 'br10', vni: 10 })
