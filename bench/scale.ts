@@ -5,7 +5,7 @@ import { formatCpuUsage, readPid, readUsage, startCpuMeter } from '../lab/cluste
 import type { LabServer } from '../lab/cluster/server.ts'
 import { until } from '../lab/util/until.ts'
 import type { QueryRequest } from '../src/contracts/protocol/local-api.ts'
-import { callDaemon } from '../src/platform/net/rpc-client.ts'
+import { callDaemon } from '../src/http/client/rpc-client.ts'
 import { type AgentGroup, sumReports, withFabric } from './agents.ts'
 import { connectToStore, withFormedCluster } from './clusters.ts'
 import { type Bench, type BenchReport, printProgress } from './report.ts'

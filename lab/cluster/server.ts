@@ -1,6 +1,7 @@
 import { mkdirSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { callDaemon } from '../../src/http/client/rpc-client.ts'
 import {
   BUNDLE_DIR,
   createChildProcessSupervisor,
@@ -9,7 +10,6 @@ import {
   type ServiceSupervisor,
 } from '../../src/platform/daemon/supervisor.ts'
 import { replaceFile } from '../../src/platform/files.ts'
-import { callDaemon } from '../../src/platform/net/rpc-client.ts'
 import { type InstallPaths, resolvePaths } from '../../src/platform/paths.ts'
 import { filterServices, listServicesInStopOrder } from '../../src/platform/service-catalog.ts'
 import { renderInfluxConfig } from '../../src/stats/influx/config.ts'

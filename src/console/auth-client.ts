@@ -1,8 +1,8 @@
 import { CLIENT_ADDRESS_HEADER } from '../contracts/protocol/login.ts'
 import { CONFIGURATION_TIMEOUT_MS, MAX_CONFIGURATION_BYTES } from '../contracts/settings/configuration.ts'
+import { callDaemon } from '../http/client/rpc-client.ts'
 import type { HttpReply } from '../http/reply.ts'
 import { readBodyText } from '../platform/net/body.ts'
-import { callDaemon } from '../platform/net/rpc-client.ts'
 import { requestUnixSocket } from '../platform/net/unix-http-client.ts'
 import type { InstallPaths } from '../platform/paths.ts'
 

@@ -7,9 +7,9 @@ import { FileWatcher } from '../platform/daemon/file-watcher.ts'
 import type { Standby } from '../platform/daemon/standby.ts'
 import type { Trigger } from '../platform/daemon/trigger.ts'
 import type { Logger } from '../platform/log.ts'
-import { callDaemon } from '../platform/net/rpc-client.ts'
 import { listenOnServerAddress, type ServerAddresses } from '../platform/net/server-addresses.ts'
 import type { InstallPaths } from '../platform/paths.ts'
+import { callDaemon } from './client/rpc-client.ts'
 import {
   limitConnections,
   logThrottledClients,

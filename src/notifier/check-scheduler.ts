@@ -7,8 +7,8 @@ import {
   type ValidationResult,
   withBuiltinValidations,
 } from '../contracts/settings/scheduled-validation.ts'
+import { callDaemon } from '../http/client/rpc-client.ts'
 import { describeUnexpectedError, errorMessage, isProgrammingError, type Logger } from '../platform/log.ts'
-import { callDaemon } from '../platform/net/rpc-client.ts'
 import type { InstallPaths } from '../platform/paths.ts'
 import { formatValidationResultField } from '../store/settings/read.ts'
 import { CLUSTER_PSEUDO_HOST } from './status-change-observer.ts'

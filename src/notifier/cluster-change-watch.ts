@@ -3,8 +3,8 @@ import {
   VIEW_CHANGE_PATH,
   viewChangeSchema,
 } from '../contracts/cluster/cluster-view-schema.ts'
+import { callDaemon } from '../http/client/rpc-client.ts'
 import { ChangeSignal } from '../platform/daemon/trigger.ts'
-import { callDaemon } from '../platform/net/rpc-client.ts'
 
 /** The notifier polls this often while the cluster is not at rest, so it needs no wake-up meanwhile. */
 const UNREST_PAUSE_MS = 2000

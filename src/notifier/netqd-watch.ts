@@ -1,5 +1,5 @@
+import { callDaemon } from '../http/client/rpc-client.ts'
 import { errorMessage } from '../platform/log.ts'
-import { callDaemon } from '../platform/net/rpc-client.ts'
 
 const RESPONSE_TIMEOUT_MS = 3000
 

@@ -1,5 +1,5 @@
+import type { ProxyEnvironment } from '../http/client/proxy.ts'
 import { readFileIfExists, replaceFile } from '../platform/files.ts'
-import type { ProxyEnvironment } from '../platform/net/proxy.ts'
 import type { InstallPaths } from '../platform/paths.ts'
 
 /* cts-auth sends the test notifications, and must use the proxy variables of the notifier's unit for them. */

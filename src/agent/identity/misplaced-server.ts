@@ -1,6 +1,6 @@
 import { networkInterfaces } from 'node:os'
 import { findMisplacement } from '../../contracts/cluster/misplacement.ts'
-import { callDaemon } from '../../platform/net/rpc-client.ts'
+import { callDaemon } from '../../http/client/rpc-client.ts'
 import { isAddressMissing, readServerAddresses } from '../../platform/net/server-addresses.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import { readMemberState } from './local-membership.ts'

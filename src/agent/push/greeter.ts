@@ -6,7 +6,7 @@ import {
   MAX_LOGIN_BYTES,
 } from '../../contracts/protocol/agent-login.ts'
 import { QUERY_HTTPS_PORT } from '../../contracts/protocol/local-api.ts'
-import { PinnedHttpsClient, readResponseBody } from '../../http/pinned-client.ts'
+import { PinnedHttpsClient, readResponseBody } from '../../http/client/pinned-pool.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { getPeerIssuerFingerprint } from '../../platform/net/tls-connect.ts'
 import type { ClusterInfo } from '../../store/ingest/cluster-info.ts'

@@ -3,8 +3,8 @@ import {
   MAX_HISTORY_BODY_BYTES,
   peerResponseSchemas,
 } from '../../contracts/protocol/peer.ts'
-import { fetchPeerAddresses } from '../../platform/net/peer-addresses.ts'
-import { callDaemon } from '../../platform/net/rpc-client.ts'
+import { fetchPeerAddresses } from '../../http/client/peer-addresses.ts'
+import { callDaemon } from '../../http/client/rpc-client.ts'
 import type { HistoryPeers } from './backfill.ts'
 
 /** Allows for the request being relayed by both servers' cts-auth. */

@@ -1,7 +1,7 @@
 import { Agent, type IncomingMessage, request, STATUS_CODES } from 'node:http'
 import { Agent as SecureAgent, request as secureRequest } from 'node:https'
+import { selectProxy } from '../../http/client/proxy.ts'
 import { isProgrammingError } from '../../platform/log.ts'
-import { selectProxy } from '../../platform/net/proxy.ts'
 import { trustSystemCas } from '../../platform/net/trusted-cas.ts'
 import type { DeliveryResult } from './adaptive-batcher.ts'
 import { adviseOnUnknownCa } from './ca.ts'

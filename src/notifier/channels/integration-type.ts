@@ -1,7 +1,7 @@
 import type { z } from 'zod'
 import { strictMappingSchema } from '../../config/yaml-validation.ts'
+import type { ProxyEnvironment } from '../../http/client/proxy.ts'
 import type { Logger } from '../../platform/log.ts'
-import type { ProxyEnvironment } from '../../platform/net/proxy.ts'
 import { isHttpUrl } from '../../text/net/http-url.ts'
 import { caSchema } from './ca.ts'
 import { type Channel, SEVERITIES, type Severity } from './types.ts'

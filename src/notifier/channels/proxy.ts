@@ -1,5 +1,5 @@
 import type { z } from 'zod'
-import { isProxyVariableIgnored, type ProxyEnvironment, parseProxyUrl } from '../../platform/net/proxy.ts'
+import { isProxyVariableIgnored, type ProxyEnvironment, parseProxyUrl } from '../../http/client/proxy.ts'
 import { singleLineTextSchema } from './integration-type.ts'
 
 /** The `proxy` setting: a proxy URL, or `none` to connect directly. */

@@ -4,12 +4,12 @@ import {
   loginRequestSchema,
   MAX_LOGIN_BYTES,
 } from '../../contracts/protocol/agent-login.ts'
+import { callDaemon } from '../../http/client/rpc-client.ts'
 import { getClientId } from '../../http/connection-limiter.ts'
 import { abortResponse, HttpError, type HttpReply, sendReply, toErrorReply } from '../../http/reply.ts'
 import { TokenBucket } from '../../http/token-bucket.ts'
 import type { Logger } from '../../platform/log.ts'
 import { readBodyText } from '../../platform/net/body.ts'
-import { callDaemon } from '../../platform/net/rpc-client.ts'
 import { readStoreAccess } from '../../store/settings/logins.ts'
 import { parseJsonObject } from '../../text/parse/json.ts'
 import type { StoreRead } from './node-recognizer.ts'

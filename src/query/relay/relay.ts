@@ -11,8 +11,8 @@ import {
   WARNING_HEADER,
 } from '../../contracts/protocol/local-api.ts'
 import { toWireRequest } from '../../contracts/sites/site-query.ts'
+import { PinnedHttpsClient } from '../../http/client/pinned-pool.ts'
 import type { PinnedServerCertificates } from '../../http/pinned-certificates.ts'
-import { PinnedHttpsClient } from '../../http/pinned-client.ts'
 import { type HttpReply, toProblemReply } from '../../http/reply.ts'
 import { isUnexpectedError, reportUnexpectedError } from '../../http/unexpected-error.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'

@@ -15,7 +15,7 @@ import { suppressionSetting } from '../../contracts/settings/check-suppression.t
 import { snapshotSetting } from '../../contracts/settings/named-snapshot.ts'
 import type { HistoryAccess } from '../../history/read/history-access.ts'
 import { CorruptChunkError } from '../../history/storage/chunk.ts'
-import { callDaemon } from '../../platform/net/rpc-client.ts'
+import { callDaemon } from '../../http/client/rpc-client.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import { openStatsStore } from '../../stats/backend.ts'
 import type { StatsStore } from '../../stats/store.ts'

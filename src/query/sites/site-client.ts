@@ -8,12 +8,12 @@ import {
 } from '../../contracts/protocol/local-api.ts'
 import type { SiteFailureKind } from '../../contracts/sites/failure.ts'
 import type { SiteAccess, SiteServer } from '../../contracts/sites/site.ts'
-import { PinnedHttpsClient, type PinnedRequest } from '../../http/pinned-client.ts'
+import { PinnedHttpsClient, type PinnedRequest } from '../../http/client/pinned-pool.ts'
 import {
   describeConnectionError,
   IdentityMismatchError,
   requireServerIdentity,
-} from '../../http/site-connection.ts'
+} from '../../http/client/server-identity.ts'
 import { stripPeriod } from '../../text/format/plurals-and-periods.ts'
 import {
   type ByteBudget,

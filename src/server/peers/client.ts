@@ -50,7 +50,7 @@ import {
 } from '../../contracts/protocol/setting-writes.ts'
 import { PROTOCOL_VERSION } from '../../contracts/protocol/version.ts'
 import { parseJsonWithSchema } from '../../contracts/schemas.ts'
-import { PinnedHttpsClient, readResponseBody } from '../../http/pinned-client.ts'
+import { PinnedHttpsClient, readResponseBody } from '../../http/client/pinned-pool.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { getBoundAddress } from '../../platform/net/server-addresses.ts'
 import { toPrintable } from '../../text/format/table.ts'

@@ -7,7 +7,7 @@ import {
   type HistoryStats,
   historyStatsSchema,
 } from '../../../contracts/protocol/history-stats.ts'
-import { callDaemon } from '../../../platform/net/rpc-client.ts'
+import { callDaemon } from '../../../http/client/rpc-client.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
 import { type HistoryBackup, isHistoryImportPending } from '../../../store/history-backup-layout.ts'
 import {

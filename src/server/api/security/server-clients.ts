@@ -4,8 +4,8 @@ import {
   MAX_CLEAR_TEXT_CLIENTS,
   type ServerClients,
 } from '../../../contracts/protocol/read-access.ts'
+import { callDaemon } from '../../../http/client/rpc-client.ts'
 import { errorMessage } from '../../../platform/log.ts'
-import { callDaemon } from '../../../platform/net/rpc-client.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
 import type { ClusterPollResult } from '../core/cluster-poll.ts'
 import type { AdminCommandDeps } from '../core/deps.ts'

@@ -1,12 +1,12 @@
 import { ApiError, apiErrors } from '../../../contracts/messages/errors.ts'
 import { QUERY_HTTPS_PORT } from '../../../contracts/protocol/local-api.ts'
 import type { SiteServer } from '../../../contracts/sites/site.ts'
-import { PinnedHttpsClient, readResponseBody } from '../../../http/pinned-client.ts'
+import { PinnedHttpsClient, readResponseBody } from '../../../http/client/pinned-pool.ts'
 import {
   describeConnectionError,
   getServerIdentity,
   requireServerIdentity,
-} from '../../../http/site-connection.ts'
+} from '../../../http/client/server-identity.ts'
 import { connectTls } from '../../../platform/net/tls-connect.ts'
 import { stripPeriod } from '../../../text/format/plurals-and-periods.ts'
 import { truncatePrintable } from '../../../text/format/table.ts'

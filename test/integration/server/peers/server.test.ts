@@ -8,7 +8,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vi
 import { ApiError, apiErrors } from '../../../../src/contracts/messages/errors.ts'
 import { MEMBERSHIPS_HEADER, PEER_PORT } from '../../../../src/contracts/protocol/peer.ts'
 import { PROTOCOL_VERSION } from '../../../../src/contracts/protocol/version.ts'
-import { PinnedHttpsClient, readResponseBody } from '../../../../src/http/pinned-client.ts'
+import { PinnedHttpsClient, readResponseBody } from '../../../../src/http/client/pinned-pool.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { PeerClient } from '../../../../src/server/peers/client.ts'
 import { ClusterState } from '../../../../src/server/peers/cluster-state.ts'

@@ -8,11 +8,11 @@ import { promisify } from 'node:util'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { LabServer } from '../../../../lab/cluster/server.ts'
 import { QUERY_HTTPS_PORT } from '../../../../src/contracts/protocol/local-api.ts'
+import { callDaemon } from '../../../../src/http/client/rpc-client.ts'
 import {
   createChildProcessSupervisor,
   type ServiceSupervisor,
 } from '../../../../src/platform/daemon/supervisor.ts'
-import { callDaemon } from '../../../../src/platform/net/rpc-client.ts'
 import { type InstallPaths, resolvePaths } from '../../../../src/platform/paths.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
 import { until } from '../../../support/until.ts'

@@ -1,7 +1,7 @@
+import { readBodyText } from '../../platform/net/body.ts'
+import { requestUnixSocket } from '../../platform/net/unix-http-client.ts'
 import { formatSiUnits } from '../../text/format/units.ts'
 import { parseErrorResponse } from '../../text/parse/error-response.ts'
-import { readBodyText } from './body.ts'
-import { requestUnixSocket } from './unix-http-client.ts'
 
 /** Generous, because cts-auth may query its peers first. */
 const DEFAULT_TIMEOUT_MS = 5000

@@ -1,8 +1,8 @@
 import type { Socket } from 'node:net'
-import { HTTPS_CERT_SUBJECT } from '../contracts/cluster/connection-stats.ts'
-import { errorMessage } from '../platform/log.ts'
-import { getPeerFingerprint, getPeerIssuerFingerprint } from '../platform/net/tls-connect.ts'
-import { shortenFingerprint } from '../text/net/fingerprint.ts'
+import { HTTPS_CERT_SUBJECT } from '../../contracts/cluster/connection-stats.ts'
+import { errorMessage } from '../../platform/log.ts'
+import { getPeerFingerprint, getPeerIssuerFingerprint } from '../../platform/net/tls-connect.ts'
+import { shortenFingerprint } from '../../text/net/fingerprint.ts'
 
 const identities = new WeakMap<Socket, string | undefined>()
 

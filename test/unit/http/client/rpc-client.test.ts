@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { clusterViewSchema } from '../../../../src/contracts/cluster/cluster-view-schema.ts'
-import { callDaemon } from '../../../../src/platform/net/rpc-client.ts'
+import { callDaemon } from '../../../../src/http/client/rpc-client.ts'
 import { createStatsPeers } from '../../../../src/stats/peer-client.ts'
 
 let directory: string

@@ -1,10 +1,10 @@
 import type { IncomingMessage } from 'node:http'
 import { Agent, request } from 'node:https'
 import type { Socket } from 'node:net'
-import { PROBLEM_CONTENT_TYPE } from '../contracts/messages/problem.ts'
-import { readBodyText } from '../platform/net/body.ts'
-import { connectTls, getPeerFingerprint, type TlsConnectOptions } from '../platform/net/tls-connect.ts'
-import { formatSiUnits } from '../text/format/units.ts'
+import { PROBLEM_CONTENT_TYPE } from '../../contracts/messages/problem.ts'
+import { readBodyText } from '../../platform/net/body.ts'
+import { connectTls, getPeerFingerprint, type TlsConnectOptions } from '../../platform/net/tls-connect.ts'
+import { formatSiUnits } from '../../text/format/units.ts'
 
 export interface PinnedClientOptions extends TlsConnectOptions {
   /** Connections kept open per server. With 0, each request uses a new connection. */

@@ -14,11 +14,11 @@ import {
   PinnedHttpsClient,
   type PinnedRequest,
   readResponseBody,
-} from '../../../src/http/pinned-client.ts'
-import { resolvePaths } from '../../../src/platform/paths.ts'
-import { loadOrCreateTlsIdentity, type ServerTlsIdentity } from '../../../src/server/pki/identity.ts'
-import { freshAddresses } from '../../support/addresses.ts'
-import { until } from '../../support/until.ts'
+} from '../../../../src/http/client/pinned-pool.ts'
+import { resolvePaths } from '../../../../src/platform/paths.ts'
+import { loadOrCreateTlsIdentity, type ServerTlsIdentity } from '../../../../src/server/pki/identity.ts'
+import { freshAddresses } from '../../../support/addresses.ts'
+import { until } from '../../../support/until.ts'
 
 const PORT = 9001
 let directory: string
